@@ -44,7 +44,7 @@ function setUp({ ttl = 9, isSilent = false } = {}) {
   const owner: LeaseOwner = { clock, revoke: async () => {} };
   const lease = new Lease(owner, 7n, ttl, clock.nowMs());
   renewal.add(lease);
-  return { clock, member, lease };
+  return { clock, member, lease, renewal, owner };
 }
 
 test('a lease is renewed after a third of its time to live', () => {
@@ -56,6 +56,17 @@ test('a lease is renewed after a third of its time to live', () => {
   clock.advance(60_000);
   assert.equal(member.renewals, 21);
   assert.equal(lease.isAlive, true);
+});
+
+test('a lease is renewed while the program grants other leases all the time', () => {
+  const { clock, member, lease, renewal, owner } = setUp();
+  for (let i = 0; i < 1_000; i++) {
+    const other = new Lease(owner, BigInt(100 + i), 9, clock.nowMs());
+    renewal.add(other);
+    clock.advance(20);
+    renewal.remove(other);
+  }
+  assert.deepEqual([lease.isAlive, member.renewals], [true, 6]);
 });
 
 test('a lease that nobody renews is lost when its time to live is over, and not later', () => {

@@ -31,6 +31,7 @@ export class LeaseRenewal {
   private stream: StreamCall | undefined;
   private isOpen = false;
   private timer: Timer | undefined;
+  private timerDueMs = 0;
   private openAfterMs = 0;
 
   constructor(clock: Clock, caller: Caller) {
@@ -45,7 +46,7 @@ export class LeaseRenewal {
   add(lease: Lease): void {
     const dueMs = this.clock.nowMs() + intervalMs(lease);
     this.renewals.set(lease.id, { lease, dueMs, sentMs: undefined, doubtfulMs: undefined });
-    this.schedule();
+    this.checkBy(dueMs);
   }
 
   remove(lease: Lease): void {
@@ -58,14 +59,24 @@ export class LeaseRenewal {
   }
 
   private schedule(): void {
-    this.timer?.cancel();
-    const nowMs = this.clock.nowMs();
-    let nextMs = nowMs + checkMsMax;
+    if (this.renewals.size === 0) return;
+    let nextMs = Number.POSITIVE_INFINITY;
     for (const { dueMs } of this.renewals.values()) nextMs = Math.min(nextMs, dueMs);
-    this.timer = this.clock.setTimer(Math.max(checkMsMin, nextMs - nowMs), () => this.check());
+    this.checkBy(nextMs);
+  }
+
+  /** Never postpones the next check. Otherwise a program that grants leases all the time would renew none. */
+  private checkBy(dueMs: number): void {
+    const nowMs = this.clock.nowMs();
+    const delayMs = Math.min(checkMsMax, Math.max(checkMsMin, dueMs - nowMs));
+    if (this.timer !== undefined && this.timerDueMs <= nowMs + delayMs) return;
+    this.timer?.cancel();
+    this.timerDueMs = nowMs + delayMs;
+    this.timer = this.clock.setTimer(delayMs, () => this.check());
   }
 
   private check(): void {
+    this.timer = undefined;
     const nowMs = this.clock.nowMs();
     let isUnanswered = false;
     for (const renewal of [...this.renewals.values()]) {
@@ -79,7 +90,7 @@ export class LeaseRenewal {
       } else if (nowMs - sentMs >= Math.min(responseMsMax, lease.ttlSeconds * 250)) isUnanswered = true;
     }
     if (isUnanswered) this.stream?.moveAway('the member does not renew leases');
-    if (this.renewals.size > 0) this.schedule();
+    this.schedule();
   }
 
   /** Decides by the monotonic clock. If only the wall clock says so, it may have been set, or the machine has slept: the cluster decides. */
