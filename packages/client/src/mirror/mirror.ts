@@ -48,6 +48,8 @@ export class Mirror<Value> implements Iterable<KeyValue<Value>>, AsyncDisposable
   /** The entries of a snapshot that is not complete. */
   private loading: SortedEntries<KeyValue<Value>> | undefined;
   private appliedRevision = 0;
+  /** An error has ended the mirror, and not the program. */
+  private hasFailed = false;
   private readonly batchListeners = new Set<() => void>();
   /** Resolves when the mirror has all keys for the first time. */
   readonly ready: Promise<void>;
@@ -70,6 +72,7 @@ export class Mirror<Value> implements Iterable<KeyValue<Value>>, AsyncDisposable
           reject(reason);
         },
         (error: Error) => {
+          this.hasFailed = signal?.aborted !== true;
           this.source.abort(error);
           reject(error);
         },
@@ -129,7 +132,8 @@ export class Mirror<Value> implements Iterable<KeyValue<Value>>, AsyncDisposable
   }
 
   /**
-   * Yields the revision of the mirror at once and after changes. Changes that happen while the program does not wait count as one.
+   * Yields the revision of the mirror at once and after changes. Changes that happen while the program does not wait count as one. The
+   * iteration ends when the program ends the mirror, and throws if the mirror fails.
    *
    * ```ts
    * for await (const _revision of mirror.updates()) configure(mirror);
@@ -155,6 +159,7 @@ export class Mirror<Value> implements Iterable<KeyValue<Value>>, AsyncDisposable
           });
         }
       }
+      if (this.hasFailed) throw this.signal.reason;
     } finally {
       for (const stop of stops) stop();
     }
@@ -176,7 +181,7 @@ export class Mirror<Value> implements Iterable<KeyValue<Value>>, AsyncDisposable
       await this.nextBatch(Math.min(confirmMs, leftMs), signal);
       if (signal?.aborted) throw signal.reason;
       if (this.signal.aborted) throw this.signal.reason;
-      if (this.appliedRevision < revision) await this.confirm();
+      if (this.appliedRevision < revision) await this.confirm({ timeoutMs: leftMs, signal });
     }
   }
 
@@ -197,14 +202,14 @@ export class Mirror<Value> implements Iterable<KeyValue<Value>>, AsyncDisposable
   }
 
   /** Finds out whether the mirror already has everything, because the awaited revision may belong to other keys. */
-  private async confirm(): Promise<void> {
+  private async confirm(options: CallOptions): Promise<void> {
     if (this.loading !== undefined || this.parts.watches.requestProgress()) return;
     // Old servers do not confirm revisions reliably. But if no key has changed since, and their number is the same, nothing is missing.
     const { size, appliedRevision } = this;
     const request = rangeRequest(this.reader.namespace, this.selector, {
       ...{ keysOnly: true, limit: 1, minModRevision: appliedRevision + 1 },
     });
-    const response = await this.parts.caller.call(services.KV.methods.Range, request, callPolicies.read);
+    const response = await this.parts.caller.call(services.KV.methods.Range, request, callPolicies.read, options);
     if (response.kvs.length > 0 || response.count !== size || appliedRevision !== this.appliedRevision) return;
     this.appliedRevision = revisionOf(response);
   }
@@ -218,7 +223,7 @@ export class Mirror<Value> implements Iterable<KeyValue<Value>>, AsyncDisposable
   }
 
   private apply({ events, revision, isPartOfSnapshot }: WatchBatch<MirrorEvent<Value>>): void {
-    const changes: KeyEvent<Value>[] = [];
+    let changes: KeyEvent<Value>[] = [];
     for (const event of events) {
       if (event.type === 'reset') this.loading = new SortedEntries();
       else if (this.loading !== undefined && event.type === 'put') this.loading.set(orderOfName(event), event.current);
@@ -226,7 +231,7 @@ export class Mirror<Value> implements Iterable<KeyValue<Value>>, AsyncDisposable
     }
     if (isPartOfSnapshot) return;
     if (this.loading !== undefined) {
-      changes.push(...differences(this.entries, this.loading, revision));
+      if (this.listeners.size > 0) changes = differences(this.entries, this.loading, revision);
       this.entries = this.loading;
       this.loading = undefined;
     }

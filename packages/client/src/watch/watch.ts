@@ -1,9 +1,9 @@
 /// <reference lib="esnext.disposable" preserve="true" />
-import { etcdserverpb } from '@quorate/api';
+import { etcdserverpb, type KeyRange } from '@quorate/api';
 import { Fifo } from '@quorate/base';
 import { type CancelSignal, whenAborted } from '../cancel-signal.ts';
 import type { ClientParts } from '../client-parts.ts';
-import { CompactedError, type EtcdError } from '../errors.ts';
+import { CompactedError, type EtcdError, UnavailableError } from '../errors.ts';
 import type { KeyValueReader } from '../keys/key-value.ts';
 import type { KeySelector } from '../keys/namespace.ts';
 import { RangeQuery } from '../keys/range-query.ts';
@@ -59,6 +59,7 @@ interface QueuedBatch<Event> extends WatchBatch<Event> {
 
 /** When the program has not taken more than this, the watch pauses at the server, which keeps the changes. */
 const queuedBytesMax = 1024 * 1024;
+const listAgainMs = 100;
 
 /** The program waits for the next batch. */
 interface Iteration<Event> {
@@ -74,6 +75,7 @@ export class Watch<Event> implements AsyncIterable<Event>, AsyncDisposable, Mult
   private readonly parts: ClientParts;
   private readonly reader: KeyValueReader<unknown>;
   private readonly selector: KeySelector;
+  private readonly range: KeyRange;
   private readonly options: WatchOptions & { readonly snapshot?: boolean };
   private readonly position: WatchPosition;
   private readonly queue = new Fifo<QueuedBatch<Event>>();
@@ -100,6 +102,7 @@ export class Watch<Event> implements AsyncIterable<Event>, AsyncDisposable, Mult
     this.parts = parts;
     this.reader = reader;
     this.selector = selector;
+    this.range = reader.namespace.rangeOf(selector);
     this.options = options;
     this.position = new WatchPosition(options.fromRevision ?? 0);
     this.created = new Promise((resolve, reject) => {
@@ -265,7 +268,7 @@ export class Watch<Event> implements AsyncIterable<Event>, AsyncDisposable, Mult
   createRequest(): etcdserverpb.WatchCreateRequest {
     const { previous, only } = this.options;
     return WatchCreateRequest.create({
-      ...this.reader.namespace.rangeOf(this.selector),
+      ...this.range,
       startRevision: this.position.startRevision,
       prevKv: previous === true,
       filters: only === undefined ? [] : [filterTypes[only]],
@@ -311,13 +314,19 @@ export class Watch<Event> implements AsyncIterable<Event>, AsyncDisposable, Mult
 
   /** Reports all keys, and then continues with the changes. */
   private list(): void {
+    if (this.end !== undefined) return;
     this.isListing = true;
     this.reportSnapshot().then(
       () => {
         this.isListing = false;
         if (this.end === undefined) this.attach();
       },
-      (error: unknown) => this.finish({ error }),
+      (error: unknown) => {
+        // Only the first listing fails without a cluster, because the endpoints may be wrong. Later ones wait, as the watch does.
+        const isOutage = error instanceof UnavailableError && this.position.revision > 0;
+        if (this.end !== undefined || !(isOutage || error instanceof CompactedError)) this.finish({ error });
+        else this.parts.clock.setTimer(listAgainMs, () => this.list());
+      },
     );
   }
 

@@ -1,0 +1,72 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { etcdserverpb, mvccpb } from '@quorate/api';
+import { utf8ToBytes } from '@quorate/base';
+import { ManualClock } from '@quorate/base/testing';
+import type { ClientParts } from '../client-parts.ts';
+import { CompactedError, PermissionDeniedError, UnavailableError } from '../errors.ts';
+import { text } from '../keys/codecs.ts';
+import { KeyValueReader } from '../keys/key-value.ts';
+import { rootNamespace } from '../keys/namespace.ts';
+import type { MultiplexedWatch } from '../watch/watch-multiplexer.ts';
+import { Mirror } from './mirror.ts';
+
+const { RangeResponse, ResponseHeader } = etcdserverpb;
+
+function page(revision: number, keys: readonly string[], more = false): Uint8Array {
+  const kvs = keys.map((key) => mvccpb.KeyValue.create({ key: utf8ToBytes(key), modRevision: revision }));
+  return RangeResponse.encode(RangeResponse.create({ header: ResponseHeader.create({ revision }), kvs, more }));
+}
+
+/** Returns a mirror whose ranges get these responses. */
+function setUp(...responses: (Uint8Array | Error)[]) {
+  const clock = new ManualClock();
+  const watches: MultiplexedWatch[] = [];
+  const send = async () => {
+    const response = responses.shift();
+    if (response instanceof Error) throw response;
+    return response;
+  };
+  const parts = { clock, caller: { send }, watches: { add: watches.push.bind(watches), remove() {} } };
+  const mirror = new Mirror(parts as unknown as ClientParts, new KeyValueReader(rootNamespace, text), { prefix: '' });
+  const settle = async () => {
+    for (let i = 0; i < 50; i++) await clock.advanceAsync(100);
+  };
+  return { mirror, watches, settle };
+}
+
+test('a mirror holds and reports more keys than a function can take as arguments', async () => {
+  const keys = Array.from({ length: 200_000 }, (_, i) => String(1_000_000 + i));
+  const { mirror } = setUp(page(2, keys));
+  let reported = 0;
+  mirror.subscribe((changes) => {
+    reported += changes.length;
+  });
+  await mirror.ready;
+  assert.deepEqual([mirror.size, reported], [keys.length, keys.length]);
+});
+
+test('a mirror lists its keys again when a compaction or an outage interrupts the listing', async () => {
+  const compacted = new CompactedError('compacted');
+  const outage = new UnavailableError('no leader');
+  const { mirror, watches, settle } = setUp(page(2, ['a']), page(5, ['b'], true), compacted, outage, page(9, ['c']));
+  await settle();
+  const seen: string[] = [];
+  mirror.subscribe((changes) => seen.push(...changes.map(({ type, key }) => `${type} ${key}`)));
+  watches[0]?.onFailed(compacted);
+  await settle();
+  assert.deepEqual([seen, mirror.revision], [['delete a', 'put c'], 9]);
+});
+
+test('a mirror fails if it reaches no cluster at its start', async () => {
+  await assert.rejects(setUp(new UnavailableError('no endpoint')).mirror.ready, UnavailableError);
+});
+
+test('the updates of a mirror end with its error', async () => {
+  const { mirror, watches, settle } = setUp(page(2, ['a']));
+  await settle();
+  const updates = mirror.updates();
+  await updates.next();
+  watches[0]?.onFailed(new PermissionDeniedError('denied'));
+  await assert.rejects(updates.next(), PermissionDeniedError);
+});
