@@ -218,3 +218,37 @@ test('calls for users and roles', async () => {
   await assert.rejects(auth.enable(), { symbol: 'ErrGRPCRootUserNotExist' });
   await auth.disable();
 });
+
+test('keys and values of a wrong type are rejected, and not converted', async () => {
+  for (const wrong of [{ a: 1 }, undefined, 5] as never[]) {
+    await assert.rejects(client.put('wrong', wrong), { name: 'InvalidValueError' });
+    await assert.rejects(client.withValues(bytes).put('wrong', wrong), { name: 'InvalidValueError' });
+    await assert.rejects(client.put(wrong, 'a'), { name: 'InvalidRequestError' });
+    await assert.rejects(client.delete(wrong), { name: 'InvalidRequestError' });
+    await assert.rejects(client.delete({ prefix: wrong }), { name: 'InvalidRequestError' });
+    assert.throws(() => client.watch(wrong), { name: 'InvalidRequestError' });
+  }
+  assert.throws(() => client.watch(''), { name: 'InvalidRequestError' });
+  await assert.rejects(client.put('wrong', 'a', { ttlSeconds: Number.NaN }), { name: 'InvalidRequestError' });
+  assert.equal(await client.get('wrong'), undefined);
+});
+
+test('a proclamation takes effect after one whose response was lost', async () => {
+  await using leadership = await client.elect('proclaimed', 'first');
+  await client.put(leadership.key, 'second', { keepLease: true });
+  await leadership.proclaim('third');
+  assert.equal((await client.election('proclaimed').leader())?.value, 'third');
+});
+
+test('a snapshot is read with a new token when the old one has expired', async () => {
+  await using secured = await startTestCluster();
+  const root = secured.connect({ credentials: { user: 'root', password: 'a' } });
+  await root.auth.addUser('root', 'a');
+  await root.auth.grantRole('root', 'root');
+  await root.auth.enable();
+  // A new password ends the tokens of the user.
+  await root.auth.changePassword('root', 'a');
+  let size = 0;
+  for await (const chunk of root.maintenance.snapshot()) size += chunk.length;
+  assert.equal(size % 512, 32);
+});

@@ -81,7 +81,9 @@ export class MaintenanceCalls {
 
   /** Releases the unused parts of a member's database. The member is slow or does not respond meanwhile, so do one after the other. */
   async defragment(options: MemberCallOptions = {}): Promise<void> {
-    await this.callMember(methods.Defragment, {}, callPolicies.localRead, { timeoutMs: 600_000, ...options });
+    // A second attempt could block a second member.
+    const policy = { ...callPolicies.write, needsLeader: false };
+    await this.callMember(methods.Defragment, {}, policy, { timeoutMs: 600_000, ...options });
   }
 
   /** Returns the hash of all keys up to a revision, which must be the same on all members. */

@@ -74,6 +74,16 @@ test('a repeatable write that may have been applied never ends with an error tha
   assert.equal(await outcome(cluster, callPolicies.repeatableWrite), 'NoSpaceError');
 });
 
+test('a repeatable write that may have been applied has an unknown outcome if no new token can be fetched', async () => {
+  let responses = 0;
+  const cluster = new FakeCluster(['a'], async () => {
+    if (responses > 0) throw new Error('the issuer is down');
+    return 'token';
+  });
+  cluster.server('a').respond = () => (responses++ === 0 ? lostResponse : status('ErrGRPCInvalidAuthToken'));
+  assert.equal(await outcome(cluster, callPolicies.repeatableWrite), 'UnknownOutcomeError');
+});
+
 test('a repeatable write is sent again while a member does not complete it', async () => {
   const cluster = new FakeCluster(['a']);
   let responses = 0;

@@ -3,7 +3,8 @@ import { copyBytes, Fifo } from '@quorate/base';
 import { type CancelSignal, whenAborted } from '../cancel-signal.ts';
 import { ClosedError, errorOfStatus } from '../errors.ts';
 import type { Caller } from './caller.ts';
-import type { StreamCall } from './stream-call.ts';
+import { failureOf } from './failure.ts';
+import type { StreamCall, StreamHandlers } from './stream-call.ts';
 
 /** The options of `stream`. */
 export interface ResponseStreamOptions {
@@ -29,22 +30,30 @@ export async function* responseStream<Request, Response>(
     end ??= { error };
     wake();
   };
-  const stream: StreamCall = caller.stream(method.path, {
+  // The token may have expired while the client was idle. The server then rejects the call before its first response.
+  let canRestart = true;
+  const handlers: StreamHandlers = {
     needsLeader,
     onOpen() {
       stream.write(method.request.encode(request));
       stream.finishRequests();
     },
     onMessage(bytes) {
+      canRestart = false;
       responses.push(copyBytes(bytes));
       if (responses.length >= responsesMax) stream.pause();
       wake();
     },
     onEnd(code, message) {
       if (code === GrpcStatus.OK) finish();
-      else finish(code === GrpcStatus.Canceled ? new ClosedError() : errorOfStatus(code, message));
+      else if (canRestart && failureOf(code, message) === 'token') {
+        canRestart = false;
+        stream = caller.stream(method.path, handlers);
+        stream.start();
+      } else finish(code === GrpcStatus.Canceled ? new ClosedError() : errorOfStatus(code, message));
     },
-  });
+  };
+  let stream: StreamCall = caller.stream(method.path, handlers);
   const removeAbort = whenAborted(signal, finish);
   stream.start();
   try {

@@ -2,7 +2,7 @@ import { type ErrorSymbol, errorSymbolOf, GrpcStatus } from '@quorate/api';
 import { nextBelow, type Timer } from '@quorate/base';
 import type { RequestMetadata } from '@quorate/transport';
 import { whenAborted } from '../cancel-signal.ts';
-import { ClosedError, type EtcdError, errorOfStatus, UnavailableError, UnknownOutcomeError } from '../errors.ts';
+import { ClosedError, EtcdError, errorOfStatus, UnavailableError, UnknownOutcomeError } from '../errors.ts';
 import type { Waiter } from './balancer.ts';
 import type { CallerParts, CallPolicy, RepeatableCallOptions } from './caller.ts';
 import type { EndpointConnection, Movable } from './endpoint-connection.ts';
@@ -128,7 +128,7 @@ export class UnaryCall implements Waiter, Movable {
         if (!isStopped) this.resume();
       },
       (error: unknown) => {
-        if (!isStopped) this.fail(error);
+        if (!isStopped) this.failWith(error);
       },
     );
   }
@@ -236,8 +236,13 @@ export class UnaryCall implements Waiter, Movable {
   }
 
   /** Reports an error of the last attempt. */
-  private failWith(error: EtcdError): void {
-    this.fail(this.isUncertain ? new UnknownOutcomeError(error.message, { code: error.code, cause: error }) : error);
+  private failWith(error: unknown): void {
+    if (!this.isUncertain) {
+      this.fail(error);
+      return;
+    }
+    const { message, code } = error instanceof EtcdError ? error : new EtcdError(String(error));
+    this.fail(new UnknownOutcomeError(message, { code, cause: error }));
   }
 
   private succeed(response: Uint8Array): void {

@@ -11,7 +11,10 @@ export interface ValueCodec<Value> {
 
 /** Values are text in UTF-8. This is the default. */
 export const text: ValueCodec<string> = {
-  encode: utf8ToBytes,
+  encode(value) {
+    if (typeof value === 'string') return utf8ToBytes(value);
+    throw new InvalidValueError('the value is not a string; write other values with the codec `json()` or `bytes`');
+  },
   decode(bytes) {
     const value = decodeUtf8(bytes, 0, bytes.length);
     if (value === undefined)
@@ -22,7 +25,10 @@ export const text: ValueCodec<string> = {
 
 /** Values are bytes. */
 export const bytes: ValueCodec<Uint8Array> = {
-  encode: (value) => value,
+  encode(value) {
+    if (ArrayBuffer.isView(value)) return value;
+    throw new InvalidValueError('the value is not a Uint8Array');
+  },
   decode: (value) => copyBytes(value),
 };
 

@@ -12,7 +12,7 @@ import { type ResetEvent, type SnapshotWatchOptions, Watch, type WatchOptions } 
 import type { ValueCodec } from './codecs.ts';
 import { compare } from './compare.ts';
 import { type KeyValue, KeyValueReader } from './key-value.ts';
-import type { Key, KeySelector, Namespace } from './namespace.ts';
+import { isKey, type Key, type KeySelector, type Namespace } from './namespace.ts';
 import {
   type DeleteResult,
   type DeleteSettings,
@@ -164,7 +164,7 @@ export class KeySpace<Value = string> {
    */
   async mirror(prefix: KeySelector, options: MirrorOptions = {}): Promise<Mirror<Value>> {
     // A copy of a single key would be of little use.
-    const selector = typeof prefix === 'string' || prefix instanceof Uint8Array ? { prefix } : prefix;
+    const selector = isKey(prefix) ? { prefix } : prefix;
     const mirror = new Mirror(this.parts, this.reader, selector, options);
     await mirror.ready;
     return mirror;

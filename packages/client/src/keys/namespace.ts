@@ -21,7 +21,13 @@ export interface KeyName {
 const firstKey = Uint8Array.of(0);
 const noEnd = firstKey;
 
+/** Tells keys from other selectors. In Jest, a Buffer may be no instance of the test's Uint8Array. */
+export function isKey(selector: KeySelector): selector is Key {
+  return typeof selector === 'string' || ArrayBuffer.isView(selector);
+}
+
 function bytesOf(key: Key): Uint8Array {
+  if (!isKey(key)) throw new InvalidRequestError('a key must be a string or a Uint8Array');
   return typeof key === 'string' ? utf8ToBytes(key) : key;
 }
 
@@ -42,8 +48,9 @@ export class Namespace {
 
   /** @throws InvalidRequestError for an empty key */
   keyOf(key: Key): Uint8Array {
-    if (key.length === 0) throw new InvalidRequestError('the key is empty');
-    return this.add(bytesOf(key));
+    const bytes = bytesOf(key);
+    if (bytes.length === 0) throw new InvalidRequestError('the key is empty');
+    return this.add(bytes);
   }
 
   private add(key: Uint8Array): Uint8Array {
@@ -52,7 +59,7 @@ export class Namespace {
 
   /** @throws InvalidRequestError for an empty key or an empty interval */
   rangeOf(selector: KeySelector): KeyRange {
-    if (typeof selector === 'string' || selector instanceof Uint8Array) {
+    if (typeof selector !== 'object' || isKey(selector)) {
       return { key: this.keyOf(selector), rangeEnd: emptyBytes };
     }
     if ('prefix' in selector) {

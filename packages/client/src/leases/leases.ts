@@ -1,7 +1,7 @@
 import { services } from '@quorate/api';
 import { type Clock, nextUint64, type Random } from '@quorate/base';
 import { type Caller, type CallOptions, callPolicies } from '../connection/caller.ts';
-import { EtcdError, UnavailableError, UnknownOutcomeError } from '../errors.ts';
+import { EtcdError, InvalidRequestError, UnavailableError, UnknownOutcomeError } from '../errors.ts';
 import { Lease, type LeaseOwner } from './lease.ts';
 import { LeaseRenewal } from './lease-renewal.ts';
 
@@ -62,6 +62,8 @@ export class Leases implements LeaseOwner {
   ): Promise<{ readonly id: bigint; readonly ttl: number }> {
     const id = BigInt.asUintN(63, nextUint64(this.random)) || 1n;
     const ttl = Math.ceil(ttlSeconds);
+    if (!Number.isSafeInteger(ttl))
+      throw new InvalidRequestError(`the time to live ${ttlSeconds} is no number of seconds`);
     try {
       const request = LeaseGrant.request.create({ id, ttl });
       const response = await this.caller.call(LeaseGrant, request, callPolicies.repeatableWrite, options);

@@ -1,8 +1,10 @@
+import { compareBytes } from '@quorate/base';
 import type { ClientParts } from '../client-parts.ts';
 import type { CallOptions } from '../connection/caller.ts';
 import { LeaseLostError } from '../errors.ts';
+import { bytes } from '../keys/codecs.ts';
 import { compare } from '../keys/compare.ts';
-import type { KeyValue, KeyValueReader } from '../keys/key-value.ts';
+import { type KeyValue, KeyValueReader } from '../keys/key-value.ts';
 import { op, Transaction } from '../keys/transaction.ts';
 import { Mirror, type MirrorOptions } from '../mirror/mirror.ts';
 import { Lock } from './lock.ts';
@@ -32,19 +34,24 @@ export class Leadership<Value> extends Lock {
 
   private async write(value: Value, options: CallOptions): Promise<void> {
     const { key, token, owned } = this;
-    const result = await new Transaction(this.parts, this.reader, [], [], [])
-      .if(compare.createRevision(key, '=', token), compare.modRevision(key, '=', this.lastRevision))
-      .do(op.put(key, value, owned))
-      .else(op.range(key, { keysOnly: true }))
-      .commit({ ...options, idempotent: true });
-    if (result.succeeded) {
-      this.lastRevision = result.revision;
-      return;
+    const encoded = this.reader.codec.encode(value);
+    const reader = new KeyValueReader(this.reader.namespace, bytes);
+    for (;;) {
+      const result = await new Transaction(this.parts, reader, [], [], [])
+        .if(compare.createRevision(key, '=', token), compare.modRevision(key, '=', this.lastRevision))
+        .do(op.put(key, encoded, owned))
+        .else(op.get(key))
+        .commit({ ...options, idempotent: true });
+      if (result.succeeded) {
+        this.lastRevision = result.revision;
+        return;
+      }
+      const [own] = result.results;
+      if (own?.createRevision !== token) throw new LeaseLostError('this client is no longer the leader');
+      // The response to a write was lost: to an attempt of this proclamation, or to an earlier one that has failed.
+      this.lastRevision = own.modRevision;
+      if (compareBytes(own.value, encoded) === 0) return;
     }
-    const [own] = result.results[0].entries;
-    if (own?.createRevision !== token) throw new LeaseLostError('this client is no longer the leader');
-    // Only this client writes the key, so an earlier attempt has succeeded.
-    this.lastRevision = own.modRevision;
   }
 
   /** Gives the leadership up. It is the same as `release`. */

@@ -29,6 +29,8 @@ export interface ConnectOptions extends ClientOptions {
   readonly tls?: TlsOptions | undefined;
   /** The time after which an attempt to connect to an endpoint fails. The default is 5 seconds. */
   readonly connectTimeoutMs?: number | undefined;
+  /** A call fails if its response is longer than this. The default is 2 GiB. */
+  readonly responseBytesMax?: number | undefined;
 }
 
 /**
@@ -52,7 +54,7 @@ export function connect(endpoints: string | readonly string[], options: ConnectO
   return new Client(nodeDeps(options), list, options);
 }
 
-function nodeDeps({ tls, connectTimeoutMs = 5_000 }: ConnectOptions): ClientDeps {
+function nodeDeps({ tls, connectTimeoutMs = 5_000, responseBytesMax }: ConnectOptions): ClientDeps {
   const clock = new NodeClock();
   const random = new NodeRandom();
   let secure = tlsOptions(tls);
@@ -77,6 +79,7 @@ function nodeDeps({ tls, connectTimeoutMs = 5_000 }: ConnectOptions): ClientDeps
           // The client itself decides when to connect again.
           ...{ backoffMinMs: 1, backoffMaxMs: 1, connectTimeoutMs },
           userAgent: 'quorate-client/0.1.0',
+          ...(responseBytesMax === undefined ? {} : { limits: { messageBytesMax: responseBytesMax } }),
           ...(isSecure ? { tls: readAgain() } : {}),
         },
       );
