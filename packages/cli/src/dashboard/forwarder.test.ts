@@ -14,7 +14,7 @@ async function listen(t: TestContext, listener: RequestListener): Promise<URL> {
 
 /** Returns a server that forwards to these endpoints. */
 function front(t: TestContext, ...endpoints: URL[]): Promise<URL> {
-  const forwarder = new Forwarder(endpoints, {});
+  const forwarder = new Forwarder(endpoints, {}, 500);
   return listen(t, (request, response) => void forwarder.forward(request, response));
 }
 
@@ -66,8 +66,25 @@ test('a request that an endpoint may have processed is not sent to another one',
   assert.deepEqual([response.status, received], [502, ['failing']]);
 });
 
+test('a read goes to the next endpoint if one is silent, and waits for one that is only slow', async (t) => {
+  const silent = await listen(t, () => {});
+  let finish = () => {};
+  let probes = 0;
+  const slow = await listen(t, (request, response) => {
+    if (request.url !== '/') {
+      finish = () => response.end('late');
+      return;
+    }
+    response.end();
+    if (++probes === 4) finish();
+  });
+  const response = await fetch(new URL('/v3/kv/range', await front(t, silent, slow)), { method: 'POST', body: '{}' });
+  assert.equal(await response.text(), 'late');
+});
+
 test('only the paths that the page needs are forwarded', () => {
   for (const url of ['/v3/kv/range', '/metrics', '/health?serializable=true', '/readyz/x'])
     assert.ok(isForwarded(url), url);
-  for (const url of ['/', '/debug/vars', '/metricsx', '/raft', '/v3']) assert.ok(!isForwarded(url), url);
+  for (const url of ['/', '/debug/vars', '/metricsx', '/raft', '/v3', '/v3/../debug/vars', '/v3/%2e%2e/debug/vars'])
+    assert.ok(!isForwarded(url), url);
 });

@@ -1,4 +1,4 @@
-import { type IncomingMessage, request as requestHttp, type ServerResponse } from 'node:http';
+import { type ClientRequest, type IncomingMessage, request as requestHttp, type ServerResponse } from 'node:http';
 import { type RequestOptions, request as requestHttps } from 'node:https';
 
 /** The paths of a member that the page needs. */
@@ -10,7 +10,12 @@ const bodyBytesMax = 64 * 1024 * 1024;
 /** These headers belong to one connection. */
 const connectionHeaders: readonly string[] = ['connection', 'host', 'keep-alive', 'transfer-encoding', 'upgrade'];
 
-export const isForwarded = (url: string): boolean => forwarded.test(url);
+/** These requests change nothing, so that another endpoint may repeat them. */
+const reading = /^\/v3\/(?:kv\/range|watch|cluster\/member\/list|lease\/(?:leases|timetolive)|auth\/authenticate)$/;
+
+/** Tests the path that the member would get, in which `..` is resolved. */
+export const isForwarded = (url: string): boolean =>
+  forwarded.test(url) && forwarded.test(new URL(url, 'http://member').pathname);
 
 /**
  * Passes requests to one of the members, and their responses back as they arrive. `?endpoint=N` in an address asks for the endpoint with that
@@ -19,10 +24,13 @@ export const isForwarded = (url: string): boolean => forwarded.test(url);
 export class Forwarder {
   private readonly endpoints: readonly URL[];
   private readonly tls: RequestOptions;
-  /** The endpoint that has answered last. */
+  private readonly silentMs: number;
+  /** The endpoint that gets the next request. */
   private current = 0;
 
-  constructor(endpoints: readonly URL[], tls: RequestOptions) {
+  /** @param silentMs an endpoint gets a probe if a request has waited for this time, and has twice the time to respond to it */
+  constructor(endpoints: readonly URL[], tls: RequestOptions, silentMs = 1_500) {
+    this.silentMs = silentMs;
     this.endpoints = endpoints;
     this.tls = tls;
   }
@@ -35,21 +43,23 @@ export class Forwarder {
     }
     const chosen = /[?&]endpoint=(\d+)$/.exec(request.url ?? '')?.[1];
     const attempts = chosen === undefined ? this.endpoints.length : 1;
+    const first = this.current;
+    const isRepeatable = request.method === 'GET' || reading.test(request.url ?? '');
     let problem = '';
     for (let i = 0; i < attempts && !response.destroyed; i++) {
-      const index = (chosen === undefined ? this.current + i : Number(chosen)) % this.endpoints.length;
+      const index = (chosen === undefined ? first + i : Number(chosen)) % this.endpoints.length;
       try {
         await this.send(this.endpoints[index] as URL, request, body, response);
-        if (chosen === undefined) this.current = index;
         return;
       } catch (error) {
         problem = (error as Error).message;
-        if (response.headersSent) {
+        if (response.headersSent || response.destroyed) {
           response.destroy();
           return;
         }
+        if (index === this.current) this.current = (index + 1) % this.endpoints.length;
         // Another endpoint must not repeat a request that this one may have processed.
-        if (!isUnsent(error)) break;
+        if (!isRepeatable && !isUnsent(error)) break;
       }
     }
     respond(response, 502, `no endpoint can be reached: ${problem}`);
@@ -59,7 +69,6 @@ export class Forwarder {
   private send(endpoint: URL, source: IncomingMessage, body: Buffer, response: ServerResponse): Promise<void> {
     return new Promise((resolve, reject) => {
       const headers = Object.entries(source.headers).filter(([name]) => !connectionHeaders.includes(name));
-      const open = endpoint.protocol === 'https:' ? requestHttps : requestHttp;
       const url = new URL(source.url ?? '/', endpoint);
       const options = { ...this.tls, method: source.method, headers: Object.fromEntries(headers) };
       const sent = open(url, options as RequestOptions, (answer) => {
@@ -73,8 +82,30 @@ export class Forwarder {
       response.on('close', () => sent.destroy());
       sent.on('error', reject);
       sent.end(body);
+      this.failIfSilent(endpoint, sent);
     });
   }
+
+  /** A request may take minutes, so it has no timeout. It fails if its member responds to no other request either. */
+  private failIfSilent(endpoint: URL, sent: ClientRequest): void {
+    let isWaiting = true;
+    const timer = setTimeout(() => {
+      const probe = open(endpoint, { ...this.tls, signal: AbortSignal.timeout(2 * this.silentMs) }, (answer) => {
+        answer.resume();
+        if (isWaiting) timer.refresh();
+      });
+      probe.on('error', () => isWaiting && sent.destroy(new Error(`${endpoint.host} does not respond`))).end();
+    }, this.silentMs);
+    const stop = (): void => {
+      isWaiting = false;
+      clearTimeout(timer);
+    };
+    sent.once('response', stop).once('close', stop);
+  }
+}
+
+function open(url: URL, options: RequestOptions, onResponse: (answer: IncomingMessage) => void): ClientRequest {
+  return (url.protocol === 'https:' ? requestHttps : requestHttp)(url, options, onResponse);
 }
 
 const isUnsent = (error: unknown): boolean =>

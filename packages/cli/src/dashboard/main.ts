@@ -37,7 +37,9 @@ export function runDashboard(args: readonly string[], program: Program): Promise
 async function serve({ program, flags }: Invocation): Promise<void> {
   const dashboard = await loadDashboard();
   if (dashboard === undefined) throw new ExitError(exitCodes.failure, 'this program does not contain the dashboard');
-  const forwarder = new Forwarder(flags.list('endpoints').map(urlOf), tlsOf(flags));
+  const scheme = flags.isSet('cacert') || flags.isSet('cert') ? 'https' : 'http';
+  const endpoints = flags.list('endpoints').map((endpoint) => urlOf(endpoint, scheme));
+  const forwarder = new Forwarder(endpoints, tlsOf(flags));
   const [, host = '', port = ''] = /^(.*):(\d+)$/.exec(flags.text('listen-addr')) ?? [];
   if (port === '') throw new ExitError(exitCodes.badArguments, '--listen-addr must have the form host:port');
   const server = createServer((request, response) => handle(dashboard, forwarder, request, response));
@@ -73,10 +75,10 @@ function headerOf({ headers }: IncomingMessage, name: string): string | undefine
   return Array.isArray(value) ? value[0] : value;
 }
 
-function urlOf(endpoint: string): URL {
+function urlOf(endpoint: string, defaultScheme: string): URL {
   const address = endpointAddress(endpoint);
   if (address === undefined) throw new ExitError(exitCodes.badArguments, endpointProblem(endpoint));
-  return new URL(`${/^\W*https:/i.test(endpoint) ? 'https' : 'http'}://${address}`);
+  return new URL(`${/^\W*(https?):/i.exec(endpoint)?.[1] ?? defaultScheme}://${address}`);
 }
 
 function tlsOf(flags: FlagValues): object {
