@@ -32,12 +32,13 @@ const options =
 /** A CommonJS script cannot wait for the command, as packages/cli/src/main.ts does. */
 const entryPoint = `
 import { basename } from 'node:path';
+import { ownArguments } from './packages/cli/src/command-line/words.ts';
 import { endOnSignals } from './packages/cli/src/end-on-signals.ts';
 import { run } from './packages/cli/src/run.ts';
 endOnSignals();
 // Under the names of etcd's tools, which are links to the file, it is that tool.
 const name = basename(process.argv0);
-run(name === 'etcdctl' || name === 'etcdutl' ? [name, ...process.argv.slice(2)] : process.argv.slice(2));`;
+run(name === 'etcdctl' || name === 'etcdutl' ? [name, ...ownArguments()] : ownArguments());`;
 
 /** @type {import('esbuild').Plugin} */
 const embeddedWorker = {

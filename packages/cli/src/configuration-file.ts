@@ -13,6 +13,7 @@ import {
   type YAMLError,
 } from 'yaml';
 import { systemErrorText } from './system-error.ts';
+import { encodingOf } from './text-encoding.ts';
 
 /** The file is parsed, but not yet converted to settings. */
 export interface ConfigurationFile {
@@ -74,12 +75,6 @@ function refuseComment(line: number): never {
 
 function refuseEncoding(line: number): never {
   refuse('invalid UTF-8', line, 'save the file as UTF-8');
-}
-
-/** Returns the encoding of the byte order mark, or UTF-8 if there is none. */
-function encodingOf([first, second]: Buffer): 'utf-8' | 'utf-16le' | 'utf-16be' {
-  if (first === 0xff && second === 0xfe) return 'utf-16le';
-  return first === 0xfe && second === 0xff ? 'utf-16be' : 'utf-8';
 }
 
 function decode(bytes: Buffer, encoding: string): string {

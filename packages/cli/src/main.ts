@@ -1,4 +1,5 @@
 #!/usr/bin/env -S node --max-semi-space-size=32 --initial-old-space-size=128
+import { ownArguments } from './command-line/words.ts';
 import { useCompileCache } from './compile-cache.ts';
 import { endOnSignals } from './end-on-signals.ts';
 import { run } from './run.ts';
@@ -6,4 +7,4 @@ import { run } from './run.ts';
 // Signals must work before a command serves. Loading a command takes time, and a member may wait for a quorum.
 endOnSignals();
 useCompileCache();
-await run(process.argv.slice(2));
+await run(ownArguments());

@@ -7,6 +7,8 @@ export interface Program {
   readonly stdout: Writable & { readonly isTTY?: boolean; readonly columns?: number };
   readonly stderr: Writable & { readonly isTTY?: boolean; readonly columns?: number };
   readonly env: NodeJS.ProcessEnv;
+  /** `stdout` is a terminal, even if a program may read it, as with `kubectl exec -it`. It must get no control characters of users. */
+  readonly hasTerminal?: boolean;
 }
 
 /** The command line, after its flags have been read. */

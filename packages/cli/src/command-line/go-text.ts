@@ -1,3 +1,6 @@
+import { isUtf8 } from 'node:buffer';
+import { bytesOf } from './words.ts';
+
 const escapes: Readonly<Record<string, string>> = {
   '\x07': '\\a',
   '\b': '\\b',
@@ -49,11 +52,8 @@ function decodeCharacter(bytes: Uint8Array, start: number): { text: string; leng
   const first = bytes[start] as number;
   const length = first < 0x80 ? 1 : first < 0xe0 ? 2 : first < 0xf0 ? 3 : 4;
   if (start + length > bytes.length) return undefined;
-  try {
-    return { text: decoder.decode(bytes.subarray(start, start + length)), length };
-  } catch {
-    return undefined;
-  }
+  const character = bytes.subarray(start, start + length);
+  return isUtf8(character) ? { text: decoder.decode(character), length } : undefined;
 }
 
 const unescaped = new Map(Object.entries(escapes).map(([character, escaped]) => [escaped.slice(1), character]));
@@ -72,7 +72,7 @@ export function goUnquote(source: string): { readonly value: Buffer; readonly re
     if (byte !== undefined) parts.push(Buffer.from([Number.parseInt(byte, 16)]));
     else if (octal !== undefined) parts.push(Buffer.from([Number.parseInt(octal, 8)]));
     else if (letter !== undefined) parts.push(Buffer.from(unescaped.get(letter) as string));
-    else if (short === undefined && long === undefined) parts.push(Buffer.from(text));
+    else if (short === undefined && long === undefined) parts.push(bytesOf(text));
     else parts.push(Buffer.from(String.fromCodePoint(Number.parseInt(short ?? (long as string), 16))));
   }
   return { value: Buffer.concat(parts), rest: source.slice(match[0].length) };

@@ -36,10 +36,10 @@ export function readFormat(flags: FlagValues): Format {
 }
 
 /** Prints a result. @throws ExitError if it has no such format */
-export function print({ stdout }: Program, format: Format, rendering: Rendering): void {
+export function print({ stdout, hasTerminal }: Program, format: Format, rendering: Rendering): void {
   const output = render(format, rendering);
   // Nobody can read protobuf, so a program wants it.
-  stdout.write(stdout.isTTY === true && format !== 'protobuf' ? terminalText(output) : output);
+  stdout.write(hasTerminal === true && format !== 'protobuf' ? terminalText(output) : output);
 }
 
 /** Returns text without the characters that a terminal would obey. Lines and tabs stay. */

@@ -10,8 +10,19 @@ export function ownProgram(): Program {
     if (error.code !== 'EPIPE') throw error;
     process.exit(brokenPipeCode);
   });
+  const hasTerminal = process.stdout.isTTY === true;
   for (const stream of [process.stdout, process.stderr]) {
     if (stream.isTTY && !isReadByPerson(stream)) Object.defineProperty(stream, 'isTTY', { value: false });
   }
-  return process;
+  const { stdout, stderr, env } = process;
+  return {
+    // Node.js opens the input at its first use, which takes time.
+    get stdin() {
+      return process.stdin;
+    },
+    stdout,
+    stderr,
+    env,
+    hasTerminal,
+  };
 }

@@ -4,6 +4,8 @@ import type { Program } from './command.ts';
 const intervalMs = 200;
 const clearLine = '\r\x1b[K';
 
+export const keyCount = (count: number): string => `${count} keys`;
+
 /** Shows a person at a terminal how far long work has come, in one line. Elsewhere it writes nothing. */
 export class Progress {
   private readonly output: Program['stderr'];
@@ -25,11 +27,30 @@ export class Progress {
     const nowMs = performance.now();
     if (this.output.isTTY !== true || nowMs - this.lastMs < intervalMs) return;
     this.lastMs = nowMs;
-    this.isShown = true;
     const rate = done / Math.max(0.001, (nowMs - this.startMs) / 1000);
     const share =
       total === undefined || total === 0 ? '' : ` of ${this.shown(total)} (${Math.floor((100 * done) / total)}%)`;
-    this.output.write(`${clearLine}${this.title}: ${this.shown(done)}${share}, ${this.shown(Math.round(rate))}/s`);
+    this.show(`${this.shown(done)}${share}, ${this.shown(Math.round(rate))}/s`);
+  }
+
+  /** Shows the time that has passed until a task ends, for work of a server that reports no progress. */
+  async during<Result>(task: Promise<Result>): Promise<Result> {
+    if (this.output.isTTY !== true) return task;
+    const timer = setInterval(
+      () => this.show(`${((performance.now() - this.startMs) / 1000).toFixed(1)} s`),
+      intervalMs,
+    );
+    try {
+      return await task;
+    } finally {
+      clearInterval(timer);
+      this.end();
+    }
+  }
+
+  private show(text: string): void {
+    this.isShown = true;
+    this.output.write(`${clearLine}${this.title}: ${text}`);
   }
 
   /** Removes the line. */

@@ -5,7 +5,7 @@ import { connectionSettings } from './connection-settings.ts';
 
 test('an attempt to connect takes as long as --dial-timeout says, and any time if it is zero', async () => {
   const timeoutFor = async (ms: number) => {
-    const flags = { durationMs: () => ms, text: () => '', list: () => ['a:1'], isOn: () => true };
+    const flags = { durationMs: () => ms, integer: () => 0, text: () => '', list: () => ['a:1'], isOn: () => true };
     const { options } = await connectionSettings({ flags, program: {} } as unknown as Invocation);
     return options.connectTimeoutMs ?? 0;
   };

@@ -1,6 +1,6 @@
 import { silentLogger } from '@quorate/base';
 import type { ConnectOptions, Credentials, TlsOptions } from '@quorate/client';
-import type { Invocation, Program } from '../command-line/command.ts';
+import { ExitError, exitCodes, type Invocation, type Program } from '../command-line/command.ts';
 import type { FlagValues } from '../command-line/flag.ts';
 import { askPassword, passwordFromFile } from './password.ts';
 
@@ -14,20 +14,31 @@ export interface ConnectionSettings {
 export const noTimeoutMs = 2 ** 31 - 1;
 
 /** Reads the settings of the connection from the flags. It may ask for a password. */
-export async function connectionSettings({ program, flags }: Invocation): Promise<ConnectionSettings> {
+export async function connectionSettings(invocation: Invocation): Promise<ConnectionSettings> {
+  const { program, flags } = invocation;
   const discovered = await discoveredEndpoints(program, flags);
   const endpoints = discovered.length > 0 ? discovered : flags.list('endpoints').map((endpoint) => endpoint.trim());
-  const credentials = await credentialsOf(program, flags);
+  const token = flags.text('auth-jwt-token');
+  const credentials = token === '' ? await credentialsOf(invocation, '') : { token };
   const tls = await tlsOptions(flags, endpoints);
   return {
     endpoints: endpoints.filter((endpoint) => endpoint !== ''),
     options: {
       keepaliveMs: Math.max(1_000, flags.durationMs('keepalive-time')),
       connectTimeoutMs: flags.durationMs('dial-timeout') || noTimeoutMs,
+      responseBytesMax: responseBytesMax(flags),
       ...(tls === undefined ? {} : { tls }),
       ...(credentials === undefined ? {} : { credentials }),
     },
   };
+}
+
+function responseBytesMax(flags: FlagValues): number | undefined {
+  const [sent, received] = [flags.integer('max-request-bytes'), flags.integer('max-recv-bytes')];
+  if (received <= 0) return undefined;
+  if (sent <= received) return received;
+  const problem = `gRPC message recv limit (${received} bytes) must be greater than send limit (${sent} bytes)`;
+  throw new ExitError(exitCodes.badConnection, problem);
 }
 
 async function tlsOptions(flags: FlagValues, endpoints: readonly string[]): Promise<TlsOptions | undefined> {
@@ -51,16 +62,18 @@ async function systemAuthorities(): Promise<Uint8Array | undefined> {
   return readSystemAuthorities();
 }
 
-async function credentialsOf(program: Program, flags: FlagValues): Promise<Credentials | undefined> {
-  const token = flags.text('auth-jwt-token');
-  if (token !== '') return { token };
-  const user = flags.text('user');
+/** Reads the user of the cluster, or that of the destination. It asks for a password that no flag has. */
+export async function credentialsOf(
+  { program, flags }: Invocation,
+  prefix: '' | 'dest-',
+): Promise<Credentials | undefined> {
+  const user = flags.text(`${prefix}user`);
   if (user === '') return undefined;
-  const password = flags.text('password') || passwordFromFile(flags.text('password-file'));
+  const password = flags.text(`${prefix}password`) || passwordFromFile(flags.text(`${prefix}password-file`));
   if (password !== '') return { user, password };
   const [, name, written] = /^([^:]*):(.*)$/s.exec(user) ?? [];
   if (name !== undefined && written !== undefined) return { user: name, password: written };
-  return { user, password: await askPassword(program, 'Password: ') };
+  return { user, password: await askPassword(program, prefix === '' ? 'Password: ' : 'Destination Password: ') };
 }
 
 async function discoveredEndpoints({ stderr }: Program, flags: FlagValues): Promise<string[]> {
@@ -69,7 +82,9 @@ async function discoveredEndpoints({ stderr }: Program, flags: FlagValues): Prom
   const { discoverServers } = await import('../discover-servers.ts');
   const discoverySuffix = flags.text('discovery-srv-name');
   const options = { discoveryDomain, discoverySuffix, acceptsInsecure: true, trustedCaFile: '' };
-  const servers = await discoverServers(silentLogger, options);
+  const servers = await discoverServers(silentLogger, options).catch((error: Error) => {
+    throw new ExitError(exitCodes.failure, error.message);
+  });
   const urls = servers.map(({ host, port, isSecure }) => `${isSecure === true ? 'https' : 'http'}://${host}:${port}`);
   if (flags.isOn('insecure-discovery')) return urls;
   for (const url of urls) {

@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, before, test } from 'node:test';
@@ -64,9 +64,18 @@ test('a transaction is read from the input', async () => {
   assert.equal(await output(['txn'], { input }), 'FAILURE\n\n1\n');
 });
 
+test('a transaction writes bytes that are not UTF-8, escaped or not', async () => {
+  await output(['txn'], { input: Buffer.from('\nput "raw/\\xff" \xe4\xc3\xa4\n\n\n', 'latin1') });
+  await output(['put', 'raw/a', '💀']);
+  assert.equal(
+    await output(['export', 'raw/']),
+    '{"key":"raw/a","value":"💀"}\n{"keyBase64":"cmF3L/8=","valueBase64":"5MOk"}\n',
+  );
+});
+
 test('exported keys are the same after the import, whatever their bytes are', async () => {
   await output(['put', 'export/text', 'süß "quoted"\r\n']);
-  await output(['txn'], { input: '\nput "export/bytes" "x"\n\n\n' });
+  await output(['txn'], { input: '\nput "export/\\xfe" "\\xff"\n\n\n' });
   const lease = /lease (\w+) /.exec(await output(['lease', 'grant', '100']))?.[1] ?? '';
   await output(['put', 'export/lease', 'v', `--lease=${lease}`]);
   for (const format of ['json', 'yaml']) {
@@ -90,6 +99,8 @@ const files: readonly (readonly [string, string | Uint8Array])[] = [
     '\uFEFF{"key":"file/a","value":"1"}\r\n\r\n{"key":"file/b","value":"2"}\r\n',
   ],
   ['JSON Lines in UTF-16', Buffer.from('\uFEFF{"key":"file/a","value":"1"}\n{"key":"file/b","value":"2"}', 'utf16le')],
+  ['JSON Lines with carriage returns', '{"key":"file/a","value":"1"}\r{"key":"file/b","value":"2"}\r'],
+  ['YAML with carriage returns', '- key: file/a\r  value: "1"\r- key: file/b\r  value: "2"\r'],
   ['a JSON list', ' [ {"key":"file/a","value":"1"},\n {"value":"2","key":"file/b"} ]'],
   ['a YAML list', '# two keys\n- key: file/a\n  value: "1"\n- {key: file/b, valueBase64: Mg==}\n'],
 ];
@@ -110,7 +121,9 @@ const wrongFiles: readonly (readonly [string, string])[] = [
   ['- key: a\n  value: 5', 'entry 1: the value must be text; write "5" with its quotes'],
   ['{"key":"","value":"1"}', 'line 1: the key is empty'],
   ['{"key":"a"}', 'line 1: it needs either value or valueBase64'],
-  ['nothing', 'the file must contain a list of keys'],
+  ['- key: a\n  value:', 'entry 1: the value must be text; write "" with its quotes'],
+  ['{"key":"a","value":{"b":1}}', 'line 1: the value must be text; write "{\\"b\\":1}" with its quotes'],
+  ['nothing', 'the file must contain a list of keys, or one JSON object in each line and no comments'],
 ];
 
 for (const [input, problem] of wrongFiles) {
@@ -118,6 +131,58 @@ for (const [input, problem] of wrongFiles) {
     assert.deepEqual(await ctl(['import'], { input }), { code: 3, stdout: '', stderr: `Error: ${problem}\n` });
   });
 }
+
+const manyKeys = (prefix: string, count: number, value: string): string =>
+  Array.from({ length: count }, (_, i) => `${JSON.stringify({ key: `${prefix}${10_000 + i}`, value })}\n`).join('');
+
+test('import reads a long file to its end, and ls lists all of its keys', async () => {
+  const input = manyKeys('long/', 3_000, 'süß €'.repeat(10));
+  assert.equal(await output(['import'], { input }), 'created: 3000, changed: 0, unchanged: 0\n');
+  assert.equal(await output(['export', 'long/']), input);
+  for (const name of ['long.jsonl', 'long.yaml']) {
+    const file = join(directory, name);
+    await ctl(['export', 'long/', '-o', file]);
+    assert.equal(await output(['import', file]), 'created: 0, changed: 0, unchanged: 3000\n');
+  }
+  assert.equal((await output(['ls', 'long/'])).split('\n').length, 3_001);
+  assert.equal(await output(['ls', 'lon', '--depth=1']), 'g/  3000 keys\n');
+});
+
+test('import tells how many keys it has written before a mistake, and names a missing file', async () => {
+  const { stderr } = await ctl(['import'], { input: `${manyKeys('half/', 200, '')}{}` });
+  assert.match(stderr, /^128 keys were written before the error\nError: line 201: /);
+  assert.match((await ctl(['import', join(directory, 'missing')])).stderr, /^Error: ENOENT.*missing/);
+});
+
+test('copy keeps to the limits of the destination', async (t) => {
+  const strict = await startQuorate({ inMemory: true, flags: { 'max-txn-ops': 100, 'max-request-bytes': 30_000 } });
+  t.after(() => strict.stop());
+  await output(['import'], { input: manyKeys('limits/', 150, 'x'.repeat(7_000)) });
+  const destination = `--dest-endpoints=${strict.clientUrls[0]}`;
+  assert.equal(await output(['copy', 'limits/', destination]), 'created: 150, changed: 0, unchanged: 0\n');
+  assert.equal(await output(['diff', 'limits/', destination]), '');
+});
+
+test('an export that fails leaves the earlier file', async () => {
+  const file = join(directory, 'earlier.jsonl');
+  writeFileSync(file, 'earlier');
+  assert.equal((await ctl(['export', '--rev=99999999', '-o', file])).code, 1);
+  assert.deepEqual([readFileSync(file, 'utf8'), existsSync(`${file}.part`)], ['earlier', false]);
+  assert.match((await ctl(['export', '-o', join(directory, 'no/folder')])).stderr, /^Error: ENOENT/);
+});
+
+test('a person sees sizes, rates and a verdict, unless a format is chosen', async () => {
+  const isTerminal = true;
+  for (const command of [['defrag'], ['endpoint', 'hashkv']]) {
+    assert.match((await ctl(command, { isTerminal })).stderr, /, [\d.]+ \w?B: [\d.]+ \w?B\/s\n$/);
+  }
+  assert.match(await output(['endpoint', 'status'], { isTerminal }), /Nothing needs attention/);
+  assert.match(await output(['endpoint', 'status', '-w', 'table'], { isTerminal }), /┘\n$/);
+  const { stdout } = await ctl(['endpoint', 'status', '--endpoints=127.0.0.1:1', '--command-timeout=1s'], {
+    isTerminal,
+  });
+  assert.match(stdout, /127.0.0.1:1 has sent no status[^\n]*\n$/);
+});
 
 test('copy and diff work between prefixes and revisions', async () => {
   await output(['put', 'left/a', '1']);
@@ -156,6 +221,12 @@ test('history shows deletions, and tells what is compacted', async () => {
   const rest = await ctl(['history', 'past']);
   assert.equal(rest.stderr, `Revisions before ${revision} are compacted.\n`);
   assert.equal(rest.stdout, whole.split('\n').slice(2).join('\n'));
+  await output(['put', 'later', '']);
+  await output(['compaction', String(revision + 2)]);
+  assert.equal((await ctl(['history', 'past'])).stdout, `revision ${revision + 1}: version 1, "three"\n`);
+  await output(['del', 'past']);
+  assert.match((await ctl(['history', 'past'])).stdout, /"three"\nrevision \d+: deleted\n$/);
+  assert.equal((await ctl(['history', 'never'])).code, 1);
 });
 
 test('a snapshot has its name only when it is complete', async () => {
@@ -187,5 +258,16 @@ test('a password comes from a file or a question, and is not part of the command
   assert.equal(await output([...known, 'put', 'safe', '1']), 'OK\n');
   assert.equal(await output(['--user=root', 'get', 'safe'], { input: 'secret\n' }), 'Password: \nsafe\n1\n');
   assert.equal((await ctl(['--user=root:wrong', 'get', 'safe'])).code, 2);
+  writeFileSync(file, '\uFEFFsecret\r\n', 'utf16le');
   await output([...known, 'auth', 'disable']);
+});
+
+test('a person is told which permission is missing', async () => {
+  for (const line of ['user add ann:a', 'role add web', 'user grant-role ann web', 'auth enable'])
+    await output(line.split(' '));
+  const hint = async (...args: string[]) => (await ctl(['--user=ann:a', ...args], { isTerminal: true })).stderr;
+  assert.match(await hint('get', 'app/', '--prefix'), /\(web\).*: role grant-permission web read app\/ --prefix\n$/);
+  assert.match(await hint('put', 'a;b', '1'), /: role grant-permission web readwrite 'a;b'\n$/);
+  assert.match(await hint('user', 'list'), /: user grant-role ann root\n$/);
+  await output(['--user=root:secret', 'auth', 'disable']);
 });

@@ -15,7 +15,12 @@ export const globalFlags: readonly Flag[] = [
     default: '2s',
     meaning: 'the time after which an idle connection is checked',
   },
-  { name: 'keepalive-timeout', kind: 'duration', default: '6s', meaning: 'how long such a check may take' },
+  {
+    name: 'keepalive-timeout',
+    kind: 'duration',
+    default: '6s',
+    meaning: 'has no effect: a member that does not respond to the check is replaced as soon as another one does',
+  },
   { name: 'max-request-bytes', kind: 'int', meaning: 'the largest request to send; 0 means 2 MiB' },
   { name: 'max-recv-bytes', kind: 'int', meaning: 'the largest response to accept; 0 means 2 GiB' },
   {

@@ -1,14 +1,14 @@
 import { readFileSync } from 'node:fs';
 import type { ReadStream } from 'node:tty';
 import { ExitError, exitCodes, type Program } from '../command-line/command.ts';
+import { encodingOf } from '../text-encoding.ts';
 
 /** Returns the first line of a file, or an empty text without a file. */
 export function passwordFromFile(path: string): string {
   if (path === '') return '';
   try {
-    return readFileSync(path, 'utf8')
-      .replace(/^\uFEFF/, '')
-      .replace(/\r?\n.*$/s, '');
+    const bytes = readFileSync(path);
+    return new TextDecoder(encodingOf(bytes), { fatal: true }).decode(bytes).replace(/[\r\n].*$/s, '');
   } catch (error) {
     throw new ExitError(exitCodes.badArguments, `cannot read the password: ${(error as Error).message}`);
   }
@@ -22,9 +22,10 @@ const backspaces = ['\b', '\x7f'];
 export async function askPassword({ stdin, stdout, stderr }: Program, prompt: string): Promise<string> {
   // The question must be seen when the output goes to a file.
   const output = stdin.isTTY === true && stdout.isTTY !== true ? stderr : stdout;
-  output.write(prompt);
   const terminal = stdin.isTTY === true ? (stdin as unknown as ReadStream) : undefined;
+  // The echo ends before the question, because the answer may come at once.
   terminal?.setRawMode(true);
+  output.write(prompt);
   try {
     return await readLine(stdin, terminal !== undefined);
   } finally {
@@ -41,7 +42,8 @@ async function readLine(stdin: Program['stdin'], isRaw: boolean): Promise<string
     const characters = [...(chunk as string)];
     for (const [index, character] of characters.entries()) {
       if (character === '\n' || character === '\r' || (isRaw && character === endOfInput)) {
-        const rest = characters.slice(index + 1).join('');
+        const endLength = character === '\r' && characters[index + 1] === '\n' ? 2 : 1;
+        const rest = characters.slice(index + endLength).join('');
         if (rest !== '') stdin.unshift(rest);
         return line;
       }

@@ -1,5 +1,5 @@
 import { GrpcStatus, type Method, services } from '@quorate/api';
-import { type CallPolicy, type Client, callPolicies, connect, EtcdError } from '@quorate/client';
+import { type CallPolicy, type Client, callPolicies, connect, EtcdError, PermissionDeniedError } from '@quorate/client';
 import { ExitError, exitCodes, type Invocation, type Program } from '../command-line/command.ts';
 import type { FlagValues } from '../command-line/flag.ts';
 import { type Format, print, type Rendering, readFormat } from '../command-line/output.ts';
@@ -8,6 +8,7 @@ import { type ConnectionSettings, connectionSettings } from './connection-settin
 import { addEnvironment } from './environment.ts';
 import { globalFlags } from './global-flags.ts';
 import { writeLog } from './log.ts';
+import { permissionHint } from './permission-hint.ts';
 
 /** Options of a call. */
 export interface SessionCallOptions {
@@ -17,6 +18,8 @@ export interface SessionCallOptions {
   readonly exitCode?: number;
   /** Puts the error into a sentence. */
   readonly describe?: (problem: string) => string;
+  /** Returns true for errors that the caller handles, which are not logged. */
+  readonly isExpected?: (error: unknown) => boolean;
 }
 
 /** A person or a script decides what to do about an error of the server. */
@@ -79,9 +82,15 @@ export class Session {
     options: SessionCallOptions = {},
   ): Promise<Response> {
     try {
-      return await this.tryCall(this.client, method, request, options.timeoutMs);
+      return await this.tryCall(this.client, method, request, options);
     } catch (error) {
-      throw this.failure(error, options);
+      if (!(error instanceof PermissionDeniedError) || this.program.stderr.isTTY !== true)
+        throw this.failure(error, options);
+      throw this.failure(
+        error,
+        options,
+        await permissionHint(this.client, this.settings.options, method.path, request),
+      );
     }
   }
 
@@ -90,14 +99,14 @@ export class Session {
     client: Client,
     method: Method<Request, Response>,
     request: Request,
-    timeoutMs = this.timeoutMs,
+    { timeoutMs = this.timeoutMs, isExpected }: SessionCallOptions = {},
   ): Promise<Response> {
     const bytes = method.request.byteLength(request);
     const bytesMax = this.flags.integer('max-request-bytes') || sendBytesDefault;
     if (bytes > bytesMax) {
       const problem = `trying to send message larger than max (${bytes} vs. ${bytesMax})`;
       const error = new EtcdError(problem, { code: GrpcStatus.ResourceExhausted });
-      this.logFailure(client, method.path, describeFailure(error));
+      if (!isExpected?.(error)) this.logFailure(client, method.path, describeFailure(error));
       throw error;
     }
     const isRead = readMethods.has(method.path);
@@ -113,7 +122,7 @@ export class Session {
         const failure = describeFailure(error);
         const canWait = failure.isUnreachable && performance.now() + pauseMs < endMs;
         if (!canWait) {
-          this.logFailure(client, method.path, failure);
+          if (!isExpected?.(error)) this.logFailure(client, method.path, failure);
           throw error;
         }
         await new Promise((resolve) => setTimeout(resolve, pauseMs));
@@ -122,9 +131,14 @@ export class Session {
   }
 
   /** Returns the error with which the program ends, with a hint for a person at a terminal. */
-  failure(error: unknown, { exitCode = exitCodes.failure, describe }: SessionCallOptions = {}): ExitError {
+  failure(
+    error: unknown,
+    { exitCode = exitCodes.failure, describe }: SessionCallOptions = {},
+    advice?: string,
+  ): ExitError {
     if (error instanceof ExitError) return error;
-    const { text, hint, isLogin } = describeFailure(error);
+    const { text, hint: usualHint, isLogin } = describeFailure(error);
+    const hint = advice ?? usualHint;
     const shown = describe === undefined ? text : describe(text);
     const message = this.program.stderr.isTTY === true && hint !== undefined ? `${shown}\n${hint}` : shown;
     return new ExitError(isLogin ? exitCodes.badConnection : exitCode, message, { cause: error });
@@ -164,6 +178,8 @@ export async function withSession(
   const session = new Session(invocation, await connectionSettings(invocation));
   try {
     await run(session);
+  } catch (error) {
+    throw error instanceof EtcdError ? session.failure(error) : error;
   } finally {
     await session.close();
   }

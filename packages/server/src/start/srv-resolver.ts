@@ -24,5 +24,5 @@ export const srvResolver = {
 
 function reasonOf(error: unknown): string {
   const { code, message } = error as { code?: string; message: string };
-  return code === 'ENOTFOUND' || code === 'ENODATA' ? 'no such host' : message;
+  return code === 'ENOTFOUND' || code === 'ENODATA' || code === 'EBADNAME' ? 'no such host' : message;
 }

@@ -15,6 +15,13 @@ export interface ProgramOptions {
   readonly env?: Readonly<Record<string, string>>;
 }
 
+const chunkBytes = 4_099;
+
+/** Delivers the input in parts, as a pipe does. */
+async function* chunksOf(input: Buffer): AsyncGenerator<Buffer> {
+  for (let start = 0; start < input.length; start += chunkBytes) yield input.subarray(start, start + chunkBytes);
+}
+
 /** Runs a command in this process, with streams of its own. */
 export async function runProgram(
   run: (program: Program) => Promise<number>,
@@ -30,7 +37,13 @@ export async function runProgram(
     });
     return Object.assign(stream, { isTTY: isTerminal });
   };
-  const stdin = Readable.from(input.length === 0 ? [] : [Buffer.from(input)], { objectMode: false });
-  const code = await run({ stdin, stdout: collect('stdout'), stderr: collect('stderr'), env: { ...env } });
+  const stdin = Readable.from(chunksOf(Buffer.from(input)), { objectMode: false });
+  const code = await run({
+    stdin,
+    stdout: collect('stdout'),
+    stderr: collect('stderr'),
+    env: { ...env },
+    hasTerminal: isTerminal,
+  });
   return { code, ...texts };
 }

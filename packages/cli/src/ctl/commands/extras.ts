@@ -20,7 +20,7 @@ const destination: Flag = {
 
 type Run = (invocation: Invocation) => Promise<void>;
 const browse =
-  (name: 'ls' | 'history' | 'top'): Run =>
+  (name: 'ls' | 'top'): Run =>
   async (invocation) =>
     (await import('../run/browse.ts'))[name](invocation);
 const compare =
@@ -43,7 +43,7 @@ export const extraCommands: readonly Command[] = [
     usage: '<key>',
     summary: 'Prints all changes of a key that are not compacted',
     group,
-    run: browse('history'),
+    run: async (invocation) => (await import('../run/history.ts')).history(invocation),
   },
   {
     name: 'top',

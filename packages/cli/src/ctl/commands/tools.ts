@@ -47,6 +47,7 @@ export const destinationFlags: readonly Flag[] = [
   },
   { name: 'dest-user', kind: 'string', meaning: 'name[:password] of the user at the destination' },
   { name: 'dest-password', kind: 'string', meaning: 'the password at the destination' },
+  { name: 'dest-password-file', kind: 'string', meaning: 'the file with the password at the destination' },
 ];
 
 /** The commands for locks and elections, and the tools. */

@@ -12,15 +12,18 @@ const quotaShareMin = 0.8;
 const unusedBytesMin = 100 * 1024 * 1024;
 const unusedShareMin = 0.5;
 
-/** Tells a person in a few sentences who leads, and what needs attention. */
-export function verdict(answers: readonly Status[]): string[] {
+/** Tells a person in a few sentences who leads, and what needs attention. @param failed the endpoints without a status */
+export function verdict(answers: readonly Status[], failed: readonly string[] = []): string[] {
   const [first] = answers;
   if (first === undefined) return ['No endpoint has answered.'];
   const leader = answers.find(
     ({ response }) => response.leader !== 0n && response.leader === response.header?.memberId,
   );
   const problems = answers.flatMap((answer) => problemsOf(answer, leader));
-  return [leadership(first, leader), ...(problems.length === 0 ? ['Nothing needs attention.'] : problems)];
+  for (const endpoint of failed)
+    problems.push(`${endpoint} has sent no status: check that its member runs and can be reached.`);
+  const isWell = problems.length === 0 && first.response.leader !== 0n;
+  return [leadership(first, leader), ...(isWell ? ['Nothing needs attention.'] : problems)];
 }
 
 function leadership({ response }: Status, leader: Status | undefined): string {
@@ -33,6 +36,7 @@ function problemsOf({ endpoint, response }: Status, leader: Status | undefined):
   const problems: string[] = [];
   const { dbSize, dbSizeInUse, dbSizeQuota, errors } = response;
   const lag = (leader?.response.raftAppliedIndex ?? 0) - response.raftAppliedIndex;
+  if (leader !== undefined && response.leader === 0n) problems.push(`${endpoint} has no contact with the leader.`);
   if (lag >= lagMin) problems.push(`${endpoint} is ${lag} entries behind the leader.`);
   if (errors.some((text) => text.includes('NOSPACE'))) {
     problems.push(`${endpoint} accepts no writes (NOSPACE): run compaction and defrag --cluster, then alarm disarm.`);

@@ -59,14 +59,14 @@ class Writer {
     this.value = Buffer.alloc(valueBytes);
   }
 
-  /** Fails if there are keys already, because they will be deleted. */
-  async checkPrefix(): Promise<void> {
+  /** Fails if there are keys already, because they will be deleted. @param quote differs between the checks of etcdctl */
+  async checkPrefix(quote: string): Promise<void> {
     const request = Range.request.create({ key: this.prefix, rangeEnd: prefixRangeEnd(this.prefix), limit: 1 });
     if ((await this.session.call(Range, request)).kvs.length === 0) return;
     const text = this.prefix.toString();
     throw new ExitError(
       exitCodes.invalidInput,
-      `prefix ${JSON.stringify(text)} has keys. Delete with 'etcdctl del --prefix ${text}' first`,
+      `prefix ${JSON.stringify(text)} has keys. Delete with ${quote}etcdctl del --prefix ${text}${quote} first`,
     );
   }
 
@@ -107,7 +107,7 @@ class Writer {
     if (!flags.isOn('auto-defrag')) return;
     for (const endpoint of session.endpoints) {
       program.stdout.write(`Defragmenting ${JSON.stringify(endpoint)}\n`);
-      await session.tryCall(session.connect([endpoint]), Defragment, {}, cleanupMs);
+      await session.tryCall(session.connect([endpoint]), Defragment, {}, { timeoutMs: cleanupMs });
       program.stdout.write(`Defragmented ${JSON.stringify(endpoint)}\n`);
     }
   }
@@ -130,7 +130,7 @@ export async function perf(invocation: Invocation): Promise<void> {
   await withSession(invocation, async (session) => {
     const { stdout, stderr } = session.program;
     const writer = new Writer(session, load.clients, 256, 1024);
-    await writer.checkPrefix();
+    await writer.checkPrefix("'");
     const progress = new Progress(stderr, 'check perf', String);
     const startMs = performance.now();
     const endMs = startMs + perfSeconds * 1000;
@@ -186,7 +186,7 @@ export async function datascale(invocation: Invocation): Promise<void> {
   await withSession(invocation, async (session) => {
     const { stdout, stderr } = session.program;
     const writer = new Writer(session, load.clients, 512, 512);
-    await writer.checkPrefix();
+    await writer.checkPrefix('');
     const before = await residentBytes(session, 'before');
     stdout.write(
       `Start data scale check for work load [${load.writes} key-value pairs, 1024 bytes per key-value, ${load.clients} concurrent clients].\n`,

@@ -1,7 +1,7 @@
 import { bytes, type Client, type KeyValue } from '@quorate/client';
 import { exitCodes, type Invocation, SilentExit } from '../../command-line/command.ts';
 import { goQuote } from '../../command-line/go-text.ts';
-import { Progress } from '../../command-line/progress.ts';
+import { keyCount, Progress } from '../../command-line/progress.ts';
 import { badArguments } from '../arguments.ts';
 import { connectDestination } from '../destination.ts';
 import { type Session, withSession } from '../session.ts';
@@ -94,16 +94,22 @@ export async function copy(invocation: Invocation): Promise<void> {
   const isDryRun = flags.isOn('dry-run');
   await withSides(invocation, async (session, from, to) => {
     const writer = new BatchWriter(session, to.client, isDryRun);
-    const progress = new Progress(program.stderr, 'copy', (count) => `${count} keys`);
+    const progress = new Progress(program.stderr, 'copy', keyCount);
     let count = 0;
-    for await (const entry of from.client
-      .withValues(bytes)
-      .range({ prefix: from.prefix }, { revision: from.revision })) {
-      const key = Buffer.concat([to.prefix, nameOf(entry).subarray(from.prefix.length)]);
-      await writer.add({ key, value: entry.value, lease: undefined });
-      progress.report(++count);
+    try {
+      for await (const entry of from.client
+        .withValues(bytes)
+        .range({ prefix: from.prefix }, { revision: from.revision })) {
+        const key = Buffer.concat([to.prefix, nameOf(entry).subarray(from.prefix.length)]);
+        await writer.add({ key, value: entry.value, lease: undefined });
+        progress.report(++count);
+      }
+      await writer.flush();
+    } catch (error) {
+      progress.end();
+      writer.reportInterruption();
+      throw error;
     }
-    await writer.flush();
     progress.end();
     program.stdout.write(summary(writer.counts, isDryRun));
   });

@@ -1,7 +1,9 @@
 import { etcdserverpb, services } from '@quorate/api';
+import { humanBytes } from '@quorate/base';
 import type { Client } from '@quorate/client';
-import { formatDuration } from '@quorate/infrastructure';
+import { formatDuration, printable } from '@quorate/infrastructure';
 import { ExitError, exitCodes, type Invocation, SilentExit } from '../../command-line/command.ts';
+import { Progress } from '../../command-line/progress.ts';
 import { describeFailure } from '../call-failure.ts';
 import {
   type Answer,
@@ -17,6 +19,7 @@ const { Status, HashKV, Alarm } = services.Maintenance.methods;
 const { Range } = services.KV.methods;
 const { MemberList } = services.Cluster.methods;
 const { AlarmType } = etcdserverpb;
+const sizeTimeoutMs = 1_000;
 
 /** The endpoints to ask: those of the flags, or with `--cluster` the client URLs of all members. */
 export async function chosenEndpoints(session: Session): Promise<readonly string[]> {
@@ -29,6 +32,24 @@ export async function chosenEndpoints(session: Session): Promise<readonly string
 /** The time since `startMs`, as Go prints it. */
 export const elapsed = (startMs: number): string =>
   formatDuration(Math.round((performance.now() - startMs) * 1e6) / 1e6);
+
+/** Runs a call in which a member reads its whole database. A person sees the size and the time meanwhile, and the rate afterwards. */
+export async function withDatabaseProgress<Result>(
+  session: Session,
+  client: Client,
+  call: () => Promise<Result>,
+): Promise<Result> {
+  const { stderr } = session.program;
+  if (stderr.isTTY !== true || session.flags.isSet('write-out')) return call();
+  const status = await client.maintenance.status({ timeoutMs: sizeTimeoutMs }).catch(() => undefined);
+  if (status === undefined) return call();
+  const title = `${printable(client.endpoints.join(','))}, ${humanBytes(status.databaseBytesInUse)}`;
+  const startMs = performance.now();
+  const result = await new Progress(stderr, title).during(call());
+  const rate = (status.databaseBytesInUse * 1000) / (performance.now() - startMs);
+  stderr.write(`${title}: ${humanBytes(Math.round(rate))}/s\n`);
+  return result;
+}
 
 export async function health(invocation: Invocation): Promise<void> {
   await withSession(invocation, async (session) => {
@@ -74,28 +95,30 @@ async function askAll<Response>(
   session: Session,
   what: string,
   ask: (client: Client) => Promise<Response>,
-): Promise<{ readonly answers: Answer<Response>[]; readonly error: unknown }> {
+): Promise<{ readonly answers: Answer<Response>[]; readonly failed: string[]; readonly error: unknown }> {
   const answers: Answer<Response>[] = [];
+  const failed: string[] = [];
   let error: unknown;
   for (const endpoint of await chosenEndpoints(session)) {
     try {
       answers.push({ endpoint, response: await ask(session.connect([endpoint])) });
     } catch (problem) {
       error = problem;
+      failed.push(endpoint);
       const { text } = describeFailure(problem);
       session.program.stderr.write(`Failed to get the ${what} of endpoint ${endpoint} (${text})\n`);
     }
   }
-  return { answers, error };
+  return { answers, failed, error };
 }
 
 export async function status(invocation: Invocation): Promise<void> {
   await withSession(invocation, async (session) => {
-    const { answers, error } = await askAll(session, 'status', (client) => session.tryCall(client, Status, {}));
+    const { answers, failed, error } = await askAll(session, 'status', (client) => session.tryCall(client, Status, {}));
     session.print(statusRendering(answers, session.isHex));
     const { stdout } = session.program;
-    if (stdout.isTTY === true && ['simple', 'table'].includes(session.format)) {
-      stdout.write(`\n${verdict(answers).join('\n')}\n`);
+    if (stdout.isTTY === true && !session.flags.isSet('write-out')) {
+      stdout.write(`\n${verdict(answers, failed).join('\n')}\n`);
     }
     if (error !== undefined) throw new SilentExit(exitCodes.failure);
   });
@@ -104,7 +127,9 @@ export async function status(invocation: Invocation): Promise<void> {
 export async function hashkv(invocation: Invocation): Promise<void> {
   const request = HashKV.request.create({ revision: invocation.flags.integer('rev') });
   await withSession(invocation, async (session) => {
-    const { answers, error } = await askAll(session, 'hash', (client) => session.tryCall(client, HashKV, request));
+    const { answers, error } = await askAll(session, 'hash', (client) =>
+      withDatabaseProgress(session, client, () => session.tryCall(client, HashKV, request)),
+    );
     session.print(hashRendering(answers, session.isHex));
     if (error !== undefined) throw session.failure(error);
   });

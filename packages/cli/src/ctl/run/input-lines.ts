@@ -1,13 +1,13 @@
 import type { Readable } from 'node:stream';
-import { StringDecoder } from 'node:string_decoder';
 import { ExitError, exitCodes } from '../../command-line/command.ts';
 import { goUnquote } from '../../command-line/go-text.ts';
+import { wordOf } from '../../command-line/words.ts';
 
 /** Reads an input line by line. */
 export class InputLines {
   private readonly input: Readable;
   private readonly chunks: AsyncIterator<Uint8Array | string>;
-  private readonly decoder = new StringDecoder('utf8');
+  /** Each character is one byte. */
   private rest = '';
 
   constructor(input: Readable) {
@@ -27,11 +27,11 @@ export class InputLines {
       if (end >= 0) {
         const line = this.rest.slice(0, end);
         this.rest = this.rest.slice(end + 1);
-        return line;
+        return wordOf(Buffer.from(line, 'latin1'));
       }
       const { done, value } = await this.chunks.next();
       if (done === true) return undefined;
-      this.rest += typeof value === 'string' ? value : this.decoder.write(Buffer.from(value));
+      this.rest += Buffer.from(value).toString('latin1');
     }
   }
 }
@@ -45,6 +45,6 @@ export function splitWords(line: string): string[] {
     if (!text.startsWith('"')) return text;
     const read = goUnquote(text);
     if (read === undefined) throw new ExitError(exitCodes.invalidInput, `invalid quoted text: ${text}`);
-    return read.value.toString();
+    return wordOf(read.value);
   });
 }

@@ -1,6 +1,7 @@
 import { etcdserverpb, type KeyRange, prefixRangeEnd, services } from '@quorate/api';
 import { ExitError, exitCodes, type Program } from '../../command-line/command.ts';
 import type { FlagValues } from '../../command-line/flag.ts';
+import { bytesOf } from '../../command-line/words.ts';
 import { badArguments, leaseId } from '../arguments.ts';
 
 /** The requests of `get`, `put` and `del`, for the commands themselves and for the lines of `txn`. */
@@ -17,8 +18,8 @@ function selectedKeys(args: readonly string[], flags: FlagValues): KeyRange {
   if (end !== undefined && (isPrefix || isFromKey)) {
     throw badArguments('too many arguments, only accept one argument when `--prefix` or `--from-key` is set');
   }
-  const key = Buffer.from(first);
-  if (!isPrefix && !isFromKey) return { key, rangeEnd: Buffer.from(end ?? '') };
+  const key = bytesOf(first);
+  if (!isPrefix && !isFromKey) return { key, rangeEnd: bytesOf(end ?? '') };
   if (key.length === 0) return { key: openEnd, rangeEnd: openEnd };
   return { key, rangeEnd: isPrefix ? prefixRangeEnd(key) : openEnd };
 }
@@ -106,8 +107,8 @@ export async function putRequest(
     throw badArguments("put command needs only 1 argument when 'ignore-value' is set");
   }
   return Put.request.create({
-    key: Buffer.from(key),
-    value: ignoreValue ? undefined : value === undefined ? await readInput(program) : Buffer.from(value),
+    key: bytesOf(key),
+    value: ignoreValue ? undefined : value === undefined ? await readInput(program) : bytesOf(value),
     lease: leaseId(flags.text('lease'), 'lease ID'),
     prevKv: flags.isOn('prev-kv'),
     ignoreValue,

@@ -31,7 +31,7 @@ async function readStream(session: Session, request: etcdserverpb.RangeRequest):
     for await (const { rangeResponse: part } of session.client.stream(RangeStream, request, { signal })) {
       if (part === undefined) continue;
       whole.header = part.header ?? whole.header;
-      whole.kvs.push(...part.kvs);
+      for (const kv of part.kvs) whole.kvs.push(kv);
       whole.more ||= part.more;
       whole.count = Math.max(whole.count, part.count);
     }

@@ -4,7 +4,7 @@ import { badArguments, parseInteger } from '../arguments.ts';
 import { describeFailure } from '../call-failure.ts';
 import { headerFields, responseRendering } from '../output/response.ts';
 import { type Session, withSession } from '../session.ts';
-import { chosenEndpoints, elapsed } from './endpoints.ts';
+import { chosenEndpoints, elapsed, withDatabaseProgress } from './endpoints.ts';
 
 const { Alarm, Defragment, MoveLeader, Downgrade, Status } = services.Maintenance.methods;
 const { AlarmAction, AlarmType, DowngradeAction } = etcdserverpb;
@@ -59,7 +59,8 @@ export async function defrag(invocation: Invocation): Promise<void> {
     for (const endpoint of await chosenEndpoints(session)) {
       const startMs = performance.now();
       try {
-        await session.tryCall(session.connect([endpoint]), Defragment, {});
+        const client = session.connect([endpoint]);
+        await withDatabaseProgress(session, client, () => session.tryCall(client, Defragment, {}));
         stdout.write(`Finished defragmenting etcd member[${endpoint}]. took ${elapsed(startMs)}\n`);
       } catch (error) {
         hasFailed = true;

@@ -1,6 +1,7 @@
 import { etcdserverpb, services } from '@quorate/api';
 import { bytes, type Client, type KeyEvent } from '@quorate/client';
 import { ExitError, exitCodes, type Invocation } from '../../command-line/command.ts';
+import { keyCount, Progress } from '../../command-line/progress.ts';
 import { badArguments } from '../arguments.ts';
 import { connectDestination } from '../destination.ts';
 import { type Session, withSession } from '../session.ts';
@@ -9,6 +10,7 @@ const { Put, Txn } = services.KV.methods;
 const { PutRequest, DeleteRangeRequest, RequestOp } = etcdserverpb;
 
 const reportMs = 30_000;
+const progressMs = 250;
 
 /** Copies the keys of one cluster to another one, and then all changes. It ends only with an error. */
 export async function makeMirror(invocation: Invocation): Promise<void> {
@@ -21,13 +23,20 @@ export async function makeMirror(invocation: Invocation): Promise<void> {
   const target = await connectDestination(invocation, destination);
   await withSession(invocation, async (session) => {
     const copier = new Copier(session, target);
-    const timer = setInterval(() => program.stdout.write(`${copier.total}\n`), reportMs);
+    const progress = new Progress(program.stderr, 'mirror', keyCount);
+    const progressTimer = setInterval(() => progress.report(copier.total), progressMs);
+    const timer = setInterval(() => {
+      progress.end();
+      program.stdout.write(`${copier.total}\n`);
+    }, reportMs);
     try {
       await copier.run();
     } catch (error) {
       throw session.failure(error);
     } finally {
       clearInterval(timer);
+      clearInterval(progressTimer);
+      progress.end();
       await target.close();
     }
   });

@@ -54,7 +54,8 @@ async function copySnapshot(session: Session, file: FileHandle, signal: AbortSig
   let end = Buffer.alloc(0);
   try {
     for await (const chunk of snapshot) {
-      await file.write(chunk);
+      // On a full disk, `write` may write a part without an error.
+      await file.writeFile(chunk);
       size += chunk.length;
       // The checksum covers all but the last bytes.
       const known = Buffer.concat([end, chunk]);

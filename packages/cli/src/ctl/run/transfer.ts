@@ -1,18 +1,19 @@
-import { createReadStream, createWriteStream } from 'node:fs';
-import type { Readable } from 'node:stream';
-import { finished } from 'node:stream/promises';
+import { createReadStream } from 'node:fs';
+import { pipeline } from 'node:stream/promises';
 import { services } from '@quorate/api';
 import { bytes, type KeyValue } from '@quorate/client';
 import { ExitError, exitCodes, type Invocation } from '../../command-line/command.ts';
-import { LineWriter } from '../../command-line/line-writer.ts';
-import { Progress } from '../../command-line/progress.ts';
+import { terminalText } from '../../command-line/output.ts';
+import { keyCount, Progress } from '../../command-line/progress.ts';
 import { badArguments } from '../arguments.ts';
 import { type Session, withSession } from '../session.ts';
 import { BatchWriter, summary } from '../transfer/batch-writer.ts';
 import { type FileFormat, readRecords, recordWriter } from '../transfer/formats.ts';
+import { writeOutputFile } from '../transfer/output-file.ts';
 import { exportedKey, RecordError } from '../transfer/record.ts';
 
 const { LeaseTimeToLive } = services.Lease.methods;
+const writeCharactersMin = 64 * 1024;
 
 /** Writes the keys with a prefix to a file or to the output. */
 export async function exportKeys(invocation: Invocation): Promise<void> {
@@ -21,25 +22,30 @@ export async function exportKeys(invocation: Invocation): Promise<void> {
   const path = flags.text('output');
   const format = fileFormat(flags.text('format'), path);
   await withSession(invocation, async (session) => {
-    const output = path === '' ? program.stdout : createWriteStream(path);
-    const lines = new LineWriter(output);
     const write = await recordWriter(format);
-    const progress = new Progress(program.stderr, 'export', (count) => `${count} keys`);
+    const progress = new Progress(program.stderr, 'export', keyCount);
+    const isShown = path === '' && program.hasTerminal === true;
     let count = 0;
-    try {
+    async function* texts(): AsyncGenerator<string> {
       const revision = flags.integer('rev') || undefined;
       const range = session.client.withValues(bytes).range({ prefix: args[0] ?? '' }, { revision });
       for await (const page of range.pages()) {
         const ttls = flags.isOn('leases') ? await leaseTtls(session, page) : undefined;
-        for (const entry of page) lines.line(write(exportedKey(entry, ttls)));
-        await lines.flush();
+        let text = '';
+        for (const entry of page) {
+          const record = write(exportedKey(entry, ttls));
+          text += `${isShown ? terminalText(record) : record}\n`;
+          if (text.length < writeCharactersMin) continue;
+          yield text;
+          text = '';
+        }
+        yield text;
         count += page.length;
-        progress.report(count);
+        if (!isShown) progress.report(count);
       }
-      if (path !== '') {
-        output.end();
-        await finished(output);
-      }
+    }
+    try {
+      await (path === '' ? pipeline(texts(), program.stdout, { end: false }) : writeOutputFile(path, texts()));
     } catch (error) {
       throw session.failure(error);
     } finally {
@@ -71,19 +77,21 @@ export async function importKeys(invocation: Invocation): Promise<void> {
   const { args, flags, program } = invocation;
   const [path] = args;
   if (args.length > 1) throw badArguments('import takes one file; without it, it reads the input');
-  const input: Readable = path === undefined || path === '-' ? program.stdin : createReadStream(path);
   const isDryRun = flags.isOn('dry-run');
   await withSession(invocation, async (session) => {
     const writer = new BatchWriter(session, session.client, isDryRun);
-    const progress = new Progress(program.stderr, 'import', (count) => `${count} keys`);
+    const progress = new Progress(program.stderr, 'import', keyCount);
     let count = 0;
     try {
+      const input = path === undefined || path === '-' ? program.stdin : createReadStream(path);
       for await (const record of readRecords(input)) {
         await writer.add(record);
         progress.report(++count);
       }
       await writer.flush();
     } catch (error) {
+      progress.end();
+      writer.reportInterruption();
       const isFileProblem = error instanceof RecordError || (error as NodeJS.ErrnoException).syscall !== undefined;
       throw isFileProblem ? new ExitError(exitCodes.invalidInput, (error as Error).message) : session.failure(error);
     } finally {

@@ -6,6 +6,7 @@ import { ExitError, exitCodes, type Invocation, type Program, SilentExit } from 
 import type { FlagValues } from '../../command-line/flag.ts';
 import { goQuote } from '../../command-line/go-text.ts';
 import { FlagError, readFlags } from '../../command-line/read-flags.ts';
+import { bytesOf } from '../../command-line/words.ts';
 import { badArguments } from '../arguments.ts';
 import { describeFailure } from '../call-failure.ts';
 import { keyCommands } from '../commands/keys.ts';
@@ -68,9 +69,9 @@ function selectorOf({ keys: [first = '', end, ...others], flags }: WatchTask): K
   const isPrefix = flags.isOn('prefix');
   if (end !== undefined && others.length === 0) {
     if (isPrefix) throw badArguments('`range_end` and `--prefix` are mutually exclusive');
-    if (end !== '') return { from: first, to: end };
+    if (end !== '') return { from: bytesOf(first), to: bytesOf(end) };
   }
-  return isPrefix || first === '' ? { prefix: first } : first;
+  return isPrefix || first === '' ? { prefix: bytesOf(first) } : bytesOf(first);
 }
 
 /** Prints the events of one watch, and runs its command for each of them. */

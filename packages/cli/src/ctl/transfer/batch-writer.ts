@@ -1,5 +1,5 @@
-import { etcdserverpb, services } from '@quorate/api';
-import type { Client } from '@quorate/client';
+import { etcdserverpb, GrpcStatus, services } from '@quorate/api';
+import { type Client, EtcdError } from '@quorate/client';
 import type { Session } from '../session.ts';
 import type { KeyRecord } from './record.ts';
 
@@ -28,6 +28,7 @@ export class BatchWriter {
   private readonly leases = new Map<string, bigint>();
   private readonly batch = new Map<string, KeyRecord>();
   private bytes = 0;
+  private writtenKeys = 0;
 
   constructor(session: Session, client: Client, isDryRun: boolean) {
     this.session = session;
@@ -51,7 +52,7 @@ export class BatchWriter {
     this.bytes = 0;
     if (records.length === 0) return;
     const reads = records.map(({ key }) => RequestOp.create({ requestRange: RangeRequest.create({ key }) }));
-    const { responses } = await this.session.tryCall(this.client, Txn, Txn.request.create({ success: reads }));
+    const responses = await this.commit(reads);
     const writes: etcdserverpb.RequestOp[] = [];
     for (const [i, { key, value, lease }] of records.entries()) {
       const current = responses[i]?.responseRange?.kvs[0];
@@ -64,7 +65,28 @@ export class BatchWriter {
       const requestPut = PutRequest.create({ key, value, lease: await this.leaseOf(lease) });
       writes.push(RequestOp.create({ requestPut }));
     }
-    if (writes.length > 0) await this.session.tryCall(this.client, Txn, Txn.request.create({ success: writes }));
+    if (writes.length > 0) await this.commit(writes);
+  }
+
+  /** Tells the user that the cluster has a part of the keys. */
+  reportInterruption(): void {
+    if (this.writtenKeys > 0)
+      this.session.program.stderr.write(`${this.writtenKeys} keys were written before the error\n`);
+  }
+
+  /** Executes operations in one transaction, or in several ones if the member has lower limits than the default. */
+  private async commit(operations: etcdserverpb.RequestOp[]): Promise<etcdserverpb.ResponseOp[]> {
+    const canSplit = (error: unknown): boolean => operations.length > 1 && isTooLarge(error);
+    try {
+      const request = Txn.request.create({ success: operations });
+      const { responses } = await this.session.tryCall(this.client, Txn, request, { isExpected: canSplit });
+      this.writtenKeys += responses.filter(({ responsePut }) => responsePut !== undefined).length;
+      return responses;
+    } catch (error) {
+      if (!canSplit(error)) throw error;
+      const half = operations.length >> 1;
+      return [...(await this.commit(operations.slice(0, half))), ...(await this.commit(operations.slice(half)))];
+    }
   }
 
   /** Keys that had the same lease get the same one again. */
@@ -78,6 +100,14 @@ export class BatchWriter {
     this.leases.set(name, id);
     return id;
   }
+}
+
+function isTooLarge(error: unknown): boolean {
+  if (!(error instanceof EtcdError)) return false;
+  const { code, symbol } = error;
+  // The limit of gRPC has no name in etcd.
+  if (symbol === undefined) return code === GrpcStatus.ResourceExhausted;
+  return symbol === 'ErrGRPCTooManyOps' || symbol === 'ErrGRPCRequestTooLarge';
 }
 
 /** Tells what a writer has done. */

@@ -1,5 +1,6 @@
 import type { Readable } from 'node:stream';
 import { TextDecoder } from 'node:util';
+import { encodingOf } from '../../text-encoding.ts';
 import { type ExportedKey, type KeyRecord, RecordError, readRecord } from './record.ts';
 
 /** `json`: one JSON object a line. `yaml`: a YAML list. */
@@ -17,14 +18,26 @@ export async function recordWriter(format: FileFormat): Promise<(record: Exporte
  * @throws RecordError
  */
 export async function* readRecords(input: Readable): AsyncGenerator<KeyRecord, void, undefined> {
-  const texts = decoded(input);
+  const texts = withLineFeeds(decoded(input));
   let begin = '';
-  for await (const text of texts) {
-    begin += text;
-    if (begin.trim() !== '') break;
+  // Leaving a `for await` would close the generator.
+  while (begin.trim() === '') {
+    const { done, value } = await texts.next();
+    if (done) return;
+    begin += value;
   }
   if (begin.trimStart().startsWith('{')) yield* readLines(begin, texts);
   else yield* readList(begin, texts);
+}
+
+/** Replaces the line ends CR and CR LF, whose two characters may be in different parts. */
+async function* withLineFeeds(texts: AsyncIterable<string>): AsyncGenerator<string, void, undefined> {
+  let isAfterReturn = false;
+  for await (const text of texts) {
+    if (text === '') continue;
+    yield text.slice(isAfterReturn && text.startsWith('\n') ? 1 : 0).replace(/\r\n?/g, '\n');
+    isAfterReturn = text.endsWith('\r');
+  }
 }
 
 async function* decoded(input: Readable): AsyncGenerator<string, void, undefined> {
@@ -41,20 +54,16 @@ async function* decoded(input: Readable): AsyncGenerator<string, void, undefined
       yield decode(decoder, bytes);
     }
   }
-  if (decoder === undefined) yield first.toString();
+  yield decoder === undefined ? first.toString() : decode(decoder, undefined);
 }
 
-function decode(decoder: TextDecoder, bytes: Uint8Array): string {
+/** @param bytes is undefined at the end of the file */
+function decode(decoder: TextDecoder, bytes: Uint8Array | undefined): string {
   try {
-    return decoder.decode(bytes, { stream: true });
+    return decoder.decode(bytes, { stream: bytes !== undefined });
   } catch {
     throw new RecordError(`the file is not text in ${decoder.encoding.toUpperCase()}`);
   }
-}
-
-function encodingOf(begin: Uint8Array): string {
-  if (begin[0] === 0xff && begin[1] === 0xfe) return 'utf-16le';
-  return begin[0] === 0xfe && begin[1] === 0xff ? 'utf-16be' : 'utf-8';
 }
 
 async function* readLines(begin: string, texts: AsyncIterable<string>): AsyncGenerator<KeyRecord, void, undefined> {
@@ -105,6 +114,7 @@ async function* readList(begin: string, texts: AsyncIterable<string>): AsyncGene
       throw new RecordError((error as Error).message);
     }
   }
-  if (!Array.isArray(list)) throw new RecordError('the file must contain a list of keys');
+  if (!Array.isArray(list))
+    throw new RecordError('the file must contain a list of keys, or one JSON object in each line and no comments');
   for (const [i, item] of list.entries()) yield readRecord(item, `entry ${i + 1}`);
 }

@@ -58,7 +58,9 @@ function bytesOf(name: string, text: unknown, base64: unknown, fail: Fail): Uint
   if ((text === undefined) === (base64 === undefined)) throw fail(`it needs either ${name} or ${name}Base64`);
   if (text !== undefined) {
     if (typeof text === 'string') return Buffer.from(text);
-    throw fail(`the ${name} must be text; write ${JSON.stringify(String(text))} with its quotes`);
+    throw fail(
+      `the ${name} must be text; write ${JSON.stringify(text === null ? '' : JSON.stringify(text))} with its quotes`,
+    );
   }
   if (typeof base64 !== 'string' || !/^[\w+/-]*={0,2}$/.test(base64)) throw fail(`${name}Base64 is not base64`);
   return Buffer.from(base64, 'base64');

@@ -1,0 +1,80 @@
+import { services } from '@quorate/api';
+import { bytes, CompactedError, type KeyValue } from '@quorate/client';
+import { exitCodes, type Invocation, SilentExit } from '../../command-line/command.ts';
+import { goQuote, hexId } from '../../command-line/go-text.ts';
+import { badArguments } from '../arguments.ts';
+import { type Session, withSession } from '../session.ts';
+
+const { Range } = services.KV.methods;
+const progressRequestMs = 50;
+
+/** Prints all revisions of a key that the cluster still has. */
+export async function history(invocation: Invocation): Promise<void> {
+  const [key] = invocation.args;
+  if (key === undefined || invocation.args.length > 1) throw badArguments('history takes one key');
+  await withSession(invocation, async (session) => {
+    const { kvs, header } = await session.call(Range, Range.request.create({ key: Buffer.from(key), keysOnly: true }));
+    const printer = new HistoryPrinter(session, key, kvs[0]?.modRevision ?? header?.revision ?? 0, kvs.length > 0);
+    await printer.printFrom(1).catch((error: unknown) => {
+      throw session.failure(error);
+    });
+    if (printer.printedRevision > 0) return;
+    session.program.stderr.write(`There is no change of ${goQuote(key)}.\n`);
+    throw new SilentExit(exitCodes.failure);
+  });
+}
+
+class HistoryPrinter {
+  printedRevision = 0;
+  private readonly session: Session;
+  private readonly key: string;
+  private readonly lastRevision: number;
+  private readonly exists: boolean;
+
+  /** @param lastRevision the last change of a key that exists, or else the revision of the cluster */
+  constructor(session: Session, key: string, lastRevision: number, exists: boolean) {
+    this.session = session;
+    this.key = key;
+    this.lastRevision = lastRevision;
+    this.exists = exists;
+  }
+
+  async printFrom(fromRevision: number): Promise<void> {
+    try {
+      await this.printChanges(fromRevision);
+    } catch (error) {
+      if (!(error instanceof CompactedError) || error.compactRevision <= fromRevision) throw error;
+      const revision = error.compactRevision;
+      this.session.program.stderr.write(`Revisions before ${revision} are compacted.\n`);
+      // A compaction keeps the version that was current then, but a watch does not send it.
+      const oldest = await this.session.client.withValues(bytes).get(this.key, { revision });
+      if (oldest !== undefined) this.print(oldest.modRevision, oldest);
+      if (this.printedRevision < this.lastRevision) await this.printFrom(revision);
+    }
+  }
+
+  private async printChanges(fromRevision: number): Promise<void> {
+    const watch = this.session.client.withValues(bytes).watch(this.key, { fromRevision });
+    // No event marks the end for a key that does not exist. Old servers do not confirm it either, so that a pause must do.
+    const pause = this.exists ? undefined : setTimeout(() => void watch.close(), this.session.timeoutMs);
+    const asking = setInterval(() => watch.requestProgress(), progressRequestMs);
+    try {
+      for await (const { events, revision } of watch.batches()) {
+        for (const event of events) this.print(event.revision, event.current);
+        if (revision >= this.lastRevision) return;
+        pause?.refresh();
+      }
+    } finally {
+      clearTimeout(pause);
+      clearInterval(asking);
+    }
+  }
+
+  private print(revision: number, current: KeyValue<Uint8Array> | undefined): void {
+    if (revision <= this.printedRevision || revision > this.lastRevision) return;
+    this.printedRevision = revision;
+    const lease = current?.lease ? `, lease ${hexId(current.lease)}` : '';
+    const text = current === undefined ? 'deleted' : `version ${current.version}${lease}, ${goQuote(current.value)}`;
+    this.session.program.stdout.write(`revision ${revision}: ${text}\n`);
+  }
+}
