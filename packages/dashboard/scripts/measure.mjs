@@ -109,6 +109,10 @@ for (let round = 0; round < rounds; round++) {
   await item(/^0\//).click();
   await item(/^0$/).waitFor();
   add('a folder with 1,000 keys opens, ms', performance.now() - startMs);
+  startMs = performance.now();
+  await page.getByRole('searchbox', { name: 'Find' }).fill(`/${keyCount - 1}`);
+  await page.getByText(/^Found in 1 of/).waitFor({ timeout: 120_000 });
+  add('a search in all names, ms', performance.now() - startMs);
   add('memory of the page, MiB', await memoryOf(page));
   await context.close();
 }

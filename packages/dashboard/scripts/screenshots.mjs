@@ -70,6 +70,15 @@ const views = {
       await button(page, 'Review the change').click();
     },
   },
+  search: {
+    path: 'keys',
+    ready: 'sessions',
+    act: async (page) => {
+      await page.getByRole('searchbox', { name: 'Find' }).fill('eu-west');
+      await page.getByLabel('Search the values too').check();
+      await page.getByText(/^Found in [1-9]/).waitFor();
+    },
+  },
   create: { path: 'keys', ready: 'sessions', act: (page) => button(page, 'Create…').click() },
   live: {
     path: 'live',
@@ -90,7 +99,7 @@ const views = {
   },
 };
 
-const documented = ['keys', 'history', 'live', 'cluster', 'leases', 'access'];
+const documented = ['keys', 'search', 'history', 'live', 'cluster', 'leases', 'access'];
 const docsFolder = fileURLToPath(new URL('../../../docs/images', import.meta.url));
 
 const isForDocs = process.argv.length === 2;

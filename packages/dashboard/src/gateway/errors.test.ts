@@ -9,6 +9,7 @@ test('errors of the cluster are explained by their kind', () => {
     [3, 'etcdserver: revision of auth store is old', 'login'],
     [3, 'etcdserver: authentication failed, invalid user ID or password', 'wrongPassword'],
     [7, 'etcdserver: permission denied', 'permission'],
+    [2, 'CommonName of client sending a request against gateway will be ignored', 'certificateName'],
     [11, 'etcdserver: mvcc: required revision has been compacted', 'compacted'],
     [8, 'etcdserver: mvcc: database space exceeded', 'noSpace'],
     [14, 'etcdserver: no leader', 'noLeader'],

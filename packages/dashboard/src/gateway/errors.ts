@@ -5,6 +5,7 @@ export type FailureKind =
   | 'login'
   | 'wrongPassword'
   | 'permission'
+  | 'certificateName'
   | 'compacted'
   | 'noSpace'
   | 'notLeader'
@@ -27,6 +28,7 @@ export class GatewayError extends Error {
 const kinds: readonly [pattern: RegExp, kind: FailureKind][] = [
   [/invalid user ID or password|password was given for no password user/, 'wrongPassword'],
   [/invalid auth token|user name is empty|revision of auth store is old|auth token is not provided/, 'login'],
+  [/CommonName of client/, 'certificateName'],
   [/permission denied/, 'permission'],
   [/required revision has been compacted/, 'compacted'],
   [/database space exceeded/, 'noSpace'],
@@ -50,6 +52,8 @@ const sentences: Readonly<Partial<Record<FailureKind, string>>> = {
   login: 'You are not signed in.',
   wrongPassword: 'The user name or the password is wrong.',
   permission: 'Your user has no permission for this. Ask an administrator for a role that includes it.',
+  certificateName:
+    'The cluster has users, so its gateway rejects client certificates with a common name. Use a certificate without one, and sign in.',
   compacted: 'This revision has been compacted, so its data is no longer available.',
   noSpace:
     'The database has reached its quota and accepts no writes. The page “Cluster” shows how to free space and clear the alarm.',

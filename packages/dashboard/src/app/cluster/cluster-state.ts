@@ -16,6 +16,8 @@ export interface ClusterState {
   readonly members: readonly MemberState[];
   readonly alarms: readonly Alarm[];
   readonly revision: number;
+  /** An endpoint has sent no status. */
+  readonly hasFailedEndpoint: boolean;
   readonly leader: MemberState | undefined;
 }
 
@@ -71,6 +73,7 @@ export function combine(
   return {
     members: states.sort((a, b) => (a.member.name ?? '').localeCompare(b.member.name ?? '')),
     alarms,
+    hasFailedEndpoint: answers.length < members.length,
     revision: Math.max(0, ...answers.map(({ status }) => Number(status.header?.revision ?? 0))),
     leader: states.find(({ role }) => role === 'Leader'),
   };

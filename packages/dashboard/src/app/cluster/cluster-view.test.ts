@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { createHash } from 'node:crypto';
 import { readFile } from 'node:fs/promises';
-import { freePorts } from '@quorate/testing/network';
-import type { Page } from 'playwright-core';
+import { freePorts, waitUntil } from '@quorate/testing/network';
+import type { Page, Route } from 'playwright-core';
 import { etcd, startCluster } from '../../testing/cluster.ts';
 import { assertAccessible, dashboardSuite } from '../../testing/dashboard-suite.ts';
 import { quorate, startProcessCluster } from '../../testing/processes.ts';
@@ -58,12 +58,24 @@ dashboardSuite('a cluster of three members', {
       assert.deepEqual(createHash('sha256').update(database).digest(), hash);
     });
 
+    testPage('a response that takes longer than the refresh interval is shown', async ({ page, open }) => {
+      await page.clock.install();
+      const requests: Route[] = [];
+      await page.route('**/member/list', (route) => void requests.push(route));
+      await open('cluster');
+      await waitUntil('the request', 20_000, () => requests.length > 0);
+      await page.clock.runFor(12_000);
+      await requests[0]?.continue();
+      await leader(page).waitFor();
+    });
+
     testPage('a cluster without a leader and a lost server are explained', async ({ page, open, cluster, front }) => {
       const [, ...others] = cluster.members;
       for (const other of others) await other.kill();
       await page.clock.install();
       await open('cluster');
       await page.getByText('The cluster has no leader.').waitFor();
+      for (const { name } of others) await member(page, name).getByText('No response from this member.').waitFor();
       front.setReachable(false);
       await page.clock.fastForward('00:05');
       await page.getByText('The server cannot be reached.').waitFor();

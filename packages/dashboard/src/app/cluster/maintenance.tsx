@@ -1,6 +1,6 @@
-import { useEffect, useRef, useState } from 'preact/hooks';
+import { useState } from 'preact/hooks';
 import { useDashboard } from '../shell/context.ts';
-import { ActionDialog } from '../shell/dialog.tsx';
+import { ActionDialog, useCloseSignal } from '../shell/dialog.tsx';
 import { TextField } from '../shell/fields.tsx';
 import { formatBytes } from '../shell/format.ts';
 import { saveFile } from '../shell/save-file.ts';
@@ -74,8 +74,7 @@ function CompactDialog({ revision, onClose, onDone }: DialogProps & { readonly r
 function SnapshotDialog({ onClose }: DialogProps) {
   const { gateway } = useDashboard();
   const [progress, setProgress] = useState<{ readonly received: number; readonly total: number }>();
-  const controller = useRef(new AbortController());
-  useEffect(() => () => controller.current.abort(), []);
+  const signal = useCloseSignal();
   return (
     <ActionDialog
       title="Download a snapshot"
@@ -83,7 +82,7 @@ function SnapshotDialog({ onClose }: DialogProps) {
       onClose={onClose}
       onAction={async () => {
         const onProgress = (received: number, total: number) => setProgress({ received, total });
-        saveFile('snapshot.db', await downloadSnapshot(gateway, onProgress, controller.current.signal));
+        saveFile('snapshot.db', await downloadSnapshot(gateway, onProgress, signal));
       }}
     >
       <p>

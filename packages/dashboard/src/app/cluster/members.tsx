@@ -27,11 +27,11 @@ function DatabaseSize({ state }: { readonly state: MemberState }) {
   );
 }
 
-function OwnDashboard({ urls }: { readonly urls: readonly string[] }) {
+function OwnDashboard({ urls, hasFailed }: { readonly urls: readonly string[]; readonly hasFailed: boolean }) {
   const url = urls.find((one) => /^https?:\/\//.test(one));
   return (
-    <p class="quiet">
-      This page reaches only one member.{' '}
+    <p class={hasFailed ? 'problem' : 'quiet'}>
+      {hasFailed ? 'No response from this member.' : 'This page has no connection to this member.'}{' '}
       {url !== undefined && (
         <a href={`${url.replace(/\/$/, '')}/dashboard/#/cluster`} rel="noreferrer">
           Open the dashboard of this one
@@ -43,11 +43,11 @@ function OwnDashboard({ urls }: { readonly urls: readonly string[] }) {
 
 function MemberCard({
   state,
-  leaderEndpoint,
+  cluster,
   onDone,
 }: {
   readonly state: MemberState;
-  readonly leaderEndpoint: number | undefined;
+  readonly cluster: ClusterState;
   readonly onDone: () => void;
 }) {
   const { member, role, status, lag } = state;
@@ -62,7 +62,7 @@ function MemberCard({
         <span class="quiet mono">{formatId(member.ID)}</span>
       </div>
       {status === undefined ? (
-        <OwnDashboard urls={member.clientURLs ?? []} />
+        <OwnDashboard urls={member.clientURLs ?? []} hasFailed={cluster.hasFailedEndpoint} />
       ) : (
         <dl class="facts">
           <div>
@@ -80,7 +80,7 @@ function MemberCard({
           <DatabaseSize state={state} />
         </dl>
       )}
-      <MemberActions state={state} leaderEndpoint={leaderEndpoint} onDone={onDone} />
+      <MemberActions state={state} leaderEndpoint={cluster.leader?.endpoint} onDone={onDone} />
     </li>
   );
 }
@@ -89,7 +89,7 @@ export function Members({ cluster, onDone }: { readonly cluster: ClusterState; r
   return (
     <ul class="members" aria-label="Members">
       {cluster.members.map((state) => (
-        <MemberCard key={state.member.ID} state={state} leaderEndpoint={cluster.leader?.endpoint} onDone={onDone} />
+        <MemberCard key={state.member.ID} state={state} cluster={cluster} onDone={onDone} />
       ))}
     </ul>
   );

@@ -34,7 +34,6 @@ export interface KeyTreeOptions {
 }
 
 const pageSize = 100;
-const matchesMax = 200;
 
 /** The folders and keys that the user has opened. It reads a folder when it is opened, one page at a time. */
 export class KeyTree {
@@ -146,22 +145,5 @@ export class KeyTree {
     const { separator } = this.options;
     if (separator === '' || !prefix.includes(separator)) return 0;
     return prefix.lastIndexOf(separator) + separator.length;
-  }
-
-  /** Returns the loaded keys and folders that contain the text in their name, without regard to case. */
-  search(text: string): readonly Row[] {
-    const wanted = text.toLowerCase();
-    const rows: Row[] = [];
-    for (const { children } of this.folders.value.values()) {
-      for (const child of children) {
-        const isKey = child.kind === 'key';
-        const name = displayName(isKey ? child.key : child.prefix);
-        if (!name.toLowerCase().includes(wanted)) continue;
-        if (isKey) rows.push({ id: `key ${child.key}`, depth: 1, kind: 'key', key: child.key, name });
-        else rows.push({ id: `folder ${child.prefix}`, depth: 1, ...child, name, isOpen: false });
-        if (rows.length >= matchesMax) return rows;
-      }
-    }
-    return rows;
   }
 }

@@ -56,6 +56,21 @@ dashboardSuite('the keys', {
       await page.getByText('"eu-west"').waitFor();
     });
 
+    testPage('a search finds names and values in folders that are not open', async ({ page, open, endpoint }) => {
+      await put(endpoint, '/zoo/deep/Käfig', 'empty');
+      await put(endpoint, '/zoo/other/1', 'im käfig');
+      await open('keys');
+      await page.getByRole('searchbox', { name: 'Find' }).fill('KÄFIG');
+      await page.getByText(/^Found in 1 of \d{3} keys/).waitFor();
+      await page.getByLabel('Search the values too').check();
+      await page.getByText(/^Found in 2 of/).waitFor();
+      assert.deepEqual(await page.getByRole('treeitem').allTextContents(), ['/zoo/deep/Käfig', '/zoo/other/1']);
+      assert.ok(await button(page, 'Delete all…').isDisabled());
+      await assertAccessible(page);
+      await page.getByRole('searchbox', { name: 'Find' }).fill('sessions');
+      await page.getByText('These are the first 200 matches.').waitFor();
+    });
+
     testPage('a value is shown as what it is', async ({ page, open }) => {
       await open('keys?key=/config/shop/feature-flags');
       await page.getByText('9007199254740993').waitFor();
@@ -165,16 +180,16 @@ dashboardSuite('the keys', {
     });
 
     testPage('text of keys and values stays text', async ({ page, open, endpoint }) => {
-      const hostile = '<img src=x onerror="document.title=1">\u202Eevil\u0007';
-      await put(endpoint, `/hostile/${hostile}`, `${hostile}\n`.repeat(30_000));
+      const hostile = '<img src=x onerror="document.title=1"><script>document.title=2שלום\u202Eevil\u0007';
+      await put(endpoint, `/hostile/${hostile}`, `${hostile}\n`.repeat(18_000));
       await put(endpoint, '/hostile/json', JSON.stringify({ [hostile]: hostile }));
       await open('keys?prefix=/hostile/');
       await item(page, /img/).click();
-      await page.getByRole('button', { name: /^Show all 1,/ }).waitFor();
+      await page.getByRole('button', { name: /^Show all [\d,]{9}/ }).waitFor();
       await page.getByTitle('U+202E right-to-left override').first().waitFor();
       await item(page, 'json').click();
       await page.getByRole('region', { name: 'Value as JSON' }).getByText('onerror').first().waitFor();
-      assert.equal(await page.locator('main img').count(), 0);
+      assert.equal(await page.locator('main img, main script').count(), 0);
       assert.equal(await page.title(), 'Keys – Quorate');
     });
   },

@@ -7,6 +7,7 @@ import { ValuePane } from '../value/value-pane.tsx';
 import { CreateDialog } from './create-dialog.tsx';
 import { DeleteFolderDialog } from './delete-folder-dialog.tsx';
 import { KeyTree } from './key-tree.ts';
+import { SearchResults } from './search-results.tsx';
 import { ExportDialog, ImportDialog } from './transfer-dialogs.tsx';
 import { TreeView } from './tree-view.tsx';
 
@@ -18,7 +19,7 @@ interface FiltersProps {
   readonly prefix: ByteString;
   readonly separator: ByteString;
   readonly revision: number;
-  /** The text that the shown names contain. */
+  /** The text to search for. */
   readonly text: string;
   readonly onText: (text: string) => void;
   readonly onRefresh: () => void;
@@ -54,7 +55,7 @@ function Filters({ prefix, separator, revision, text, onText, onRefresh }: Filte
       <button type="button" aria-label="Refresh" title="Refresh" onClick={onRefresh}>
         ↻
       </button>
-      <TextField label="Find in the loaded keys" class="find" type="search" value={text} onInput={onText} />
+      <TextField label="Find text" class="find" type="search" value={text} onInput={onText} />
       <SelectField
         label="Folders by"
         value={separator}
@@ -92,6 +93,7 @@ export function KeysView() {
   const separator = chosen === 'none' ? '' : chosen;
   const revision = Number(at) || 0;
   const [text, setText] = useState('');
+  const [refreshes, setRefreshes] = useState(0);
   const [dialog, setDialog] = useState<OpenDialog>();
   const tree = useMemo(
     () => new KeyTree(gateway, { prefix, separator, revision }),
@@ -102,9 +104,13 @@ export function KeysView() {
     if (selected === undefined) tree.open(prefix);
     else tree.reveal(selected);
   }, [tree]);
-  const rows = text === '' ? tree.rows() : tree.search(text);
+  const rows = tree.rows();
+  const select = (key: ByteString) => router.change({ key, show: undefined });
   const close = () => setDialog(undefined);
-  const refresh = () => tree.refresh();
+  const refresh = () => {
+    setRefreshes((count) => count + 1);
+    tree.refresh();
+  };
   return (
     <div class={`split ${selected === undefined ? '' : 'has-selection'}`}>
       <section class="tree-pane" aria-labelledby="keys-title">
@@ -127,24 +133,12 @@ export function KeysView() {
             </button>
           </div>
         )}
-        {rows.length > 0 ? (
-          <TreeView
-            tree={tree}
-            rows={rows}
-            selected={selected}
-            onSelect={(key) => router.change({ key, show: undefined })}
-            onOpenFolder={(folder) => {
-              if (text === '') tree.open(folder);
-              else {
-                setText('');
-                router.change({ prefix: folder });
-              }
-            }}
-          />
-        ) : text === '' ? (
-          <EmptyTree prefix={prefix} onCreate={() => setDialog('create')} />
+        {text !== '' ? (
+          <SearchResults tree={tree} text={text} refreshes={refreshes} selected={selected} onSelect={select} />
+        ) : rows.length > 0 ? (
+          <TreeView tree={tree} rows={rows} selected={selected} onSelect={select} />
         ) : (
-          <p class="message quiet">No loaded key contains this text. Open more folders, or search by prefix.</p>
+          <EmptyTree prefix={prefix} onCreate={() => setDialog('create')} />
         )}
         <div class="toolbar bottom">
           <button type="button" class="primary" onClick={() => setDialog('create')}>
@@ -153,10 +147,11 @@ export function KeysView() {
           <button type="button" onClick={() => setDialog('import')}>
             Import…
           </button>
-          <button type="button" onClick={() => setDialog('export')}>
+          {/* These act on the whole prefix, and not on the results of a search. */}
+          <button type="button" disabled={text !== ''} onClick={() => setDialog('export')}>
             Export…
           </button>
-          <button type="button" onClick={() => setDialog('delete')}>
+          <button type="button" disabled={text !== ''} onClick={() => setDialog('delete')}>
             Delete all…
           </button>
         </div>

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { fromText } from '../../gateway/bytes.ts';
-import { formatRecord, parseRecords } from './records.ts';
+import { decodeFile, formatRecord, parseRecords } from './records.ts';
 
 test('exported keys are read as they were, also bytes and line ends', () => {
   const keys = [
@@ -22,4 +22,11 @@ test('a wrong file is rejected with the number of the line', () => {
   fails('{"key":"","value":"1"}', /Line 2 has an empty key/);
   fails('{"key":"a","value":5}', /Line 2: value must be text/);
   fails('{"key":"a","valueBase64":"%"}', /Line 2: valueBase64 is not base64/);
+});
+
+test('a file is read in UTF-8 and UTF-16, and rejected in other encodings', () => {
+  const littleEndian = () => Buffer.from('\uFEFFsüß', 'utf16le');
+  for (const file of [Buffer.from('\uFEFFsüß'), littleEndian(), littleEndian().swap16()])
+    assert.equal(decodeFile(file), 'süß');
+  assert.throws(() => decodeFile(Buffer.from('süß', 'latin1')), /Save it as UTF-8/);
 });

@@ -19,6 +19,16 @@ export function formatRecord({ key, value }: Pick<KeyValue, 'key' | 'value'>): s
   });
 }
 
+/** Returns the text of a file in UTF-8, or in UTF-16 with a byte order mark. @throws Error for other encodings */
+export function decodeFile(bytes: Uint8Array): string {
+  const encoding = bytes[0] === 0xff ? 'utf-16le' : bytes[0] === 0xfe ? 'utf-16be' : 'utf-8';
+  try {
+    return new TextDecoder(encoding, { fatal: true }).decode(bytes);
+  } catch {
+    throw new Error('The file is not text in UTF-8 or UTF-16. Save it as UTF-8.');
+  }
+}
+
 /** Reads an exported file. @throws Error that names the wrong line */
 export function parseRecords(text: string): readonly KeyRecord[] {
   const records: KeyRecord[] = [];

@@ -1,11 +1,11 @@
-import { useEffect, useRef, useState } from 'preact/hooks';
+import { useState } from 'preact/hooks';
 import type { ByteString } from '../../gateway/bytes.ts';
 import { useDashboard } from '../shell/context.ts';
-import { ActionDialog } from '../shell/dialog.tsx';
+import { ActionDialog, useCloseSignal } from '../shell/dialog.tsx';
 import { formatCount } from '../shell/format.ts';
 import { saveFile } from '../shell/save-file.ts';
 import { KeyName } from '../shell/text.tsx';
-import { parseRecords } from './records.ts';
+import { decodeFile, parseRecords } from './records.ts';
 import { exportKeys, importKeys } from './transfer.ts';
 
 interface ExportDialogProps {
@@ -17,15 +17,13 @@ interface ExportDialogProps {
 export function ExportDialog({ prefix, revision, onClose }: ExportDialogProps) {
   const { gateway } = useDashboard();
   const [count, setCount] = useState<number>();
-  const controller = useRef(new AbortController());
-  useEffect(() => () => controller.current.abort(), []);
+  const signal = useCloseSignal();
   return (
     <ActionDialog
       title="Export keys"
       action="Export"
       onClose={onClose}
       onAction={async () => {
-        const { signal } = controller.current;
         saveFile('keys.jsonl', await exportKeys(gateway, prefix, { revision, signal, onProgress: setCount }));
       }}
     >
@@ -49,6 +47,7 @@ export function ImportDialog({
   const { gateway, notices } = useDashboard();
   const [file, setFile] = useState<File>();
   const [written, setWritten] = useState<number>();
+  const signal = useCloseSignal();
   return (
     <ActionDialog
       title="Import keys"
@@ -56,10 +55,9 @@ export function ImportDialog({
       onClose={onClose}
       onAction={async () => {
         if (file === undefined) throw new Error('Choose a file first.');
-        const records = parseRecords(await file.text());
-        await importKeys(gateway, records, setWritten);
+        const records = parseRecords(decodeFile(new Uint8Array(await file.arrayBuffer())));
+        await importKeys(gateway, records, setWritten, signal).finally(onImported);
         notices.show(`${formatCount(records.length, 'key')} imported`);
-        onImported();
       }}
     >
       <p>

@@ -1,9 +1,8 @@
-import { type ByteString, prefixEnd } from '../../gateway/bytes.ts';
+import type { ByteString } from '../../gateway/bytes.ts';
 import type { Gateway } from '../../gateway/gateway.ts';
-import { keyValueOf } from '../../gateway/keys.ts';
+import { readPages } from '../../gateway/pages.ts';
 import { formatRecord, type KeyRecord } from './records.ts';
 
-const keysPerRequest = 500;
 /** etcd accepts at most 128 operations in a transaction and 1.5 MiB in a request. */
 const operationsMax = 100;
 const transactionBytesMax = 1_000_000;
@@ -21,22 +20,15 @@ export async function exportKeys(
   prefix: ByteString,
   { revision, onProgress, signal }: ExportOptions,
 ): Promise<Blob> {
-  const end = btoa(prefixEnd(prefix));
   const parts: Blob[] = [];
-  let cursor = prefix || '\0';
-  let readRevision = revision;
-  for (let count = 0; ; ) {
-    const request = { key: btoa(cursor), range_end: end, limit: keysPerRequest, revision: readRevision };
-    const { kvs = [], more, header } = await gateway.call('kv/range', request, { signal });
-    if (readRevision === 0) readRevision = Number(header?.revision ?? 0);
+  let count = 0;
+  for await (const { entries } of readPages(gateway, prefix, { revision, signal })) {
     // A blob keeps the text outside the memory of the page's scripts.
-    parts.push(new Blob(kvs.map((wire) => `${formatRecord(keyValueOf(wire))}\n`)));
-    count += kvs.length;
+    parts.push(new Blob(entries.map((entry) => `${formatRecord(entry)}\n`)));
+    count += entries.length;
     onProgress(count);
-    const last = kvs.at(-1);
-    if (!more || last === undefined) return new Blob(parts, { type: 'application/jsonl' });
-    cursor = `${atob(last.key ?? '')}\0`;
   }
+  return new Blob(parts, { type: 'application/jsonl' });
 }
 
 /** Writes keys, many in one transaction. Keys that exist get the new value. */
@@ -44,6 +36,7 @@ export async function importKeys(
   gateway: Gateway,
   records: readonly KeyRecord[],
   onProgress: (count: number) => void,
+  signal: AbortSignal,
 ): Promise<void> {
   const leases = new Map<string, string>();
   for (let start = 0; start < records.length; ) {
@@ -60,7 +53,7 @@ export async function importKeys(
       operations.push({ request_put: { key: btoa(key), value: btoa(value), ...leaseFields } });
       start++;
     }
-    await gateway.call('kv/txn', { success: operations });
+    await gateway.call('kv/txn', { success: operations }, { signal });
     onProgress(start);
   }
 }

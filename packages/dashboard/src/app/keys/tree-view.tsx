@@ -10,7 +10,6 @@ interface TreeViewProps {
   readonly rows: readonly Row[];
   readonly selected: ByteString | undefined;
   readonly onSelect: (key: ByteString) => void;
-  readonly onOpenFolder: (prefix: ByteString) => void;
 }
 
 function RowContent({ row }: { readonly row: Row }) {
@@ -38,7 +37,7 @@ function RowContent({ row }: { readonly row: Row }) {
 }
 
 /** Shows folders and keys. The arrow keys move and open as in other trees, and Tab leaves the tree. */
-export function TreeView({ tree, rows, selected, onSelect, onOpenFolder }: TreeViewProps) {
+export function TreeView({ tree, rows, selected, onSelect }: TreeViewProps) {
   const element = useRef<HTMLDivElement>(null);
   const activate = (row: Row) => {
     if (row.kind === 'key') onSelect(row.key);
@@ -46,7 +45,7 @@ export function TreeView({ tree, rows, selected, onSelect, onOpenFolder }: TreeV
     else if (row.kind === 'failed') tree.open(row.prefix);
     else if (row.kind === 'folder') {
       if (row.isOpen) tree.close(row.prefix);
-      else onOpenFolder(row.prefix);
+      else tree.open(row.prefix);
     }
   };
   const focus = (index: number) => {
@@ -57,7 +56,7 @@ export function TreeView({ tree, rows, selected, onSelect, onOpenFolder }: TreeV
     const next = nextIndex(event.key, rows, row, index);
     if (next !== undefined) focus(next);
     else if (event.key === 'Enter' || event.key === ' ') activate(row);
-    else if (event.key === 'ArrowRight' && row.kind === 'folder') onOpenFolder(row.prefix);
+    else if (event.key === 'ArrowRight' && row.kind === 'folder') tree.open(row.prefix);
     else if (event.key === 'ArrowLeft' && row.kind === 'folder') tree.close(row.prefix);
     else return;
     event.preventDefault();

@@ -1,7 +1,8 @@
 import assert from 'node:assert/strict';
 import type { Page } from 'playwright-core';
-import { startCluster } from '../../testing/cluster.ts';
+import { etcd, startCluster } from '../../testing/cluster.ts';
 import { assertAccessible, dashboardSuite } from '../../testing/dashboard-suite.ts';
+import { quorate, startProcessCluster } from '../../testing/processes.ts';
 import { post, samplePassword, writeSampleKeys, writeSampleUsers } from '../../testing/sample-content.ts';
 
 async function signIn(page: Page, user: string, password = samplePassword): Promise<void> {
@@ -90,5 +91,27 @@ dashboardSuite('the login', {
       await page.getByRole('button', { name: 'Not now' }).click();
       await page.getByText('You are not signed in.').first().waitFor();
     });
+  },
+});
+
+dashboardSuite('three members with TLS and users', {
+  start: () => startProcessCluster({ command: etcd ?? quorate, members: 3, isSecure: true }),
+  define(testPage) {
+    testPage(
+      'one login shows all members, and lasts when one of them fails',
+      async ({ page, open, front, cluster }) => {
+        const { origin } = new URL(front.url);
+        await writeSampleUsers(origin);
+        await post(origin, 'auth/enable', {});
+        await open('keys');
+        await signIn(page, 'root');
+        await page.getByText('The cluster has no keys yet.').waitFor();
+        await open('cluster');
+        await page.getByText('of 2.0 GiB').nth(2).waitFor();
+        await cluster.members[0]?.kill();
+        await page.getByText('No response from this member.').waitFor({ timeout: 60_000 });
+        assert.equal(await page.getByText('of 2.0 GiB').count(), 2);
+      },
+    );
   },
 });

@@ -8,6 +8,13 @@ import { visibleParts } from './visible-text.ts';
 /** An action returns it if the dialog must ask again. */
 export const stayOpen = Symbol('stayOpen');
 
+/** Returns a signal that is aborted when the dialog closes, so that Cancel ends its work. */
+export function useCloseSignal(): AbortSignal {
+  const [controller] = useState(() => new AbortController());
+  useEffect(() => () => controller.abort(), [controller]);
+  return controller.signal;
+}
+
 interface DialogProps {
   readonly title: string;
   readonly onClose: () => void;

@@ -29,16 +29,21 @@ export function useLoad<Value>(
   latest.current = load;
   const identity = JSON.stringify(inputs);
   const shown = useRef(identity);
+  const isLoading = useRef(false);
   useEffect(() => {
     const controller = new AbortController();
     if (shown.current !== identity) setState({ status: 'loading' });
     shown.current = identity;
+    isLoading.current = true;
     latest.current(controller.signal).then(
       (value) => {
-        if (!controller.signal.aborted) setState({ status: 'ready', value });
+        if (controller.signal.aborted) return;
+        isLoading.current = false;
+        setState({ status: 'ready', value });
       },
       (error: unknown) => {
         if (controller.signal.aborted || isAbort(error)) return;
+        isLoading.current = false;
         setState((last) => (last.status === 'ready' ? { ...last, problem: error } : { status: 'failed', error }));
       },
     );
@@ -48,7 +53,8 @@ export function useLoad<Value>(
   useEffect(() => {
     if (refreshMs === undefined) return;
     const timer = setInterval(() => {
-      if (document.visibilityState === 'visible') reload();
+      // A refresh would cancel a slow load, which would then never end.
+      if (document.visibilityState === 'visible' && !isLoading.current) reload();
     }, refreshMs);
     return () => clearInterval(timer);
   }, [refreshMs, reload]);
