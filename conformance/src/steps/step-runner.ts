@@ -4,7 +4,14 @@ import type { Message } from '../grpc/services.ts';
 import { Cluster } from '../support/cluster.ts';
 import type { ClusterMember } from '../support/cluster-member.ts';
 import { Child, type RunResult, run } from '../support/process.ts';
-import { bboltProgram, type Program, type ServerKind, type ToolVersion, toolProgram } from '../support/programs.ts';
+import {
+  bboltProgram,
+  type Program,
+  type ServerKind,
+  serverProgram,
+  type ToolVersion,
+  toolProgram,
+} from '../support/programs.ts';
 import { errorText, sleep, waitUntil } from '../support/text.ts';
 import { type Identity, maskText, sortLines } from './mask.ts';
 import type {
@@ -33,6 +40,8 @@ export interface Outcome {
   readonly exit: number | string;
 }
 
+/** `check perf` takes a minute. */
+const RUN_TIMEOUT_MS = 90_000;
 const BACKGROUND_TIMEOUT_MS = 10_000;
 const NO_OUTPUT: Outcome = { output: '', exit: 0 };
 
@@ -143,7 +152,7 @@ export class StepRunner {
 
   private command(words: readonly string[]): { command: string; args: string[] } {
     const [tool = '', ...rest] = words.map((word) => this.substitute(word));
-    const program = toolFor(tool, this.side.tools);
+    const program = toolFor(tool, this.side);
     if (!program.found) throw new Error(program.reason);
     return { command: program.command, args: [...program.args, ...rest] };
   }
@@ -169,6 +178,7 @@ export class StepRunner {
   private runOnce(step: RunStep): Promise<RunResult> {
     const { command, args } = this.command(step.words);
     return run(command, args, {
+      timeoutMs: RUN_TIMEOUT_MS,
       stdin: this.substitute(step.stdin),
       env: clientEnvironment(this.first, this.side.tools, args),
       cwd: this.scratch,
@@ -266,11 +276,12 @@ export class StepRunner {
   }
 }
 
-function toolFor(tool: string, client: ToolVersion): Program {
-  if (tool === 'etcdctl' || tool === 'etcdutl') return toolProgram(tool, client);
+function toolFor(tool: string, { server, tools }: Side): Program {
+  if (tool === 'etcd') return serverProgram(server);
+  if (tool === 'etcdctl' || tool === 'etcdutl') return toolProgram(tool, tools);
   if (tool === 'bbolt') return bboltProgram();
   if (tool === 'sh') return { found: true, command: '/bin/sh', args: [] };
-  return { found: false, reason: `steps may run etcdctl, etcdutl, bbolt and sh, not ${tool}` };
+  return { found: false, reason: `steps may run etcd, etcdctl, etcdutl, bbolt and sh, not ${tool}` };
 }
 
 function clientEnvironment(

@@ -112,6 +112,7 @@ class FileRun {
         ({ file, text }) => file === this.file.name && text === step.text,
       );
       if (problem !== undefined) this.report.fail(name, problem);
+      else if (step.kind === 'run' && reference.exit !== underTest.exit) this.report.fail(name, diff);
       else if (explained !== undefined && diff !== '') this.report.note(`differs: ${name}: ${explained.reason}`);
       else if (explained !== undefined)
         this.report.fail(name, 'there is no difference any more, which an explanation expects');
@@ -182,6 +183,8 @@ const logMasks: readonly Mask[] = [
   // The texts for people are our own.
   { pattern: /^(?:Global )?Flags:\n(?: .*\n)*/gm, replacement: '' },
   { pattern: /^\{"level":"info".*\}\n/gm, replacement: '' },
+  // etcdctl draws a progress bar into a pipe too.
+  { pattern: /^\d+ \/ \d+ \[.*\n?/gm, replacement: '' },
   // The log lines of etcdutl.
   { pattern: /^\d{4}-\d\d-\d\dT\S+\t.*\n/gm, replacement: '' },
   { pattern: /^[\w./*()-]+\n\t\S+:\d+\n/gm, replacement: '' },
