@@ -7,6 +7,7 @@ import { clientCases } from './client-cases.ts';
 import { hasEtcdLoad } from './etcd-load.ts';
 import { formatRow, heading, type Row, rowsBelowGoal, Samples } from './rows.ts';
 import { etcdCommand, findProgram, type ServerKind, startCluster, startServer } from './servers.ts';
+import { compareTools } from './tools.ts';
 
 const { values: options } = parseArgs({
   options: {
@@ -14,6 +15,7 @@ const { values: options } = parseArgs({
     rounds: { type: 'string', default: '3' },
     only: { type: 'string' },
     json: { type: 'string' },
+    tools: { type: 'boolean', default: false },
     client: { type: 'boolean', default: false },
   },
 });
@@ -45,6 +47,10 @@ async function main(): Promise<void> {
     console.log('bench: etcd is not on the PATH, so only Quorate runs (Debian: apt-get install etcd-server)');
   const both: ServerKind[] = etcd === undefined ? ['quorate'] : ['etcd', 'quorate'];
   const kinds = options.only === undefined ? both : both.filter((kind) => kind === options.only);
+  if (options.tools) {
+    await compareTools(Number(options.rounds));
+    return;
+  }
   if (options.client) {
     await compareClients(Number(options.rounds), kinds);
     return;

@@ -14,7 +14,7 @@ export interface Row {
   readonly substitute?: string | undefined;
 }
 
-const median = (values: readonly number[]): number | undefined =>
+export const median = (values: readonly number[]): number | undefined =>
   [...values].sort((a, b) => a - b)[Math.floor(values.length / 2)];
 
 /** Combines the figures of all rounds. */

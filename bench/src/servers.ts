@@ -59,6 +59,13 @@ export async function startServer(kind: ServerKind, options: ServerOptions): Pro
   return launch(kind, makeDirectory(kind), { name: 'default', peer: await freePort(), ...options });
 }
 
+/** Starts a member on the data directory that `restore` creates. */
+export async function startRestored(kind: ServerKind, restore: (dataDir: string) => Promise<void>): Promise<Server> {
+  const directory = makeDirectory(kind);
+  await restore(`${directory}/data`);
+  return launch(kind, directory, { name: 'default', peer: await freePort(), isSecure: false });
+}
+
 /** The members of a cluster on this machine, the leader first. */
 export interface ServerCluster {
   readonly members: readonly Server[];
