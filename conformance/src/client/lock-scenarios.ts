@@ -90,6 +90,23 @@ async function lockOfSuspendedProcess(cluster: ScenarioCluster): Promise<void> {
   }
 }
 
+async function lockThroughClockJumps(cluster: ScenarioCluster): Promise<void> {
+  const client = cluster.connect();
+  const lock = await client.lock('clock');
+  const { now } = Date;
+  const hourMs = 3_600_000;
+  try {
+    Date.now = () => now() + hourMs;
+    assert.equal(lock.isHeld, false, 'the machine may have slept');
+    while (!lock.isHeld && !lock.signal.aborted) await client.get(lock.key);
+    Date.now = () => now() - hourMs;
+    assert.deepEqual([lock.isHeld, await writeFenced(client, lock, 'after the jumps')], [true, true]);
+  } finally {
+    Date.now = now;
+  }
+  await lock.release();
+}
+
 async function leaderOfElection(cluster: ScenarioCluster): Promise<void> {
   const [first, second, observer] = [cluster.connect(), cluster.connect(), cluster.connect()];
   const seen: (string | undefined)[] = [];
@@ -128,11 +145,14 @@ async function tokensLost(cluster: ScenarioCluster): Promise<void> {
     const watch = ann.watch({ prefix: 'ann/' });
     const events = watch[Symbol.asyncIterator]();
     await ann.put('ann/a', '1');
-    // A member that restarts knows none of the tokens.
+    // This ends the tokens of the user as their expiry does. The restarts then make the watch use its token again.
+    await root.auth.changePassword('ann', 'password');
     for (const member of cluster.members) {
       await member.kill();
       await member.start();
     }
+    // A read waits for the next leader, whereas an election may lose a write.
+    await ann.get('ann/a', { timeoutMs: waitMs });
     await ann.put('ann/a', '2');
     assert.equal((await events.next()).value?.current?.value, '1');
     assert.equal((await events.next()).value?.current?.value, '2');
@@ -151,6 +171,7 @@ export const lockScenarios: readonly Scenario[] = [
   { name: 'the leader is killed while a client has a lock', run: lockThroughLeaderLoss },
   { name: 'a client with a lock loses its connection', run: lockOfCutOffClient },
   { name: 'a process with a lock is suspended', run: lockOfSuspendedProcess },
+  { name: 'the clock of a lock holder jumps', run: lockThroughClockJumps },
   { name: 'the leader is killed during an election', run: leaderOfElection },
   { name: 'all members forget their tokens', run: tokensLost },
 ];
