@@ -96,7 +96,7 @@ test('a database that is ahead of the log, or has no log, is rejected', async ()
   await assert.rejects(Member.open(depsOn(other), configOf()), { code: 'member/database-mismatch' });
 });
 
-test('a database that is missing or older than the snapshot is rejected', async () => {
+test('a database that is missing, empty or older than the snapshot is rejected', async () => {
   const disk = new MemoryDisk();
   const config = configOf('--snapshot-count=1');
   await startOnce(disk, config);
@@ -107,6 +107,8 @@ test('a database that is missing or older than the snapshot is rejected', async 
   await assert.rejects(Member.open(depsOn(disk), config), { code: 'member/database-mismatch', message: words });
   await disk.remove(database);
   await assert.rejects(Member.open(depsOn(disk), config), { code: 'member/no-database', message: words });
+  await (await disk.open(database, { write: true, create: true })).close();
+  await assert.rejects(Member.open(depsOn(disk), config), { code: 'member/database-mismatch', message: words });
 });
 
 /** Writes a copy of the database to the path of a received snapshot that is not installed yet. @returns its path. */

@@ -108,7 +108,7 @@ async function createStorage(
   const { layout, opened } = files;
   const backend = opened.add(await openDatabase(deps, config, layout.database));
   // A database with entries belongs to another log, so the configured WAL directory is wrong.
-  checkDatabase(deps, layout.database, backend.consistentIndex, 0, 0);
+  checkDatabase(layout.database, backend.consistentIndex, 0, 0);
   const cluster = new Cluster({ backend, logger: deps.logger }, { learnersMax: config.learnersMax });
   const metadata = encodeWalMetadata({ nodeId: first.memberId, clusterId: first.clusterId });
   const wal = opened.add(await Wal.create(deps, walOptionsOf(deps, config, layout), metadata));
@@ -143,7 +143,7 @@ async function reopenStorage(deps: MemberDeps, config: MemberConfig, files: File
       'last-wal-entry-index': lastIndex,
     });
   }
-  checkDatabase(deps, layout.database, backend.consistentIndex, start.index, lastIndex);
+  checkDatabase(layout.database, backend.consistentIndex, start.index, lastIndex);
   const cluster = new Cluster({ backend, logger: deps.logger }, { learnersMax: config.learnersMax });
   const confState = restoreMembership(start, content.entries, { backend, cluster, learnersMax: config.learnersMax });
   checkMembership(cluster, memberId);
@@ -271,20 +271,17 @@ async function repeatFirstStart(
  * still exist.
  * @throws CodedError member/database-mismatch instead of skipping entries or applying them to the wrong state
  */
-function checkDatabase(deps: MemberDeps, path: string, index: number, snapshotIndex: number, lastIndex: number): void {
+function checkDatabase(path: string, index: number, snapshotIndex: number, lastIndex: number): void {
   if (index > lastIndex) {
     throw new CodedError(
       'member/database-mismatch',
       `database file (${path} index ${index}) is ahead of the write-ahead log (last index ${lastIndex}): is it the right WAL directory?`,
     );
   }
-  if (index >= snapshotIndex) return;
-  if (index > 0) {
+  if (index < snapshotIndex) {
     throw new CodedError(
       'member/database-mismatch',
       `${noSnapshotDatabase}: database file (${path} index ${index}) does not match with snapshot (index ${snapshotIndex})`,
     );
   }
-  // This database comes from an etcd that was used only through its v2 API.
-  deps.logger.warn('consistent index was never saved', { 'snapshot-index': snapshotIndex });
 }
