@@ -38,8 +38,12 @@ export async function serve(args: readonly string[], environment: Environment): 
   try {
     // A wrong flag or `--version` does not need the code of a member.
     const { startMember } = await import('./member.ts');
-    const member = await startMember(config, { logger, onFatal, ...connectionLimit() });
-    stopOnSignals(member, logger);
+    const member = await startMember(config, {
+      logger,
+      onFatal,
+      onReady: (ready) => stopOnSignals(ready, logger),
+      ...connectionLimit(),
+    });
     await notifyServiceManager(logger, environment);
     if (logger instanceof StartLog) logger.ready(member.clientUrls, config);
     saveCompileCache();

@@ -6,16 +6,34 @@ import { type AddressInfo, createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
-import { test } from 'node:test';
+import { type TestContext, test } from 'node:test';
 import { fileURLToPath } from 'node:url';
 
 const main = fileURLToPath(new URL('./main.js', import.meta.url));
 const newNamespace = ['--pid', '--fork', '--mount-proc'];
 const noNamespaces = spawnSync('unshare', [...newNamespace, 'true']).status !== 0 && 'needs unshare and root';
 
-test('SIGTERM ends process 1 of a container while it waits for a quorum', { skip: noNamespaces }, async (t) => {
+function makeDataDir(t: TestContext): string {
   const dataDir = mkdtempSync(join(tmpdir(), 'quorate-signals-'));
   t.after(() => rmSync(dataDir, { recursive: true, force: true }));
+  return dataDir;
+}
+
+test('a member closes its files at a SIGTERM that follows its first word of being ready', async (t) => {
+  const urls = ['listen-client', 'advertise-client', 'listen-peer'].map((name) => `--${name}-urls=http://127.0.0.1:0`);
+  const member = spawn(process.execPath, [main, `--data-dir=${makeDataDir(t)}`, ...urls]);
+  t.after(() => member.kill('SIGKILL'));
+  let log = '';
+  member.stderr.on('data', (chunk) => {
+    log += chunk;
+    if (!member.killed && log.includes('ready to serve client requests')) member.kill('SIGTERM');
+  });
+  await once(member, 'close');
+  assert.match(log, /received signal.*closed etcd server/s);
+});
+
+test('SIGTERM ends process 1 of a container while it waits for a quorum', { skip: noNamespaces }, async (t) => {
+  const dataDir = makeDataDir(t);
   // The other member never responds.
   const other = createServer().listen(0, '127.0.0.1');
   t.after(() => other.close());

@@ -33,6 +33,8 @@ export interface StartOptions {
   readonly logger: Logger;
   /** The member calls this when it has failed and no longer takes part in the cluster. The program should end the process. */
   readonly onFatal: (error: unknown) => void;
+  /** The member calls this just before it logs that it is ready. Whoever reads that may send a signal at once. */
+  readonly onReady?: (member: RunningMember) => void;
   /** Each client listener accepts up to this number of connections, and closes further ones immediately. There is no limit by default. */
   readonly connectionsMax?: number;
   /** The default is the file system, or a new disk in memory if the configuration says so. */
@@ -89,7 +91,7 @@ async function openAndServe(
   platform: Platform,
   cleanup: CleanupStack,
   given: MemberConfig,
-  { logger, onFatal, connectionsMax = Number.POSITIVE_INFINITY }: StartOptions,
+  { logger, onFatal, onReady, connectionsMax = Number.POSITIVE_INFINITY }: StartOptions,
 ): Promise<RunningMember> {
   const resolvedConfig = await findBySrvRecords(platform, given);
   // Calls that end late still write to these, so they close after all connections.
@@ -120,9 +122,7 @@ async function openAndServe(
     await peersClosed;
   });
   logger.info('bootstrap successfully', { 'local-member-id': member.memberId, 'cluster-id': member.clusterId });
-  cleanup.add(monitorLoopDelay(platform.metrics), (stop) => stop());
-  registerProcessMetrics(platform.metrics);
-  registerAbsentParts(platform.metrics);
+  startProcessMetrics(platform, cleanup);
   const recentCalls = config.recentCalls ? new RecentCalls(platform.clock) : undefined;
   const auditLog = audit === undefined ? undefined : makeAuditLog(platform, member, audit);
   // Tracing is the innermost wrapper, because the services use its call objects to create spans.
@@ -137,13 +137,12 @@ async function openAndServe(
   logServing(logger, config, member.memberId);
   // If the member fails before it has a leader, the start would otherwise wait forever.
   await Promise.race([started, fatal.rejection]);
-  clients.serve(grpc, httpServices.handler);
   let isGraceful = true;
   cleanup.add(clients, async () => {
     if (isGraceful) await stopServing(member, clients, grpc, requestTimeoutMs(config));
   });
   let stopped: Promise<void> | undefined;
-  return {
+  const running: RunningMember = {
     memberId: member.memberId,
     clusterId: member.clusterId,
     clientUrls: clients.urls,
@@ -154,6 +153,15 @@ async function openAndServe(
       return stopped;
     },
   };
+  onReady?.(running);
+  clients.serve(grpc, httpServices.handler);
+  return running;
+}
+
+function startProcessMetrics({ metrics }: Platform, cleanup: CleanupStack): void {
+  cleanup.add(monitorLoopDelay(metrics), (stop) => stop());
+  registerProcessMetrics(metrics);
+  registerAbsentParts(metrics);
 }
 
 /** Reports the error that makes the member fail. It calls `onFatal` once, and ends a start that is still in progress. */
