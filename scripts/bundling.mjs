@@ -139,12 +139,22 @@ export async function bundleCommonJs(contents, plugins = [], imported = []) {
 }
 
 /**
+ * Escapes the characters that esbuild leaves in regular expressions. A single one doubles the time in which Node.js reads the file.
+ * @param {Buffer} code
+ */
+function toAscii(code) {
+  return Buffer.from(
+    code.toString().replace(/[\u0080-\uffff]/g, (unit) => `\\u${unit.charCodeAt(0).toString(16).padStart(4, '0')}`),
+  );
+}
+
+/**
  * Bundles `quorate ctl` into two CommonJS files. Scripts run it often, and Node.js loads them faster than the modules of the whole command: the
  * first one loads the compiled code of the second one.
  * @returns {Promise<Record<string, Buffer>>}
  */
 export async function bundleCtl() {
-  const commands = await bundleCommonJs("export { run } from './packages/cli/src/ctl/program.ts';");
+  const commands = toAscii(await bundleCommonJs("export { run } from './packages/cli/src/ctl/program.ts';"));
   const tag = createHash('sha256').update(commands).digest('hex').slice(0, 16);
   const loader = `import { cacheFolder } from './packages/cli/src/compile-cache.ts';
 import { loadCompiled } from './packages/cli/src/ctl/load-compiled.ts';

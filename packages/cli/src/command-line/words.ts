@@ -1,10 +1,11 @@
 import { isUtf8 } from 'node:buffer';
-import { readFileSync } from 'node:fs';
+import { existsSync, readFileSync } from 'node:fs';
 
 // Keys and values are bytes, and the words of a command are strings. In a word that is not UTF-8, the lone surrogates U+DC80 to U+DCFF, which
 // no text contains, stand for the bytes 0x80 to 0xff.
 
 const surrogateBase = 0xdc00;
+const argumentsFile = '/proc/self/cmdline';
 
 export function wordOf(bytes: Buffer): string {
   if (isUtf8(bytes)) return bytes.toString();
@@ -21,7 +22,7 @@ export function bytesOf(word: string): Buffer {
 /** Returns the arguments of this process. Node.js replaces bytes that are not UTF-8, but Linux still has them. */
 export function ownArguments(): string[] {
   const args = process.argv.slice(2);
-  if (process.platform !== 'linux' || !args.some((arg) => arg.includes('\ufffd'))) return args;
-  const all = readFileSync('/proc/self/cmdline', 'latin1').split('\0');
+  if (!args.some((arg) => arg.includes('\ufffd')) || !existsSync(argumentsFile)) return args;
+  const all = readFileSync(argumentsFile, 'latin1').split('\0');
   return all.slice(-args.length - 1, -1).map((arg) => wordOf(Buffer.from(arg, 'latin1')));
 }

@@ -1,5 +1,16 @@
 import assert from 'node:assert/strict';
-import { existsSync, mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import { once } from 'node:events';
+import {
+  existsSync,
+  mkdtempSync,
+  readFileSync,
+  readlinkSync,
+  rmSync,
+  statSync,
+  symlinkSync,
+  writeFileSync,
+} from 'node:fs';
+import { type AddressInfo, connect, createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, before, test } from 'node:test';
@@ -19,9 +30,12 @@ after(async () => {
   rmSync(directory, { recursive: true });
 });
 
+function ctlAt(endpoints: string, args: readonly string[], options?: ProgramOptions): Promise<Outcome> {
+  return runProgram((program) => runCtl('etcdctl', [`--endpoints=${endpoints}`, ...args], program), options);
+}
+
 function ctl(args: readonly string[], options?: ProgramOptions): Promise<Outcome> {
-  const all = [`--endpoints=${member.clientUrls.join(',')}`, ...args];
-  return runProgram((program) => runCtl('etcdctl', all, program), options);
+  return ctlAt(member.clientUrls.join(','), args, options);
 }
 
 async function output(args: readonly string[], options?: ProgramOptions): Promise<string> {
@@ -37,11 +51,7 @@ test('a terminal shows escape sequences of values as text, and other outputs get
 });
 
 test('a person at a terminal is told what to do, and a program gets the message of etcd', async () => {
-  const run = (isTerminal: boolean) =>
-    runProgram(
-      (program) => runCtl('etcdctl', ['get', 'a', '--endpoints=127.0.0.1:1', '--command-timeout=100ms'], program),
-      { isTerminal },
-    );
+  const run = (isTerminal: boolean) => ctlAt('127.0.0.1:1', ['get', 'a', '--command-timeout=100ms'], { isTerminal });
   const [person, script] = [await run(true), await run(false)];
   assert.equal(person.code, 1);
   assert.match(person.stderr, /^Error: context deadline exceeded\nNothing listens there\. .*--endpoints\.\n$/);
@@ -171,6 +181,50 @@ test('an export that fails leaves the earlier file', async () => {
   assert.match((await ctl(['export', '-o', join(directory, 'no/folder')])).stderr, /^Error: ENOENT/);
 });
 
+test('an export to a link replaces its target, and only when it is complete', async () => {
+  const [file, link] = [join(directory, 'target.jsonl'), join(directory, 'latest.jsonl')];
+  writeFileSync(file, 'earlier');
+  symlinkSync(file, link);
+  assert.equal((await ctl(['export', '--rev=99999999', '-o', link])).code, 1);
+  assert.equal(readFileSync(file, 'utf8'), 'earlier');
+  await output(['put', 'linked', '1']);
+  await ctl(['export', 'linked', '-o', link]);
+  assert.deepEqual([readFileSync(file, 'utf8'), readlinkSync(link)], ['{"key":"linked","value":"1"}\n', file]);
+});
+
+test('make-mirror signs in with a password file, and shows its progress', async (t) => {
+  const other = await startQuorate({ inMemory: true });
+  t.after(() => other.stop());
+  const destination = other.clientUrls[0] ?? '';
+  for (const line of ['user add root:secret', 'user grant-role root root', 'auth enable'])
+    assert.equal((await ctlAt(destination, line.split(' '))).code, 0);
+  const file = join(directory, 'destination-password');
+  writeFileSync(file, 'secret\n');
+  await output(['import'], { input: manyKeys('mirrored/', 3, 'v') });
+  const args = ['make-mirror', destination, '--prefix=mirrored/', '--dest-user=root', `--dest-password-file=${file}`];
+  let ending: Promise<string> | undefined;
+  // Only an error ends the command.
+  const end = () =>
+    ctlAt(destination, ['--user=root:secret', 'user', 'passwd', 'root', '--interactive=false'], {
+      input: 'other\n',
+    }).then(() => output(['put', 'mirrored/last', '']));
+  const onOutput = (text: string): void => {
+    if (text.includes('mirror: 3 keys')) ending ??= end();
+  };
+  const { stderr } = await ctl(args, { isTerminal: true, onOutput });
+  await ending;
+  assert.match(stderr, /mirror: 3 keys, \d+ keys\/s.*authentication failed/s);
+});
+
+test('top counts a separator at the start as part of the prefix', async () => {
+  let printed: Outcome | undefined;
+  void ctl(['top', '--seconds=1']).then((outcome) => {
+    printed = outcome;
+  });
+  while (printed === undefined) await output(['put', '/registry/pods/a', '']);
+  assert.match(printed.stdout, /^changes\/s {2}prefix\n +[\d.]+ {2}\/registry\/\n$/);
+});
+
 test('a person sees sizes, rates and a verdict, unless a format is chosen', async () => {
   const isTerminal = true;
   for (const command of [['defrag'], ['endpoint', 'hashkv']]) {
@@ -228,6 +282,28 @@ test('history shows deletions, and tells what is compacted', async () => {
   assert.match((await ctl(['history', 'past'])).stdout, /"three"\nrevision \d+: deleted\n$/);
   assert.equal((await ctl(['history', 'never'])).code, 1);
 });
+
+for (const key of ['existing', 'missing']) {
+  test(`history fails if the cluster falls silent, with the key ${key}`, { timeout: 30_000 }, async (t) => {
+    await output(['put', 'existing', '']);
+    // The first request with the key reads it, and the second one is the watch.
+    let requests = 0;
+    const proxy = createServer((socket) => {
+      const server = connect(Number(new URL(member.clientUrls[0] ?? '').port), '127.0.0.1');
+      server.pipe(socket);
+      for (const event of ['close', 'error']) socket.on(event, () => server.destroy());
+      socket.on('data', (chunk) => {
+        if (chunk.includes(key)) requests++;
+        if (requests < 2) server.write(chunk);
+      });
+    });
+    t.after(() => proxy.close());
+    await once(proxy.listen(0, '127.0.0.1'), 'listening');
+    const { port } = proxy.address() as AddressInfo;
+    const outcome = await ctlAt(`127.0.0.1:${port}`, ['history', key, '--command-timeout=1s']);
+    assert.deepEqual(outcome, { code: 1, stdout: '', stderr: 'Error: context deadline exceeded\n' });
+  });
+}
 
 test('a snapshot has its name only when it is complete', async () => {
   const file = join(directory, 'backup.db');

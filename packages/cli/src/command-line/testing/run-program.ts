@@ -13,6 +13,8 @@ export interface ProgramOptions {
   /** All streams belong to a terminal. */
   readonly isTerminal?: boolean;
   readonly env?: Readonly<Record<string, string>>;
+  /** Receives what the command prints to either stream, while it runs. */
+  readonly onOutput?: (text: string) => void;
 }
 
 const chunkBytes = 4_099;
@@ -25,13 +27,14 @@ async function* chunksOf(input: Buffer): AsyncGenerator<Buffer> {
 /** Runs a command in this process, with streams of its own. */
 export async function runProgram(
   run: (program: Program) => Promise<number>,
-  { input = '', isTerminal = false, env = {} }: ProgramOptions = {},
+  { input = '', isTerminal = false, env = {}, onOutput }: ProgramOptions = {},
 ): Promise<Outcome> {
   const texts = { stdout: '', stderr: '' };
   const collect = (name: keyof typeof texts): Program['stdout'] => {
     const stream = new Writable({
       write(chunk, _encoding, done) {
         texts[name] += String(chunk);
+        onOutput?.(String(chunk));
         done();
       },
     });

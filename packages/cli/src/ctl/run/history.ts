@@ -55,19 +55,32 @@ class HistoryPrinter {
 
   private async printChanges(fromRevision: number): Promise<void> {
     const watch = this.session.client.withValues(bytes).watch(this.key, { fromRevision });
-    // No event marks the end for a key that does not exist. Old servers do not confirm it either, so that a pause must do.
-    const pause = this.exists ? undefined : setTimeout(() => void watch.close(), this.session.timeoutMs);
+    let check: Promise<void> | undefined;
+    const pause = setTimeout(() => {
+      check = this.checkCluster().then(async () => {
+        // No event marks the end for a key that does not exist. Old servers do not confirm it either, so that a pause must do.
+        if (this.exists) pause.refresh();
+        else await watch.close();
+      });
+      check.catch(() => watch.close());
+    }, this.session.timeoutMs).unref();
     const asking = setInterval(() => watch.requestProgress(), progressRequestMs);
     try {
       for await (const { events, revision } of watch.batches()) {
         for (const event of events) this.print(event.revision, event.current);
         if (revision >= this.lastRevision) return;
-        pause?.refresh();
+        pause.refresh();
       }
+      await check;
     } finally {
       clearTimeout(pause);
       clearInterval(asking);
     }
+  }
+
+  /** A watch is silent both while the server reads old revisions and when the server is gone. @throws EtcdError in the second case */
+  private async checkCluster(): Promise<void> {
+    await this.session.client.count(this.key, { timeoutMs: this.session.timeoutMs });
   }
 
   private print(revision: number, current: KeyValue<Uint8Array> | undefined): void {
