@@ -130,42 +130,6 @@ async function leaderOfElection(cluster: ScenarioCluster): Promise<void> {
   assert.deepEqual(seen.filter((value) => value !== undefined).slice(0, 3), expected);
 }
 
-async function tokensLost(cluster: ScenarioCluster): Promise<void> {
-  const admin = cluster.connect();
-  await admin.auth.addUser('root', 'secret');
-  await admin.auth.grantRole('root', 'root');
-  await admin.auth.addUser('ann', 'password');
-  await admin.auth.addRole('reader');
-  await admin.auth.grantPermission('reader', 'readWrite', { prefix: 'ann/' });
-  await admin.auth.grantRole('ann', 'reader');
-  await admin.auth.enable();
-  const root = cluster.connect({ credentials: { user: 'root', password: 'secret' } });
-  try {
-    const ann = cluster.connect({ credentials: { user: 'ann', password: 'password' } });
-    const watch = ann.watch({ prefix: 'ann/' });
-    const events = watch[Symbol.asyncIterator]();
-    await ann.put('ann/a', '1');
-    // This ends the tokens of the user as their expiry does. The restarts then make the watch use its token again.
-    await root.auth.changePassword('ann', 'password');
-    for (const member of cluster.members) {
-      await member.kill();
-      await member.start();
-    }
-    // A read waits for the next leader, whereas an election may lose a write.
-    await ann.get('ann/a', { timeoutMs: waitMs });
-    await ann.put('ann/a', '2');
-    assert.equal((await events.next()).value?.current?.value, '1');
-    assert.equal((await events.next()).value?.current?.value, '2');
-    await assert.rejects(ann.put('other', '1'), { name: 'PermissionDeniedError' });
-    await assert.rejects(cluster.connect().get('ann/a'), { name: 'AuthenticationError' });
-    await assert.rejects(cluster.connect({ credentials: { user: 'ann', password: 'x' } }).get('ann/a'), {
-      name: 'AuthenticationError',
-    });
-  } finally {
-    await root.auth.disable();
-  }
-}
-
 export const lockScenarios: readonly Scenario[] = [
   { name: 'the leader is killed while a lease is renewed', run: leaseThroughLeaderLoss },
   { name: 'the leader is killed while a client has a lock', run: lockThroughLeaderLoss },
@@ -173,5 +137,4 @@ export const lockScenarios: readonly Scenario[] = [
   { name: 'a process with a lock is suspended', run: lockOfSuspendedProcess },
   { name: 'the clock of a lock holder jumps', run: lockThroughClockJumps },
   { name: 'the leader is killed during an election', run: leaderOfElection },
-  { name: 'all members forget their tokens', run: tokensLost },
 ];

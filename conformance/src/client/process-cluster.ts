@@ -4,7 +4,7 @@ import { Cluster } from '../support/cluster.ts';
 import type { ClusterMember } from '../support/cluster-member.ts';
 import type { ServerKind } from '../support/programs.ts';
 import { waitUntil } from '../support/text.ts';
-import type { ScenarioCluster, ScenarioMember } from './scenario.ts';
+import type { Scenario, ScenarioCluster, ScenarioMember } from './scenario.ts';
 
 const startMs = 60_000;
 
@@ -72,9 +72,10 @@ export class ProcessCluster implements ScenarioCluster {
     this.network = network;
   }
 
-  static async start(kind: ServerKind, directory: string): Promise<ProcessCluster> {
+  static async start(kind: ServerKind, directory: string, flags: Scenario['flags'] = {}): Promise<ProcessCluster> {
     const network = new PeerNetwork();
-    const cluster = await Cluster.start({ kinds: [kind, kind, kind], directory, network });
+    const extraArgs = () => Object.entries(flags).map(([name, value]) => `--${name}=${value}`);
+    const cluster = await Cluster.start({ kinds: [kind, kind, kind], directory, network, extraArgs });
     const members: ProcessMember[] = [];
     for (const member of cluster.members) {
       members.push(new ProcessMember(member, await ClientProxy.open(member.clientPort), network));

@@ -26,7 +26,9 @@ export interface ScenarioCluster {
 }
 
 /** A situation in which client libraries fail. It throws if the client does. */
-export interface Scenario {
+export interface Scenario<Cluster = ScenarioCluster> {
   readonly name: string;
-  readonly run: (cluster: ScenarioCluster) => Promise<void>;
+  /** Flags of the members, by their names without dashes. */
+  readonly flags?: Readonly<Record<string, number>>;
+  readonly run: (cluster: Cluster) => Promise<void>;
 }

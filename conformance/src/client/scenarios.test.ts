@@ -2,10 +2,11 @@ import { type TestContext, test } from 'node:test';
 import { startTestCluster } from '@quorate/testing';
 import { keyValueScenarios } from './key-value-scenarios.ts';
 import { lockScenarios } from './lock-scenarios.ts';
-import type { ScenarioCluster, ScenarioMember } from './scenario.ts';
+import type { Scenario, ScenarioCluster, ScenarioMember } from './scenario.ts';
+import { tokenScenarios } from './token-scenarios.ts';
 
-async function start(t: TestContext): Promise<ScenarioCluster> {
-  const cluster = await startTestCluster({ members: 3 });
+async function start(t: TestContext, flags: Scenario['flags'] = {}): Promise<ScenarioCluster> {
+  const cluster = await startTestCluster({ members: 3, flags });
   t.after(() => cluster.stop());
   return {
     members: cluster.members,
@@ -21,6 +22,6 @@ async function start(t: TestContext): Promise<ScenarioCluster> {
   };
 }
 
-for (const { name, run } of [...keyValueScenarios, ...lockScenarios]) {
-  test(`the client continues when ${name}`, { timeout: 120_000 }, async (t) => run(await start(t)));
+for (const { name, flags, run } of [...keyValueScenarios, ...lockScenarios, ...tokenScenarios]) {
+  test(`the client continues when ${name}`, { timeout: 120_000 }, async (t) => run(await start(t, flags)));
 }

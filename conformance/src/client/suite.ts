@@ -8,8 +8,9 @@ import { lockScenarios } from './lock-scenarios.ts';
 import { ProcessCluster } from './process-cluster.ts';
 import type { Scenario } from './scenario.ts';
 import { runSoak } from './soak.ts';
+import { tokenScenarios } from './token-scenarios.ts';
 
-const scenarios: readonly Scenario[] = [...keyValueScenarios, ...lockScenarios];
+const scenarios: readonly Scenario[] = [...keyValueScenarios, ...lockScenarios, ...tokenScenarios];
 
 /** Runs the client of the project against three members of each server kind, while members and connections fail. */
 export async function runClientSuite(options: Options, report: Report): Promise<void> {
@@ -22,28 +23,27 @@ export async function runClientSuite(options: Options, report: Report): Promise<
     }
     for (const scenario of scenarios) {
       const name = `client with ${kind}: ${scenario.name}`;
-      if (name.includes(options.filter)) await runScenario(kind, name, scenario.run, options, report);
+      if (name.includes(options.filter)) await runScenario(kind, { ...scenario, name }, options, report);
     }
     const minutes = options.minutes;
     const name = `client with ${kind}: ${minutes} minutes with faults`;
     if (minutes === 0 || !name.includes(options.filter)) continue;
     const run = (cluster: ProcessCluster) =>
       runSoak(cluster, { minutes, seed: options.seed, report, hasStaleRenewals: kind !== 'quorate' });
-    await runScenario(kind, name, run, options, report);
+    await runScenario(kind, { name, run }, options, report);
   }
 }
 
 async function runScenario(
   kind: ServerKind,
-  name: string,
-  run: (cluster: ProcessCluster) => Promise<void>,
+  { name, flags, run }: Scenario<ProcessCluster>,
   options: Options,
   report: Report,
 ): Promise<void> {
   const directory = scratchDir('client');
   let cluster: ProcessCluster | undefined;
   try {
-    cluster = await ProcessCluster.start(kind, directory);
+    cluster = await ProcessCluster.start(kind, directory, flags);
     await run(cluster);
     report.pass(name);
   } catch (error) {
