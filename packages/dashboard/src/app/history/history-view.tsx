@@ -5,7 +5,7 @@ import { formatNumber } from '../shell/format.ts';
 import { ErrorMessage } from '../shell/load.tsx';
 import { ContentView } from '../value/content-view.tsx';
 import { DifferenceView } from './difference-view.tsx';
-import { KeyHistory, type Version, versionsMax } from './key-history.ts';
+import { KeyHistory, type Version } from './key-history.ts';
 
 function verb({ type, previous }: Version, isOldest: boolean): string {
   if (type === 'delete') return 'Deleted';
@@ -39,7 +39,7 @@ export function HistoryView({ selected }: { readonly selected: ByteString }) {
     history.run(controller.signal);
     return () => controller.abort();
   }, [history]);
-  const { versions, oldestRevision, isLoading, error } = history.state.value;
+  const { versions, oldestRevision, isTruncated, isLoading, error } = history.state.value;
   const shown = versions.find(({ revision }) => revision === chosen) ?? versions[0];
   if (error !== undefined) return <ErrorMessage error={error} />;
   return (
@@ -48,7 +48,7 @@ export function HistoryView({ selected }: { readonly selected: ByteString }) {
         {oldestRevision > 0
           ? `The cluster has compacted the history before revision ${formatNumber(oldestRevision)}.`
           : 'The cluster has the whole history of this key.'}
-        {versions.length === versionsMax && ` These are the last ${formatNumber(versionsMax)} changes.`}
+        {isTruncated && ` These are the last ${formatNumber(versions.length)} changes.`}
       </p>
       {versions.length === 0 && (
         <p class="message quiet">{isLoading ? 'Loading…' : 'Nothing has changed since then.'}</p>

@@ -3,6 +3,7 @@ import type { ByteString } from '../../gateway/bytes.ts';
 import type { Gateway } from '../../gateway/gateway.ts';
 import { type KeyValue, readKey } from '../../gateway/keys.ts';
 import { type KeyChange, watch } from '../../gateway/watch.ts';
+import { keepNewest } from '../shell/newest.ts';
 
 /** A change of a key with the value that it replaced. */
 export interface Version {
@@ -18,12 +19,11 @@ export interface HistoryState {
   readonly versions: readonly Version[];
   /** The oldest revision that the cluster still has; 0 if it has all. */
   readonly oldestRevision: number;
+  /** Whether older versions were dropped. */
+  readonly isTruncated?: boolean;
   readonly isLoading: boolean;
   readonly error?: unknown;
 }
-
-/** Older versions are dropped. */
-export const versionsMax = 1_000;
 
 /**
  * The versions of a key since the last compaction, and each new one. The cluster has no request for the history of a key, but a watch from an old
@@ -73,7 +73,9 @@ export class KeyHistory {
       const previous = before?.type === 'put' ? before.value : undefined;
       versions.unshift({ type, revision: keyValue.modRevision, value: keyValue.value, previous });
     }
-    this.update({ versions: versions.slice(0, versionsMax), isLoading: (versions[0]?.revision ?? 0) < current });
+    const kept = keepNewest(versions, ({ value }) => value.length);
+    if (kept.length < versions.length) this.update({ isTruncated: true });
+    this.update({ versions: kept, isLoading: (versions[0]?.revision ?? 0) < current });
   }
 
   /** A compaction keeps the version that was current then, but a watch does not send it. */

@@ -55,6 +55,16 @@ dashboardSuite('history and live changes', {
       await page.getByText('added: third').waitFor();
     });
 
+    testPage('both lists tell that older changes are dropped', async ({ page, open, endpoint }) => {
+      await open('live?prefix=/busy');
+      await page.getByText('Watching').waitFor();
+      for (let round = 0; round < 21; round++)
+        await Promise.all(Array.from({ length: 50 }, () => put(endpoint, '/busy', 'v')));
+      await page.getByText('These are the last 1,000 changes.').waitFor();
+      await open('keys?key=/busy&show=history');
+      await page.locator('.history').getByText('These are the last 1,000 changes.').waitFor();
+    });
+
     testPage('changes under a prefix appear as they happen', async ({ page, open, endpoint, front }) => {
       await open('live?prefix=/live/');
       await page.getByText('Watching').waitFor();

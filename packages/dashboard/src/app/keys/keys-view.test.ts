@@ -179,6 +179,21 @@ dashboardSuite('the keys', {
       );
     });
 
+    testPage('Cancel ends an import', async ({ page, open }) => {
+      await open('keys');
+      await button(page, 'Import…').click();
+      const buffer = Buffer.from('{"key":"/cancelled","value":""}');
+      await page.getByLabel('File').setInputFiles({ name: 'keys.jsonl', mimeType: 'text/plain', buffer });
+      // The transaction gets no response.
+      await page.route('**/kv/txn', () => {});
+      const [sent] = await Promise.all([page.waitForRequest('**/kv/txn'), button(page, 'Import').click()]);
+      await Promise.all([
+        page.waitForEvent('requestfailed', (request) => request === sent),
+        button(page, 'Cancel').click(),
+      ]);
+      assert.equal(sent.failure()?.errorText, 'net::ERR_ABORTED');
+    });
+
     testPage('text of keys and values stays text', async ({ page, open, endpoint }) => {
       const hostile = '<img src=x onerror="document.title=1"><script>document.title=2שלום\u202Eevil\u0007';
       await put(endpoint, `/hostile/${hostile}`, `${hostile}\n`.repeat(18_000));

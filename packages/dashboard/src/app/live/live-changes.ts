@@ -2,6 +2,7 @@ import { type Signal, signal } from '@preact/signals';
 import type { ByteString } from '../../gateway/bytes.ts';
 import type { Gateway } from '../../gateway/gateway.ts';
 import { type KeyChange, watch } from '../../gateway/watch.ts';
+import { keepNewest } from '../shell/newest.ts';
 
 export interface TimedChange extends KeyChange {
   readonly id: number;
@@ -12,8 +13,8 @@ export type WatchState =
   | { readonly status: 'connecting' | 'watching' | 'interrupted' }
   | { readonly status: 'failed'; readonly error: unknown };
 
-/** Older changes are dropped. */
-export const changesMax = 1_000;
+const bytesOf = ({ current, previous }: KeyChange): number =>
+  current.key.length + current.value.length + (previous?.value.length ?? 0);
 
 /** The latest changes under a prefix, the newest first. */
 export class LiveChanges {
@@ -22,6 +23,8 @@ export class LiveChanges {
   /** While the list is paused, new changes wait here and are only counted. */
   readonly waiting: Signal<readonly TimedChange[]> = signal([]);
   readonly isPaused: Signal<boolean> = signal(false);
+  /** Whether older changes were dropped. */
+  readonly isTruncated: Signal<boolean> = signal(false);
   private readonly gateway: Gateway;
   private readonly prefix: ByteString;
   private lastId = 0;
@@ -48,11 +51,12 @@ export class LiveChanges {
   setPaused(isPaused: boolean): void {
     this.isPaused.value = isPaused;
     if (isPaused) return;
-    this.changes.value = [...this.waiting.value, ...this.changes.value].slice(0, changesMax);
+    this.prepend(this.changes, this.waiting.value);
     this.waiting.value = [];
   }
 
   clear(): void {
+    this.isTruncated.value = false;
     this.changes.value = [];
     this.waiting.value = [];
   }
@@ -65,6 +69,12 @@ export class LiveChanges {
     const time = new Date();
     const target = this.isPaused.value ? this.waiting : this.changes;
     const timed = changes.map((change) => ({ ...change, id: ++this.lastId, time })).reverse();
-    target.value = [...timed, ...target.value].slice(0, changesMax);
+    this.prepend(target, timed);
+  }
+
+  private prepend(target: Signal<readonly TimedChange[]>, changes: readonly TimedChange[]): void {
+    const all = [...changes, ...target.value];
+    target.value = keepNewest(all, bytesOf);
+    if (target.value.length < all.length) this.isTruncated.value = true;
   }
 }

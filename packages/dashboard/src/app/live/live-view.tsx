@@ -7,7 +7,7 @@ import { formatCount } from '../shell/format.ts';
 import { ErrorMessage } from '../shell/load.tsx';
 import { formatRoute } from '../shell/router.ts';
 import { KeyName, Line } from '../shell/text.tsx';
-import { changesMax, LiveChanges, type TimedChange, type WatchState } from './live-changes.ts';
+import { LiveChanges, type TimedChange, type WatchState } from './live-changes.ts';
 
 type TypeFilter = 'all' | 'put' | 'delete';
 
@@ -131,8 +131,8 @@ export function LiveView() {
           ))}
         </ol>
       )}
-      {live.changes.value.length === changesMax && (
-        <p class="quiet">These are the last {formatCount(changesMax, 'change')}.</p>
+      {live.isTruncated.value && !isPaused && (
+        <p class="quiet">These are the last {formatCount(live.changes.value.length, 'change')}.</p>
       )}
     </div>
   );
