@@ -42,7 +42,7 @@ export function tryPackages(tarballs, hasRunners) {
     });
     const seconds = ((performance.now() - startMs) / 1000).toFixed(1);
     console.log(`${status === 0 ? 'ok    ' : 'failed'} ${seconds.padStart(5)} s  ${what}`);
-    if (status === 0) return;
+    if (status === 0) return stdout;
     console.error(`${stdout}${stderr}`);
     throw new Error(`${what} failed in ${folder}`);
   };
@@ -55,6 +55,8 @@ export function tryPackages(tarballs, hasRunners) {
   const client = sizeOf(join(folder, 'node_modules', '@quorate', 'client'));
   console.log(`                ${(client.bytes / 1e6).toFixed(1)} MB of them for the client`);
   if (client.bytes > clientBytesMax) throw new Error(`the client takes more than ${clientBytesMax} bytes`);
+  const importMs = run('import of the client', process.execPath, 'import-time.mjs').trim();
+  console.log(`                ${importMs} ms without the start of Node.js`);
   run('npx quorate --version', 'npx', '--no-install', 'quorate', '--version');
   run('import', process.execPath, 'member.mjs');
   run('require', process.execPath, 'member.cjs');

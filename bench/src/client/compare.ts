@@ -10,7 +10,7 @@ const nodeProgram = fileURLToPath(new URL('load.js', import.meta.url));
 interface ClientLoad {
   readonly name: string;
   readonly meaning: string;
-  readonly operation: 'put' | 'get' | 'txn' | 'events';
+  readonly operation: 'put' | 'get' | 'txn' | 'watch' | 'events';
   readonly count: number;
   readonly concurrency: number;
 }
@@ -25,6 +25,7 @@ const loads: readonly ClientLoad[] = [
   { name: 'get', meaning: 'gets, 100 at a time', operation: 'get', count: 50_000, concurrency: 100 },
   { name: 'get 1', meaning: 'one get at a time', operation: 'get', count: 10_000, concurrency: 1 },
   { name: 'txn', meaning: 'transactions, 100 at a time', operation: 'txn', count: 50_000, concurrency: 100 },
+  { name: 'watch 1', meaning: 'one put until its event', operation: 'watch', count: 3_000, concurrency: 1 },
   { name: 'events', meaning: 'events of a watch', operation: 'events', count: 100_000, concurrency: 1 },
 ];
 

@@ -7,6 +7,8 @@ export interface LoadedClient {
   readonly get: (key: string) => Promise<unknown>;
   /** Puts a key in a transaction whose condition always holds. */
   readonly txn: (key: string, value: string) => Promise<unknown>;
+  /** Resolves when the server has created the watch. */
+  readonly watch: (key: string, onEvent: () => void) => Promise<unknown>;
   /** Reads the history of a prefix from the beginning, until it has seen this number of puts. */
   readonly events: (prefix: string, count: number) => Promise<void>;
   readonly close: () => unknown;
@@ -23,6 +25,11 @@ function openQuorate(endpoint: string): LoadedClient {
         .if({ selector: key, field: 'version', operator: '>', operand: -1 })
         .do({ kind: 'put', key, value, settings: {} })
         .commit(),
+    watch: (key, onEvent) => {
+      const watch = client.watch(key);
+      void watch.forEach(onEvent);
+      return watch.created;
+    },
     events: async (prefix, count) => {
       let seen = 0;
       for await (const event of client.watch({ prefix }, { fromRevision: 1 })) {
@@ -39,6 +46,7 @@ function openEtcd3(endpoint: string): LoadedClient {
     put: (key, value) => client.put(key).value(value).exec(),
     get: (key) => client.get(key).string(),
     txn: (key, value) => client.if(key, 'Version', '>', -1).then(client.put(key).value(value)).commit(),
+    watch: async (key, onEvent) => (await client.watch().key(key).create()).on('put', onEvent),
     events: async (prefix, count) => {
       const watcher = await client.watch().prefix(prefix).startRevision('1').create();
       let seen = 0;

@@ -1,7 +1,8 @@
-// Measures a client library for Node.js: `node load.js LIBRARY ENDPOINT put|get|txn|events COUNT CONCURRENCY`. It prints one line of JSON.
+// Measures a client library for Node.js: `node load.js LIBRARY ENDPOINT put|get|txn|watch|events COUNT CONCURRENCY`. It prints one line of JSON.
 import { type LibraryName, libraries } from './libraries.ts';
 
 const value = 'x'.repeat(256);
+const watchedKey = 'watched';
 const keyOf = (i: number): string => `load/${i % 10_000}`;
 
 /** What a library has achieved. Latencies are in milliseconds, and the processor time is that of the client for each operation. */
@@ -29,10 +30,18 @@ async function run(operation: (i: number) => Promise<unknown>, count: number, co
 const [library = '', endpoint = '', load = '', counted = '', concurrent = ''] = process.argv.slice(2);
 const [count, concurrency] = [Number(counted), Number(concurrent)];
 const client = libraries[library as LibraryName](endpoint);
+let onEvent = (): void => {};
+if (load === 'watch') await client.watch(watchedKey, () => onEvent());
 const operations: Readonly<Record<string, (i: number) => Promise<unknown>>> = {
   put: (i) => client.put(keyOf(i), value),
   get: (i) => client.get(keyOf(i)),
   txn: (i) => client.txn(keyOf(i), value),
+  watch: () => {
+    const event = new Promise<void>((resolve) => {
+      onEvent = resolve;
+    });
+    return Promise.all([client.put(watchedKey, value), event]);
+  },
 };
 const operation = operations[load];
 if (operation !== undefined) await run(operation, Math.max(1, Math.floor(count / 10)), concurrency);

@@ -22,7 +22,7 @@ type operation func(i int) error
 
 func main() {
 	if len(os.Args) != 5 {
-		fmt.Fprintln(os.Stderr, "usage: clientload ENDPOINT put|get|txn|events COUNT CONCURRENCY")
+		fmt.Fprintln(os.Stderr, "usage: clientload ENDPOINT put|get|txn|watch|events COUNT CONCURRENCY")
 		os.Exit(2)
 	}
 	count, concurrency := number(os.Args[3]), number(os.Args[4])
@@ -50,11 +50,28 @@ func main() {
 			return err
 		},
 	}
+	if os.Args[2] == "watch" {
+		operations["watch"] = putUntilEvent(ctx, client, value)
+	}
 	run(operations[os.Args[2]], max(count/10, 1), concurrency)
 	before := processorSeconds()
 	start := time.Now()
 	latencies := run(operations[os.Args[2]], count, concurrency)
 	report(count, time.Since(start), processorSeconds()-before, latencies)
+}
+
+// putUntilEvent starts a watch, and returns an operation that writes its key and waits for the event.
+func putUntilEvent(ctx context.Context, client *clientv3.Client, value string) operation {
+	const key = "watched"
+	responses := client.Watch(ctx, key, clientv3.WithCreatedNotify())
+	<-responses
+	return func(int) error {
+		if _, err := client.Put(ctx, key, value); err != nil {
+			return err
+		}
+		response := <-responses
+		return response.Err()
+	}
 }
 
 // measureEvents reads the history of the keys that the load `put` has written.
