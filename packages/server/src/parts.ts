@@ -25,5 +25,7 @@ export { Member } from './member/member.ts';
 export type { MemberDeps } from './member/member-deps.ts';
 export { describeNewCluster } from './membership/bootstrap/first-start.ts';
 export type { PeerNetwork } from './replica/peer-network.ts';
+export type { NewMember } from './restore/new-member.ts';
+export { type RestoreDeps, type RestoreOptions, restoreSnapshot } from './restore/restore-snapshot.ts';
 export { loadDashboard } from './start/dashboard-files.ts';
 export { etcdVersion } from './version.ts';

@@ -12,7 +12,7 @@ import { sourceOf } from '../simulation/random-sources.ts';
 import { SimulatedClock } from '../simulation/simulated-clock.ts';
 import { checkRestoredCluster, type RestoreCheck } from './check-restored-cluster.ts';
 import type { SavedSnapshot } from './check-snapshot.ts';
-import { restoreSnapshot } from './restore-snapshot.ts';
+import { restoreNode } from './restore-node.ts';
 
 const token = 'restored';
 const callTimeoutMs = 10_000;
@@ -79,7 +79,7 @@ export class RestoredCluster {
       const { name, disk } = node;
       const random = sourceOf(seed, `restore ${name}`);
       const restoreDeps = { disk: disk.disk, clock, random, sha1: deps.sha1, sha256: deps.sha256 };
-      await restoreSnapshot(restoreDeps, snapshot.bytes, { name, initialCluster, token, bumpRevision });
+      await restoreNode(restoreDeps, snapshot.bytes, { name, initialCluster, token, bumpRevision });
       const initialClusterFlag = nodes.map(({ name: each, url }) => `${each}=${url}`).join(',');
       cluster.setFlags(node, [`--initial-cluster=${initialClusterFlag}`, `--initial-cluster-token=${token}`]);
     }

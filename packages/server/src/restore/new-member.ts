@@ -1,4 +1,6 @@
 import {
+  type Clock,
+  CodedError,
   type Disk,
   type Logger,
   latin1ToBytes,
@@ -7,7 +9,6 @@ import {
   readUint64BE,
   writeUint64BE,
 } from '@quorate/base';
-import type { NodeClock } from '@quorate/base/node';
 import { Database, type WriteTransaction } from '@quorate/bbolt';
 import { ConfChangeType, createConfChange, createEntry, EntryType, encodeConfChange } from '@quorate/raft';
 import { type Bootstrap, encodeMember, encodeV2Store, memberIdText } from '@quorate/state-machine';
@@ -23,8 +24,6 @@ import {
   SnapshotStore,
   Wal,
 } from '@quorate/storage';
-import { ExitError, exitCodes } from '../command-line/command.ts';
-import { changeDatabase, openOrExit } from './database-file.ts';
 
 /** A member of a cluster that begins with the data of a snapshot. */
 export interface NewMember {
@@ -33,9 +32,9 @@ export interface NewMember {
   readonly bootstrap: Bootstrap;
 }
 
-interface Deps {
+export interface NewMemberDeps {
   readonly disk: Disk;
-  readonly clock: NodeClock;
+  readonly clock: Clock;
   readonly logger: Logger;
   readonly metrics: Metrics;
   readonly random: Random;
@@ -47,26 +46,34 @@ const firstTerm = 1;
 /**
  * Replaces the members in the database, and sets its consistent index to the end of the new log.
  * @param bump the number that is added to the revision, which then counts as compacted; 0 for none
+ * @throws CodedError restore/open-database, restore/foreign-database, restore/revision
  */
 export async function writeMembership(
-  deps: Deps,
+  deps: NewMemberDeps,
   { database: path }: DataDirectoryLayout,
   member: NewMember,
   bump: number,
 ): Promise<void> {
-  const database = await openOrExit(path, () => Database.open(deps, path));
+  const database = await Database.open(deps, path).catch((cause: unknown) => {
+    if (!(cause instanceof CodedError)) throw cause;
+    throw new CodedError('restore/open-database', `failed to open database ${path}`, { cause });
+  });
   try {
-    await changeDatabase(database, (transaction) => {
+    const transaction = database.beginWrite();
+    try {
       if (transaction.bucket(bucketNameBytes[BucketId.key] as Uint8Array) === undefined) {
-        throw new ExitError(exitCodes.failure, 'the snapshot is not from etcd: it has no bucket "key"');
+        throw new CodedError('restore/foreign-database', 'the snapshot is not from etcd: it has no bucket "key"');
       }
       if (bump > 0) bumpRevision(transaction, bump, deps.logger);
       replaceMembers(transaction, member, deps.logger);
       const meta = transaction.createBucketIfMissing(bucketNameBytes[BucketId.meta] as Uint8Array);
       meta.put(latin1ToBytes(MetaKey.consistentIndex), uint64(member.bootstrap.changes.length));
       meta.put(latin1ToBytes(MetaKey.term), uint64(firstTerm));
-      return true;
-    });
+    } catch (error) {
+      transaction.rollback();
+      throw error;
+    }
+    await transaction.commit();
   } finally {
     await database.close();
   }
@@ -102,7 +109,7 @@ function bumpRevision(transaction: WriteTransaction, amount: number, logger: Log
       ? readUint64BE(cursor.keySource, cursor.keyStart)
       : 0;
   const bumped = latest + amount;
-  if (!Number.isSafeInteger(bumped)) throw new ExitError(exitCodes.failure, `revision ${bumped} is too high`);
+  if (!Number.isSafeInteger(bumped)) throw new CodedError('restore/revision', `revision ${bumped} is too high`);
   logger.info('bumping latest revision', {
     'latest-revision': latest,
     'bump-amount': amount,
@@ -115,7 +122,12 @@ function bumpRevision(transaction: WriteTransaction, amount: number, logger: Log
 }
 
 /** Writes a log that adds all members, and the raft snapshot after it. */
-export async function startLog(deps: Deps, layout: DataDirectoryLayout, member: NewMember): Promise<void> {
+export async function startLog(
+  deps: NewMemberDeps,
+  layout: DataDirectoryLayout,
+  member: NewMember,
+  segmentBytes?: number,
+): Promise<void> {
   const { memberId, clusterId, bootstrap } = member;
   const { members, changes } = bootstrap;
   const entries = changes.map(({ nodeId, context }, i) => {
@@ -125,7 +137,8 @@ export async function startLog(deps: Deps, layout: DataDirectoryLayout, member: 
   const last = { index: entries.length, term: firstTerm };
   const voters = members.map(({ id }) => id);
   const confState: ConfState = { voters, learners: [], votersOutgoing: [], learnersNext: [], autoLeave: false };
-  const wal = await Wal.create(deps, { directory: layout.wal }, encodeWalMetadata({ nodeId: memberId, clusterId }));
+  const options = { directory: layout.wal, ...(segmentBytes === undefined ? {} : { segmentBytes }) };
+  const wal = await Wal.create(deps, options, encodeWalMetadata({ nodeId: memberId, clusterId }));
   try {
     wal.append({ term: firstTerm, vote: voters[0] as bigint, commit: last.index }, entries);
     await wal.sync();

@@ -9,7 +9,7 @@ import { runSteps } from '../node/run-steps.ts';
 import { Scheduler } from '../simulation/scheduler.ts';
 import { SimulatedClock } from '../simulation/simulated-clock.ts';
 import { liveKeys, readDatabase } from './database-content.ts';
-import { type RestoreDeps, type RestoreSettings, restoreSnapshot } from './restore-snapshot.ts';
+import { type RestoreNodeDeps, type RestoreSettings, restoreNode } from './restore-node.ts';
 
 const scheduler = new Scheduler(runSteps);
 const clock = new SimulatedClock(
@@ -23,7 +23,7 @@ function sha256() {
   return { update: (bytes: Uint8Array) => void hash.update(bytes), finish: () => hash.digest() };
 }
 
-function depsOn(disk: MemoryDisk): RestoreDeps {
+function depsOn(disk: MemoryDisk): RestoreNodeDeps {
   const sha1 = (bytes: Uint8Array) => createHash('sha1').update(bytes).digest();
   return { disk, clock, random: new SeededRandom(1), sha1, sha256 };
 }
@@ -52,7 +52,7 @@ async function makeSnapshot(): Promise<Uint8Array> {
 
 test('a restored directory contains only the new members, all keys and a bumped revision, and survives a power loss', async () => {
   const disk = new MemoryDisk();
-  await restoreSnapshot(depsOn(disk), await makeSnapshot(), settings);
+  await restoreNode(depsOn(disk), await makeSnapshot(), settings);
   disk.crash(new SeededRandom(1), 'synced');
   const content = await readDatabase(clock, await disk.readFile(path));
   assert.deepEqual(content.problems, []);
@@ -72,9 +72,9 @@ test('a restored directory contains only the new members, all keys and a bumped 
 test('restoring over an existing directory or with a wrong checksum fails', async () => {
   const snapshot = await makeSnapshot();
   const disk = new MemoryDisk();
-  await restoreSnapshot(depsOn(disk), snapshot, settings);
-  await assert.rejects(restoreSnapshot(depsOn(disk), snapshot, settings), { code: 'restore/not-empty' });
+  await restoreNode(depsOn(disk), snapshot, settings);
+  await assert.rejects(restoreNode(depsOn(disk), snapshot, settings), { code: 'restore/not-empty' });
   const broken = snapshot.slice();
   broken[5000] = 0xff ^ (broken[5000] ?? 0);
-  await assert.rejects(restoreSnapshot(depsOn(new MemoryDisk()), broken, settings), { code: 'restore/checksum' });
+  await assert.rejects(restoreNode(depsOn(new MemoryDisk()), broken, settings), { code: 'restore/checksum' });
 });
