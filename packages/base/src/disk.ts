@@ -17,7 +17,15 @@ export interface OpenOptions {
    * {@link DiskFile.writeAndDatasync} is faster.
    */
   readonly syncsWrites?: boolean;
+  /**
+   * The file exists only for its lock. The lock then also excludes Quorate programs that have other means to lock than this one, for
+   * example in another container.
+   */
+  readonly isLockFile?: boolean;
 }
+
+/** The programs that respect a lock: all, including etcd; all Quorate programs; or only those in the same network namespace. */
+export type LockScope = 'all' | 'quorate' | 'namespace';
 
 /** An open file. Positions and lengths are in bytes. Every failure is a `CodedError`. */
 export interface DiskFile {
@@ -51,15 +59,27 @@ export interface DiskFile {
   truncate(size: number): Promise<void>;
 
   /**
-   * Tries to lock the whole file against other processes and other handles. etcd and bbolt respect the lock on their databases. A platform
-   * may lack the means to lock, but the call never succeeds while it can see another lock. Do not call it often: the real disk starts a
-   * process for it, which blocks the event loop for a time that grows with the memory in use.
+   * Tries to lock the whole file against other processes and other handles. The lock stays with the file when that is renamed, and ends
+   * with the process. Do not call it often: the real disk starts a process for it, which blocks the event loop for a time that grows with
+   * the memory in use.
    * @returns false when another process or handle has the lock.
    */
   tryLock(kind: 'exclusive' | 'shared'): Promise<boolean>;
 
-  /** Tells whether another handle or process has a visible lock on the file. This call is cheap and takes no lock. */
-  isLockedElsewhere(): Promise<boolean>;
+  /**
+   * Tells whether another handle or process has a lock on the file. This costs as much as {@link tryLock}, unless it is `quick`, which may
+   * miss a lock in a container.
+   */
+  isLockedElsewhere(options?: { readonly quick?: boolean }): Promise<boolean>;
+
+  /** The programs that respect the lock of this handle. The default is `all`. */
+  readonly lockScope?: LockScope | undefined;
+
+  /** Tells whether `path` names this file now. A disk without this method is assumed to have no other users. */
+  isAt?(path: string): Promise<boolean>;
+
+  /** Tells whether the file has lost its last name. */
+  isUnlinked?(): boolean;
 
   /** Closes the file and releases its lock. */
   close(): Promise<void>;

@@ -314,7 +314,8 @@ export class MemoryDisk implements Disk {
     this.changes.push(change);
   }
 
-  private find(path: string): MemoryNode | undefined {
+  /** @internal */
+  find(path: string): MemoryNode | undefined {
     let node: MemoryNode | undefined = this.root;
     for (const name of segments(path)) {
       if (!(node instanceof MemoryDirectory)) return undefined;
@@ -426,6 +427,11 @@ class MemoryHandle implements DiskFile {
     const { exclusive, shared } = this.file;
     if (exclusive !== undefined) return exclusive !== this;
     return shared.size > (shared.has(this) ? 1 : 0);
+  }
+
+  async isAt(path: string): Promise<boolean> {
+    this.check();
+    return this.disk.find(path) === this.file;
   }
 
   async close(): Promise<void> {

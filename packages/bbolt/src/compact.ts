@@ -1,6 +1,7 @@
-import { allocateUnsafe, copyBytes, type DiskFile, emptyBytes } from '@quorate/base';
+import { allocateUnsafe, copyBytes, crc32c, type DiskFile, emptyBytes } from '@quorate/base';
 import type { Bucket } from './bucket.ts';
 import { bucketHeaderBytes, inlinePageDivisor, writeBucketHeader } from './bucket-header.ts';
+import { bboltError } from './errors.ts';
 import { encodeMeta, type Meta } from './meta.ts';
 import { Node } from './node.ts';
 import { bucketElementFlag, elementBytes, type Page, pageHeaderBytes } from './page.ts';
@@ -138,7 +139,7 @@ interface Level {
   pageCount: number;
 }
 
-/** Writes a compact copy into an empty file and makes it durable. */
+/** Writes a compact copy into an empty file, makes it durable and reads it back. @throws CodedError bbolt/corrupt */
 export async function compactInto(
   file: DiskFile,
   root: Bucket,
@@ -147,16 +148,33 @@ export async function compactInto(
   slice: Slice,
 ): Promise<void> {
   let position = 2 * pageSize;
+  let checksum = 0;
   const sink: CompactSink = {
     async append(chunks) {
       await file.write(chunks, position);
-      for (const chunk of chunks) position += chunk.length;
+      for (const chunk of chunks) {
+        position += chunk.length;
+        checksum = crc32c(checksum, chunk);
+      }
     },
   };
   const meta = await new CompactWriter(sink, pageSize, slice).copy(root, txid);
   await file.datasync();
-  await file.write([encodeMetaPages(meta)], 0);
+  const metaPages = encodeMetaPages(meta);
+  await file.write([metaPages], 0);
   await file.sync();
+  await verifyRange(file, 0, metaPages.length, crc32c(0, metaPages));
+  await verifyRange(file, metaPages.length, position, checksum);
+}
+
+async function verifyRange(file: DiskFile, start: number, end: number, expected: number): Promise<void> {
+  const buffer = allocateUnsafe(Math.min(writeBytesMax, end - start));
+  let checksum = 0;
+  for (let position = start; position < end; position += buffer.length) {
+    const count = await file.read(buffer.subarray(0, Math.min(buffer.length, end - position)), position);
+    checksum = crc32c(checksum, buffer.subarray(0, count));
+  }
+  if (checksum !== expected) throw bboltError('bbolt/corrupt', `${file.path} does not contain what was written to it`);
 }
 
 /** Encodes pages 0 and 1: the meta, and the same meta with the previous txid. */

@@ -1,9 +1,10 @@
-import { allocateUnsafe, type Clock, type DiskFile, delay } from '@quorate/base';
+import { allocateUnsafe, type Clock, type Disk, type DiskFile, delay, type Logger, openLocked } from '@quorate/base';
 import { bboltError } from './errors.ts';
 import { chooseMeta, decodeMeta, encodeMeta, type Meta, metaBytes } from './meta.ts';
 import { Node } from './node.ts';
 
 const lockRetryMs = 50;
+const quietAttempts = 40;
 const firstReadBytes = 4096;
 /** The second meta page is searched at these positions when the first one is invalid: after a page of 1 KiB to 16 MiB. */
 const probeStart = 1024;
@@ -11,18 +12,34 @@ const probes = 15;
 /** A new file has two meta pages and an empty root. */
 export const newFilePages = 3;
 
-/** Waits for the lock of the file. @throws CodedError bbolt/timeout */
-export async function lockFile(
-  clock: Clock,
-  file: DiskFile,
-  kind: 'exclusive' | 'shared',
-  timeoutMs: number,
-): Promise<void> {
+/** How a database opens its file. */
+export interface FileOptions {
+  /** Opens the file under a shared lock and never writes to it. */
+  readonly readOnly?: boolean;
+  /** Fails when the file is missing or empty, instead of creating a database. */
+  readonly mustExist?: boolean;
+  /** How long to wait for the lock. By default there is no limit. */
+  readonly lockTimeoutMs?: number;
+  /** The permission bits of a new file. The default is 0o600. */
+  readonly mode?: number;
+}
+
+/** Opens the file and waits for its lock. @throws CodedError bbolt/timeout */
+export function openFile(
+  { disk, clock, logger }: { readonly disk: Disk; readonly clock: Clock; readonly logger?: Logger },
+  path: string,
+  { readOnly = false, mustExist = false, lockTimeoutMs = Number.POSITIVE_INFINITY, mode = 0o600 }: FileOptions,
+): Promise<DiskFile> {
   const startMs = clock.nowMs();
-  while (!(await file.tryLock(kind))) {
-    if (clock.nowMs() - startMs >= timeoutMs) throw bboltError('bbolt/timeout', `timeout: ${file.path} is locked`);
-    await delay(clock, lockRetryMs);
-  }
+  let attempts = 0;
+  return openLocked(disk, path, {
+    ...(readOnly ? { kind: 'shared' } : { kind: 'exclusive', write: true, create: !mustExist, mode }),
+    onLocked: () => {
+      if (clock.nowMs() - startMs >= lockTimeoutMs) throw bboltError('bbolt/timeout', `timeout: ${path} is locked`);
+      if (++attempts === quietAttempts) logger?.warn('waiting for another program to close the database', { path });
+      return delay(clock, lockRetryMs);
+    },
+  });
 }
 
 /** Returns the valid meta with the highest txid. @throws CodedError bbolt/invalid, bbolt/version, bbolt/checksum */

@@ -4,13 +4,15 @@ import {
   type Clock,
   copyBytes,
   type Disk,
+  isFileAt,
   type Logger,
+  parentOf,
   readUint16LE,
   silentLogger,
 } from '@quorate/base';
 import { type CheckReport, checkPages } from './check.ts';
 import { compactInto } from './compact.ts';
-import { initializeFile, isUninitialized, lockFile, readMeta } from './database-file.ts';
+import { type FileOptions, initializeFile, isUninitialized, openFile, readMeta } from './database-file.ts';
 import { bboltError } from './errors.ts';
 import { FreePages } from './free-pages.ts';
 import { encodeFreelist, freelistBytes, readFreelist } from './freelist.ts';
@@ -32,19 +34,13 @@ export interface DatabaseDeps {
   readonly logger?: Logger;
 }
 
-export interface DatabaseOptions {
-  /** Opens the file under a shared lock and never writes to it. */
-  readonly readOnly?: boolean;
+export interface DatabaseOptions extends FileOptions {
   /** The page size of a new file; an existing one keeps its own. A power of two from 1024 to 65536; the default is 4096. */
   readonly pageSize?: number;
   /** Limits the page cache in bytes. The default is 128 MiB. */
   readonly cacheBytesMax?: number;
   /** Writes the list of free pages with each commit, so that opening the file need not read every page. Off by default, as in etcd. */
   readonly storeFreelist?: boolean;
-  /** How long to wait for the lock. By default there is no limit. */
-  readonly lockTimeoutMs?: number;
-  /** The permission bits of a new file. The default is 0o600. */
-  readonly mode?: number;
 }
 
 export interface DatabaseStats {
@@ -102,6 +98,7 @@ export class Database {
   private committing: Promise<void> | undefined;
   private lastCommitTimes: CommitTimes = { rebalanceMs: 0, spillMs: 0, writeMs: 0 };
   private failure: unknown;
+  private isReplaced = false;
   private onLastRead: (() => void) | undefined;
 
   private constructor(
@@ -142,14 +139,12 @@ export class Database {
   static async open(deps: DatabaseDeps, path: string, options: DatabaseOptions = {}): Promise<Database> {
     const { disk, clock, logger = silentLogger } = deps;
     const readOnly = options.readOnly === true;
-    const file = await disk.open(path, readOnly ? {} : { write: true, create: true, mode: options.mode ?? 0o600 });
+    const file = await openFile(deps, path, options);
     try {
-      const timeoutMs = options.lockTimeoutMs ?? Number.POSITIVE_INFINITY;
-      await lockFile(clock, file, readOnly ? 'shared' : 'exclusive', timeoutMs);
       const newPageSize = options.pageSize ?? defaultPageSize;
-      const isNew = !readOnly && (await isUninitialized(file, newPageSize));
+      const isNew = !readOnly && options.mustExist !== true && (await isUninitialized(file, newPageSize));
       const meta = isNew ? await initializeFile(file, newPageSize) : await readMeta(file);
-      if (isNew) await disk.syncDirectory(directoryOf(path));
+      if (isNew) await disk.syncDirectory(parentOf(path));
       // A killed process may have left its last meta page in the page cache only. The pages that this commit freed must not be overwritten
       // before the meta page is durable: after a power failure the previous root would be valid again, and it uses these pages.
       else if (!readOnly) await file.datasync();
@@ -247,7 +242,7 @@ export class Database {
         throw error;
       }
       await file.close();
-      await this.disk.syncDirectory(directoryOf(path));
+      await this.disk.syncDirectory(parentOf(path));
     } finally {
       transaction.close();
     }
@@ -271,6 +266,23 @@ export class Database {
     } finally {
       transaction.close();
     }
+  }
+
+  /** Tells whether `path` names the open file now. */
+  isAt(path: string): Promise<boolean> {
+    return isFileAt(this.pager.file, path);
+  }
+
+  /**
+   * Destroys the meta pages after another file has durably taken the last name of this one. A Go program that waits for the lock has this
+   * file open already, and would write to it for nothing. Reads continue to work.
+   */
+  async markReplaced(): Promise<void> {
+    const { file, pageSize } = this.pager;
+    if (file.isUnlinked?.() !== true) return;
+    this.isReplaced = true;
+    await this.committing?.catch(() => undefined);
+    await file.write([new Uint8Array(2 * pageSize).fill(0xff)], 0);
   }
 
   /** Closes the database as soon as all read transactions are closed. New ones must not begin. */
@@ -329,7 +341,7 @@ export class Database {
     const bytes = allocateUnsafe(pageSize);
     encodeMeta(meta, which, bytes, 0);
     // Write and sync are separate calls: a combined one may run on the event loop and block it while the disk is busy.
-    await file.write([bytes], which * pageSize);
+    if (!this.isReplaced) await file.write([bytes], which * pageSize);
     await file.datasync();
     const { rebalanceMs } = spill;
     const spillMs = spilledMs - startMs - rebalanceMs;
@@ -411,9 +423,4 @@ async function findFreePages(pager: Pager, meta: Meta, free: FreePages, slice: S
   const used = await reachablePages({ file, pageSize, rootId: meta.rootId, highWaterMark: meta.highWaterMark }, slice);
   for (let id = 2; id < meta.highWaterMark; id++) if (!used.has(id)) free.add(id, 1);
   return 0;
-}
-
-function directoryOf(path: string): string {
-  const end = path.lastIndexOf('/');
-  return end < 0 ? '.' : end === 0 ? '/' : path.slice(0, end);
 }

@@ -112,7 +112,7 @@ test('locksOf() returns the locks of one file from /proc/locks', () => {
 
 for (const [name, options] of [
   ['by flock', {}],
-  ['by lock file', { flockProgram: '/nowhere/flock', procLocks: '/nowhere/locks' }],
+  ['by socket', { flockProgram: '/nowhere/flock', procLocks: '/nowhere/locks' }],
 ] as const) {
   test(`locks exclude each other ${name}`, { skip: name === 'by flock' && !hasFlock }, async () => {
     const disk = new NodeDisk(options);
@@ -137,25 +137,6 @@ for (const [name, options] of [
     );
   });
 }
-
-test('a lock file is replaced when its process has ended, and respected while it is running', async () => {
-  const disk = new NodeDisk({ flockProgram: '/nowhere/flock', procLocks: '/nowhere/locks' });
-  const target = `${root}/stale`;
-  const endedPid = spawnSync('true').pid;
-  fs.writeFileSync(`${target}.lock`, `${endedPid} 1\n`);
-  const file = await disk.open(target, create);
-  assert.equal(await file.tryLock('exclusive'), true);
-  const mark = fs.readFileSync(`${target}.lock`, 'latin1');
-  assert.equal(Number.parseInt(mark, 10), process.pid);
-  await file.close();
-  fs.writeFileSync(`${target}.lock`, mark);
-  const again = await disk.open(target, create);
-  assert.equal(await again.tryLock('exclusive'), false);
-  // The same process id, but an earlier start time, as after the restart of a container.
-  fs.writeFileSync(`${target}.lock`, `${process.pid} 1\n`);
-  assert.equal(await again.tryLock('exclusive'), fs.existsSync('/proc/self/stat'));
-  await again.close();
-});
 
 test('tryLock() respects an open-file-description lock of another program', {
   skip: !fs.existsSync('/proc/locks'),

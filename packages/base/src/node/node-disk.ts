@@ -1,9 +1,10 @@
 import fs from 'node:fs';
 import fsPromises from 'node:fs/promises';
 import path from 'node:path';
-import type { Disk, DiskFile, OpenOptions } from '@quorate/base';
+import type { Disk, DiskFile, LockScope, OpenOptions } from '@quorate/base';
+import type { LockTarget } from './lock-target.ts';
 import { diskError } from './node-disk-error.ts';
-import { acquireLock, isLockedElsewhere, type NodeLock, type NodeLockOptions, releaseLock } from './node-lock.ts';
+import { acquireLock, isLockedElsewhere, type NodeLock, type NodeLockOptions } from './node-lock.ts';
 
 export type NodeDiskOptions = Partial<NodeLockOptions> & {
   /** Disables all syncs: a crash of the machine may lose acknowledged data. */
@@ -35,7 +36,11 @@ export class NodeDisk implements Disk {
     const syncsWrites = options.syncsWrites === true && this.syncs && canSyncWrites;
     if (syncsWrites) flags |= fs.constants.O_DSYNC;
     const fd = await promiseOf<number>((done) => fs.open(name, flags, options.mode ?? 0o600, done));
-    return new NodeFile(name, fd, this.locks, { syncs: this.syncs, syncsWrites });
+    return new NodeFile(name, fd, this.locks, {
+      syncs: this.syncs,
+      syncsWrites,
+      isLockFile: options.isLockFile === true,
+    });
   }
 
   async readFile(name: string): Promise<Uint8Array> {
@@ -48,14 +53,7 @@ export class NodeDisk implements Disk {
   }
 
   async exists(name: string): Promise<boolean> {
-    try {
-      await fsPromises.stat(name);
-      return true;
-    } catch (error) {
-      const { code } = error as NodeJS.ErrnoException;
-      if (code === 'ENOENT' || code === 'ENOTDIR') return false;
-      throw diskError(error);
-    }
+    return (await statIfExists(name)) !== undefined;
   }
 
   /**
@@ -96,7 +94,8 @@ export class NodeDisk implements Disk {
   }
 }
 
-interface SyncOptions {
+interface FileOptions {
+  readonly isLockFile: boolean;
   /** False disables all syncs. */
   readonly syncs: boolean;
   /** The system makes each write durable before the call returns (O_DSYNC). */
@@ -107,12 +106,15 @@ class NodeFile implements DiskFile {
   readonly path: string;
   private readonly fd: number;
   private readonly locks: NodeLockOptions;
-  private readonly options: SyncOptions;
+  private readonly options: FileOptions;
+  /** The working directory when the file was opened. A program that embeds a member may change it later. */
+  private readonly base: string;
   private lock: NodeLock | undefined;
   private closed = false;
 
-  constructor(name: string, fd: number, locks: NodeLockOptions, options: SyncOptions) {
+  constructor(name: string, fd: number, locks: NodeLockOptions, options: FileOptions) {
     this.path = name;
+    this.base = path.isAbsolute(name) ? '' : process.cwd();
     this.fd = fd;
     this.locks = locks;
     this.options = options;
@@ -193,23 +195,65 @@ class NodeFile implements DiskFile {
   async tryLock(kind: 'exclusive' | 'shared'): Promise<boolean> {
     const exclusive = kind === 'exclusive';
     if (this.lock?.exclusive === exclusive) return true;
-    const lock = await acquireLock(this.fd, path.resolve(this.path), exclusive, this.lock, this.locks);
-    if (lock === undefined) return false;
-    if (this.lock !== undefined && this.lock.lockFile !== lock.lockFile) releaseLock(this.lock);
-    this.lock = lock;
-    return true;
+    const held = this.lock;
+    if (await this.replaceLock(exclusive)) return true;
+    // As with flock(2), a change of the kind releases the previous lock first.
+    if (held !== undefined) await this.replaceLock(held.exclusive);
+    return false;
   }
 
-  async isLockedElsewhere(): Promise<boolean> {
-    return isLockedElsewhere(this.fd, path.resolve(this.path), this.lock, this.locks);
+  private async replaceLock(exclusive: boolean): Promise<boolean> {
+    this.releaseLock();
+    this.lock = await acquireLock(await this.lockTarget(), exclusive, { ...this.locks, ...this.options });
+    return this.lock !== undefined;
+  }
+
+  private releaseLock(): void {
+    this.lock?.release();
+    this.lock = undefined;
+  }
+
+  private async lockTarget(): Promise<LockTarget> {
+    const { dev, ino } = fs.fstatSync(this.fd, { bigint: true });
+    const absolute = path.resolve(this.base, this.path);
+    return { fd: this.fd, dev, ino, path: await fsPromises.realpath(absolute).catch(() => absolute) };
+  }
+
+  get lockScope(): LockScope | undefined {
+    return this.lock?.scope;
+  }
+
+  async isLockedElsewhere({ quick = false } = {}): Promise<boolean> {
+    return isLockedElsewhere(await this.lockTarget(), this.lock, { ...this.locks, quick });
+  }
+
+  async isAt(name: string): Promise<boolean> {
+    const own = fs.fstatSync(this.fd, { bigint: true });
+    // path.resolve() would cancel a symbolic link against a following `..`.
+    const named = await statIfExists(this.base === '' || path.isAbsolute(name) ? name : `${this.base}/${name}`);
+    return named?.ino === own.ino && named.dev === own.dev;
+  }
+
+  isUnlinked(): boolean {
+    return fs.fstatSync(this.fd).nlink === 0;
   }
 
   async close(): Promise<void> {
     if (this.closed) return;
     this.closed = true;
+    // This comes first: once the file is closed, a new one may get its inode.
+    this.releaseLock();
     await promiseOf<void>((done) => fs.close(this.fd, done));
-    if (this.lock !== undefined) releaseLock(this.lock);
-    this.lock = undefined;
+  }
+}
+
+async function statIfExists(name: string): Promise<fs.BigIntStats | undefined> {
+  try {
+    return await fsPromises.stat(name, { bigint: true });
+  } catch (error) {
+    const { code } = error as NodeJS.ErrnoException;
+    if (code === 'ENOENT' || code === 'ENOTDIR') return undefined;
+    throw diskError(error);
   }
 }
 

@@ -1,5 +1,7 @@
-import { stat } from 'node:fs/promises';
-import type { Database, WriteTransaction } from '@quorate/bbolt';
+import { realpath, stat } from 'node:fs/promises';
+import { CleanupStack, silentLogger } from '@quorate/base';
+import { Database, type DatabaseDeps, type WriteTransaction } from '@quorate/bbolt';
+import { DataDirectory, layoutOfDatabase } from '@quorate/storage';
 import { ExitError, exitCodes } from '../command-line/command.ts';
 import type { FlagValues } from '../command-line/flag.ts';
 import { failureText, isOperational, withExitCodes } from './failures.ts';
@@ -15,8 +17,51 @@ export async function checkExists(path: string): Promise<void> {
   await withExitCodes(() => stat(path));
 }
 
+interface ToolOptions {
+  readonly readOnly?: boolean;
+  readonly lockTimeoutMs: number;
+}
+
+/** An open database. {@link close} also unlocks its data directory. */
+export interface LockedDatabase<Opened> {
+  readonly database: Opened;
+  close(): Promise<void>;
+}
+
+/** Opens an existing database with `open`. If it is that of a data directory, this locks the directory first. */
+export async function openInDirectory<Opened extends { close(): Promise<void> }>(
+  { disk, clock, logger = silentLogger }: DatabaseDeps,
+  path: string,
+  options: ToolOptions,
+  open: (options: ToolOptions & { readonly mustExist: true }) => Promise<Opened>,
+): Promise<LockedDatabase<Opened>> {
+  const layout = layoutOfDatabase(path) ?? layoutOfDatabase(await realpath(path));
+  const opened = new CleanupStack();
+  try {
+    if (layout !== undefined) {
+      const use = options.readOnly === true ? 'read' : 'change';
+      opened.add(
+        await DataDirectory.open({ disk, logger }, layout, { use, wait: { clock, timeoutMs: options.lockTimeoutMs } }),
+      );
+    }
+    return { database: opened.add(await open({ ...options, mustExist: true })), close: () => opened.close() };
+  } catch (error) {
+    await opened.close();
+    throw error;
+  }
+}
+
+/** Does the same for tools that work on the buckets. */
+export function openDatabase(
+  deps: DatabaseDeps,
+  path: string,
+  options: ToolOptions,
+): Promise<LockedDatabase<Database>> {
+  return openInDirectory(deps, path, options, (all) => Database.open(deps, path, all));
+}
+
 /**
- * Opens a database of a member for writing.
+ * Opens a database of a member.
  * @throws ExitError with etcdutl's exit code, for example if the file is locked by a running member
  */
 export async function openOrExit<Result>(path: string, open: () => Promise<Result>): Promise<Result> {

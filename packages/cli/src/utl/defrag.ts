@@ -4,7 +4,7 @@ import { ExitError, exitCodes, type Invocation } from '../command-line/command.t
 import { Progress } from '../command-line/progress.ts';
 import { consoleLog } from './console-log.ts';
 import { CountingDisk } from './counting-disk.ts';
-import { checkExists, lockTimeoutOf, openOrExit } from './database-file.ts';
+import { checkExists, lockTimeoutOf, openInDirectory, openOrExit } from './database-file.ts';
 import { failureText } from './failures.ts';
 
 /** Rewrites the database of a stopped member without its free pages. */
@@ -19,8 +19,11 @@ export async function defrag({ program, flags }: Invocation): Promise<void> {
   const progress = new Progress(program.stderr, 'writing');
   const disk = new CountingDisk('written', progress);
   const deps = { disk, clock, logger: consoleLog(program, 'defrag') };
-  const options = { onFatal: () => {}, lockTimeoutMs: lockTimeoutOf(flags) };
-  const backend = await openOrExit(path, () => openBackend(deps, path, options));
+  const { database: backend, close } = await openOrExit(path, () =>
+    openInDirectory(deps, path, { lockTimeoutMs: lockTimeoutOf(flags) }, (options) =>
+      openBackend(deps, path, { ...options, onFatal: () => {} }),
+    ),
+  );
   try {
     disk.expectedBytes = backend.sizeInUse();
     await backend.defragment();
@@ -28,6 +31,6 @@ export async function defrag({ program, flags }: Invocation): Promise<void> {
     failed(failureText(error), error);
   } finally {
     progress.end();
-    await backend.close();
+    await close();
   }
 }

@@ -16,9 +16,12 @@ export async function withExitCodes<Result>(work: () => Promise<Result>): Promis
 export const isOperational = (error: unknown): boolean =>
   error instanceof CodedError || (error instanceof Error && 'syscall' in error);
 
+const lockedText = 'timeout: another process uses the database, probably a running member';
+
 /** Returns the reason as etcd prints it, for example `open a.db: no such file or directory`. */
 export function failureText(error: unknown): string {
-  if (hasCode(error, 'bbolt/timeout')) return 'timeout: another process uses the database, probably a running member';
+  if (hasCode(error, 'bbolt/timeout')) return lockedText;
+  if (hasCode(error, 'datadir/locked')) return `${lockedText} (${(error as Error).message})`;
   const { cause } = error as { cause?: unknown };
   const system = (cause ?? error) as NodeJS.ErrnoException;
   if (system?.syscall === undefined) return error instanceof Error ? error.message : String(error);

@@ -1,14 +1,14 @@
 import { errors } from '@quorate/api';
 import { noMetrics, silentLogger } from '@quorate/base';
 import { NodeClock, NodeRandom } from '@quorate/base/node';
-import { Database } from '@quorate/bbolt';
+import type { Database } from '@quorate/bbolt';
 import { hashKeys, type KeyHashResult, openStore } from '@quorate/state-machine';
 import { CommittedReader } from '@quorate/storage';
 import { ExitError, exitCodes, type Invocation } from '../command-line/command.ts';
 import { print, readFormat } from '../command-line/output.ts';
 import { Progress } from '../command-line/progress.ts';
 import { CountingDisk } from './counting-disk.ts';
-import { checkExists, lockTimeoutOf, openOrExit } from './database-file.ts';
+import { checkExists, lockTimeoutOf, openDatabase, openOrExit } from './database-file.ts';
 import { withExitCodes } from './failures.ts';
 import { readOnlyBackend } from './read-only-backend.ts';
 
@@ -22,7 +22,7 @@ export async function hashkv({ program, args, flags }: Invocation): Promise<void
   const disk = new CountingDisk('read', progress);
   const deps = { disk, clock };
   const options = { readOnly: true, lockTimeoutMs: lockTimeoutOf(flags) };
-  const database = await openOrExit(path, () => Database.open(deps, path, options));
+  const { database, close } = await openOrExit(path, () => openDatabase(deps, path, options));
   let result: KeyHashResult;
   try {
     // The index and the hash read the file once each.
@@ -30,7 +30,7 @@ export async function hashkv({ program, args, flags }: Invocation): Promise<void
     result = await withExitCodes(() => hashOf(database, clock, flags.integer('rev')));
   } finally {
     progress.end();
-    await database.close();
+    await close();
   }
   const { hash, hashRevision, compactRevision } = result;
   const row = [hash, hashRevision, compactRevision].map(String);

@@ -1,7 +1,7 @@
 import { etcdserverpb } from '@quorate/api';
 import { type Logger, latin1ToBytes, noMetrics, readUint64BE, utf8ToBytes } from '@quorate/base';
 import { NodeClock, NodeDisk } from '@quorate/base/node';
-import { Database, type WriteBucket } from '@quorate/bbolt';
+import type { WriteBucket } from '@quorate/bbolt';
 import { compareVersions, parseVersion, readV2Request } from '@quorate/state-machine';
 import {
   BucketId,
@@ -17,7 +17,7 @@ import {
 import { ExitError, exitCodes, type Invocation } from '../command-line/command.ts';
 import { goQuote } from '../command-line/go-text.ts';
 import { consoleLog } from './console-log.ts';
-import { changeDatabase, checkExists, lockTimeoutOf, openOrExit } from './database-file.ts';
+import { changeDatabase, checkExists, lockTimeoutOf, openDatabase, openOrExit } from './database-file.ts';
 import { failureText, withExitCodes } from './failures.ts';
 import { storageVersion, storageVersionKey } from './storage-version.ts';
 
@@ -38,7 +38,9 @@ export async function migrate({ program, flags }: Invocation): Promise<void> {
   const { database: path, wal } = layoutOf(flags.text('data-dir'));
   await checkExists(path);
   const deps = { disk: new NodeDisk(), clock: new NodeClock(), logger, metrics: noMetrics };
-  const database = await openOrExit(path, () => Database.open(deps, path, { lockTimeoutMs: lockTimeoutOf(flags) }));
+  const { database, close } = await openOrExit(path, () =>
+    openDatabase(deps, path, { lockTimeoutMs: lockTimeoutOf(flags) }),
+  );
   await withExitCodes(async () => {
     try {
       await changeDatabase(database, (transaction) => {
@@ -46,7 +48,7 @@ export async function migrate({ program, flags }: Invocation): Promise<void> {
         return changeVersion(deps, meta, wal, target, flags.isOn('force'));
       });
     } finally {
-      await database.close();
+      await close();
     }
   });
 }

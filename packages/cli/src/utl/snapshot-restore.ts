@@ -1,5 +1,6 @@
 import { createHash } from 'node:crypto';
 import { lookup } from 'node:dns/promises';
+import { isAbsolute, relative, sep } from 'node:path';
 import { hasCode, type Logger, noMetrics } from '@quorate/base';
 import { NodeClock, NodeDisk, NodeRandom } from '@quorate/base/node';
 import { parseMemberUrl } from '@quorate/infrastructure';
@@ -29,7 +30,7 @@ export async function snapshotRestore({ program, args, flags }: Invocation): Pro
     const deps = { clock, disk: new NodeDisk(), logger, metrics: noMetrics, random: new NodeRandom(), sha256 };
     const member = await newMemberOf(flags, clock, logger);
     const dataDir = flags.text('data-dir') || `${flags.text('name')}.etcd`;
-    const layout = layoutOf(dataDir, flags.text('wal-dir'));
+    const layout = layoutOf(dataDir, spellBelow(dataDir, flags.text('wal-dir')));
     const fields = {
       path: source,
       'wal-dir': layout.wal,
@@ -58,6 +59,13 @@ export async function snapshotRestore({ program, args, flags }: Invocation): Pro
     logger.info('restored snapshot', fields);
     if (wantsVerification(program.env)) await verifyRestored(deps, layout);
   });
+}
+
+/** Spells a path inside the data directory with that directory's name, by which the restore recognizes it. */
+function spellBelow(dataDir: string, path: string): string {
+  const inner = relative(dataDir, path);
+  if (path === '' || inner.startsWith('..') || isAbsolute(inner)) return path;
+  return `${layoutOf(dataDir).root}/${inner.replaceAll(sep, '/')}`;
 }
 
 /** Reads the flags that describe the new cluster. */

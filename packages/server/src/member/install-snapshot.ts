@@ -24,9 +24,8 @@ export async function installSnapshot(deps: InstallSnapshotDeps, { metadata, dat
     'current-applied-index': machine.appliedIndex,
     'incoming-snapshot-index': index,
   });
-  await state.backend.retire();
-  await storage.snapshots.installDatabase(index, storage.directory.layout.database);
-  const next = await state.prepare(storage.directory.layout.database);
+  const received = await storage.snapshots.requireDatabase(index);
+  const next = await state.prepare(received, storage.directory.layout.database);
   logger.info('applySnapshot: opened snapshot backend');
   state.install(next);
   restoreReceivedMembership(state.cluster, next.backend, data);

@@ -6,6 +6,7 @@ import type { NoSpaceAlarm } from '../maintenance/no-space-alarm.ts';
 import type { SlowRequests } from '../maintenance/slow-requests.ts';
 import type { MemberStorage } from '../membership/bootstrap/open-storage.ts';
 import type { ClusterPeers } from '../membership/cluster-peers.ts';
+import { hasServed } from '../membership/lost-log/member-lists.ts';
 import type { ClusterVersions } from '../membership/versions/cluster-versions.ts';
 import type { RequestMetrics } from '../metrics/request-metrics.ts';
 import type { RoleStatus } from '../replica/contract.ts';
@@ -69,6 +70,8 @@ export function makeStateMachine(
   const { cluster } = state;
   const membership = {
     setAttributes: (id: bigint, name: string, clientUrls: readonly string[]) => {
+      // This record shows that a member has lost its log, so it must survive a crash. The backend reports a failure itself.
+      if (!hasServed(cluster.member(id))) deps.clock.defer(() => void state.backend.commit().catch(() => undefined));
       cluster.setAttributes(id, name, clientUrls);
       later().peers.recordMembership();
     },

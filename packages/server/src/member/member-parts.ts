@@ -5,6 +5,7 @@ import { makeQuota } from '../maintenance/make-quota.ts';
 import { NoSpaceAlarm } from '../maintenance/no-space-alarm.ts';
 import { SlowRequests } from '../maintenance/slow-requests.ts';
 import { ClusterPeers } from '../membership/cluster-peers.ts';
+import { LostLogGuard } from '../membership/lost-log/lost-log-guard.ts';
 import { MembershipChanges } from '../membership/membership-changes.ts';
 import { ClusterVersions } from '../membership/versions/cluster-versions.ts';
 import { storageVersionOf } from '../membership/versions/storage-version.ts';
@@ -15,6 +16,7 @@ import type { Access } from '../services/access.ts';
 import { HeaderBytes } from '../services/header-bytes.ts';
 import { LeaderLeases } from '../services/leader-leases.ts';
 import { OpenStreams } from '../services/member-context.ts';
+import { DirectoryMonitor } from './directory-monitor.ts';
 import { checkpointLeases, Leadership, type LeadershipDeps, revokeLeases } from './leadership.ts';
 import { type LaterParts, makeReplica, makeStateMachine, type PartContext, type PartEvents } from './make-replica.ts';
 import { openAccess } from './member-auth.ts';
@@ -77,21 +79,32 @@ export function makeParts(context: PartContext, events: PartEvents): MemberParts
     },
     options,
   );
+  const onComplete = () => later().versions.maybePublish(replica.leader);
+  const guard = new LostLogGuard({ ...deps, ...storage, replica, network: () => later().network, onComplete }, config);
+  const monitor = new DirectoryMonitor({ ...deps, ...storage, backend: () => state.backend });
   const storageVersion = () => storageVersionOf(state.backend);
   const peerRequestHandler = new PeerRequestHandler({
     ...{ ...deps, ...storage, state, snapshotter, history: peers.history, replica, leases, changes, access },
     storageVersion,
+    deliver: (message) => guard.receive(message),
     onRemoved: () => peers.stopAfterRemoval(0),
   });
   const network = deps.connect(peerRequestHandler);
   const versions = new ClusterVersions(
-    { ...proposing, snapshotter, backend: () => state.backend, isLeader: () => replica.isLeader, appliedIndex },
+    {
+      ...proposing,
+      snapshotter,
+      backend: () => state.backend,
+      isLeader: () => replica.isLeader,
+      appliedIndex,
+      mayPublish: () => guard.isComplete,
+    },
     options,
   );
   const laterParts = { replica, peers, noSpace, versions, network };
   const data = [{ stop: () => hub.close() }, { stop: () => state.close() }, snapshotter];
   return {
-    all: [access, peers, leadership, versions, maintenance, replica, network, ...data],
+    all: [monitor, access, peers, guard, leadership, versions, maintenance, replica, network, ...data],
     ...{ node, machine, replica, slow, streams, access, leadership, maintenance, versions, peerRequestHandler },
     services: {
       ...{ ...deps, config, state, replica, quota, header, hub, expiry, leases, changes, appliedIndex, storageVersion },

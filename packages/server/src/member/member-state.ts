@@ -9,7 +9,7 @@ import {
   type MvccStore,
   openStore,
 } from '@quorate/state-machine';
-import { type Backend, openBackend } from '@quorate/storage';
+import { type Backend, type BackendOptions, openBackend } from '@quorate/storage';
 import type { MemberConfig } from '../config/config.ts';
 import type { MemberStorage } from '../membership/bootstrap/open-storage.ts';
 import { openAuth } from './member-auth.ts';
@@ -77,10 +77,10 @@ export class MemberState {
     return this.current.store;
   }
 
-  /** Opens the database of a snapshot and restores leases and keys from it. No entry may be applied until {@link install}. */
-  async prepare(path: string): Promise<PreparedState> {
+  /** Moves the database of a snapshot to `path` and restores leases and keys from it. No entry may be applied until {@link install}. */
+  async prepare(received: string, path: string): Promise<PreparedState> {
     const { deps, config } = this;
-    const backend = await openDatabase(deps, config, path);
+    const backend = await replaceDatabase(deps, config, this.backend, received, path);
     // The leases must come first, because the keys attach to them.
     this.lessor.restore(backend);
     return { backend, store: await openStoreOver(deps, config, backend, this.lessor) };
@@ -135,10 +135,30 @@ async function openStoreOver(
   return store;
 }
 
+/** Opens the database of a snapshot in place of `old`, so that `path` names a locked file at all times. The caller closes `old`. */
+export async function replaceDatabase(
+  deps: MemberDeps,
+  config: MemberConfig,
+  old: Backend | undefined,
+  received: string,
+  path: string,
+): Promise<Backend> {
+  await old?.retire();
+  const backend = await openDatabase(deps, config, path, { replacement: received });
+  await old?.markReplaced?.();
+  return backend;
+}
+
 /** Opens a database file with this member's settings. */
-export async function openDatabase(deps: MemberDeps, config: MemberConfig, path: string): Promise<Backend> {
+export async function openDatabase(
+  deps: MemberDeps,
+  config: MemberConfig,
+  path: string,
+  file: Pick<BackendOptions, 'mustExist' | 'replacement'> = {},
+): Promise<Backend> {
   const sinceMs = deps.clock.nowMs();
   const backend = await openBackend(deps, path, {
+    ...file,
     batchIntervalMs: config.backendBatchIntervalMs,
     batchLimit: config.backendBatchLimit,
     onFatal: deps.onFatal,

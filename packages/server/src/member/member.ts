@@ -265,8 +265,8 @@ export class Member implements MemberContext, HealthSource, VersionSource {
   }
 }
 
-function closeFiles({ wal, directory }: MemberStorage, backend: Backend): Promise<void> {
+function closeFiles({ wal, directory, logStatusFile }: MemberStorage, backend: Backend): Promise<void> {
   const files = new CleanupStack();
-  for (const file of [directory, backend, wal]) files.add(file);
+  for (const file of [directory, logStatusFile, backend, wal]) files.add(file);
   return files.close();
 }

@@ -30,9 +30,10 @@ export interface PeerRequestHandlerDeps extends Pick<MemberDeps, 'clock' | 'logg
   readonly history: MembershipHistory;
   readonly raftStorage: MemoryStorage;
   readonly replica: Pick<LinearizableReads, 'linearizableRead'> & {
-    receive(message: Message): boolean;
     withNode(action: (node: RawNode) => void): void;
   };
+  /** Passes a message to raft. Returns false when too many wait. */
+  readonly deliver: (message: Message) => boolean;
   readonly leases: LeaderLeases;
   readonly changes: MembershipChanges;
   readonly access: Pick<Access, 'refuseAdmin'>;
@@ -73,11 +74,11 @@ export class PeerRequestHandler implements PeerSource {
   }
 
   receive(message: Message): void {
-    this.deps.replica.receive(message);
+    this.deps.deliver(message);
   }
 
   async receiveSnapshot(message: Message, database: AsyncIterable<Uint8Array>): Promise<void> {
-    const { snapshots, replica, disk } = this.deps;
+    const { snapshots, deliver, disk } = this.deps;
     const metadata = message.snapshot?.metadata;
     if (metadata === undefined) throw new CodedError('peer/bad-snapshot', 'a snapshot message without snapshot');
     const { index } = metadata;
@@ -89,7 +90,7 @@ export class PeerRequestHandler implements PeerSource {
       const text = `the database of snapshot ${index} stands at entry ${consistentIndex}`;
       throw new CodedError('peer/bad-snapshot', text);
     }
-    if (!replica.receive(message)) throw new CodedError('peer/overloaded', 'too many messages wait');
+    if (!deliver(message)) throw new CodedError('peer/overloaded', 'too many messages wait');
   }
 
   /** Opens a snapshot of the current database, with the membership at the same index. */

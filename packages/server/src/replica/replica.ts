@@ -27,6 +27,8 @@ const readRetryMs = 500;
  * apply, in the order that safety needs. While a sync is in flight, the next batch is collected.
  */
 export class Replica<Result> {
+  /** While this is false, raft gets no ticks and starts no election. */
+  mayCampaign = true;
   private readonly deps: ReplicaDeps<Result>;
   private readonly options: ReplicaOptions;
   private readonly limits: ReplicaLimits;
@@ -310,7 +312,7 @@ export class Replica<Result> {
     const isPersisting = this.state === 'persisting';
     if (isPersisting && !(isLeader && this.watchdog.isDiskStalled)) this.stepReceivedMessages();
     // A member must not start an election while a snapshot replaces its state machine.
-    if (this.snapshots.isBusy) return;
+    if (this.snapshots.isBusy || !this.mayCampaign) return;
     // After the event loop was blocked, the followers may have elected another leader. So the blocked time counts too, up to the point
     // where this leader steps down.
     const { electionMs, heartbeatMs } = this.options;
@@ -343,7 +345,7 @@ export class Replica<Result> {
   /** Returns whether raft has a `Ready`. The only voter starts its election here, once all configuration changes are applied. */
   private hasWork(): boolean {
     const { node } = this.deps;
-    return node.hasReady() || (this.role.campaignIfSoleVoter() && node.hasReady());
+    return node.hasReady() || (this.mayCampaign && this.role.campaignIfSoleVoter() && node.hasReady());
   }
 
   private isRunning(): boolean {

@@ -1,5 +1,11 @@
-import { CodedError, type Disk } from '@quorate/base';
-import { type DataDirectoryLayout, touchDirectory } from '@quorate/storage';
+import { CodedError, type Disk, hasCode } from '@quorate/base';
+import {
+  DataDirectory,
+  type DataDirectoryLayout,
+  layoutOf,
+  restoreDirectoryName,
+  touchDirectory,
+} from '@quorate/storage';
 import { type NewMember, type NewMemberDeps, startLog, writeMembership } from './new-member.ts';
 import { type CopyOptions, copySnapshot, type SnapshotFileDeps } from './snapshot-file.ts';
 
@@ -18,24 +24,59 @@ export interface RestoreOptions extends CopyOptions {
 
 /**
  * Creates the data directory of a member of a new cluster from a saved snapshot: the database with only the new members, a log that begins
- * with them, and a matching snapshot file. All files are durable when the promise resolves. A failure removes them, so that the restore can
- * be repeated.
+ * with them, and a matching snapshot file. The member appears by one rename when all its files are durable, so that no server starts from
+ * a part of them. A restore that failed or was killed can be repeated.
  * @throws CodedError restore/not-empty, and those of `copySnapshot` and `writeMembership`
  */
 export async function restoreSnapshot(deps: RestoreDeps, options: RestoreOptions): Promise<void> {
   const { disk } = deps;
-  const { layout, member } = options;
+  const { layout } = options;
   await checkTargets(disk, layout);
   options.onStart?.();
   const isNew = !(await disk.exists(layout.root));
-  await touchDirectory(disk, layout.snap);
+  const staged = stagedLayoutOf(layout);
+  await touchDirectory(disk, staged.root);
+  // The locks lie beside the directory that is renamed.
+  const lockLayout = { ...staged, member: staged.root, lock: `${staged.root}/quorate.lock` };
+  const lock = await DataDirectory.open(deps, lockLayout, { use: 'change' }).catch((error: unknown) => {
+    if (!hasCode(error, 'datadir/locked')) throw error;
+    throw new CodedError('restore/not-empty', `another restore into ${layout.root} is running`);
+  });
   try {
-    await copySnapshot(deps, options.snapshotPath, layout.database, options);
-    await writeMembership(deps, layout, member, options.bumpRevision);
-    await startLog(deps, layout, member, options.walSegmentBytes);
+    await checkTargets(disk, layout);
+    await writeMember(deps, staged, options);
+  } finally {
+    await disk.removeAll(staged.member).finally(() => lock.close());
+    await disk.removeAll(staged.root);
+    if (isNew && (await disk.list(layout.root)).length === 0) await disk.removeAll(layout.root);
+  }
+  await disk.syncDirectory(layout.root);
+}
+
+function stagedLayoutOf({ root, member, wal }: DataDirectoryLayout): DataDirectoryLayout {
+  const stagedRoot = `${root}/${restoreDirectoryName}`;
+  return layoutOf(stagedRoot, wal.startsWith(`${member}/`) ? `${stagedRoot}${wal.slice(root.length)}` : wal);
+}
+
+async function writeMember(deps: RestoreDeps, staged: DataDirectoryLayout, options: RestoreOptions): Promise<void> {
+  const { disk } = deps;
+  const { layout, member } = options;
+  await disk.removeAll(staged.member);
+  await touchDirectory(disk, staged.snap);
+  await copySnapshot(deps, options.snapshotPath, staged.database, options);
+  await writeMembership(deps, staged, member, options.bumpRevision);
+  try {
+    await startLog(deps, staged, member, options.walSegmentBytes);
+    if (await disk.exists(layout.member)) {
+      throw new CodedError(
+        'restore/not-empty',
+        `a server has started in ${layout.root} during the restore; nothing is restored`,
+      );
+    }
+    await disk.rename(staged.member, layout.member);
   } catch (error) {
-    await disk.removeAll(isNew ? layout.root : layout.member);
-    await disk.removeAll(layout.wal);
+    // With this code the log belongs to another program.
+    if (!hasCode(error, 'disk/exists')) await disk.removeAll(staged.wal);
     throw error;
   }
 }
@@ -43,7 +84,7 @@ export async function restoreSnapshot(deps: RestoreDeps, options: RestoreOptions
 /** Makes sure that the restore replaces no other data. */
 async function checkTargets(disk: Disk, { root, wal }: DataDirectoryLayout): Promise<void> {
   const names = (await disk.exists(root)) ? await disk.list(root).catch(() => ['unreadable']) : [];
-  if (names.length > 0) {
+  if (names.some((name) => name !== restoreDirectoryName)) {
     throw new CodedError('restore/not-empty', `data-dir ${JSON.stringify(root)} not empty or could not be read`);
   }
   if (await disk.exists(wal)) throw new CodedError('restore/not-empty', `wal-dir ${JSON.stringify(wal)} exists`);

@@ -46,7 +46,12 @@ export interface BackendSnapshot {
   close(): void;
 }
 
-export type BackendErrorCode = 'backend/closed' | 'backend/failed' | 'backend/corrupt' | 'backend/not-a-store';
+export type BackendErrorCode =
+  | 'backend/closed'
+  | 'backend/failed'
+  | 'backend/corrupt'
+  | 'backend/not-a-store'
+  | 'backend/bad-copy';
 
 /**
  * The file of the store. Writes are collected in memory and committed together, so that requests do not wait for the disk; reads see them
@@ -118,6 +123,10 @@ export interface Backend extends BackendReader {
    * one, and later ones fail.
    */
   retire(): Promise<void>;
+  /** Makes the file unusable for programs that wait for its lock, once the other database has its name. */
+  markReplaced?(): Promise<void>;
+  /** Tells whether another program has deleted or replaced the file. */
+  isFileLost?(): Promise<boolean>;
 
   /**
    * Stops all commits, for a member that must stop in the middle of an entry: a half-applied entry must not become durable. Writes throw

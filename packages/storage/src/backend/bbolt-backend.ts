@@ -8,6 +8,7 @@ import {
   latin1FromBytes,
   type Metrics,
   noMetrics,
+  parentOf,
   silentLogger,
   type Timer,
 } from '@quorate/base';
@@ -26,6 +27,7 @@ import { BackendMetrics } from './backend-metrics.ts';
 import { Batch } from './batch.ts';
 import { BucketId, bucketNameBytes, type PlainBucketId } from './bucket-id.ts';
 import { CommittedReader } from './committed-reader.ts';
+import { openCompactCopy, removeCompactCopy } from './compact-copy.ts';
 import { databaseSizeFields } from './database-size-fields.ts';
 import { Deferred } from './deferred.ts';
 import { rangeMergedPairs, rangeMergedRevisions } from './merged-reader.ts';
@@ -41,7 +43,9 @@ export interface BackendDeps {
 
 export interface BackendOptions
   extends BatchOptions,
-    Pick<DatabaseOptions, 'cacheBytesMax' | 'pageSize' | 'lockTimeoutMs'> {
+    Pick<DatabaseOptions, 'cacheBytesMax' | 'pageSize' | 'lockTimeoutMs' | 'mustExist'> {
+  /** Opens this file of the same directory instead, and renames it to the backend's path once it is locked and has proved readable. */
+  readonly replacement?: string;
   /** The backend calls it once, when a commit has failed. The content of the file is unknown then, and the member must stop. */
   readonly onFatal: (error: unknown) => void;
 }
@@ -58,16 +62,25 @@ const keyBytesMax = 32_768;
  * @throws CodedError of the database (bbolt/timeout, bbolt/invalid, …) and of the disk
  */
 export async function openBackend(deps: BackendDeps, path: string, options: BackendOptions): Promise<Backend> {
-  const temporary = defragmentPath(path);
-  if (await deps.disk.exists(temporary)) await deps.disk.remove(temporary);
-  const database = await Database.open(deps, path, options);
-  const backend = new BboltBackend(deps, path, options, database);
-  await backend.createBuckets();
-  return backend;
+  const { replacement } = options;
+  const mustExist = options.mustExist === true || replacement !== undefined;
+  const database = await Database.open(deps, replacement ?? path, { ...options, mustExist });
+  try {
+    if (replacement !== undefined) await renameDurably(deps.disk, replacement, path);
+    await removeCompactCopy(deps.disk, path);
+    const backend = new BboltBackend(deps, path, options, database);
+    await backend.createBuckets();
+    return backend;
+  } catch (error) {
+    // The first error is the cause.
+    await database.close().catch(() => undefined);
+    throw error;
+  }
 }
 
-function defragmentPath(path: string): string {
-  return `${path}.tmp.defragment`;
+async function renameDurably(disk: Disk, from: string, to: string): Promise<void> {
+  await disk.rename(from, to);
+  await disk.syncDirectory(parentOf(to));
 }
 
 class BboltBackend implements Backend {
@@ -334,6 +347,18 @@ class BboltBackend implements Backend {
     while (this.defragmentation !== undefined) await this.defragmentation;
   }
 
+  markReplaced(): Promise<void> {
+    return this.database
+      .markReplaced()
+      .catch((error) => this.logger.warn('failed to invalidate the replaced database', { error: String(error) }));
+  }
+
+  async isFileLost(): Promise<boolean> {
+    const { database } = this;
+    if (await database.isAt(this.path)) return false;
+    return database === this.database && this.defragmentation === undefined && !this.isRetired;
+  }
+
   abandon(): void {
     if (this.state !== 'open') return;
     this.failure = new Error('the member has stopped');
@@ -438,23 +463,20 @@ class BboltBackend implements Backend {
   }
 
   private async replaceFile(): Promise<void> {
-    const { disk } = this.deps;
     const old = this.database;
-    const temporary = defragmentPath(this.path);
     const startMs = this.clock.nowMs();
     const before = { bytes: old.sizeBytes, inUseBytes: old.stats().inUseBytes };
     this.logger.info('defragmenting', { path: this.path, ...databaseSizeFields(before) });
-    await old.compactTo(temporary);
-    const compacted = await Database.open(this.deps, temporary, this.options);
+    const compacted = await openCompactCopy(this.deps, old, this.path, this.options);
     try {
-      await disk.rename(temporary, this.path);
-      await disk.syncDirectory(this.path.slice(0, Math.max(1, this.path.lastIndexOf('/'))));
+      await renameDurably(this.deps.disk, compacted.path, this.path);
     } catch (error) {
       // It is unknown which of the two files has the name after a crash.
       this.fail(error);
       await compacted.close();
       throw this.stateError();
     }
+    await this.markReplaced();
     this.database = compacted;
     this.reopenReader();
     old

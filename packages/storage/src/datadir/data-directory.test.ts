@@ -4,8 +4,9 @@ import os from 'node:os';
 import path from 'node:path';
 import { test } from 'node:test';
 import { hasCode, type LogFields, MemoryDisk, SeededRandom, silentLogger } from '@quorate/base';
-import { NodeDisk } from '@quorate/base/node';
-import { DataDirectory, hasMemberData, layoutOf } from './data-directory.ts';
+import { NodeClock, NodeDisk } from '@quorate/base/node';
+import { DataDirectory, hasMemberData } from './data-directory.ts';
+import { layoutOf } from './layout.ts';
 
 test('the data directory has the layout of etcd', () => {
   assert.deepEqual(layoutOf('/data/'), {
@@ -64,4 +65,36 @@ test('on the real disk the directories have mode 0700, the probe file is removed
   } finally {
     fs.rmSync(root, { recursive: true, force: true });
   }
+});
+
+test('only readers share a directory, and every program waits for another, except a member for a member', async () => {
+  const deps = { disk: new MemoryDisk(), logger: silentLogger };
+  const layout = layoutOf('/data');
+  const wait = { clock: new NodeClock(), timeoutMs: 60_000 };
+  const uses = ['serve', 'change', 'read'] as const;
+  for (const first of uses) {
+    for (const use of uses) {
+      const holder = await DataDirectory.open(deps, layout, { use: first });
+      const second = DataDirectory.open(deps, layout, { use, wait });
+      if (first === 'serve' && use === 'serve') await assert.rejects(second, /in use by another member/);
+      else if (first === 'read' && use === 'read') await (await second).close();
+      else {
+        await assert.rejects(DataDirectory.open(deps, layout, { use }), { code: 'datadir/locked' });
+        await holder.close();
+        await (await second).close();
+      }
+      await holder.close();
+    }
+  }
+});
+
+test('the log says when etcd cannot be kept out', { skip: process.platform !== 'linux' }, async (t) => {
+  const root = fs.mkdtempSync(path.join(os.tmpdir(), 'quorate-datadir-'));
+  t.after(() => fs.rmSync(root, { recursive: true }));
+  const warnings: string[] = [];
+  const logger = { ...silentLogger, warn: (text: string) => void warnings.push(text) };
+  await (
+    await DataDirectory.open({ disk: new NodeDisk({ flockProgram: '/nowhere' }), logger }, layoutOf(root))
+  ).close();
+  assert.match(warnings.join(), /^etcd and etcdutl cannot be kept out/);
 });

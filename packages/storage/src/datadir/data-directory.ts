@@ -1,80 +1,92 @@
-import { CodedError, type Disk, type DiskFile, hasCode, type Logger } from '@quorate/base';
+import {
+  CleanupStack,
+  CodedError,
+  type Disk,
+  type DiskFile,
+  hasCode,
+  isFileAt,
+  type Logger,
+  parentOf,
+} from '@quorate/base';
 import { walExists } from '../wal/read-wal.ts';
-import { parentOf } from './parent-of.ts';
+import { type DirectoryUse, type LockWait, lockDirectory } from './directory-lock.ts';
+import { type DataDirectoryLayout, restoreDirectoryName } from './layout.ts';
 
-export type DataDirectoryErrorCode = 'datadir/locked' | 'datadir/not-writable' | 'datadir/both-member-and-proxy';
+export type DataDirectoryErrorCode =
+  | 'datadir/locked'
+  | 'datadir/not-writable'
+  | 'datadir/both-member-and-proxy'
+  | 'datadir/unfinished-restore';
 
 export interface DataDirectoryDeps {
   readonly disk: Disk;
   readonly logger: Logger;
 }
 
-/** The paths of a member's files and directories. */
-export interface DataDirectoryLayout {
-  readonly root: string;
-  readonly member: string;
-  readonly snap: string;
-  readonly wal: string;
-  /** The bbolt file. */
-  readonly database: string;
-  /** A Quorate member locks this file while it uses the directory. etcd locks the database instead. */
-  readonly lock: string;
+export interface DataDirectoryOptions {
+  /** The default is `serve`. */
+  readonly use?: DirectoryUse;
+  /** By default the call does not wait. A member never waits for another Quorate member. */
+  readonly wait?: LockWait;
 }
 
-/**
- * Returns the paths below a data directory:
- *
- *     DATA-DIR/member/snap/db        mode 0600, directories 0700
- *     DATA-DIR/member/snap/*.snap
- *     DATA-DIR/member/wal/*.wal      or directly in the configured WAL directory
- */
-export function layoutOf(dataDirectory: string, walDirectory?: string): DataDirectoryLayout {
-  const root = dataDirectory.replace(/(?<=.)\/+$/, '');
-  const member = `${root}/member`;
-  return {
-    root,
-    member,
-    snap: `${member}/snap`,
-    wal: walDirectory === undefined || walDirectory === '' ? `${member}/wal` : walDirectory.replace(/(?<=.)\/+$/, ''),
-    database: `${member}/snap/db`,
-    lock: `${member}/quorate.lock`,
-  };
-}
+const lockWarnings = {
+  quorate:
+    'etcd and etcdutl cannot be kept out of the data directory without flock (on Linux, the program of util-linux or busybox); do not run them on it meanwhile',
+  namespace:
+    'the data directory supports neither flock nor Unix sockets, so that etcd and programs in other containers cannot be kept out of it',
+};
 
-/** A member's data directory, created, checked and locked. */
+/** A locked data directory. The member and every tool open it before they touch one of its files. */
 export class DataDirectory {
   readonly layout: DataDirectoryLayout;
-  private readonly lock: DiskFile;
+  private readonly lock: DiskFile | undefined;
+  private readonly held: CleanupStack;
 
-  private constructor(layout: DataDirectoryLayout, lock: DiskFile) {
+  private constructor(layout: DataDirectoryLayout, lock: DiskFile | undefined, held: CleanupStack) {
     this.layout = layout;
     this.lock = lock;
+    this.held = held;
   }
 
   /**
-   * Creates the missing directories, checks that they are writable, and locks out other Quorate members until {@link close}. It does not
-   * create the directory of the log, which `Wal.create` renames into place when it is complete.
-   * @throws CodedError datadir/locked, datadir/not-writable, datadir/both-member-and-proxy
+   * Locks out other Quorate programs until {@link close}. For a member it creates the missing directories and checks that they are
+   * writable, except for the directory of the log, which `Wal.create` renames into place when it is complete.
+   * @throws CodedError with a {@link DataDirectoryErrorCode}
    */
-  static async open(deps: DataDirectoryDeps, layout: DataDirectoryLayout): Promise<DataDirectory> {
-    const { disk } = deps;
-    await checkRoot(deps, layout.root);
-    await touchDirectory(disk, layout.root, 'data');
-    for (const directory of [layout.member, layout.snap]) await touchDirectory(disk, directory, 'member');
-    const lock = await disk.open(layout.lock, { write: true, create: true, mode: 0o600 });
+  static async open(
+    deps: DataDirectoryDeps,
+    layout: DataDirectoryLayout,
+    { use = 'serve', wait }: DataDirectoryOptions = {},
+  ): Promise<DataDirectory> {
+    const { disk, logger } = deps;
+    if (use === 'serve') {
+      await checkRoot(deps, layout);
+      await checkAccess('data', () => createDirectory(disk, layout.member));
+    }
+    const held = new CleanupStack();
     try {
-      if (!(await lock.tryLock('exclusive'))) {
-        throw new CodedError('datadir/locked', `${layout.root} is in use by another member`);
+      const lock = await lockDirectory(deps, layout, { use, wait }, held);
+      const scope = lock?.lockScope ?? 'all';
+      if (scope !== 'all' && use !== 'read') logger.warn(lockWarnings[scope], { 'data-dir': layout.root });
+      if (use === 'serve') {
+        await touchDirectory(disk, layout.root, 'data');
+        for (const directory of [layout.member, layout.snap]) await touchDirectory(disk, directory, 'member');
       }
+      return new DataDirectory(layout, lock, held);
     } catch (error) {
-      await lock.close();
+      await held.close();
       throw error;
     }
-    return new DataDirectory(layout, lock);
   }
 
-  async close(): Promise<void> {
-    await this.lock.close();
+  /** Tells whether the locked file was deleted or replaced, alone or with its directory. */
+  async isLockLost(): Promise<boolean> {
+    return this.lock !== undefined && !(await isFileAt(this.lock, this.layout.lock));
+  }
+
+  close(): Promise<void> {
+    return this.held.close();
   }
 }
 
@@ -84,16 +96,26 @@ export function hasMemberData(deps: Pick<DataDirectoryDeps, 'disk'>, layout: Dat
 }
 
 /** Creates the directory with its parents, durably, and checks with a file `.touch` that it is writable. */
-export async function touchDirectory(disk: Disk, directory: string, kind: 'data' | 'member' = 'data'): Promise<void> {
-  try {
-    if (!(await disk.exists(directory))) {
-      const missing = await missingParents(disk, directory);
-      await disk.makeDirectory(directory, 0o700);
-      for (const parent of missing) await disk.syncDirectory(parent);
-    }
+export function touchDirectory(disk: Disk, directory: string, kind: 'data' | 'member' = 'data'): Promise<void> {
+  return checkAccess(kind, async () => {
+    await createDirectory(disk, directory);
     const probe = await disk.open(`${directory}/.touch`, { write: true, create: true, mode: 0o600 });
     await probe.close();
-    await disk.remove(probe.path);
+    // A starting etcd uses the same name.
+    await disk.removeAll(probe.path);
+  });
+}
+
+async function createDirectory(disk: Disk, directory: string): Promise<void> {
+  if (await disk.exists(directory)) return;
+  const missing = await missingParents(disk, directory);
+  await disk.makeDirectory(directory, 0o700);
+  for (const parent of missing) await disk.syncDirectory(parent);
+}
+
+async function checkAccess(kind: 'data' | 'member', access: () => Promise<void>): Promise<void> {
+  try {
+    await access();
   } catch (error) {
     if (hasCode(error, 'io/stopped')) throw error;
     const what = error instanceof Error ? error.message : String(error);
@@ -108,13 +130,19 @@ async function missingParents(disk: Disk, directory: string): Promise<string[]> 
   return parents;
 }
 
-async function checkRoot({ disk, logger }: DataDirectoryDeps, root: string): Promise<void> {
+async function checkRoot({ disk, logger }: DataDirectoryDeps, { root, database }: DataDirectoryLayout): Promise<void> {
   if (!(await disk.exists(root))) return;
   const names = await disk.list(root);
   if (names.includes('member') && names.includes('proxy')) {
     throw new CodedError(
       'datadir/both-member-and-proxy',
       `invalid datadir; both member and proxy directories exist: ${root}`,
+    );
+  }
+  if (names.includes(restoreDirectoryName) && !(await disk.exists(database))) {
+    throw new CodedError(
+      'datadir/unfinished-restore',
+      `a restore into ${root} is running or was interrupted: wait for it, or run \`quorate utl snapshot restore\` again`,
     );
   }
   for (const name of names) {

@@ -165,14 +165,23 @@ export class SnapshotStore {
     return size;
   }
 
-  /** Replaces `databaseFile` with the database that was received with the snapshot of this index. @throws CodedError snap/no-database */
-  async installDatabase(index: number, databaseFile: string): Promise<void> {
+  /** Returns the same path for a database that must exist. @throws CodedError snap/no-database */
+  async requireDatabase(index: number): Promise<string> {
     const path = await this.databasePath(index);
     if (path === undefined) {
       const name = databaseName(index);
       throw new CodedError('snap/no-database', `snap: snapshot file doesn't exist: ${this.directory}/${name}`);
     }
-    await this.deps.disk.rename(path, databaseFile);
+    return path;
+  }
+
+  /**
+   * Replaces `databaseFile` with the database that was received with the snapshot of this index.
+   * @deprecated Use the option `replacement` of `openBackend`, which locks the file first.
+   * @throws CodedError snap/no-database
+   */
+  async installDatabase(index: number, databaseFile: string): Promise<void> {
+    await this.deps.disk.rename(await this.requireDatabase(index), databaseFile);
     await this.deps.disk.syncDirectory(this.directory);
   }
 

@@ -167,7 +167,7 @@ export class SegmentWriter {
   private async isLocked(name: string): Promise<boolean> {
     const file = await this.disk.open(`${this.options.directory}/${name}`);
     try {
-      return await file.isLockedElsewhere();
+      return await file.isLockedElsewhere({ quick: true });
     } finally {
       await file.close();
     }

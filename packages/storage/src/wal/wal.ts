@@ -1,5 +1,13 @@
-import { assert, CodedError, type DiskFile, type Gauge, type Histogram, hasCode } from '@quorate/base';
-import { parentOf } from '../datadir/parent-of.ts';
+import {
+  assert,
+  CodedError,
+  type DiskFile,
+  type Gauge,
+  type Histogram,
+  hasCode,
+  isFileAt,
+  parentOf,
+} from '@quorate/base';
 import { encodeWalSnapshot } from './raft-codec.ts';
 import { repairWal, walExists } from './read-wal.ts';
 import { RecordEncoder, RecordType, slabSize } from './record-encoder.ts';
@@ -104,12 +112,22 @@ export class Wal {
   /**
    * Creates a log that begins with the metadata and the snapshot {0, 0}, and opens it. The directory appears when it is complete, or not at
    * all.
-   * @throws CodedError disk/exists when there is a log already.
+   * @throws CodedError disk/exists when the directory has a log already, or files that it would have to delete.
    */
   static async create(deps: WalDeps, options: WalOptions, metadata: Uint8Array): Promise<Wal> {
     const { disk } = deps;
     const { directory } = options;
     if (await walExists(deps, directory)) throw new CodedError('disk/exists', `${directory}: file already exists`);
+    const names = (await disk.exists(directory)) ? await disk.list(directory) : [];
+    const foreign = names.find(
+      (name) => !/\.(tmp|lock|broken)$|^(lost\+found|\.\w*keep|\.touch|\.DS_Store)$/.test(name),
+    );
+    if (foreign !== undefined) {
+      throw new CodedError(
+        'disk/exists',
+        `${directory} contains ${foreign}: the log needs an empty directory of its own`,
+      );
+    }
     const temporary = `${directory}.tmp`;
     await disk.removeAll(temporary);
     await disk.makeDirectory(temporary, 0o700);
@@ -203,6 +221,18 @@ export class Wal {
   /** Lists the segments that {@link purge} must keep, in ascending order. */
   get segments(): readonly SegmentName[] {
     return this.writer.segments;
+  }
+
+  /** Returns the path of a segment that a restart needs and that was deleted or replaced, if there is one. */
+  async findLostSegment(): Promise<string | undefined> {
+    const { segments } = this.writer;
+    for (const segment of [...segments]) {
+      const path = `${this.directory}/${segment.name}`;
+      // The log may release a segment at any time during the search.
+      if (segments.includes(segment) && !(await isFileAt(segment.file, path)) && segments.includes(segment))
+        return path;
+    }
+    return undefined;
   }
 
   /**

@@ -1,7 +1,6 @@
 import { stat } from 'node:fs/promises';
 import { noMetrics } from '@quorate/base';
 import { NodeClock, NodeDisk } from '@quorate/base/node';
-import { Database } from '@quorate/bbolt';
 import { layoutOf, walExists } from '@quorate/storage';
 import { ExitError, exitCodes, type Invocation, SilentExit } from '../../command-line/command.ts';
 import type { FlagValues } from '../../command-line/flag.ts';
@@ -10,7 +9,7 @@ import { print, readFormat } from '../../command-line/output.ts';
 import { Progress } from '../../command-line/progress.ts';
 import { consoleLog } from '../console-log.ts';
 import { CountingDisk } from '../counting-disk.ts';
-import { lockTimeoutOf } from '../database-file.ts';
+import { lockTimeoutOf, openDatabase } from '../database-file.ts';
 import { failureText, isOperational, withExitCodes } from '../failures.ts';
 import { listBucket } from './bucket-content.ts';
 import { describeDatabase } from './database-overview.ts';
@@ -47,14 +46,14 @@ export async function inspect(invocation: Invocation): Promise<void> {
       await listEntries(deps, target.wal, rangeOf(flags), isJson, new LineWriter(program.stdout));
     } else if (bucket !== '') {
       if (target.database === undefined) throw new ExitError(exitCodes.failure, `${path} has no database`);
-      const database = await Database.open(deps, target.database, lockOptions(flags));
+      const { database, close } = await openDatabase(deps, target.database, lockOptions(flags));
       try {
         const transaction = database.beginRead();
         await listBucket(transaction, bucket, isJson, new LineWriter(program.stdout)).finally(() =>
           transaction.close(),
         );
       } finally {
-        await database.close();
+        await close();
       }
     } else await showOverview(invocation, target);
   });
@@ -92,9 +91,9 @@ async function showOverview({ program, flags }: Invocation, { database, wal }: T
   const deps = { disk, clock, logger: consoleLog(program, 'inspect'), metrics: noMetrics };
   const overview: Overview = {
     database: await partOf(database, async (path) => {
-      const opened = await Database.open(deps, path, lockOptions(flags));
+      const { database: opened, close } = await openDatabase(deps, path, lockOptions(flags));
       disk.expectedBytes = opened.sizeBytes;
-      return describeDatabase(opened, clock).finally(() => opened.close());
+      return describeDatabase(opened, clock).finally(close);
     }),
     log: await partOf(wal, (path) => describeLog(deps, path)),
   };

@@ -49,6 +49,11 @@ export async function prepareFirstStart(deps: FirstStartDeps, config: MemberConf
 async function startNewCluster(deps: FirstStartDeps, config: MemberConfig): Promise<FirstStart> {
   const first = await describeNewCluster(deps, config);
   if (await isBootstrapped(deps, config, first.memberId)) {
+    deps.logger.warn('this member has run before, but its data directory has no log', {
+      'data-dir': config.dataDir,
+      advice:
+        'If the directory is right and its data is lost, start with --initial-cluster-state=existing to get the data from the other members.',
+    });
     throw new CodedError(
       'bootstrap/already-done',
       `member ${memberIdText(first.memberId)} has already been bootstrapped`,

@@ -6,6 +6,7 @@ import {
   createEntry,
   type Entry,
   EntryType,
+  emptyBytes,
   encodeConfChange,
   type HardState,
 } from '@quorate/raft';
@@ -20,13 +21,13 @@ export interface ForcedLog {
   readonly hardState: HardState;
   /** All entries up to the commit index, including the new ones. */
   readonly entries: readonly Entry[];
-  /** The new entries, which must be written to the log. */
+  /** The end of {@link entries} that must be written to the log. */
   readonly added: readonly Entry[];
 }
 
 /**
- * Changes a log so that this member is the only one (`--force-new-cluster`). Uncommitted entries are dropped. New entries, which count as
- * committed, remove all other members.
+ * Changes a log so that this member is the only one (`--force-new-cluster`). All its entries count as committed, because the
+ * stored commit index may be lower than the last acknowledged write. New entries remove all other members.
  * @param log the entries after the snapshot at the start of the log.
  * @param database the configuration at the database's index.
  */
@@ -36,22 +37,36 @@ export function forceNewCluster(
   database: { readonly consistentIndex: number; readonly confState: ConfState },
 ): ForcedLog {
   // A new commit index alone is not synced, so the database may contain later entries.
-  const commit = Math.max(log.hardState.commit, database.consistentIndex);
-  const kept = log.entries.filter((entry) => entry.index <= commit);
+  const known = Math.max(log.hardState.commit, database.consistentIndex);
+  const last = log.entries.at(-1);
+  const commit = Math.max(known, last?.index ?? 0);
+  // A removal of this member that was still pending would leave no member at all.
+  const kept = log.entries.map((entry) =>
+    entry.index > known && isRemovalOf(self, entry)
+      ? createEntry(entry.term, entry.index, EntryType.Normal, emptyBytes)
+      : entry,
+  );
+  const firstChanged = kept.findIndex((entry, i) => entry !== log.entries[i]);
   let { confState } = database;
   for (const entry of kept) {
     if (entry.type === EntryType.Normal || entry.index <= database.consistentIndex) continue;
     confState = changeConfState(confState, simpleChangeOf(entry));
   }
-  const { term } = log.hardState;
+  const term = Math.max(log.hardState.term, last?.term ?? 0);
   const added = changesToSingleMember(self, confState).map((change, i) =>
     createEntry(term, commit + 1 + i, EntryType.ConfChange, encodeConfChange(change)),
   );
   return {
-    hardState: { ...log.hardState, commit: commit + added.length },
+    hardState: { ...log.hardState, term, commit: commit + added.length },
     entries: [...kept, ...added],
-    added,
+    added: firstChanged < 0 ? added : [...kept.slice(firstChanged), ...added],
   };
+}
+
+function isRemovalOf(id: bigint, entry: Entry): boolean {
+  if (entry.type === EntryType.Normal) return false;
+  const { type, nodeId } = simpleChangeOf(entry);
+  return type === ConfChangeType.RemoveNode && nodeId === id;
 }
 
 /** This member becomes a voter first, because a configuration without voters is invalid. */

@@ -178,3 +178,10 @@ test('a joining member starts with its ids only, and joins again if its first at
     for (const file of [storage.wal, storage.backend, storage.directory]) await file.close();
   }
 });
+
+test('a first start does not delete the files in a mistyped directory of the log', async () => {
+  const disk = new MemoryDisk();
+  await disk.makeDirectory('/home/photos');
+  await assert.rejects(startOnce(disk, configOf('--wal-dir=/home')), /\/home contains photos/);
+  assert.deepEqual(await disk.list('/home'), ['photos']);
+});

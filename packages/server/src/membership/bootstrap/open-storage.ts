@@ -24,12 +24,14 @@ import {
 } from '@quorate/storage';
 import type { MemberConfig } from '../../config/config.ts';
 import type { MemberDeps } from '../../member/member-deps.ts';
-import { openDatabase } from '../../member/member-state.ts';
+import { openDatabase, replaceDatabase } from '../../member/member-state.ts';
+import { type LogStatus, LogStatusFile, staleLogError } from '../lost-log/log-status.ts';
 import { checkClusterVersion } from './cluster-version-check.ts';
 import { describeNewCluster, type FirstStart, prepareFirstStart } from './first-start.ts';
 import { forceNewCluster } from './force-new-cluster.ts';
 import { joinCluster } from './join-cluster.ts';
 import { logOpened } from './opened-log.ts';
+import { withAdvice } from './recovery-advice.ts';
 import { defragmentAtStart } from './start-defragmentation.ts';
 import { chooseStart, findSnapshots, restoreMembership, type StartPoint } from './start-point.ts';
 
@@ -42,6 +44,9 @@ export interface MemberStorage {
   readonly wal: Wal;
   readonly snapshots: SnapshotStore;
   readonly raftStorage: MemoryStorage;
+  readonly logStatusFile: LogStatusFile;
+  /** The status at the start. */
+  readonly logStatus: LogStatus;
   /** The membership at the database's index. */
   readonly cluster: Cluster;
   /** The snapshot at the start of the log. */
@@ -68,22 +73,26 @@ export async function openMemberStorage(deps: MemberDeps, config: MemberConfig):
   // If a later step fails, a program that embeds the member may try again.
   const opened = new CleanupStack();
   try {
-    const directory = opened.add(await DataDirectory.open(deps, layout));
+    const wait = { clock: deps.clock, timeoutMs: Number.POSITIVE_INFINITY };
+    const directory = opened.add(await DataDirectory.open(deps, layout, { wait }));
     const snapshots = new SnapshotStore(deps, layout.snap);
-    await snapshots.removeLeftovers();
-    const files = { directory, snapshots, layout, opened };
-    const storage =
-      first === undefined ? await reopenStorage(deps, config, files) : await createStorage(deps, config, files, first);
+    const files = { directory, snapshots, layout, opened, logStatusFile: new LogStatusFile(deps.disk, layout) };
+    // Another program may have created the log before this one had the lock.
+    const isFirst = first !== undefined && !(await hasMemberData(deps, layout));
+    const storage = isFirst
+      ? await createStorage(deps, config, files, first)
+      : await reopenStorage(deps, config, files);
     logOpened(deps.logger, storage);
     await defragmentAtStart(deps, storage.backend, config.bootstrapDefragBytes);
     return storage;
   } catch (error) {
     await opened.closeAll((failure) => deps.logger.warn('failed to close a file', { error: String(failure) }));
-    throw error;
+    throw withAdvice(error, config);
   }
 }
 
 interface Files {
+  readonly logStatusFile: LogStatusFile;
   readonly directory: DataDirectory;
   readonly snapshots: SnapshotStore;
   readonly layout: DataDirectoryLayout;
@@ -110,6 +119,10 @@ async function createStorage(
   // A database with entries belongs to another log, so the configured WAL directory is wrong.
   checkDatabase(layout.database, backend.consistentIndex, 0, 0);
   const cluster = new Cluster({ backend, logger: deps.logger }, { learnersMax: config.learnersMax });
+  await files.snapshots.removeLeftovers();
+  // The status must be durable before the log is: a log without one counts as complete.
+  const logStatus: LogStatus = { kind: first.firstPeers.length > 0 ? 'unverified' : 'complete' };
+  await files.logStatusFile.save(logStatus);
   const metadata = encodeWalMetadata({ nodeId: first.memberId, clusterId: first.clusterId });
   const wal = opened.add(await Wal.create(deps, walOptionsOf(deps, config, layout), metadata));
   return {
@@ -118,6 +131,7 @@ async function createStorage(
     backend,
     cluster,
     wal,
+    logStatus,
     isFirstStart: true,
     raftStorage: new MemoryStorage(),
     snapshot: zeroSnapshot,
@@ -127,8 +141,11 @@ async function createStorage(
 
 async function reopenStorage(deps: MemberDeps, config: MemberConfig, files: Files): Promise<MemberStorage> {
   const { layout, opened } = files;
+  // etcd and its tools lock only the database, so no other file is read or changed before it is open.
+  const existing = await openExistingDatabase(deps, config, files);
+  await files.snapshots.removeLeftovers();
   const found = await findSnapshots(deps, layout.wal, files.snapshots);
-  const backend = opened.add(await openDatabaseAt(deps, config, files, found.record));
+  const backend = await databaseAt(deps, config, files, found.record, existing);
   const start = chooseStart(found, backend, deps.logger);
   const { wal, content } = await Wal.open(deps, walOptionsOf(deps, config, layout), {
     index: start.index,
@@ -147,16 +164,38 @@ async function reopenStorage(deps: MemberDeps, config: MemberConfig, files: File
   const cluster = new Cluster({ backend, logger: deps.logger }, { learnersMax: config.learnersMax });
   const confState = restoreMembership(start, content.entries, { backend, cluster, learnersMax: config.learnersMax });
   checkMembership(cluster, memberId);
+  const logStatus = await files.logStatusFile.load();
+  if (logStatus.kind === 'stale' && !config.forceNewCluster) {
+    throw staleLogError(
+      'an earlier start has found that the log is too short.',
+      config,
+      memberId,
+      files.logStatusFile.path,
+    );
+  }
   const ids = { memberId, clusterId };
-  const common = { ...files, ...ids, backend, cluster, wal, snapshot: start, confState, isFirstStart: false };
+  const common = {
+    ...files,
+    ...ids,
+    backend,
+    cluster,
+    wal,
+    snapshot: start,
+    confState,
+    logStatus,
+    isFirstStart: false,
+  };
   if (start.index === 0 && isEmptyHardState(content.hardState)) {
     const first = await repeatFirstStart(deps, config, memberId, clusterId);
     return { ...common, raftStorage: new MemoryStorage(), bootstrap: first.bootstrap, firstPeers: first.firstPeers };
   }
-  let log: RaftLog = content;
-  if (config.forceNewCluster)
-    log = await forceSingleMember(deps, wal, memberId, content, backend.consistentIndex, confState);
-  return { ...common, raftStorage: raftStorageOf(start, confState, log), bootstrap: undefined, firstPeers: [] };
+  const restarted = { ...common, bootstrap: undefined, firstPeers: [] };
+  if (!config.forceNewCluster) return { ...restarted, raftStorage: raftStorageOf(start, confState, content) };
+  if (logStatus.kind !== 'complete')
+    deps.logger.warn('forcing a new cluster from a log that may lack acknowledged writes');
+  const log = await forceSingleMember(deps, wal, memberId, content, backend.consistentIndex, confState);
+  await files.logStatusFile.save({ kind: 'complete' });
+  return { ...restarted, logStatus: { kind: 'complete' }, raftStorage: raftStorageOf(start, confState, log) };
 }
 
 interface RaftLog {
@@ -196,32 +235,48 @@ async function forceSingleMember(
   return forced;
 }
 
-/**
- * Opens the database. If a crash interrupted the installation of a snapshot from the leader after the log had recorded it, this installs
- * its database first.
- */
-async function openDatabaseAt(
+/** @returns undefined when the file is missing */
+async function openExistingDatabase(
   deps: MemberDeps,
   config: MemberConfig,
-  { snapshots, layout }: Files,
+  { layout, opened }: Files,
+): Promise<Backend | undefined> {
+  if (!(await deps.disk.exists(layout.database))) return undefined;
+  const file = await deps.disk.open(layout.database);
+  // An empty file is a database at index 0.
+  const mustExist = file.size() > 0;
+  await file.close();
+  return opened.add(await openDatabase(deps, config, layout.database, { mustExist }));
+}
+
+/**
+ * Returns the database for a log that starts at this snapshot. If a crash interrupted the installation of a snapshot from the leader after
+ * the log had recorded it, this installs its database.
+ */
+async function databaseAt(
+  deps: MemberDeps,
+  config: MemberConfig,
+  { snapshots, layout: { database: path }, opened }: Files,
   { index }: WalSnapshot,
+  existing: Backend | undefined,
 ): Promise<Backend> {
   const received = await snapshots.databasePath(index);
-  if (index > 0 && received === undefined && !(await deps.disk.exists(layout.database))) {
-    throw new CodedError(
-      'member/no-database',
-      `${noSnapshotDatabase}: database file (${layout.database}) of the backend is missing`,
-    );
+  if (received !== undefined && (existing?.consistentIndex ?? 0) < index) {
+    deps.logger.info('Recovering from snapshot backend', {
+      'consistent-index': existing?.consistentIndex ?? 0,
+      'snapshot-index': index,
+    });
+    const backend = opened.add(await replaceDatabase(deps, config, existing, received, path));
+    await existing?.close();
+    return backend;
   }
-  const backend = await openDatabase(deps, config, layout.database);
-  if (received === undefined || backend.consistentIndex >= index) return backend;
-  deps.logger.info('Recovering from snapshot backend', {
-    'consistent-index': backend.consistentIndex,
-    'snapshot-index': index,
-  });
-  await backend.close();
-  await snapshots.installDatabase(index, layout.database);
-  return openDatabase(deps, config, layout.database);
+  if (existing !== undefined) return existing;
+  // A log that has all entries can fill a new database.
+  if (index === 0) return opened.add(await openDatabase(deps, config, path));
+  throw new CodedError(
+    'member/no-database',
+    `${noSnapshotDatabase}: database file (${path}) of the backend is missing`,
+  );
 }
 
 /**
@@ -269,13 +324,15 @@ async function repeatFirstStart(
 /**
  * Checks that the database belongs to the log. Entries up to its index count as applied, and those between the snapshot and this index must
  * still exist.
- * @throws CodedError member/database-mismatch instead of skipping entries or applying them to the wrong state
+ * @throws CodedError member/database-mismatch instead of skipping entries or applying them to the wrong state; its data is `log` if the
+ * log is at fault
  */
 function checkDatabase(path: string, index: number, snapshotIndex: number, lastIndex: number): void {
   if (index > lastIndex) {
     throw new CodedError(
       'member/database-mismatch',
       `database file (${path} index ${index}) is ahead of the write-ahead log (last index ${lastIndex}): is it the right WAL directory?`,
+      { data: 'log' },
     );
   }
   if (index < snapshotIndex) {

@@ -111,7 +111,7 @@ const summaryOf = (entries: readonly Entry[]) =>
     return `${entry.term}/${entry.index} ${type} ${nodeId} ${Buffer.from(context).toString()}`.trim();
   });
 
-test('forceNewCluster drops uncommitted entries and removes all other members', () => {
+test('forceNewCluster keeps the entries after the commit index and removes all other members', () => {
   const log = {
     hardState: { term: 3, vote: 2n, commit: 4 },
     entries: entriesOf(
@@ -124,11 +124,11 @@ test('forceNewCluster drops uncommitted entries and removes all other members', 
   };
   const confState = createConfState({ voters: [1n, 2n] });
   const forced = forceNewCluster(2n, log, { consistentIndex: 2, confState });
-  assert.deepEqual(summaryOf(forced.added), ['3/5 1 1', '3/6 1 3', '3/7 1 4']);
-  assert.deepEqual(forced.hardState, { term: 3, vote: 2n, commit: 7 });
+  assert.deepEqual(summaryOf(forced.added), ['3/6 1 1', '3/7 1 3', '3/8 1 4', '3/9 1 5']);
+  assert.deepEqual(forced.hardState, { term: 3, vote: 2n, commit: 9 });
   assert.deepEqual(
     forced.entries.map((entry) => entry.index),
-    [1, 2, 3, 4, 5, 6, 7],
+    [1, 2, 3, 4, 5, 6, 7, 8, 9],
   );
 });
 
@@ -149,4 +149,12 @@ test('forceNewCluster first makes this member a voter if the log has it as a lea
     );
   assert.deepEqual(added([]), ['1/2 0 7 {"id":7,"peerURLs":["http://localhost:2380"]}', '1/3 1 1']);
   assert.deepEqual(added([7n]), [`1/2 0 7 ${Buffer.from(encodePromotion(7n)).toString()}`, '1/3 1 1']);
+});
+
+test('forceNewCluster cancels a pending removal of this member, and keeps the entries after it', () => {
+  const entries = entriesOf(add(1n, 'http://a:1'), add(2n, 'http://b:1'), createConfChange({ type: ConfChangeType.RemoveNode, nodeId: 1n }), add(3n, 'http://c:1'));
+  const log = { hardState: { term: 1, vote: 0n, commit: 2 }, entries };
+  const { added } = forceNewCluster(1n, log, { consistentIndex: 2, confState: createConfState({ voters: [1n, 2n] }) });
+  assert.deepEqual([added[0]?.index, added[0]?.data.length, added[1]], [3, 0, entries[3]]);
+  assert.deepEqual(summaryOf(added.slice(2)), ['1/5 1 2', '1/6 1 3']);
 });

@@ -22,6 +22,8 @@ export interface ClusterVersionsDeps {
   readonly snapshotter: { readonly index: number; force(): void };
   readonly memberId: bigint;
   readonly clusterId: bigint;
+  /** Tells whether the member may publish its attributes. */
+  readonly mayPublish: () => boolean;
   readonly isLeader: () => boolean;
   readonly appliedIndex: () => number;
 }
@@ -70,7 +72,7 @@ export class ClusterVersions implements MemberPart {
   }
 
   roleChanged({ leader }: RoleStatus): void {
-    if (leader !== 0n) this.publisher.leaderKnown();
+    this.maybePublish(leader);
   }
 
   entriesApplied({ appliedTerm }: AppliedEntries, { leader, isLeader, term }: RaftStatus): void {
@@ -78,7 +80,11 @@ export class ClusterVersions implements MemberPart {
       this.ledTerm = term;
       this.monitor.firstCommitInTerm();
     }
-    if (leader !== 0n) this.publisher.leaderKnown();
+    this.maybePublish(leader);
+  }
+
+  maybePublish(leader: bigint): void {
+    if (leader !== 0n && this.deps.mayPublish()) this.publisher.leaderKnown();
   }
 
   /** Applies an entry that sets the cluster version. @throws CodedError member/version-too-high */

@@ -1,0 +1,49 @@
+import { CodedError } from '@quorate/base';
+import { memberIdText } from '@quorate/state-machine';
+import { layoutOf } from '@quorate/storage';
+import type { MemberConfig } from '../../config/config.ts';
+
+export type AdviceConfig = Pick<MemberConfig, 'name' | 'dataDir' | 'walDir' | 'advertisePeerUrls'>;
+
+/** Errors with these codes mean that files of the member are damaged or do not belong together. */
+const damagedDatabase =
+  /^(member\/no-database|bbolt\/(invalid|version|checksum|corrupt)|backend\/(corrupt|not-a-store))$/;
+const damagedLog = /^wal\/(not-found|unexpected-eof|crc-mismatch|corrupt|metadata-conflict|snapshot-|slice-)/;
+
+/** Quotes a word for a POSIX shell if it needs that. */
+const quote = (word: string): string => (/^[\w@%+=:,./-]+$/.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`);
+
+/** Returns the commands that give this member a new id and the data of the others. */
+export function replaceAdvice({ name, dataDir, walDir, advertisePeerUrls }: AdviceConfig, id?: bigint): string {
+  const urls = quote(advertisePeerUrls.map(({ href }) => href).join(','));
+  const remove =
+    id === undefined
+      ? '`quorate ctl member remove ID` (`quorate ctl member list` shows the id)'
+      : `\`quorate ctl member remove ${memberIdText(id)}\``;
+  return (
+    `If the other members have a leader, replace this one: run ${remove} and \`quorate ctl member add ${quote(name)} --peer-urls=${urls}\` ` +
+    `with their --endpoints, move ${walDir === '' ? dataDir : `${dataDir} and ${walDir}`} aside, and start with the settings that the last command prints.`
+  );
+}
+
+function restoreCommand({ name, advertisePeerUrls }: AdviceConfig, source: string): string {
+  const urls = advertisePeerUrls.map(({ href }) => href);
+  const cluster = quote(urls.map((url) => `${name}=${url}`).join(','));
+  const member = `--name=${quote(name)} --initial-cluster=${cluster} --initial-advertise-peer-urls=${quote(urls.join(','))}`;
+  return `\`quorate utl snapshot restore ${source} --data-dir=NEW_DIRECTORY ${member} --bump-revision=1000000000 --mark-compacted\``;
+}
+
+/** Adds the way out to an error about the files of a member. Other errors stay as they are. */
+export function withAdvice(error: unknown, config: AdviceConfig): unknown {
+  if (!(error instanceof CodedError)) return error;
+  const { code, message, data, cause } = error;
+  const isMismatch = code === 'member/database-mismatch';
+  let alone: string;
+  if (damagedLog.test(code) || (isMismatch && data === 'log')) {
+    const source = `${quote(layoutOf(config.dataDir).database)} --skip-hash-check`;
+    alone = `continue from its database, which may lack the last writes: ${restoreCommand(config, source)}`;
+  } else if (damagedDatabase.test(code) || isMismatch) alone = `restore a backup: ${restoreCommand(config, 'BACKUP')}`;
+  else return error;
+  const advice = `${replaceAdvice(config)} If no other member has the data, ${alone}`;
+  return new CodedError(code, `${message}${message.endsWith('?') ? '' : '.'} ${advice}`, { data, cause });
+}
