@@ -65,6 +65,11 @@ export type Fault = Timing &
         readonly downMs: number;
       }
     | { readonly kind: 'crash-all'; readonly mode: CrashMode; readonly downMs: number }
+    /**
+     * Crashes the node, replaces its disk with an empty one, and starts it with the same flags. With `joins`, or once the member has
+     * refused these, its cluster state is `existing`.
+     */
+    | { readonly kind: 'wipe'; readonly node: number; readonly downMs: number; readonly joins: boolean }
     /** Makes the next such operation fail. */
     | {
         readonly kind: 'disk-error';

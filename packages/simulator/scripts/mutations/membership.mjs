@@ -43,6 +43,26 @@ export const membership = [
     edits: [edit('rafthttp/dist/peer-source.js', 'return message.to !== memberId;', 'return false;')],
   },
   {
+    name: 'wiped member votes',
+    why: 'With a lagging minority it elects a leader that lacks acknowledged writes.',
+    seeds: 50,
+    script: 'wiped-member',
+    edits: [edit('bootstrap/open-storage.js', "first.firstPeers.length > 0 ? 'unverified' : 'complete'", "'complete'")],
+  },
+  {
+    name: 'wiped member votes after a restart',
+    why: 'Its directory is no longer empty, but it still lacks the log.',
+    seeds: 100,
+    script: 'wiped-member',
+    edits: [edit('bootstrap/open-storage.js', 'await files.logStatusFile.load()', "{ kind: 'complete' }")],
+  },
+  {
+    name: 'wiped member follows a leader of its lost terms',
+    why: 'The leader counts entries that the member no longer has, and never sends them again.',
+    seeds: 200,
+    edits: [edit('lost-log/lost-log-guard.js', 'if (term <= lostTerm) {', 'if (false) {')],
+  },
+  {
     name: 'added member is not connected',
     why: 'No member sends anything to the new member.',
     seeds: 50,

@@ -87,7 +87,7 @@ export const snapshots = [
     name: 'snapshot is installed during a defragmentation',
     why: 'The defragmentation then replaces the new database with the old one.',
     seeds: 2000,
-    edits: [edit('member/install-snapshot.js', 'await state.backend.retire();', '')],
+    edits: [edit('member/member-state.js', 'await old?.retire();', '')],
   },
   {
     name: 'log is compacted beyond the applied index of raft',

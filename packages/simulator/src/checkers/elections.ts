@@ -24,6 +24,13 @@ export class Elections {
     }
   }
 
+  /** The votes of a member for itself end with its disk. Those for others still count. */
+  forgetCandidacies(id: bigint): void {
+    for (const [subject, candidate] of this.votes) {
+      if (candidate === id && subject.startsWith(`${id.toString(16)} `)) this.votes.delete(subject);
+    }
+  }
+
   private vote(voter: bigint, term: number, candidate: bigint): void {
     this.checkUnique(this.votes, `${voter.toString(16)} in term ${term}`, candidate, 'votes for');
   }

@@ -78,6 +78,8 @@ export class SimulatedNode implements ProcessScheduler {
   upSinceMs = 0;
   /** Tells whether the member serves peers and clients. */
   isServing = false;
+  /** The code of the error with which the last process failed. */
+  failureCode: string | undefined;
   /** The flags of every start. */
   flags: readonly string[] = [];
 
@@ -259,6 +261,7 @@ export class SimulatedNode implements ProcessScheduler {
   private endProcess(cause: Omit<DownCause, 'wasOpen'>): void {
     if (!this.isUp) return;
     const wasOpen = this.running !== undefined;
+    this.failureCode = cause.code;
     this.isUp = false;
     this.isServing = false;
     this.running = undefined;

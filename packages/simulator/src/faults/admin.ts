@@ -4,6 +4,7 @@ import { type CallOutcome, describeOutcome, type Login, memberOf, RpcClient } fr
 import type { SimulatedCluster } from '../cluster/simulated-cluster.ts';
 import type { SimulatedNode } from '../cluster/simulated-node.ts';
 import type { Operation } from '../history/history.ts';
+import { mayCorrupt } from './corrupt-files.ts';
 
 const timeoutMs = 5_000;
 const retryMs = 200;
@@ -132,6 +133,30 @@ export class Admin {
       this.cluster.leavingNodes.delete(node);
       this.isReplacing = false;
     }
+  }
+
+  /** Takes the disk of a member away without removing the member. Only members that have seen it serve can tell it of the loss. */
+  async wipe(node: SimulatedNode, { downMs, joins }: { downMs: number; joins: boolean }): Promise<void> {
+    const { cluster } = this;
+    const id = node.member?.memberId ?? 0n;
+    const isKnown = cluster.nodes.every(({ member }) => member?.cluster.member(id)?.clientUrls[0] !== undefined);
+    if (this.isReplacing || !mayCorrupt(cluster) || !isKnown) return;
+    this.isReplacing = true;
+    cluster.stopNode(node);
+    node.wipe();
+    cluster.elections.forgetCandidacies(id);
+    await cluster.scheduler.delay(downMs);
+    const joiningFlags = [...node.flags, '--initial-cluster-state=existing'];
+    if (joins) node.flags = joiningFlags;
+    cluster.joiningNodes.add(node);
+    cluster.startNode(node);
+    while (!node.isServing) {
+      await this.pause();
+      if (node.failureCode === 'bootstrap/already-done') node.flags = joiningFlags;
+    }
+    cluster.joiningNodes.delete(node);
+    cluster.downCounts.set('wiped', (cluster.downCounts.get('wiped') ?? 0) + 1);
+    this.isReplacing = false;
   }
 
   /** @returns false when the cluster keeps the member. Otherwise the node is stopped, and its disk recovered. */

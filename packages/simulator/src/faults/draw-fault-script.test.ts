@@ -44,6 +44,7 @@ test('a chosen fault script is the only one of its scenarios, which have enough 
     ['isolated-leader', ['isolate-leader']],
     ['stalled-leader-disk', ['stall-leader-disk']],
     ['replaced-member', ['crash', 'partition', 'replace']],
+    ['wiped-member', ['crash', 'partition', 'pause', 'wipe']],
     ['lagging-member', ['compact', 'crash-at', 'defragment', 'partition']],
   ]);
   for (const script of scriptNames) {

@@ -8,6 +8,7 @@ import { withFaultScript } from './draw-fault-script.ts';
 import { withLeaderScripts } from './draw-leader-script.ts';
 import { withRaceScript } from './draw-race-script.ts';
 import { withSnapshotScript } from './draw-snapshot-script.ts';
+import { withWipes } from './draw-wipes.ts';
 import { type ScriptName, withOnlyScript } from './named-scripts.ts';
 import { withQuota } from './quota.ts';
 
@@ -63,7 +64,7 @@ export function drawScenario(seed: number, limits: Partial<ScenarioLimits> = {})
   const scripted = withRaceScript(withSendCrashes, () =>
     withFaultScript(sourceOf(seed, 'fault script'), withSendCrashes, durationMs),
   );
-  const withAllScripts = withSnapshotScript(withLeaderScripts(scripted));
+  const withAllScripts = withWipes(withSnapshotScript(withLeaderScripts(scripted)), durationMs);
   const corrupted = withDiskCorruption(sourceOf(seed, 'disk corruption'), withAllScripts, durationMs);
   return withAdministration(withQuota(sourceOf(seed, 'quota'), corrupted), durationMs);
 }

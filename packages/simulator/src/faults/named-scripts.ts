@@ -2,6 +2,7 @@ import type { Scenario } from '../scenario.ts';
 import { between, sourceOf } from '../simulation/random-sources.ts';
 import { lagAndSnapshot, replaceWithDelayedMessages } from './draw-fault-script.ts';
 import { isolatedLeader, staleLeader, stalledLeaderDisk } from './draw-leader-script.ts';
+import { wipeBesideLaggingMembers } from './draw-wipes.ts';
 import { withScripts } from './fault-script.ts';
 
 /** The fault scripts that can be chosen. Some bugs show in few of their runs, and in hardly any other. */
@@ -11,6 +12,7 @@ const namedScripts = {
   'stalled-leader-disk': stalledLeaderDisk,
   'replaced-member': replaceWithDelayedMessages,
   'lagging-member': lagAndSnapshot,
+  'wiped-member': wipeBesideLaggingMembers,
 };
 
 export type ScriptName = keyof typeof namedScripts;

@@ -207,6 +207,9 @@ export class Nemesis {
       case 'replace':
         this.track(admin.replace({ ...fault, node: this.node(fault.node) }));
         return;
+      case 'wipe':
+        this.track(admin.wipe(this.node(fault.node), fault));
+        return;
       case 'corrupt-file':
         if (!admin.isReplacing) this.track(corruptFile(cluster, this.node(fault.node), fault.bits, this.seed));
         return;
@@ -259,7 +262,7 @@ export class Nemesis {
     }
   }
 
-  private crash(node: SimulatedNode, { mode, downMs }: Extract<Fault, { downMs: number }>): void {
+  private crash(node: SimulatedNode, { mode, downMs }: Extract<Fault, { mode: string }>): void {
     if (!node.isAlive) return;
     this.cluster.planRecovery(node, mode, downMs);
     node.crash('planned');
