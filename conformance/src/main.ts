@@ -13,6 +13,7 @@ import { runWatchSuite } from './grpc/watch-suite.ts';
 import { runKillSuite } from './kill/suite.ts';
 import { runMaintenanceSuite } from './maintenance/suite.ts';
 import { runMetricsSuite } from './metrics/suite.ts';
+import { runMistakesSuite } from './mistakes/suite.ts';
 import { type Options, parseOptions, type SuiteName, usage } from './options.ts';
 import { runProxySuite } from './proxy/proxy-suite.ts';
 import { runStartSuite } from './start/suite.ts';
@@ -43,6 +44,7 @@ const suites: Partial<Record<SuiteName, Suite>> = {
   flags: runFlagsSuite,
   start: runStartSuite,
   kill: runKillSuite,
+  mistakes: runMistakesSuite,
   chaos: runChaosSuite,
   partition: runPartitionSuite,
   mixed: runMixedSuite,

@@ -16,6 +16,7 @@ const suiteNames = [
   'flags',
   'start',
   'kill',
+  'mistakes',
   'chaos',
   'partition',
   'mixed',

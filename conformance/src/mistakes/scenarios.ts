@@ -1,0 +1,194 @@
+import assert from 'node:assert/strict';
+import { execFileSync } from 'node:child_process';
+import { readdirSync, renameSync, rmSync, truncateSync } from 'node:fs';
+import type { Cluster } from '../support/cluster.ts';
+import type { ClusterMember } from '../support/cluster-member.ts';
+import type { Child } from '../support/process.ts';
+import type { ServerKind } from '../support/programs.ts';
+import { waitUntil } from '../support/text.ts';
+import { countKeys, flagsOf, putKeys, runTool, TIMEOUT_MS } from './support.ts';
+
+/** One mistake of an operator. It concerns the first member, which is the server under test. */
+export interface Scenario {
+  readonly name: string;
+  readonly kinds: readonly ServerKind[];
+  readonly run: (cluster: Cluster) => Promise<void>;
+}
+
+type Members = [ClusterMember, ClusterMember, ClusterMember];
+
+const copy = (from: string, to: string) => execFileSync('cp', ['-a', from, to]);
+
+function restart(member: ClusterMember, ...flags: string[]): void {
+  member.setExtraArgs([...flagsOf(member.kind), ...flags]);
+  member.start();
+}
+
+async function expectLog(member: ClusterMember, pattern: RegExp): Promise<Child> {
+  const child = member.server?.child as Child;
+  assert.ok(await child.waitForOutput(() => pattern.test(child.stderr), TIMEOUT_MS), `no log line matches ${pattern}`);
+  return child;
+}
+
+async function expectFailure(member: ClusterMember, pattern: RegExp): Promise<string> {
+  const child = await expectLog(member, pattern);
+  assert.equal(await child.exited, 1);
+  return child.stderr;
+}
+
+const losses: Record<string, (directory: string) => void> = {
+  'directory is deleted': (directory) => rmSync(directory, { recursive: true, maxRetries: 3 }),
+  'directory is replaced by a copy': (directory) => {
+    renameSync(directory, `${directory}.old`);
+    copy(`${directory}.old`, directory);
+  },
+  'log is deleted': (directory) => rmSync(`${directory}/member/wal`, { recursive: true }),
+  'database is deleted': (directory) => rmSync(`${directory}/member/snap/db`),
+};
+
+async function loseFiles(cluster: Cluster, lose: (directory: string) => void): Promise<void> {
+  const [member] = cluster.members as Members;
+  lose(member.dataDir);
+  await expectFailure(member, /was deleted, replaced or unmounted/);
+}
+
+async function forceAfterKill(cluster: Cluster): Promise<void> {
+  const [member] = cluster.members as Members;
+  for (let round = 1; round <= 3; round++) {
+    await putKeys(member, `key${round}`, 1);
+    await member.kill();
+    restart(member, '--force-new-cluster');
+    assert.equal(await countKeys(member, 'key'), round);
+    assert.equal((await member.status())?.revision, 1 + round);
+  }
+}
+
+/** Damages the files of the only member, and runs the command that the refusal names. */
+async function followAdvice(cluster: Cluster, damage: (directory: string) => void): Promise<void> {
+  const [member] = cluster.members as Members;
+  const { dataDir, endpoint } = member;
+  await putKeys(member, 'key', 30, 1000);
+  await runTool('etcdctl', `--endpoints=${endpoint}`, 'snapshot', 'save', `${dataDir}.db`);
+  await member.stop();
+  damage(dataDir);
+  member.start();
+  const log = await expectFailure(member, /quorate ctl member add node1/);
+  const command = /`quorate utl (.+?)`/.exec(log)?.[1] as string;
+  await runTool(
+    'etcdutl',
+    ...command.replace('BACKUP', `${dataDir}.db`).replace('NEW_DIRECTORY', `${dataDir}.new`).split(' '),
+  );
+  restart(member, `--data-dir=${dataDir}.new`);
+  assert.equal(await countKeys(member, 'key'), 30);
+}
+
+function cutLog(directory: string): void {
+  const wal = `${directory}/member/wal`;
+  truncateSync(`${wal}/${readdirSync(wal).find((name) => name.endsWith('.wal'))}`, 8192);
+}
+
+async function wipeBesideLaggingMember(cluster: Cluster, state: 'new' | 'existing'): Promise<void> {
+  const [wiped, current, lagging] = cluster.members as Members;
+  await putKeys(lagging, 'early', 1);
+  await lagging.stop();
+  await putKeys(current, 'key', 20);
+  await Promise.all([wiped.kill(), current.kill()]);
+  wiped.removeData();
+  // With the state `new` the member starts while it reaches nobody, as when DNS is late.
+  for (const member of state === 'new' ? [wiped, lagging] : [lagging, wiped]) {
+    restart(member, `--initial-cluster-state=${state}`);
+    await waitUntil('the peer port', TIMEOUT_MS, () =>
+      fetch(`${member.peerUrl}/version`).then(
+        ({ ok }) => ok,
+        () => false,
+      ),
+    );
+  }
+  const isWaiting = new RegExp(`waits until all other members run.*${BigInt(current.id).toString(16)}`);
+  await expectLog(wiped, isWaiting);
+  await wiped.kill();
+  wiped.start();
+  await expectLog(wiped, isWaiting);
+  assert.equal(await lagging.isHealthy(), false);
+  current.start();
+  for (const member of cluster.members) assert.equal(await countKeys(member, 'key'), 20);
+  await current.kill();
+  await putKeys(wiped, 'late', 1);
+}
+
+async function wipeFollower(cluster: Cluster): Promise<void> {
+  const [wiped, leader] = cluster.members as Members;
+  await cluster.moveLeader(leader);
+  await putKeys(wiped, 'key', 20);
+  await wiped.kill();
+  wiped.removeData();
+  wiped.start();
+  await expectFailure(wiped, /start with --initial-cluster-state=existing/);
+  restart(wiped, '--initial-cluster-state=existing');
+  assert.equal(await countKeys(wiped, 'key'), 20);
+}
+
+async function startOldImage(cluster: Cluster): Promise<void> {
+  const [member, leader] = cluster.members as Members;
+  await cluster.moveLeader(leader);
+  await member.stop();
+  copy(member.dataDir, `${member.dataDir}.image`);
+  member.start();
+  await putKeys(member, 'key', 20);
+  await member.stop();
+  member.removeData();
+  renameSync(`${member.dataDir}.image`, member.dataDir);
+  member.start();
+  await expectFailure(member, new RegExp(`tocommit.*quorate ctl member remove ${BigInt(member.id).toString(16)}`));
+  member.start();
+  await expectFailure(member, /an earlier start has found that the log is too short/);
+  await cluster.replace(member);
+  assert.equal(await countKeys(member, 'key'), 20);
+}
+
+/** The flags of the first member of a cluster that has grown name only itself. */
+async function wipeFounder(cluster: Cluster): Promise<void> {
+  const [founder] = cluster.members as Members;
+  const second = await cluster.addRunningMember(founder.kind, { learner: true });
+  await cluster.promote(second);
+  await founder.kill();
+  founder.removeData();
+  founder.start();
+  await expectLog(founder, /ignored a member of another cluster with the same id/);
+  assert.equal(await second.isHealthy(), false);
+}
+
+export function singleScenarios(kind: ServerKind): Scenario[] {
+  const scenario = (name: string, run: Scenario['run']) => ({ name, kinds: [kind], run });
+  return [
+    ...Object.entries(losses).map(([name, lose]) =>
+      scenario(`a member stops when its ${name}`, (cluster) => loseFiles(cluster, lose)),
+    ),
+    scenario('--force-new-cluster after a kill keeps the last write', forceAfterKill),
+    scenario('the refusal of a log without its end names a command that works', (cluster) =>
+      followAdvice(cluster, cutLog),
+    ),
+    scenario('the refusal of a missing database names a command that works', (cluster) =>
+      followAdvice(cluster, (directory) => rmSync(`${directory}/member/snap/db`)),
+    ),
+    scenario('a wiped founder stays out of the cluster that it has forgotten', wipeFounder),
+  ];
+}
+
+export function clusterScenarios(kind: ServerKind, others: ServerKind): Scenario[] {
+  const scenario = (name: string, run: Scenario['run'], kinds = [kind, others, others]) => ({
+    name: `${name}, beside ${others}`,
+    kinds,
+    run,
+  });
+  return [
+    ...(['existing', 'new'] as const).map((state) =>
+      scenario(`a wiped member with the state ${state} elects no lagging member`, (cluster) =>
+        wipeBesideLaggingMember(cluster, state),
+      ),
+    ),
+    scenario('a wiped follower gets its data back', wipeFollower),
+    scenario('a wiped member of two gets its data back', wipeFollower, [kind, others]),
+    scenario('a member from an old image stays stopped until it is replaced', startOldImage),
+  ];
+}

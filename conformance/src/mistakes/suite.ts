@@ -1,0 +1,65 @@
+import { SeededRandom } from '@quorate/base';
+import type { Options } from '../options.ts';
+import { type ServerKind, serverProgram } from '../support/programs.ts';
+import type { Report } from '../support/report.ts';
+import { errorText } from '../support/text.ts';
+import { activities } from './activities.ts';
+import { type Cell, Matrix } from './matrix.ts';
+import { clusterScenarios, singleScenarios } from './scenarios.ts';
+import { withCluster } from './support.ts';
+
+/** Makes the mistakes of operators with real processes. No acknowledged write may be lost. */
+export async function runMistakesSuite(options: Options, report: Report): Promise<void> {
+  const { serverUnderTest: kind, filter, quick } = options;
+  const isInstalled = (other: ServerKind): boolean => {
+    const program = serverProgram(other);
+    if (!program.found) report.skip(`mistakes with ${other}`, program.reason);
+    return program.found;
+  };
+  const others = [kind, ...(quick ? [] : options.mixWith.filter(isInstalled))];
+  for (const { name, kinds, run } of [
+    ...singleScenarios(kind),
+    ...others.flatMap((other) => clusterScenarios(kind, other)),
+  ]) {
+    if (name.includes(filter)) await check(report, name, withCluster(kinds, run));
+  }
+  if (!isInstalled('etcd37')) return;
+  const cells = allCells().filter((cell) => nameOf(cell).includes(filter) && (!quick || isQuick(cell)));
+  const random = new SeededRandom(options.seed);
+  while (cells.length > 0) {
+    await withCluster([kind, kind, kind], async (cluster) => {
+      const matrix = await Matrix.prepare(cluster, random);
+      for (let cell = cells.shift(); cell !== undefined; cell = cells.shift()) {
+        // After a failure the directory may be damaged, so that the next cell needs a new cluster.
+        if (!(await check(report, nameOf(cell), matrix.run(cell)))) return;
+      }
+    });
+  }
+}
+
+/** Each pair runs once to its end, and once with a kill, which hits the first and the second activity in turn. */
+function allCells(): Cell[] {
+  return activities.flatMap((first, row) =>
+    activities.flatMap((second, column): Cell[] => [
+      { first, second, killed: 'neither' },
+      { first, second, killed: (row + column) % 2 === 0 ? 'first' : 'second' },
+    ]),
+  );
+}
+
+const nameOf = ({ first, second, killed }: Cell): string => `${second.name} during ${first.name}, ${killed} killed`;
+
+/** CI runs the pairs in which one program replaces files while another one wants to write them. */
+const isQuick = ({ first, second, killed }: Cell): boolean =>
+  /defragmentation|restore|installation/.test(first.name) && /start|offline/.test(second.name) && killed === 'neither';
+
+async function check(report: Report, name: string, work: Promise<void>): Promise<boolean> {
+  try {
+    await work;
+    report.pass(name);
+    return true;
+  } catch (error) {
+    report.fail(name, errorText(error));
+    return false;
+  }
+}
