@@ -5,7 +5,7 @@ import { canonicalAddress } from '../../address/urls.ts';
 import type { TlsSettings } from '../../tls-settings.ts';
 import { serialText } from './revocation-list.ts';
 
-/** Resolves names and addresses. In production this is `node:dns/promises`. */
+/** Resolves names and addresses. In production this is `systemResolver`. */
 export interface Resolver {
   /** Returns the addresses of a name. */
   forward(name: string): Promise<readonly string[]>;

@@ -1,5 +1,4 @@
 import { randomBytes, type X509Certificate } from 'node:crypto';
-import { lookup, reverse } from 'node:dns/promises';
 import type { Socket } from 'node:net';
 import type { Server, TLSSocket } from 'node:tls';
 import type { Logger } from '@quorate/base';
@@ -13,6 +12,7 @@ import {
 } from './client-certificate.ts';
 import { HandshakeQueue } from './handshake-queue.ts';
 import { problemText } from './problems.ts';
+import { systemResolver } from './system-resolver.ts';
 import { handshakeTimeoutMs, type TlsMaterial } from './tls-material.ts';
 import { weakSignature } from './weak-signature.ts';
 
@@ -28,11 +28,6 @@ const pauseMs = 2;
 /** A member on Node.js resets the connection when it rejects the server's certificate. Other members send this alert. */
 const rejectedByPeer = { code: 'ERR_SSL_SSLV3_ALERT_BAD_CERTIFICATE' };
 const ticketKeyBytes = 48;
-
-const systemResolver: Resolver = {
-  forward: async (name) => (await lookup(name, { all: true })).map(({ address }) => address),
-  reverse,
-};
 
 /**
  * Applies the settings and files of `material` to each new handshake of a TLS server, and checks the certificates of its clients. The
