@@ -68,7 +68,7 @@ class Member {
 
   async run() {
     for await (const ready of this.node.ready()) {
-      // With a real disk, write all three before the next line, and sync them if ready.mustSync is true.
+      // With a real disk, write all three before the next line, and sync them if `ready.mustSync || ready.snapshot`.
       if (ready.snapshot) this.storage.applySnapshot(ready.snapshot);
       this.storage.append(ready.entries);
       if (ready.hardState) this.storage.setHardState(ready.hardState);

@@ -2,6 +2,8 @@
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { after, before, test } from 'node:test';
+import { runInNewContext } from 'node:vm';
+import { MemoryStorage, MessageType, RawNode } from '@quorate/raft';
 import { membersOf, nameOf, PublicApi } from '../../../scripts/public-api.mjs';
 
 /** @type {PublicApi} */
@@ -43,4 +45,33 @@ test('the README lists only existing names for those of the Go library', () => {
     names.filter((name) => name !== undefined && !known.has(name)),
     [],
   );
+});
+
+test('the documented condition for a flush holds for a Ready that acknowledges a snapshot', () => {
+  const node = new RawNode({
+    id: 2n,
+    storage: new MemoryStorage(),
+    electionTick: 10,
+    heartbeatTick: 1,
+    maxInflightMsgs: 8,
+    random: () => 0,
+  });
+  // The follower learns the term first, because a new term alone demands a flush.
+  node.step({ type: MessageType.MsgHeartbeat, from: 1n, to: 2n, term: 1 });
+  node.advance(node.ready());
+  const confState = { voters: [1n, 2n], votersOutgoing: [], learners: [], learnersNext: [], autoLeave: false };
+  const snapshot = { data: new Uint8Array(1), metadata: { index: 9, term: 1, confState } };
+  node.step({ type: MessageType.MsgSnap, from: 1n, to: 2n, term: 1, snapshot });
+  const ready = node.ready();
+  assert.deepEqual(
+    ready.messages.map(({ type, index }) => [type, index]),
+    [[MessageType.MsgAppResp, 9]],
+  );
+  for (const file of ['README.md', 'examples/key-value.mjs', 'src/ready.ts']) {
+    const text = readFileSync(new URL(`../${file}`, import.meta.url), 'utf8');
+    const conditions = text.match(/(?<=\bif `)[^`]*mustSync[^`]*/g);
+    assert.ok(conditions, file);
+    for (const condition of conditions)
+      assert.ok(runInNewContext(condition, { ...ready, ready }), `${file}: ${condition}`);
+  }
 });
