@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { type Disk, hasCode, MemoryDisk, nextBelow, nextTurn, type Random, SeededRandom } from '@quorate/base';
 import { NodeClock } from '@quorate/base/node';
+import { ManualClock } from '@quorate/base/testing';
 import type { Backend, BackendReader } from './backend.ts';
 import { type BackendOptions, openBackend } from './bbolt-backend.ts';
 import { BucketId, bucketNames, type PlainBucketId } from './bucket-id.ts';
@@ -306,16 +307,38 @@ test('a failed commit makes the backend unusable and calls onFatal once', async 
   );
 });
 
-test('the backend commits a batch after the interval and at the limit of operations', async () => {
-  const disk = new MemoryDisk();
-  const backend = await open(disk, { batchIntervalMs: 5, batchLimit: 100 });
-  const settled = async () => {
-    while (backend.pendingBytes() > 0) await nextTurn(clock);
-  };
-  backend.putRevision(2, 0, false, bytes('x'));
-  await settled();
-  for (let main = 3; main < 1000; main++) backend.putRevision(main, 0, false, bytes('x'));
-  await settled();
+/** Opens a backend whose timer fires only when the test advances the clock. */
+async function openWithManualClock(options: Partial<BackendOptions>) {
+  const time = new ManualClock({ turns: 'automatic' });
+  const backend = await openBackend({ disk: new MemoryDisk(), clock: time }, path, {
+    onFatal: assert.ifError,
+    ...options,
+  });
+  return { backend, time };
+}
+
+test('the backend commits a batch after the interval, and not before', async () => {
+  const { backend, time } = await openWithManualClock({ batchIntervalMs: 5 });
+  for (const main of [2, 3]) {
+    backend.putRevision(main, 0, false, bytes('x'));
+    await time.advanceAsync(4);
+    assert.notEqual(backend.pendingBytes(), 0);
+    await time.advanceAsync(1);
+    assert.equal(backend.pendingBytes(), 0);
+  }
+  await backend.close();
+});
+
+test('the backend commits a batch at the limit of operations, and not before', async () => {
+  const { backend, time } = await openWithManualClock({ batchLimit: 100 });
+  for (const main of [2, 3]) {
+    for (let sub = 0; sub < 99; sub++) backend.putRevision(main, sub, false, bytes('x'));
+    await time.settleAsync();
+    assert.notEqual(backend.pendingBytes(), 0);
+    backend.putRevision(main, 99, false, bytes('x'));
+    await time.settleAsync();
+    assert.equal(backend.pendingBytes(), 0);
+  }
   await backend.close();
 });
 

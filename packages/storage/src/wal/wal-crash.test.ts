@@ -103,6 +103,7 @@ async function crashRun(seed: number, n: number, mode: CrashMode): Promise<boole
     directory,
     segmentBytes: 2048 + nextBelow(random, 8000),
     preallocation: nextBelow(random, 2) === 0 ? 'zeros' : 'sparse',
+    sharesEntryData: nextBelow(random, 2) === 0,
   };
   const written: Written = { log: [], term: 1, versions: [''], acknowledged: 0, acknowledgedTerm: 0 };
   let stopped = false;
@@ -163,7 +164,7 @@ function plainEntry(index: number): Entry {
 async function snapshotRun(seed: number, n: number, mode: CrashMode): Promise<boolean> {
   const random = new SeededRandom(seed);
   const { disk, deps } = await start();
-  const options: WalOptions = { directory, segmentBytes: 1500, preallocation: 'sparse' };
+  const options: WalOptions = { directory, segmentBytes: 1500, sharesEntryData: true };
   const acknowledged = { last: 0, snapshot: 0 };
   const where = `seed ${seed}, operation ${n}, ${mode}`;
   stopAt(disk, n);

@@ -21,7 +21,8 @@ import { Wal, type WalOptions } from './wal.ts';
 
 const directory = '/member/wal';
 const metadata = encodeWalMetadata({ nodeId: 0xc437c30fb21fc940n, clusterId: 0x1801409957a4e74cn });
-const options: WalOptions = { directory, segmentBytes: 8192, preallocation: 'zeros' };
+/** These are the options of the server, except for the size of segments. */
+const options: WalOptions = { directory, segmentBytes: 8192, sharesEntryData: true };
 
 function depsOf(disk: Disk): WalDeps {
   return { disk, clock: new NodeClock(), logger: silentLogger, metrics: noMetrics };
@@ -58,11 +59,7 @@ const first = `${directory}/0000000000000000-0000000000000000.wal`;
 
 test('a new log has the bytes that etcd 3.4.23 writes', async () => {
   const disk = await newDisk();
-  const wal = await Wal.create(
-    depsOf(disk),
-    { ...options, segmentBytes: 64_000_000, preallocation: 'sparse' },
-    metadata,
-  );
+  const wal = await Wal.create(depsOf(disk), { ...options, segmentBytes: 64_000_000 }, metadata);
   const bytes = await disk.readFile(first);
   assert.equal(bytes.length, 64_000_000);
   assert.equal(
@@ -172,7 +169,7 @@ test('entries appended during a sync are written by the next one, and each calle
   let isBlocked = false;
   await disk.makeDirectory('/member');
   const deps = depsOf(disk);
-  const wal = await Wal.create(deps, { ...options, preallocation: 'sparse' }, metadata);
+  const wal = await Wal.create(deps, options, metadata);
   isBlocked = true;
   const done: number[] = [];
   wal.append(undefined, [entry(1)]);
@@ -305,7 +302,7 @@ test('after a failed write or sync every call fails with the same error', async 
   for (const kind of ['write', 'datasync'] as const) {
     const disk = await newDisk();
     const deps = depsOf(disk);
-    const wal = await Wal.create(deps, { ...options, preallocation: 'sparse' }, metadata);
+    const wal = await Wal.create(deps, options, metadata);
     disk.onOperation = (operation) => (operation === kind ? 'fail' : undefined);
     wal.append(undefined, [entry(1)]);
     const failed = wal.sync();
@@ -496,7 +493,12 @@ test('after random appends and restarts the log contains the same entries as a p
     const disk = await newDisk();
     const deps = depsOf(disk);
     const preallocation = draw(2) === 0 ? 'zeros' : 'sparse';
-    const own: WalOptions = { directory, segmentBytes: 4096 + draw(20_000), preallocation };
+    const own: WalOptions = {
+      directory,
+      segmentBytes: 4096 + draw(20_000),
+      preallocation,
+      sharesEntryData: draw(2) === 0,
+    };
     let wal = await Wal.create(deps, own, metadata);
     let log: Entry[] = [];
     let state: HardState = { term: 0, vote: 0n, commit: 0 };
