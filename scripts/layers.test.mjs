@@ -1,8 +1,8 @@
 // Checks the sources against layers.json. It reports imports that the table does not allow, imports of internal files of other packages,
-// and clocks, random numbers, timers, `process` or `node:` imports outside the edge folders.
+// and clocks, random numbers, timers, `process` or `node:` imports outside the edge folders. Pure code must not import edge files either.
 import assert from 'node:assert/strict';
-import { readdirSync, readFileSync } from 'node:fs';
-import { dirname, join, relative } from 'node:path';
+import { existsSync, readdirSync, readFileSync } from 'node:fs';
+import { dirname, join, posix, relative } from 'node:path';
 import { test } from 'node:test';
 import { fileURLToPath } from 'node:url';
 
@@ -14,11 +14,53 @@ const nameOfPackage = (specifier) => {
   return /^@quorate\/([a-z-]+)/.exec(specifier)?.[1];
 };
 
+const isSource = (fileName) => /\.tsx?$/.test(fileName);
+const isTest = (fileName) => /\.test\.tsx?$/.test(fileName);
+const isTestCode = (fileName) => isTest(fileName) || fileName.includes('/testing/');
+const isEdge = (layer, fileName) =>
+  isTestCode(fileName) || layer.edges.some((path) => fileName === path || fileName.startsWith(`${path}/`));
+
+/** These names of `node:net` only parse addresses, so pure code may use them. */
+const addressParsers = ['isIP', 'SocketAddress'];
+
+/** Returns the values that an import or export statement takes from its module; `*` stands for the whole module. */
+function valuesOf(statement) {
+  if (/^\s*(?:import|export) type\s/.test(statement)) return [];
+  const list = /^\s*(?:import|export) \{([^}]*)\}/.exec(withoutCommentsAndStrings(statement))?.[1] ?? '*';
+  return list
+    .split(',')
+    .map((item) => item.trim().split(' ')[0])
+    .filter((name) => name !== '' && name !== 'type');
+}
+
+/**
+ * Returns those of `values` that a package exports from edge files. An entry point may export both kinds of code, so each name counts with
+ * the file that it comes from.
+ */
+function edgeValues(packageName, specifier, values) {
+  const layer = layers[packageName];
+  const pathOf = (fileName) => join(root, folderOf(packageName), fileName);
+  const stem = specifier.replace(/^(?:@quorate\/[a-z-]+|quorate)/, 'src');
+  const entry = [`${stem}.ts`, `${stem}/index.ts`].find((fileName) => existsSync(pathOf(fileName)));
+  if (entry === undefined || !isEdge(layer, entry)) return [];
+  const exports = readFileSync(pathOf(entry), 'utf8').matchAll(/^export (\*|\{[^}]*\}) from '([^']+)'/gm);
+  const pure = [...exports].flatMap(([statement, list, source = '']) => {
+    const names = valuesOf(statement);
+    const other = nameOfPackage(source);
+    if (other !== undefined) return edgeValues(other, source, names).length === 0 ? names : [];
+    const fileName = posix.join(posix.dirname(entry), source);
+    if (isEdge(layer, fileName)) return [];
+    if (list !== '*') return names;
+    return readFileSync(pathOf(fileName), 'utf8').match(/(?<=^export (?:\w+ )?(?:class|const|function) )\w+/gm) ?? [];
+  });
+  return values.filter((name) => !pure.includes(name));
+}
+
 function* sources(folder) {
   for (const entry of readdirSync(folder, { withFileTypes: true })) {
     const path = join(folder, entry.name);
     if (entry.isDirectory()) yield* sources(path);
-    else if (entry.name.endsWith('.ts')) yield path;
+    else if (isSource(entry.name)) yield path;
   }
 }
 
@@ -37,26 +79,32 @@ const importPattern =
 export function violations(packageName, fileName, text, table = layers) {
   const layer = table[packageName];
   const found = [];
-  const isOfTests = fileName.endsWith('.test.ts') || fileName.includes('/testing/');
-  const edge = isOfTests || layer.edges.some((path) => fileName === path || fileName.startsWith(`${path}/`));
+  const isOfTests = isTestCode(fileName);
+  const edge = isEdge(layer, fileName);
   for (const match of text.matchAll(importPattern)) {
     const specifier = match[1] ?? match[2] ?? match[3];
+    // The compiler removes an import of types, so it loads no code.
+    const mustBePure = edge ? [] : valuesOf(match[0]);
     if (specifier.startsWith('.')) {
-      if (!specifier.endsWith('.ts')) found.push(`relative import without .ts: ${specifier}`);
+      const imported = posix.join(posix.dirname(fileName), specifier);
+      if (!isSource(specifier)) found.push(`relative import without .ts or .tsx: ${specifier}`);
+      if (imported.startsWith('../')) found.push(`${specifier} is outside the package`);
+      if (mustBePure.length > 0 && isEdge(layer, imported)) found.push(`pure code imports the edge file ${specifier}`);
       continue;
     }
     if (specifier.startsWith('node:')) {
-      if (!edge) found.push(`${specifier} outside the edge folders`);
+      const onlyParses = specifier === 'node:net' && mustBePure.every((name) => addressParsers.includes(name));
+      if (!edge && !onlyParses) found.push(`${specifier} outside the edge folders`);
       continue;
     }
     const target = nameOfPackage(specifier);
     if (target === undefined || target === packageName) continue;
-    if (!layer.imports.includes(target) && !fileName.endsWith('.test.ts'))
-      found.push(`${specifier} is not allowed by layers.json`);
+    if (!layer.imports.includes(target) && !isTest(fileName)) found.push(`${specifier} is not allowed by layers.json`);
     const isForTests = isOfTests && specifier.endsWith('/testing');
     if (!isForTests && /^(?:@quorate\/[a-z-]+|quorate)\/(?!(?:node|parts|config|version|network)$)/.test(specifier))
       found.push(`${specifier} imports an internal file`);
-    if (specifier.endsWith('/node') && !edge) found.push(`${specifier} outside the edge folders`);
+    for (const name of edgeValues(target, specifier, mustBePure))
+      found.push(`pure code imports ${name} from an edge file of ${specifier}`);
   }
   if (!edge) {
     const match = impure.exec(withoutCommentsAndStrings(text));
@@ -103,4 +151,33 @@ test('the check reports violations', () => {
   assert.equal(count('src/a.ts', 'const t = Date.now();'), 1);
   assert.equal(count('src/a.ts', '// Date.now() would be wrong here'), 0);
   assert.equal(count('src/a.ts', "import { x } from '@quorate/base/src/bytes.ts';"), 2);
+});
+
+test('the check reports pure code that imports an edge file', () => {
+  const table = { low: { imports: ['base', 'client', 'server'], edges: ['src/node'] } };
+  const count = (fileName, text) => violations('low', fileName, text, table).length;
+  for (const specifier of [
+    '../node/b.ts',
+    '../testing/b.ts',
+    '@quorate/base/node',
+    '@quorate/client',
+    'quorate/parts',
+  ]) {
+    assert.equal(count('src/core/a.ts', `import { x } from '${specifier}';`), 1, specifier);
+    assert.equal(count('src/core/a.ts', `export * from '${specifier}';`), 1, specifier);
+    assert.equal(count('src/core/a.ts', `await import('${specifier}');`), 1, specifier);
+    assert.equal(count('src/core/a.ts', `import type { X } from '${specifier}';`), 0, specifier);
+    assert.equal(count('src/node/a.ts', `import { x } from '${specifier}';`), 0, specifier);
+  }
+  assert.equal(count('src/a.ts', "import { x } from './nodes/b.ts';"), 0);
+  assert.equal(count('src/a.ts', "import { Client, EtcdError, type Pem } from '@quorate/client';"), 0);
+  assert.equal(count('src/a.ts', "import { connect as Client } from '@quorate/client';"), 1);
+  assert.equal(count('src/a.ts', "import { Member, loadDashboard } from 'quorate/parts';"), 1);
+  assert.equal(count('src/a.ts', "import { isIP } from 'node:net';"), 0);
+  assert.equal(count('src/a.ts', "import { connect, isIP } from 'node:net';"), 1);
+  assert.equal(count('src/a.ts', "import { x } from '../../base/src/index.ts';"), 1);
+});
+
+test('the check reads .tsx files', () => {
+  assert.ok([...sources(join(root, folderOf('dashboard'), 'src'))].some((path) => path.endsWith('.tsx')));
 });
