@@ -16,14 +16,15 @@ const programs = [
 ];
 
 /**
- * These programs are built only by name: for the suites `clients` and `upstream`, and for `npm run bench:raft`. With `test` the tests of a
- * package are built.
+ * These programs are built only by name: for the suites `clients`, `upstream` and `robustness`, and for `npm run bench:raft`. With `test`
+ * the tests of a package are built.
  */
 const optionalPrograms = [
   { name: 'etcd36', module: 'etcd36', package: 'go.etcd.io/etcd/server/v3' },
   { name: 'benchmark', module: 'benchmark', package: 'go.etcd.io/etcd/v3/tools/benchmark' },
   { name: 'e2e.test', module: 'upstream', package: 'go.etcd.io/etcd/tests/v3/e2e', test: true, tags: 'e2e' },
   { name: 'common.test', module: 'upstream', package: 'go.etcd.io/etcd/tests/v3/common', test: true, tags: 'e2e' },
+  { name: 'robustness.test', module: 'upstream', package: 'go.etcd.io/etcd/tests/v3/robustness', test: true },
   { name: 'busyclient', package: './busyclient' },
   { name: 'clientcheck', package: './clientcheck' },
   { name: 'clientload', package: './clientload' },

@@ -16,6 +16,7 @@ import { runMetricsSuite } from './metrics/suite.ts';
 import { runMistakesSuite } from './mistakes/suite.ts';
 import { type Options, parseOptions, type SuiteName, usage } from './options.ts';
 import { runProxySuite } from './proxy/proxy-suite.ts';
+import { runRobustnessSuite } from './robustness/suite.ts';
 import { runStartSuite } from './start/suite.ts';
 import { runEtcdctlSuite, runToolsSuite } from './steps/suite.ts';
 import { buildMissingPrograms } from './support/build-go.ts';
@@ -53,6 +54,7 @@ const suites: Partial<Record<SuiteName, Suite>> = {
   tracing: runTracingSuite,
   dashboard: runDashboardSuite,
   upstream: runUpstreamSuite,
+  robustness: runRobustnessSuite,
 };
 
 async function runSuites(options: Options, report: Report): Promise<void> {

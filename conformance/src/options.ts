@@ -25,10 +25,11 @@ const suiteNames = [
   'tracing',
   'dashboard',
   'upstream',
+  'robustness',
 ] as const;
 export type SuiteName = (typeof suiteNames)[number];
 /** Long suites, which run only when `--suite` names them. */
-const slowSuites: readonly SuiteName[] = ['clients', 'client', 'kill', 'dashboard', 'upstream'];
+const slowSuites: readonly SuiteName[] = ['clients', 'client', 'kill', 'dashboard', 'upstream', 'robustness'];
 
 export interface Options {
   readonly suites: readonly SuiteName[];
@@ -41,7 +42,7 @@ export interface Options {
   readonly filter: string;
   readonly verbose: boolean;
   readonly keep: boolean;
-  /** Runs only the tests of the suite `upstream` that CI runs. */
+  /** Runs only the tests of the suites `upstream` and `robustness` that CI runs. */
   readonly quick: boolean;
   readonly seed: number;
   readonly operations: number;
@@ -62,11 +63,11 @@ export const usage = `usage: node conformance/dist/main.js [options]
   --seed n                 seed of the random suites (default 1)
   --operations n           random operations of the gRPC suite (default 6000)
   --rounds n               rounds of the kill suite (default 20)
-  --minutes n              duration of the chaos, partition and client suites; 0, the default, selects the quick form of all cluster suites
+  --minutes n              duration of the chaos, partition, client and robustness suites; 0, the default, selects the quick form of all cluster suites
   --open-with a,b          servers that must open the data directory after a kill (default etcd34,etcd37)
   --mix-with a,b           other servers of the mixed suite (default etcd34,etcd37)
   --verbose                print each step that passed
-  --quick                  run only the CI tests of the suite upstream
+  --quick                  run only the CI tests of the suites upstream and robustness
   --keep                   keep scratch directories
   --help`;
 

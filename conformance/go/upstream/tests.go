@@ -1,6 +1,6 @@
 //go:build e2e
 
-// Package upstream pins the version of etcd's own test suites that the suite `upstream` builds and runs.
+// Package upstream pins the version of etcd's own test suites that the suites `upstream` and `robustness` build and run.
 package upstream
 
 import (

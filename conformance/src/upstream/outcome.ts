@@ -15,7 +15,7 @@ const leakedGoroutines = 'Unexpected goroutines running after all test(s)';
 /**
  * Parses the output of `go test -v`. A test whose process exits without a result, by a panic or a timeout, has failed.
  *
- * @param test the top-level test that ran
+ * @param test the test or subtest that was selected
  */
 export function readOutcome(test: string, output: string, exit: number | string): TestOutcome {
   const all = new Map<string, Result>();

@@ -75,7 +75,7 @@ async function chooseTests(programs: TestPrograms, options: Options, report: Rep
 }
 
 export async function runUpstreamSuite(options: Options, report: Report): Promise<void> {
-  const problem = await buildTestPrograms();
+  const problem = await buildTestPrograms(packages);
   if (problem !== undefined) {
     report.skip('upstream', problem);
     return;

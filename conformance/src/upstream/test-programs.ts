@@ -13,9 +13,10 @@ import {
 } from '../support/programs.ts';
 import { removeScratchDir, scratchDir } from '../support/server.ts';
 
-/** The packages of etcd's tests that run against programs. */
+/** The packages of etcd's tests that the suite `upstream` runs. */
 export const packages = ['e2e', 'common'] as const;
 export type PackageName = (typeof packages)[number];
+type TestPackage = PackageName | 'robustness';
 
 const buildTimeoutMs = 20 * 60_000;
 const testTimeoutMs = 10 * 60_000;
@@ -23,10 +24,10 @@ const builtDir = join(conformanceDir, '.bin');
 const moduleDir = join(conformanceDir, 'go', 'upstream');
 
 /** Builds the test programs and the previous etcd release. Returns the error, or undefined on success. */
-export async function buildTestPrograms(): Promise<string | undefined> {
+export async function buildTestPrograms(packageNames: readonly TestPackage[]): Promise<string | undefined> {
   if (onPath('go') === undefined) return 'Go is not on the PATH';
   const script = join(conformanceDir, 'scripts', 'build-go.mjs');
-  const names = [...packages.map((name) => `${name}.test`), 'etcd36'];
+  const names = [...packageNames.map((name) => `${name}.test`), 'etcd36'];
   const { exit, stdout, stderr } = await run(process.execPath, [script, ...names], { timeoutMs: buildTimeoutMs });
   return exit === 0 ? undefined : `the build failed: ${`${stdout}${stderr}`.trim().split('\n').slice(-5).join('\n')}`;
 }
@@ -82,6 +83,12 @@ function canIsolate(): boolean {
   return spawnSync('unshare', [...isolation, 'true']).status === 0;
 }
 
+interface TestSetup {
+  /** This command starts the test program, inside its namespaces. */
+  readonly launcher?: readonly string[];
+  readonly env?: Readonly<Record<string, string>>;
+}
+
 /** Runs single tests of etcd's suites with a server. */
 export class TestPrograms {
   /** Tells whether tests can run concurrently. */
@@ -97,7 +104,12 @@ export class TestPrograms {
     return stdout.split('\n').filter((line) => line.startsWith('Test'));
   }
 
-  async run(packageName: PackageName, test: string, tested: TestedPrograms): Promise<RunResult> {
+  async run(
+    packageName: TestPackage,
+    test: string,
+    tested: TestedPrograms,
+    { launcher = [], env }: TestSetup = {},
+  ): Promise<RunResult> {
     const key = `${tested.server} ${tested.tools}`;
     const binDir = this.binDirs.get(key) ?? makeBinDir(tested, this.scratch);
     this.binDirs.set(key, binDir);
@@ -106,12 +118,11 @@ export class TestPrograms {
     const args = [`-test.run=^${test}$`, '-test.v', `-test.timeout=${testTimeoutMs}ms`, `-bin-dir=${binDir}`];
     const options = {
       cwd: join(this.sources, packageName),
-      env: { TMPDIR: temporary },
+      env: { ...env, TMPDIR: temporary },
       timeoutMs: testTimeoutMs + 30_000,
     };
-    const result = this.isolated
-      ? await run('unshare', [...isolation, program, ...args], options)
-      : await run(program, args, options);
+    const [command, ...rest] = [...(this.isolated ? ['unshare', ...isolation] : []), ...launcher, program];
+    const result = await run(command, [...rest, ...args], options);
     if (existsSync(temporary)) removeScratchDir(temporary);
     return result;
   }

@@ -1,0 +1,83 @@
+import { mkdtempSync, renameSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { fileURLToPath } from 'node:url';
+import type { Options } from '../options.ts';
+import type { Report } from '../support/report.ts';
+import { removeScratchDir, scratchDir } from '../support/server.ts';
+import { buildTestPrograms, TestPrograms } from '../upstream/test-programs.ts';
+import { gofailScenarios, quickScenarios, scenarios } from './scenarios.ts';
+import { readVerdict, type Verdict } from './verdict.ts';
+
+// Runs etcd's robustness tests with the server under test. The scenarios run one at a time, because they demand a minimal request rate. A
+// failed scenario never runs again: its history is random, so a second one proves nothing about the first.
+
+/** A scenario runs at most this often while its histories are valid but the machine is too slow. */
+const attemptsMax = 3;
+const launcher = [process.execPath, fileURLToPath(new URL('without-failpoints.js', import.meta.url))];
+
+/** Runs a scenario once. The files of a failure remain, because no seed repeats it. */
+async function runScenario(programs: TestPrograms, scenario: string, options: Options): Promise<Verdict> {
+  const results = scratchDir('robustness');
+  const tested = { server: options.serverUnderTest, tools: options.tools };
+  const setup = { launcher, env: { RESULTS_DIR: results, EXPECT_DEBUG: 'true' } };
+  const { stdout, stderr, exit } = await programs.run('robustness', scenario, tested, setup);
+  const output = `${stdout}${stderr}`;
+  // EXPECT_DEBUG adds the logs of the members. Their lines begin with the path of the program.
+  let verdict = readVerdict(scenario, output.replace(/^\/.*\n/gm, ''), exit);
+  if (verdict.kind === 'failed') {
+    const kept = mkdtempSync(join(tmpdir(), 'quorate-robustness-failure-'));
+    writeFileSync(join(kept, 'output.log'), output);
+    renameSync(results, join(kept, 'results'));
+    verdict = { ...verdict, reason: `${verdict.reason}\nthe logs, the history and the data are in ${kept}` };
+  }
+  removeScratchDir(results);
+  return verdict;
+}
+
+async function checkScenario(
+  programs: TestPrograms,
+  scenario: string,
+  options: Options,
+  report: Report,
+): Promise<Verdict> {
+  const title = `robustness: ${scenario}`;
+  let verdict = await runScenario(programs, scenario, options);
+  for (let attempts = 1; verdict.kind === 'slow' && attempts < attemptsMax; attempts++) {
+    report.note(`runs again: ${title}: ${verdict.reason}`);
+    verdict = await runScenario(programs, scenario, options);
+  }
+  if (verdict.kind === 'validated') report.pass(`${title}: ${verdict.fault}`);
+  else report.fail(title, verdict.reason);
+  return verdict;
+}
+
+function reportHistories(verdicts: readonly Verdict[], report: Report): void {
+  const histories = verdicts.filter((verdict) => verdict.kind === 'validated');
+  const requests = histories.reduce((sum, history) => sum + history.requests, 0);
+  report.note(`robustness: ${histories.length} histories validated, with ${requests} successful requests`);
+  for (const fault of new Set(histories.map((history) => history.fault).sort())) {
+    report.note(`  ${fault}: ${histories.filter((history) => history.fault === fault).length}`);
+  }
+}
+
+export async function runRobustnessSuite(options: Options, report: Report): Promise<void> {
+  const matches = (scenario: string) => scenario.toLowerCase().includes(options.filter.toLowerCase());
+  for (const scenario of options.quick ? [] : gofailScenarios.filter(matches)) {
+    report.skip(`robustness: ${scenario}`, "needs a failpoint inside etcd's code");
+  }
+  const chosen = (options.quick ? quickScenarios : scenarios).filter(matches);
+  const problem =
+    chosen.length === 0 ? 'no scenario that can run matches the filter' : await buildTestPrograms(['robustness']);
+  if (problem !== undefined) {
+    report.fail('robustness', problem);
+    return;
+  }
+  const programs = new TestPrograms();
+  const verdicts: Verdict[] = [];
+  const endMs = Date.now() + options.minutes * 60_000;
+  do {
+    for (const scenario of chosen) verdicts.push(await checkScenario(programs, scenario, options, report));
+  } while (Date.now() < endMs);
+  reportHistories(verdicts, report);
+}

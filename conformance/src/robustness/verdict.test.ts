@@ -1,0 +1,34 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { readVerdict } from './verdict.ts';
+
+const log = [
+  'Finished triggering failpoint\t{"failpoint": "Kill"}',
+  'Reporting complete traffic\t{"successes": 812, "failures": 9}',
+  'Linearization success',
+  'Watch validation success',
+  'Serializable validation success',
+].map((line) => `    logger.go:146: INFO\t${line}`);
+const tooSlow = '    traffic.go:179: Requiring minimal 100.000000 qps before failpoint injection, got 61.5 qps';
+
+function verdictOf(result: 'PASS' | 'FAIL' | 'SKIP', lines: readonly string[]) {
+  const output = [...lines, `    --- ${result}: TestA/b (3.00s)`].join('\n');
+  return readVerdict('TestA/b', output, result === 'FAIL' ? 1 : 0);
+}
+
+test('a history counts only with a fault, traffic and all three validations', () => {
+  assert.deepEqual(verdictOf('PASS', log), { kind: 'validated', fault: 'Kill', requests: 812 });
+  for (const [i, line] of log.entries()) assert.equal(verdictOf('PASS', log.toSpliced(i, 1)).kind, 'failed', line);
+});
+
+test('a scenario fails when it is skipped, does not exist or does not end', () => {
+  assert.equal(verdictOf('SKIP', log).kind, 'failed');
+  assert.equal(readVerdict('TestA/b', '--- PASS: TestA (0.00s)', 0).kind, 'failed');
+  assert.equal(readVerdict('TestA/b', log.join('\n'), 'timeout').kind, 'failed');
+});
+
+test('a low request rate hides no other failure', () => {
+  assert.equal(verdictOf('FAIL', [tooSlow, ...log]).kind, 'slow');
+  assert.equal(verdictOf('FAIL', [tooSlow, ...log.slice(0, -1)]).kind, 'failed');
+  assert.equal(verdictOf('FAIL', [tooSlow, '    main_test.go:178: the hashes differ', ...log]).kind, 'failed');
+});
