@@ -55,6 +55,8 @@ export interface Command {
   readonly examples?: string;
   /** The heading above the command in the help of its parent. */
   readonly group?: string;
+  /** Only older versions of etcd's tool have the command. It does not make the abbreviation of another command ambiguous. */
+  readonly isLegacy?: boolean;
   readonly flags?: readonly Flag[];
   /** These flags belong to the subcommands too. */
   readonly sharedFlags?: readonly Flag[];

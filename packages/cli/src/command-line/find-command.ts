@@ -59,5 +59,6 @@ function subcommand({ commands = [] }: Command, name: string): Command | undefin
   const exact = commands.find((command) => command.name === name);
   if (exact !== undefined) return exact;
   const matches = commands.filter((command) => command.name.startsWith(name));
-  return matches.length === 1 ? matches[0] : undefined;
+  const preferred = matches.length > 1 ? matches.filter(({ isLegacy }) => isLegacy !== true) : matches;
+  return preferred.length === 1 ? preferred[0] : undefined;
 }

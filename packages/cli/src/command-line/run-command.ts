@@ -59,6 +59,10 @@ async function runFound(tree: CommandTree, found: FoundCommand, program: Program
     throw error;
   }
   const { values, args, argsBeforeDashes } = read;
+  // cobra prints the help and exits with 0 here, so that a script continues as if the command had worked.
+  if (!read.wantsHelp && command.run === undefined && args.length > 0) {
+    return failWithUsage(`unknown command ${JSON.stringify(args[0])} for "${path}"`);
+  }
   if (read.wantsHelp || command.run === undefined) {
     program.stdout.write(helpText(found, help));
     return 0;

@@ -11,6 +11,8 @@ export interface CallFailure {
   readonly hint: string | undefined;
   /** No server has received the request. */
   readonly isUnreachable: boolean;
+  /** No response has arrived in time. */
+  readonly isTimeout: boolean;
   /** The user or the password is wrong. */
   readonly isLogin: boolean;
 }
@@ -31,7 +33,7 @@ const tooLate = /^the call was not completed within [\d.]+ ms: /;
 export function describeFailure(error: unknown): CallFailure {
   if (!(error instanceof EtcdError)) {
     const text = error instanceof Error ? error.message : String(error);
-    return { text, status: text, hint: undefined, isUnreachable: false, isLogin: false };
+    return { text, status: text, hint: undefined, isUnreachable: false, isTimeout: false, isLogin: false };
   }
   const { cause } = error;
   // An unknown outcome often has a known reason.
@@ -41,13 +43,14 @@ export function describeFailure(error: unknown): CallFailure {
   if (isUnreachable || tooLate.test(message)) {
     const reason = message.replace(noEndpoint, '').replace(tooLate, '');
     const status = statusText(GrpcStatus.DeadlineExceeded, reason);
-    return { text: deadlineText, status, hint: hintFor(reason), isUnreachable, isLogin: false };
+    return { text: deadlineText, status, hint: hintFor(reason), isUnreachable, isTimeout: true, isLogin: false };
   }
   const status = statusText(code, message);
   const symbol = errorSymbolOf(message);
   const isKnown = symbol?.startsWith('ErrGRPC') === true && !unknownToGo.has(symbol);
   const text = isKnown ? message : code === GrpcStatus.DeadlineExceeded ? deadlineText : status;
-  return { text, status, hint: hintFor(message), isUnreachable, isLogin: loginErrors.has(symbol) };
+  const isTimeout = code === GrpcStatus.DeadlineExceeded;
+  return { text, status, hint: hintFor(message), isUnreachable, isTimeout, isLogin: loginErrors.has(symbol) };
 }
 
 const statusText = (code: number, message: string): string =>

@@ -19,7 +19,7 @@ export const globalFlags: readonly Flag[] = [
     name: 'keepalive-timeout',
     kind: 'duration',
     default: '6s',
-    meaning: 'has no effect: a member that does not respond to the check is replaced as soon as another one does',
+    meaning: 'how long "snapshot save" waits for the response to that check',
   },
   { name: 'max-request-bytes', kind: 'int', meaning: 'the largest request to send; 0 means 2 MiB' },
   { name: 'max-recv-bytes', kind: 'int', meaning: 'the largest response to accept; 0 means 2 GiB' },

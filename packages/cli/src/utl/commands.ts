@@ -56,7 +56,7 @@ const restoreFlags: readonly Flag[] = [
   },
 ];
 
-const snapshotCommand: Command = {
+export const snapshotCommand: Command = {
   name: 'snapshot',
   usage: '<subcommand>',
   summary: 'Checks and restores snapshots',

@@ -2,6 +2,8 @@ import assert from 'node:assert/strict';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
+import { NodeClock, NodeDisk } from '@quorate/base/node';
+import { Database } from '@quorate/bbolt';
 import { KeySet } from './key-set.ts';
 import { utl } from './testing/run-utl.ts';
 import { createSnapshot, createStore, temporaryDirectory } from './testing/sample-store.ts';
@@ -77,4 +79,29 @@ test('a set of keys has the same size as a set of texts', () => {
     }
     assert.equal(keys.size, texts.size);
   }
+});
+
+test('status rejects the files that restore rejects, but accepts a database without a checksum', async (t) => {
+  const directory = temporaryDirectory(t);
+  const file = join(directory, 'a.db');
+  await (await Database.open({ disk: new NodeDisk(), clock: new NodeClock() }, file)).close();
+  const foreign = readFileSync(file);
+  await createSnapshot(file);
+  const valid = readFileSync(file);
+  const flipped = (position: number) => valid.map((byte, i) => (i === position ? byte ^ 1 : byte));
+  for (const [content, reason] of [
+    [flipped(valid.indexOf('secret')), /does not match its sha256/],
+    [flipped(valid.length - 1), /does not match its sha256/],
+    [valid.subarray(0, -1), /truncated or has extra bytes/],
+    [Buffer.concat([valid, Buffer.from('\n')]), /truncated or has extra bytes/],
+    [foreign, /not from etcd/],
+  ] as const) {
+    writeFileSync(file, content);
+    assert.equal((await utl('snapshot', 'restore', file, '--data-dir', join(directory, 'data'))).code, 1);
+    const { code, stdout, stderr } = await utl('snapshot', 'status', file);
+    assert.deepEqual([code, stdout], [1, '']);
+    assert.match(stderr, reason);
+  }
+  writeFileSync(file, valid.subarray(0, -32));
+  assert.deepEqual(await utl('snapshot', 'status', file), { code: 0, stdout: outputs.simple, stderr: '' });
 });

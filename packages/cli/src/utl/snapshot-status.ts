@@ -1,6 +1,7 @@
+import { stat } from 'node:fs/promises';
 import { type Clock, compareBytes, crc32c, emptyBytes, humanBytes, readUint64BE } from '@quorate/base';
 import { NodeClock } from '@quorate/base/node';
-import { type Cursor, Database, type ReadTransaction, Slice } from '@quorate/bbolt';
+import { type Cursor, type Database, type ReadTransaction, Slice } from '@quorate/bbolt';
 import { KeyValueFields } from '@quorate/state-machine';
 import { BucketId, bucketNameBytes, isRevisionKey, tombstoneKeyBytes } from '@quorate/storage';
 import { ExitError, exitCodes, type Invocation } from '../command-line/command.ts';
@@ -12,6 +13,7 @@ import { checkExists, lockTimeoutOf } from './database-file.ts';
 import { withExitCodes } from './failures.ts';
 import { KeySet } from './key-set.ts';
 import { storageVersion } from './storage-version.ts';
+import { openVerifiedSnapshot } from './verify-snapshot.ts';
 
 /** Describes a snapshot file. */
 interface SnapshotStatus {
@@ -38,16 +40,20 @@ export async function snapshotStatus({ program, args, flags }: Invocation): Prom
   const disk = new CountingDisk('read', progress);
   const deps = { disk, clock };
   const status = await withExitCodes(async () => {
-    const database = await Database.open(deps, path, { readOnly: true, lockTimeoutMs: lockTimeoutOf(flags) });
+    // The checksum, the check of the structure and the hash read the file once each.
+    disk.expectedBytes = 3 * (await stat(path)).size;
+    const { database, hasChecksum } = await openVerifiedSnapshot(deps, path, lockTimeoutOf(flags));
     try {
-      // The check and the hash read the file once each.
-      disk.expectedBytes = 2 * database.sizeBytes;
-      return await statusOf(database, clock);
+      return { ...(await statusOf(database, clock)), hasChecksum };
     } finally {
-      progress.end();
       await database.close();
     }
-  });
+  }).finally(() => progress.end());
+  if (!status.hasChecksum && program.stderr.isTTY === true) {
+    program.stderr.write(
+      'The file has no checksum, so its values are not verified. A restore needs --skip-hash-check.\n',
+    );
+  }
   const { hash, revision, keys, sizeBytes, version } = status;
   const row = [hash.toString(16), String(revision), String(keys), humanBytes(sizeBytes), version];
   print(program, format, {
@@ -65,12 +71,6 @@ export async function snapshotStatus({ program, args, flags }: Invocation): Prom
 }
 
 async function statusOf(database: Database, clock: Clock): Promise<SnapshotStatus> {
-  const { errors } = await database.check();
-  if (errors.length > 0) {
-    const list = errors.join('\n');
-    const summary = `snapshot file integrity check failed. ${errors.length} errors found.`;
-    throw new ExitError(exitCodes.failure, `${summary}\n${list}`);
-  }
   const transaction = database.beginRead();
   try {
     const summary = new Summary(transaction, new Slice(clock));

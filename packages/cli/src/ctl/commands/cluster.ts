@@ -1,5 +1,6 @@
 import type { Command, Invocation } from '../../command-line/command.ts';
 import type { Flag } from '../../command-line/flag.ts';
+import { snapshotCommand } from '../../utl/commands.ts';
 
 const group = 'Cluster maintenance commands';
 
@@ -32,6 +33,10 @@ const downgrade =
   (action: 'validate' | 'enable' | 'cancel'): Run =>
   async (invocation) =>
     (await import('../run/maintenance.ts')).downgrade(invocation, action);
+const offline =
+  (...names: string[]): Run =>
+  async (invocation) =>
+    (await import('../run/offline.ts')).runOffline(invocation, names);
 
 /** The commands for the members and their databases. */
 export const clusterCommands: readonly Command[] = [
@@ -105,12 +110,16 @@ export const clusterCommands: readonly Command[] = [
     name: 'defrag',
     summary: 'Releases the unused parts of the databases',
     group,
-    flags: [cluster],
-    run: maintenance('defrag'),
+    flags: [
+      cluster,
+      { name: 'data-dir', kind: 'string', meaning: 'defragments this directory of a stopped member instead' },
+    ],
+    run: (invocation) =>
+      (invocation.flags.text('data-dir') === '' ? maintenance('defrag') : offline('defrag'))(invocation),
   },
   {
     name: 'snapshot',
-    summary: 'Saves the database of a member',
+    summary: 'Saves, checks and restores the database of a member',
     group,
     commands: [
       {
@@ -119,6 +128,11 @@ export const clusterCommands: readonly Command[] = [
         summary: 'Writes the database of a member to a file, which "etcdutl snapshot restore" accepts',
         run: async (invocation) => (await import('../run/snapshot.ts')).save(invocation),
       },
+      ...(snapshotCommand.commands ?? []).map((command) => ({
+        ...command,
+        isLegacy: true,
+        run: offline('snapshot', command.name),
+      })),
     ],
   },
   {

@@ -1,20 +1,22 @@
-import { createHash } from 'node:crypto';
+import { rmSync } from 'node:fs';
 import { type FileHandle, open, rename, rm } from 'node:fs/promises';
+import { dirname } from 'node:path';
 import { humanBytes } from '@quorate/base';
+import { NodeClock, NodeDisk } from '@quorate/base/node';
 import { ExitError, exitCodes, type Invocation } from '../../command-line/command.ts';
 import { Progress } from '../../command-line/progress.ts';
+import { endingSignals } from '../../end-on-signals.ts';
+import { hasChecksum } from '../../utl/snapshot-checksum.ts';
+import { openVerifiedSnapshot } from '../../utl/verify-snapshot.ts';
 import { badArguments } from '../arguments.ts';
+import { Keepalive } from '../keepalive.ts';
 import { writeLog } from '../log.ts';
 import { type Session, withSession } from '../session.ts';
 import { elapsed } from './endpoints.ts';
 
-/** The file ends with the SHA-256 of the database before it. The size of a database is a multiple of 512. */
-const checksumBytes = 32;
-const blockBytes = 512;
-
-/** Writes the database of one member to a file. The file has its name only when it is complete and on the disk. */
+/** Writes the database of one member to a file. The file has its name only when it is complete, verified and on the disk. */
 export async function save(invocation: Invocation): Promise<void> {
-  const { args, flags, program } = invocation;
+  const { args, program } = invocation;
   const [path] = args;
   if (path === undefined || args.length > 1) throw badArguments('snapshot save expects one argument <filename>');
   await withSession(invocation, async (session) => {
@@ -27,51 +29,84 @@ export async function save(invocation: Invocation): Promise<void> {
     const file = await open(partPath, 'w', 0o600).catch((error: Error) => {
       throw new ExitError(exitCodes.interrupted, `could not open ${partPath} (${error.message})`);
     });
+    const stopListening = removeOnSignal(partPath);
     try {
       writeLog(program, 'info', 'created temporary db file', { path: partPath });
-      const signal = flags.isSet('command-timeout') ? AbortSignal.timeout(session.timeoutMs) : undefined;
-      const version = await copySnapshot(session, file, signal);
+      const version = await copySnapshot(session, file);
       await file.close();
+      await new Progress(program.stderr, 'verifying').during(verify(partPath, session.timeoutMs));
       await rename(partPath, path);
+      // Some network file systems cannot sync a directory, and a user may be allowed only to write to it.
+      await new NodeDisk().syncDirectory(dirname(path)).catch((error: Error) => {
+        writeLog(program, 'warn', 'failed to sync the directory of the snapshot', { path, error: error.message });
+      });
       writeLog(program, 'info', 'saved', { path });
       program.stdout.write(`Snapshot saved at ${path}\n${version === '' ? '' : `Server version ${version}\n`}`);
     } catch (error) {
       await file.close().catch(() => {});
       await rm(partPath, { force: true });
       throw session.failure(error, { exitCode: exitCodes.interrupted });
+    } finally {
+      stopListening();
     }
   });
 }
 
-async function copySnapshot(session: Session, file: FileHandle, signal: AbortSignal | undefined): Promise<string> {
-  const { program, endpoints } = session;
+/** Removes a file if a signal ends the process. Returns a function that cancels this. */
+function removeOnSignal(path: string): () => void {
+  const stopListening = () => {
+    for (const signal of endingSignals) process.off(signal, onSignal);
+  };
+  const onSignal = (signal: NodeJS.Signals) => {
+    rmSync(path, { force: true });
+    stopListening();
+    process.kill(process.pid, signal);
+    // Process 1 of a container survives a signal without a handler.
+    process.exit(exitCodes.interrupted);
+  };
+  for (const signal of endingSignals) process.prependListener(signal, onSignal);
+  return stopListening;
+}
+
+/** Reads the file back. The checksum alone is not enough, because a member computes it over a damaged database too. */
+async function verify(path: string, lockTimeoutMs: number): Promise<void> {
+  try {
+    const { database } = await openVerifiedSnapshot(
+      { disk: new NodeDisk(), clock: new NodeClock() },
+      path,
+      lockTimeoutMs,
+    );
+    await database.close();
+  } catch (error) {
+    throw new ExitError(exitCodes.interrupted, (error as Error).message, { cause: error });
+  }
+}
+
+async function copySnapshot(session: Session, file: FileHandle): Promise<string> {
+  const { program, endpoints, flags } = session;
   const startMs = performance.now();
   writeLog(program, 'info', 'fetching snapshot', { endpoint: endpoints[0] });
-  const snapshot = session.client.maintenance.snapshot({ signal });
+  const abort = new AbortController();
+  const snapshot = session.client.maintenance.snapshot({ signal: abort.signal });
+  const timeout = flags.isSet('command-timeout') ? AbortSignal.timeout(session.timeoutMs) : undefined;
+  timeout?.addEventListener('abort', () => abort.abort(timeout.reason));
+  const keepalive = new Keepalive(session, (error) => abort.abort(error));
   const progress = new Progress(program.stderr, 'snapshot');
-  const hash = createHash('sha256');
   let size = 0;
-  let end = Buffer.alloc(0);
   try {
     for await (const chunk of snapshot) {
+      keepalive.received();
       // On a full disk, `write` may write a part without an error.
       await file.writeFile(chunk);
       size += chunk.length;
-      // The checksum covers all but the last bytes.
-      const known = Buffer.concat([end, chunk]);
-      const split = Math.max(0, known.length - checksumBytes);
-      hash.update(known.subarray(0, split));
-      end = known.subarray(split);
       progress.report(size, size + snapshot.remainingBytes);
     }
   } finally {
+    keepalive.stop();
     progress.end();
   }
-  if (size % blockBytes !== checksumBytes) {
+  if (!hasChecksum(size)) {
     throw new ExitError(exitCodes.interrupted, `sha256 checksum not found [bytes: ${size}]`);
-  }
-  if (!hash.digest().equals(end)) {
-    throw new ExitError(exitCodes.interrupted, 'the snapshot does not match its sha256 checksum');
   }
   await file.sync();
   const { version } = snapshot;
