@@ -9,6 +9,8 @@ export interface FlagCase {
   readonly file?: string;
   /** Tells whether the server starts. Otherwise it must exit with an error. */
   readonly serves: boolean;
+  /** Quorate differs from etcd 3.7 on purpose: its transcript must match this pattern, and that of etcd must not. */
+  readonly difference?: { readonly pattern: RegExp; readonly reason: string };
 }
 
 const invalidArgs: readonly string[] = [
@@ -21,8 +23,6 @@ const invalidArgs: readonly string[] = [
   '--=a',
   '-=',
   '--foo',
-  '--discovery=x',
-  '--discovery-proxy=x',
   '--name',
   '--version=x',
   '--version x',
@@ -51,7 +51,6 @@ const invalidArgs: readonly string[] = [
   '--corrupt-check-time=',
   '--initial-cluster-state=foo',
   '--discovery-fallback=foo',
-  '--v2-deprecation=not-yet',
   '--v2-deprecation=gone,x',
   '--v2-deprecation=gone,write-only --foo',
   '--feature-gates=foo',
@@ -84,13 +83,10 @@ const invalidArgs: readonly string[] = [
   '--initial-advertise-peer-urls=http://:1',
   '--advertise-client-urls=http://:1',
   // Values that do not fit together
-  '--discovery-fallback=proxy',
   '--v2-deprecation=gone --heartbeat-interval=0',
   '--metrics=foo --heartbeat-interval=0',
   '--auto-compaction-mode=foo',
-  '--auto-compaction-mode=',
   '--logger=foo',
-  '--logger=capnslog',
   '--log-level=foo',
   '--log-level=warning --heartbeat-interval=0',
   '--log-level=WARNING --heartbeat-interval=0',
@@ -164,7 +160,6 @@ const invalidEnvironments: readonly Readonly<Record<string, string>>[] = [
   { ETCD_FOO: 'x', ETCD_HEARTBEAT_INTERVAL: '0' },
   { ETCD_VERSION: '1', ETCD_HEARTBEAT_INTERVAL: '0' },
   { ETCD_VERSION: '', ETCD_HEARTBEAT_INTERVAL: '0' },
-  { ETCD_DISCOVERY: '1', ETCD_HEARTBEAT_INTERVAL: '0' },
   { ETCD_PRE_VOTE: 'x' },
   { ETCD_PRE_VOTE: '', ETCD_HEARTBEAT_INTERVAL: '0' },
   { ETCD_VERIFY: 'all', ETCD_HEARTBEAT_INTERVAL: '0' },
@@ -265,7 +260,32 @@ const fileLines = [
 const none = { args: [], env: {} };
 const words = (text: string): string[] => text.split(' ');
 
+const accepted = { pattern: /after serving/, reason: 'Quorate accepts the flags of etcd 3.4 to 3.6' };
+const refused = { pattern: /Quorate has no v2/, reason: 'Quorate says why it refuses a part of etcd v2' };
+const member = [...listen, advertise, '--name=a'];
+
+const legacyCases: readonly FlagCase[] = [
+  ...[
+    '--experimental-initial-corrupt-check=true --experimental-watch-progress-notify-interval=5s',
+    '--enable-v2=false --proxy=off',
+    '--discovery-proxy=x',
+    '--v2-deprecation=not-yet',
+    '--discovery-fallback=proxy',
+    '--auto-compaction-mode=',
+    '--logger=capnslog',
+    '--log-output=stdout',
+  ].map((text) => ({ ...none, args: [...member, ...words(text)], serves: true, difference: accepted })),
+  ...['--discovery=x', '--enable-v2', '--proxy=on'].map((flag) => ({
+    ...none,
+    args: [...member, flag],
+    serves: false,
+    difference: refused,
+  })),
+  { args: [], env: { ETCD_DISCOVERY: '1', ETCD_HEARTBEAT_INTERVAL: '0' }, serves: false, difference: refused },
+];
+
 export const flagCases: readonly FlagCase[] = [
+  ...legacyCases,
   ...invalidArgs.map((text) => ({ ...none, args: words(text), serves: false })),
   ...invalidEnvironments.map((env) => ({ ...none, env, serves: false })),
   ...invalidFiles.map((file) => ({ ...none, file, serves: false })),

@@ -50,7 +50,11 @@ async function compare(
       return runCase(flagCase, serverProgram(kind), `${folder}-${role}`, extra);
     }),
   );
-  if (expected === found) report.pass(name);
+  if (flagCase.difference !== undefined && options.serverUnderTest === 'quorate') {
+    const { pattern, reason } = flagCase.difference;
+    if (pattern.test(found ?? '') && !pattern.test(expected ?? '')) report.pass(`${name} (differs: ${reason})`);
+    else report.fail(name, `only Quorate must print ${pattern}\n${unifiedDiff(expected ?? '', found ?? '')}`);
+  } else if (expected === found) report.pass(name);
   else report.fail(name, unifiedDiff(expected ?? '', found ?? ''));
 }
 

@@ -31,6 +31,10 @@ const excluded: Readonly<Record<PackageName, readonly Exclusion[]>> = {
       reason: "reads a file of etcd's repository that no Go module contains",
     },
     {
+      tests: ['TestV2DeprecationNotYet'],
+      reason: 'expects that the default of etcd 3.5 for --v2-deprecation ends the start; Quorate accepts old flags',
+    },
+    {
       tests: ['TestEtcdPeerLocalAddr'],
       reason: 'needs a network interface with a route to the internet',
     },

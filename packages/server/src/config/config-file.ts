@@ -57,7 +57,12 @@ export function settingsFromFile(tree: unknown, source: FileSource = { at: () =>
   // Like etcd, this checks the types in the whole file before it checks any value.
   const given = fileFlags.flatMap((flag) => {
     const found = findValue(root, flag.fileKey);
-    return found === undefined || found.value === null ? [] : [{ flag, text: textOf(flag, found, source) }];
+    if (found === undefined || found.value === null) return [];
+    if (flag.status !== 'removed' || isValid(flag, found, source)) return [{ flag, text: textOf(flag, found, source) }];
+    // etcd 3.7 starts with such a key.
+    const message = 'configuration file: a key of an older etcd has an invalid value and no effect';
+    settings.notes.push({ level: 'warn', message, fields: { key: flag.fileKey } });
+    return [];
   });
   for (const { flag, text } of given) {
     const checked = checkFileValue(flag, text);
@@ -95,6 +100,11 @@ function findValue(tree: FileMap, dottedKey: string): FoundValue | undefined {
 function linePrefix(source: FileSource, path: readonly string[]): string {
   const position = source.at(path);
   return position === undefined ? '' : `line ${position.line}: `;
+}
+
+function isValid(flag: Flag, { value, path }: FoundValue, source: FileSource): boolean {
+  const read = readFileValue(flag, value, source.at(path)?.written);
+  return 'text' in read && 'value' in checkValue(flag, read.text);
 }
 
 function textOf(flag: Flag, { value, path }: FoundValue, source: FileSource): string {

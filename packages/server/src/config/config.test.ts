@@ -55,8 +55,8 @@ test('invalid flags are rejected with the message and exit code of etcd', () => 
     { text: 'flag provided but not defined: -nonsense', exitCode: 2 },
   );
   assert.deepEqual(
-    refusal(() => config('--discovery=x')),
-    { text: 'flag provided but not defined: -discovery', exitCode: 2 },
+    refusal(() => config('--ca-file=x')),
+    { text: 'flag provided but not defined: -ca-file', exitCode: 2 },
   );
   assert.deepEqual(
     refusal(() => config('--snapshot-count=x')),
@@ -147,8 +147,8 @@ test('passwords do not appear in the log, whether the variable is a setting or n
 test('an unknown flag is rejected with the nearest known flag', () => {
   for (const [flag, hint] of [
     ['listen-client-url', 'did you mean --listen-client-urls?'],
-    ['experimental-initial-corrupt-check', 'use --feature-gates=InitialCorruptCheck=true instead'],
-    ['experimental-compaction-batch-limit', 'use --compaction-batch-limit instead'],
+    ['experimental-set-member-localaddr', 'use --feature-gates=SetMemberLocalAddr=true instead'],
+    ['experimental-max-learners', 'use --max-learners instead'],
     ['nonsense', undefined],
   ] as const) {
     assert.throws(
@@ -218,7 +218,6 @@ test('the retention of automatic compaction is a duration, a number of hours or 
     assert.deepEqual([wrong.autoCompaction, wrong.autoCompactionProblem], [undefined, `time: ${problem}`]);
   }
   assert.equal(refusal(() => config('--auto-compaction-mode=x')).text, 'unknown auto-compaction-mode "x"');
-  assert.equal(refusal(() => config('--auto-compaction-mode=')).text, 'undefined auto-compaction-mode');
 });
 
 test('durations are read and printed as Go does', () => {

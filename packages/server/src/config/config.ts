@@ -15,6 +15,7 @@ import { flags } from './flag-table.ts';
 import { type RawSettings, UsageError } from './parse.ts';
 import { readClientTls, readPeerTls } from './read-tls.ts';
 import { problemWithTracing, readTracing, type TracingConfig } from './tracing-config.ts';
+import { translateLegacySettings } from './translate-legacy.ts';
 import { unsupportedFlagProblem } from './unsupported-flags.ts';
 
 /** Configures the HTTP services, and who may use them. */
@@ -93,7 +94,7 @@ export interface MemberConfig extends HttpSettings {
   readonly corruptCheckMs: number;
   /** At this interval the leader compares the hashes that compactions store. This needs the feature gate `CompactHashCheck`. */
   readonly compactHashCheckMs: number;
-  /** A member disarms its own NOSPACE alarm when its database has enough free space again. */
+  /** A member disarms its own NOSPACE alarm, and those of former members, when its database has enough free space again. */
   readonly autoDisarmNoSpace: boolean;
   /** This file gets an entry for each request while authentication is enabled. If it is empty, there is no audit log. */
   readonly auditLog: string;
@@ -229,7 +230,6 @@ function gatesOf(text: string): ReadonlyMap<string, boolean> {
 
 function readCompaction(read: SettingReader): Pick<MemberConfig, 'autoCompaction' | 'autoCompactionProblem'> {
   const mode = read.text('auto-compaction-mode');
-  if (mode === '') refuse('undefined auto-compaction-mode');
   if (mode !== 'periodic' && mode !== 'revision') refuse(`unknown auto-compaction-mode "${mode}"`);
   const policy = parseCompactionPolicy(mode, read.text('auto-compaction-retention'));
   return policy !== undefined && 'problem' in policy
@@ -288,6 +288,7 @@ function readCorruptionChecks(read: SettingReader): Pick<MemberConfig, 'corruptC
  * @throws UsageError with etcd's message
  */
 export function makeConfig(settings: RawSettings, extra: ConfigExtra = {}): MemberConfig {
+  translateLegacySettings(settings);
   const read = new SettingReader(settings);
   verifyUrls(read, settings);
   verifyBootstrap(read);
@@ -389,9 +390,6 @@ function verifyUrls(read: SettingReader, { warnings }: RawSettings): void {
   const verifyBindable = (flag: string) => {
     for (const url of read.urls(flag)) if (!isBindable(url)) refuse(`expected IP in URL for binding (${url.href})`);
   };
-  if (read.text('discovery-fallback') === 'proxy') {
-    refuse(`v2 proxy is deprecated, and --discovery-fallback can't be configured as "proxy"`);
-  }
   for (const flag of ['listen-peer-urls', 'listen-client-urls', 'listen-client-http-urls']) verifyBindable(flag);
   if (read.text('listen-client-http-urls') === '') {
     const message = 'Running http and grpc server on single port. This is not recommended for production.';

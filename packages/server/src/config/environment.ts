@@ -12,9 +12,7 @@ const conflictMessage =
 export const environmentName = (flag: Flag): string => `ETCD_${flag.name.toUpperCase().replaceAll('-', '_')}`;
 
 /** The flags sorted by name, the order in which etcd reads their variables. */
-const settableFlags = flags
-  .filter((flag) => flag.kind !== 'removed' && flag.name !== 'version')
-  .sort((a, b) => (a.name < b.name ? -1 : 1));
+const settableFlags = flags.filter((flag) => flag.name !== 'version').sort((a, b) => (a.name < b.name ? -1 : 1));
 
 /**
  * Adds the settings in environment variables. The notes of the settings name each variable, even if this function throws.
@@ -53,6 +51,12 @@ function applyVariables(
     used.add(variable);
     const value = withoutQuotes(settings, flag, given, exists);
     const checked = checkValue(flag, value);
+    if ('reason' in checked && flag.status === 'removed') {
+      // etcd 3.7 starts with such a variable, which may be meant for another program.
+      const message = 'environment: a variable of an older etcd has an invalid value and no effect';
+      settings.notes.push({ level: 'warn', message, fields: { 'environment-variable': variable } });
+      continue;
+    }
     if ('reason' in checked) {
       problem = `invalid value ${JSON.stringify(value)} for ${variable}: ${checked.reason}`;
       continue;

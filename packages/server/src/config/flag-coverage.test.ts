@@ -15,12 +15,12 @@ const withoutEffect: ReadonlyMap<string, string> = new Map([
 
 const packages = join(import.meta.dirname, '../../..');
 
-/** Returns all code that may read a flag, without the tests and the flag table. */
+/** Returns all code that may read a flag, without the tests and the flag tables. */
 function sources(): string {
   const texts: string[] = [];
   for (const root of ['server/src', 'cli/src']) {
     for (const name of readdirSync(join(packages, root), { recursive: true }) as string[]) {
-      if (!name.endsWith('.ts') || name.endsWith('.test.ts') || name.endsWith('flag-table.ts')) continue;
+      if (!name.endsWith('.ts') || name.endsWith('.test.ts') || /(?:flag-table|legacy-flags)\.ts$/.test(name)) continue;
       texts.push(readFileSync(join(packages, root, name), 'utf8'));
     }
   }

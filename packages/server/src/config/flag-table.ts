@@ -1,9 +1,11 @@
+import { legacyFlags } from './legacy-flags.ts';
+
 /**
- * The parser, the environment, the configuration file, `--help` and the tests use this table. It has all flags of etcd 3.7.4, and those
+ * The parser, the environment, the configuration file, `--help` and the tests use this table. It has all flags of etcd 3.4 to 3.7, and those
  * that only Quorate has. The environment variable of a flag is `ETCD_` and its name in capitals with `_` for `-`. Defaults are in the
  * syntax of the flag.
  */
-export type FlagKind = 'string' | 'bool' | 'int' | 'uint' | 'uint32' | 'duration' | 'urls' | 'origins' | 'list' | 'enum' | 'ignored' | 'removed';
+export type FlagKind = 'string' | 'bool' | 'int' | 'uint' | 'uint32' | 'duration' | 'urls' | 'origins' | 'list' | 'enum' | 'ignored';
 
 export interface Flag {
   readonly name: string;
@@ -12,6 +14,7 @@ export interface Flag {
   readonly kind: FlagKind;
   readonly values?: readonly string[];
   readonly default: string;
+  /** Only versions of etcd before 3.7 have a flag that is `removed`. It is still accepted. */
   readonly status: 'normal' | 'deprecated' | 'hidden' | 'removed' | 'unsafe';
   /** Only Quorate has this flag. */
   readonly isQuorateOnly?: true;
@@ -72,12 +75,12 @@ export const flags: readonly Flag[] = [
   { name: 'discovery-password', fileKey: 'discovery-config.client.auth.password', kind: 'string', default: '', status: 'normal', meaning: 'v3 discovery password' },
   { name: 'discovery-srv', fileKey: 'discovery-srv', kind: 'string', default: '', status: 'normal', meaning: 'DNS domain whose SRV records give the initial cluster' },
   { name: 'discovery-srv-name', fileKey: 'discovery-srv-name', kind: 'string', default: '', status: 'normal', meaning: 'Suffix -<value> appended to the SRV service names' },
-  { name: 'discovery-fallback', fileKey: '', kind: 'enum', values: ['exit', 'proxy'], default: 'exit', status: 'normal', meaning: 'Left over from v2 discovery; proxy is refused at validation' },
+  { name: 'discovery-fallback', fileKey: '', kind: 'enum', values: ['exit', 'proxy'], default: 'exit', status: 'normal', meaning: 'Left over from v2 discovery; has no effect' },
   { name: 'strict-reconfig-check', fileKey: 'strict-reconfig-check', kind: 'bool', default: 'true', status: 'normal', meaning: 'Refuse membership changes that would lose quorum' },
   { name: 'pre-vote', fileKey: 'pre-vote', kind: 'bool', default: 'true', status: 'normal', meaning: 'Raft pre-vote' },
   { name: 'auto-compaction-mode', fileKey: 'auto-compaction-mode', kind: 'enum', values: ['periodic', 'revision'], default: 'periodic', status: 'normal', meaning: 'How auto-compaction-retention is read' },
   { name: 'auto-compaction-retention', fileKey: 'auto-compaction-retention', kind: 'string', default: '0', status: 'normal', meaning: 'periodic: Go duration, or a bare integer meaning hours; revision: number of revisions to keep; 0 is off' },
-  { name: 'v2-deprecation', fileKey: 'v2-deprecation', kind: 'enum', values: ['write-only', 'write-only-skip-check', 'write-only-drop-data', 'gone'], default: '', status: 'deprecated', meaning: 'Old v2 store phase switch; accepted, warned about and ignored. not-yet is an invalid value on the command line' },
+  { name: 'v2-deprecation', fileKey: 'v2-deprecation', kind: 'enum', values: ['not-yet', 'write-only', 'write-only-skip-check', 'write-only-drop-data', 'gone'], default: '', status: 'deprecated', meaning: 'Old v2 store phase switch; accepted, warned about and ignored' },
   { name: 'cert-file', fileKey: 'client-transport-security.cert-file', kind: 'string', default: '', status: 'normal', meaning: 'Server certificate for client listeners' },
   { name: 'key-file', fileKey: 'client-transport-security.key-file', kind: 'string', default: '', status: 'normal', meaning: 'Key for cert-file' },
   { name: 'client-cert-file', fileKey: 'client-transport-security.client-cert-file', kind: 'string', default: '', status: 'normal', meaning: 'Certificate used when the server dials its own client port; falls back to cert-file' },
@@ -115,7 +118,7 @@ export const flags: readonly Flag[] = [
   { name: 'distributed-tracing-service-name', fileKey: 'distributed-tracing-service-name', kind: 'string', default: 'etcd', status: 'normal', meaning: 'service.name resource attribute' },
   { name: 'distributed-tracing-instance-id', fileKey: 'distributed-tracing-instance-id', kind: 'string', default: '', status: 'normal', meaning: 'service.instance.id resource attribute, omitted when empty' },
   { name: 'distributed-tracing-sampling-rate', fileKey: 'distributed-tracing-sampling-rate', kind: 'int', default: '0', status: 'normal', meaning: 'Spans sampled per million; 0 samples nothing of its own (parent decision still honoured)' },
-  { name: 'logger', fileKey: 'logger', kind: 'enum', values: ['zap'], default: 'zap', status: 'normal', meaning: 'Only zap; capnslog is refused with its own message' },
+  { name: 'logger', fileKey: 'logger', kind: 'enum', values: ['zap'], default: 'zap', status: 'normal', meaning: 'Only zap; capnslog is read as zap' },
   { name: 'log-outputs', fileKey: 'log-outputs', kind: 'list', default: 'default', status: 'normal', meaning: 'default/stderr, stdout, systemd/journal, or file paths; default cannot be combined with others; /dev/null discards all' },
   { name: 'log-level', fileKey: 'log-level', kind: 'enum', values: ['debug', 'info', 'warn', 'error', 'panic', 'fatal'], default: 'info', status: 'normal', meaning: 'Minimum level; an unknown word panics the process (dpanic is accepted too)' },
   { name: 'log-format', fileKey: 'log-format', kind: 'enum', values: ['json', 'console'], default: 'json', status: 'normal', meaning: 'Encoder' },
@@ -150,8 +153,7 @@ export const flags: readonly Flag[] = [
   { name: 'vv', fileKey: '', kind: 'ignored', default: '', status: 'hidden', meaning: 'Accepted for old command lines and test harnesses and ignored without output' },
   { name: 'test.coverprofile', fileKey: '', kind: 'ignored', default: '', status: 'hidden', meaning: 'Accepted for old command lines and test harnesses and ignored without output' },
   { name: 'test.outputdir', fileKey: '', kind: 'ignored', default: '', status: 'hidden', meaning: 'Accepted for old command lines and test harnesses and ignored without output' },
-  { name: 'discovery', fileKey: '', kind: 'removed', default: '', status: 'removed', meaning: 'v2 discovery URL; still listed by --help but not registered, so giving it is an undefined-flag error with exit code 2' },
-  { name: 'discovery-proxy', fileKey: '', kind: 'removed', default: '', status: 'removed', meaning: 'HTTP proxy for v2 discovery; still listed by --help but not registered, so giving it is an undefined-flag error with exit code 2' },
+  ...legacyFlags.map(({ effect: _effect, ...flag }): Flag => ({ fileKey: flag.name, default: '', status: 'removed', meaning: '', ...flag })),
 ];
 
 /** Only the configuration file has these settings. They have no flag and no environment variable. */

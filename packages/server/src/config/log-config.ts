@@ -1,6 +1,7 @@
 import type { LoggerOptions, LogRotation } from '@quorate/infrastructure/node';
 import { SettingReader } from './config.ts';
 import { type RawSettings, UsageError } from './parse.ts';
+import { translateLegacySettings } from './translate-legacy.ts';
 
 function refuse(message: string): never {
   throw new UsageError(message, 1, 'verify');
@@ -11,9 +12,9 @@ export const logLevels = ['debug', 'info', 'warn', 'error', 'dpanic', 'panic', '
 
 /** Reads the settings of the logger. They are checked first, because all other errors go through this logger. @throws UsageError */
 export function readLogConfig(settings: RawSettings): LoggerOptions {
+  translateLegacySettings(settings);
   const read = new SettingReader(settings);
   const logger = read.text('logger');
-  if (logger === 'capnslog') refuse('--logger=capnslog is removed in v3.5');
   if (logger !== 'zap') refuse(`unknown logger option "${logger}"`);
   const listed = read.list('log-outputs');
   // The order in a configuration file is kept.

@@ -7,27 +7,15 @@ interface Successor {
   readonly value?: string;
 }
 
-const gate = (name: string): Successor => ({ name: 'feature-gates', value: `${name}=true` });
-
-/** These flags of etcd 3.4 to 3.6 have another name in 3.7. Other flags `experimental-NAME` became `NAME`. */
+/** No release of etcd since 3.4 has these flags. For other flags `experimental-NAME` the hint is `NAME`. */
 const successors: ReadonlyMap<string, Successor> = new Map([
-  ['experimental-compact-hash-check-enabled', gate('CompactHashCheck')],
-  ['experimental-enable-lease-checkpoint', gate('LeaseCheckpoint')],
-  ['experimental-enable-lease-checkpoint-persist', gate('LeaseCheckpointPersist')],
-  ['experimental-initial-corrupt-check', gate('InitialCorruptCheck')],
-  ['experimental-set-member-localaddr', gate('SetMemberLocalAddr')],
-  ['experimental-stop-grpc-service-on-defrag', gate('StopGRPCServiceOnDefrag')],
-  ['experimental-txn-mode-write-with-shared-buffer', gate('TxnModeWriteWithSharedBuffer')],
+  ['experimental-set-member-localaddr', { name: 'feature-gates', value: 'SetMemberLocalAddr=true' }],
   ['experimental-snapshot-catch-up-entries', { name: 'snapshot-catchup-entries' }],
   ['ca-file', { name: 'trusted-ca-file' }],
-  ['debug', { name: 'log-level', value: 'debug' }],
-  ['discovery', { name: 'discovery-token' }],
-  ['log-output', { name: 'log-outputs' }],
-  ['log-package-levels', { name: 'log-level' }],
   ['peer-ca-file', { name: 'peer-trusted-ca-file' }],
 ]);
 
-const settableFlags = flags.filter(({ kind, status }) => kind !== 'removed' && status !== 'hidden');
+const settableFlags = flags.filter(({ status }) => status !== 'removed' && status !== 'hidden');
 const byName: ReadonlyMap<string, Flag> = new Map(settableFlags.map((flag) => [flag.name, flag]));
 const fileKeys = [...settableFlags, ...fileOnlySettings].map(({ fileKey }) => fileKey).filter((key) => key !== '');
 

@@ -59,7 +59,7 @@ const byName = new Map(flags.map((flag) => [flag.name, flag]));
 /** Returns the flag with this name if the command line accepts it. */
 function findFlag(name: string): Flag {
   const flag = byName.get(name);
-  if (flag && flag.kind !== 'removed') return flag;
+  if (flag) return flag;
   if (name === 'h' || name === 'help') throw new UsageError('', 0, 'help');
   const hint = flagHint(name);
   throw new UsageError(`flag provided but not defined: -${name}`, 2, 'usage', hint === undefined ? {} : { hint });

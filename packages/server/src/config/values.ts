@@ -6,7 +6,7 @@ import type { Flag } from './flag-table.ts';
 export type CheckedValue = { readonly value: string } | { readonly reason: string };
 
 /** These enums are checked when the flag is read. The others are checked with the complete configuration, which has its own messages. */
-const checkedEnums: ReadonlySet<string> = new Set(['initial-cluster-state', 'discovery-fallback']);
+const checkedEnums: ReadonlySet<string> = new Set(['initial-cluster-state', 'discovery-fallback', 'proxy']);
 
 export function checkValue(flag: Flag, value: string): CheckedValue {
   switch (flag.kind) {
