@@ -29,7 +29,15 @@ const suiteNames = [
 ] as const;
 export type SuiteName = (typeof suiteNames)[number];
 /** Long suites, which run only when `--suite` names them. */
-const slowSuites: readonly SuiteName[] = ['clients', 'client', 'kill', 'dashboard', 'upstream', 'robustness'];
+const slowSuites: readonly SuiteName[] = [
+  'clients',
+  'client',
+  'kill',
+  'mistakes',
+  'dashboard',
+  'upstream',
+  'robustness',
+];
 
 export interface Options {
   readonly suites: readonly SuiteName[];
@@ -42,7 +50,7 @@ export interface Options {
   readonly filter: string;
   readonly verbose: boolean;
   readonly keep: boolean;
-  /** Runs only the tests of the suites `upstream` and `robustness` that CI runs. */
+  /** Runs only the tests of the suites `upstream`, `robustness` and `mistakes` that CI runs. */
   readonly quick: boolean;
   readonly seed: number;
   readonly operations: number;
@@ -67,7 +75,7 @@ export const usage = `usage: node conformance/dist/main.js [options]
   --open-with a,b          servers that must open the data directory after a kill (default etcd34,etcd37)
   --mix-with a,b           other servers of the mixed suite (default etcd34,etcd37)
   --verbose                print each step that passed
-  --quick                  run only the CI tests of the suites upstream and robustness
+  --quick                  run only the CI tests of the suites upstream, robustness and mistakes
   --keep                   keep scratch directories
   --help`;
 

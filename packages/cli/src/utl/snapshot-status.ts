@@ -42,11 +42,11 @@ export async function snapshotStatus({ program, args, flags }: Invocation): Prom
   const status = await withExitCodes(async () => {
     // The checksum, the check of the structure and the hash read the file once each.
     disk.expectedBytes = 3 * (await stat(path)).size;
-    const { database, hasChecksum } = await openVerifiedSnapshot(deps, path, lockTimeoutOf(flags));
+    const { database, close, hasChecksum } = await openVerifiedSnapshot(deps, path, lockTimeoutOf(flags));
     try {
       return { ...(await statusOf(database, clock)), hasChecksum };
     } finally {
-      await database.close();
+      await close();
     }
   }).finally(() => progress.end());
   if (!status.hasChecksum && program.stderr.isTTY === true) {

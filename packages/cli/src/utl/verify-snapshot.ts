@@ -1,8 +1,9 @@
 import type { Clock, Disk } from '@quorate/base';
-import { Database } from '@quorate/bbolt';
-import { BucketId, bucketNameBytes } from '@quorate/storage';
+import type { Database } from '@quorate/bbolt';
+import { BucketId, bucketNameBytes, verifySnapshotDigest } from '@quorate/storage';
 import { ExitError, exitCodes } from '../command-line/command.ts';
-import { verifyChecksum } from './snapshot-checksum.ts';
+import { sha256 } from '../sha256.ts';
+import { type LockedDatabase, openDatabase } from './database-file.ts';
 
 /**
  * Opens a snapshot for reading, after it has checked the checksum and the structure of the database. This reads the file twice.
@@ -12,10 +13,10 @@ export async function openVerifiedSnapshot(
   deps: { readonly disk: Disk; readonly clock: Clock },
   path: string,
   lockTimeoutMs: number,
-): Promise<{ readonly database: Database; readonly hasChecksum: boolean }> {
-  const database = await Database.open(deps, path, { readOnly: true, lockTimeoutMs });
+): Promise<LockedDatabase<Database> & { readonly hasChecksum: boolean }> {
+  const { database, close } = await openDatabase(deps, path, { readOnly: true, lockTimeoutMs });
   try {
-    const hasChecksum = await verifyChecksum(deps.disk, path);
+    const hasChecksum = await verifySnapshotDigest({ ...deps, sha256 }, path);
     const { errors } = await database.check();
     if (errors.length > 0) {
       const summary = `snapshot file integrity check failed. ${errors.length} errors found.`;
@@ -25,9 +26,9 @@ export async function openVerifiedSnapshot(
     const hasKeys = transaction.bucket(bucketNameBytes[BucketId.key] as Uint8Array) !== undefined;
     transaction.close();
     if (!hasKeys) throw new ExitError(exitCodes.failure, 'the snapshot is not from etcd: it has no bucket "key"');
-    return { database, hasChecksum };
+    return { database, close, hasChecksum };
   } catch (error) {
-    await database.close();
+    await close();
     throw error;
   }
 }

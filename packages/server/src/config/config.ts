@@ -306,6 +306,7 @@ export function makeConfig(settings: RawSettings, extra: ConfigExtra = {}): Memb
     advertisePeerUrls,
     advertiseClientUrls: advertisedUrls(read, 'advertise-client-urls', listenClientUrls, extra.defaultHost),
     ...readInitialCluster(read, name, advertisePeerUrls),
+    ...(settings.firstStartProblem === undefined ? {} : { initialClusterProblem: settings.firstStartProblem }),
     initialClusterState: read.text('initial-cluster-state') as 'new' | 'existing',
     initialClusterToken: read.text('initial-cluster-token'),
     discovery,

@@ -5,7 +5,12 @@ export type LegacyEffect =
   /** The flag sets another one to `value` if it is true. */
   | { readonly type: 'switch'; readonly name: string; readonly value: string }
   /** Values other than `off` ask for a part of etcd v2. */
-  | { readonly type: 'v2'; readonly off: string; readonly reason: string; readonly refuses: 'always' | 'as-flag' }
+  | {
+      readonly type: 'v2';
+      readonly off: string;
+      readonly reason: string;
+      readonly refuses: 'as-flag-or-at-first-start' | 'as-flag';
+    }
   | { readonly type: 'none' };
 
 export interface LegacyFlag {
@@ -74,7 +79,7 @@ export const legacyFlags: readonly LegacyFlag[] = [
   unused('proxy-write-timeout', 'uint'),
   { name: 'enable-v2', kind: 'bool', effect: { ...v2Api, off: 'false' } },
   { name: 'experimental-enable-v2v3', kind: 'string', effect: { ...v2Api, off: '' } },
-  // A member that ignored the next two would form a cluster of its own, and accept the writes that are meant for another one.
+  // A new member that ignored the next two would form a cluster of its own, and accept the writes that are meant for another one.
   {
     name: 'proxy',
     kind: 'enum',
@@ -82,7 +87,7 @@ export const legacyFlags: readonly LegacyFlag[] = [
     effect: {
       type: 'v2',
       off: 'off',
-      refuses: 'always',
+      refuses: 'as-flag-or-at-first-start',
       reason: 'Quorate has no v2 proxy; run "quorate grpc-proxy" or "quorate gateway" instead',
     },
   },
@@ -92,7 +97,7 @@ export const legacyFlags: readonly LegacyFlag[] = [
     effect: {
       type: 'v2',
       off: '',
-      refuses: 'always',
+      refuses: 'as-flag-or-at-first-start',
       reason:
         'Quorate has no v2 discovery; remove the setting if the member has its data, or use --discovery-endpoints and --discovery-token',
     },

@@ -5,6 +5,8 @@ import { checkValue } from './values.ts';
 
 /** The values by flag name, in the syntax of the flag, and the source of each value. */
 export interface RawSettings {
+  /** Tells why these settings are valid only for a member that has its data. */
+  firstStartProblem?: string;
   readonly values: Map<string, string>;
   readonly sources: Map<string, 'flag' | 'environment' | 'file'>;
   /**

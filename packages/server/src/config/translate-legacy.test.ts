@@ -76,8 +76,11 @@ test('a renamed flag accepts the values of its successor, and the help does not 
 });
 
 test('a setting that asks for etcd v2 is refused or ignored with the reason', () => {
-  for (const settings of ['proxy=on', 'proxy=readonly', 'discovery=http://127.0.0.1:1/token'].flatMap(inAllForms)) {
-    assert.throws(() => makeConfig(settings), /is not supported: Quorate has no v2/);
+  for (const [flag, ...others] of ['proxy=on', 'proxy=readonly', 'discovery=http://127.0.0.1:1/token'].map(
+    inAllForms,
+  )) {
+    assert.throws(() => makeConfig(flag), /is not supported: Quorate has no v2/);
+    for (const settings of others) assert.match(makeConfig(settings).initialClusterProblem, /Quorate has no v2/);
   }
   for (const [flag, ...others] of ['enable-v2=true', 'experimental-enable-v2v3=/v2'].map(inAllForms)) {
     assert.throws(() => makeConfig(flag), /is not supported: Quorate has no v2 API/);

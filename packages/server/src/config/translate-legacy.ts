@@ -1,5 +1,6 @@
 import { type LegacyFlag, legacyFlags } from './legacy-flags.ts';
 import { type RawSettings, UsageError } from './parse.ts';
+import { unsupportedFlags } from './unsupported-flags.ts';
 
 /** Older versions of etcd accept these values. Each one means the same as the settings in `now`. */
 const legacyValues: readonly { name: string; value: string; now: Readonly<Record<string, string>> }[] = [
@@ -37,7 +38,8 @@ export function translateLegacySettings(settings: RawSettings): void {
 }
 
 /** Sets the successor of a flag unless the user has set it. Returns a description of the effect. */
-function translate({ values, sources }: RawSettings, { name, effect }: LegacyFlag, value: string): string {
+function translate(settings: RawSettings, { name, effect }: LegacyFlag, value: string): string {
+  const { values, sources } = settings;
   const source = sources.get(name) ?? 'flag';
   const set = (successor: string, text: string): string => {
     if (sources.has(successor)) return `none, because --${successor} is set`;
@@ -47,6 +49,7 @@ function translate({ values, sources }: RawSettings, { name, effect }: LegacyFla
   };
   switch (effect.type) {
     case 'renamed':
+      if (source !== 'flag' && unsupportedFlags.has(effect.name)) return `none: ${unsupportedFlags.get(effect.name)}`;
       return set(effect.name, value);
     case 'switch':
       return value === 'true' ? set(effect.name, effect.value) : 'none';
@@ -57,10 +60,13 @@ function translate({ values, sources }: RawSettings, { name, effect }: LegacyFla
       values.set('feature-gates', [...gates, `${effect.gate}=${value}`].join(','));
       return `--feature-gates=${effect.gate}=${value}`;
     }
-    case 'v2':
+    case 'v2': {
       if (value === effect.off || value === '') return 'none';
-      if (effect.refuses === 'as-flag' && source !== 'flag') return `none: ${effect.reason}`;
-      throw new UsageError(`--${name} is not supported: ${effect.reason}`, 1, 'verify');
+      const problem = `--${name} is not supported: ${effect.reason}`;
+      if (source === 'flag') throw new UsageError(problem, 1, 'verify');
+      if (effect.refuses !== 'as-flag') settings.firstStartProblem = problem;
+      return `none: ${effect.reason}`;
+    }
     case 'none':
       return 'none';
     default:

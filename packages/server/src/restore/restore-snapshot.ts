@@ -1,13 +1,15 @@
 import { CodedError, type Disk, hasCode } from '@quorate/base';
 import {
+  type CopyOptions,
+  copySnapshot,
   DataDirectory,
   type DataDirectoryLayout,
   layoutOf,
   restoreDirectoryName,
+  type SnapshotFileDeps,
   touchDirectory,
 } from '@quorate/storage';
 import { type NewMember, type NewMemberDeps, startLog, writeMembership } from './new-member.ts';
-import { type CopyOptions, copySnapshot, type SnapshotFileDeps } from './snapshot-file.ts';
 
 export type RestoreDeps = NewMemberDeps & SnapshotFileDeps;
 

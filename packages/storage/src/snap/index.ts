@@ -1,2 +1,3 @@
+export * from './backup-file.ts';
 export * from './snapshot-codec.ts';
 export * from './snapshot-store.ts';

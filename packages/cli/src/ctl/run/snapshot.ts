@@ -3,10 +3,10 @@ import { type FileHandle, open, rename, rm } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import { humanBytes } from '@quorate/base';
 import { NodeClock, NodeDisk } from '@quorate/base/node';
+import { hasDigest } from '@quorate/storage';
 import { ExitError, exitCodes, type Invocation } from '../../command-line/command.ts';
 import { Progress } from '../../command-line/progress.ts';
 import { endingSignals } from '../../end-on-signals.ts';
-import { hasChecksum } from '../../utl/snapshot-checksum.ts';
 import { openVerifiedSnapshot } from '../../utl/verify-snapshot.ts';
 import { badArguments } from '../arguments.ts';
 import { Keepalive } from '../keepalive.ts';
@@ -71,12 +71,8 @@ function removeOnSignal(path: string): () => void {
 /** Reads the file back. The checksum alone is not enough, because a member computes it over a damaged database too. */
 async function verify(path: string, lockTimeoutMs: number): Promise<void> {
   try {
-    const { database } = await openVerifiedSnapshot(
-      { disk: new NodeDisk(), clock: new NodeClock() },
-      path,
-      lockTimeoutMs,
-    );
-    await database.close();
+    const { close } = await openVerifiedSnapshot({ disk: new NodeDisk(), clock: new NodeClock() }, path, lockTimeoutMs);
+    await close();
   } catch (error) {
     throw new ExitError(exitCodes.interrupted, (error as Error).message, { cause: error });
   }
@@ -105,7 +101,7 @@ async function copySnapshot(session: Session, file: FileHandle): Promise<string>
     keepalive.stop();
     progress.end();
   }
-  if (!hasChecksum(size)) {
+  if (!hasDigest(size)) {
     throw new ExitError(exitCodes.interrupted, `sha256 checksum not found [bytes: ${size}]`);
   }
   await file.sync();

@@ -152,7 +152,12 @@ test('forceNewCluster first makes this member a voter if the log has it as a lea
 });
 
 test('forceNewCluster cancels a pending removal of this member, and keeps the entries after it', () => {
-  const entries = entriesOf(add(1n, 'http://a:1'), add(2n, 'http://b:1'), createConfChange({ type: ConfChangeType.RemoveNode, nodeId: 1n }), add(3n, 'http://c:1'));
+  const entries = entriesOf(
+    add(1n, 'http://a:1'),
+    add(2n, 'http://b:1'),
+    change(RemoveNode, 1n),
+    add(3n, 'http://c:1'),
+  );
   const log = { hardState: { term: 1, vote: 0n, commit: 2 }, entries };
   const { added } = forceNewCluster(1n, log, { consistentIndex: 2, confState: createConfState({ voters: [1n, 2n] }) });
   assert.deepEqual([added[0]?.index, added[0]?.data.length, added[1]], [3, 0, entries[3]]);

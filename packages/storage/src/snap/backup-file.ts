@@ -1,5 +1,4 @@
 import { allocateUnsafe, CodedError, type Disk, type DiskFile, equalBytes } from '@quorate/base';
-import type { Digest } from '../services/snapshot-streams.ts';
 
 /** A snapshot ends with the SHA-256 of everything before it. A database without it consists of whole sectors. */
 const digestBytes = 32;
@@ -8,7 +7,7 @@ const chunkBytes = 1024 * 1024;
 
 export interface SnapshotFileDeps {
   readonly disk: Disk;
-  readonly sha256: () => Digest;
+  readonly sha256: () => { update(bytes: Uint8Array): void; finish(): Uint8Array };
 }
 
 export interface CopyOptions {
@@ -46,17 +45,44 @@ export async function copySnapshot(
     } finally {
       await target.close();
     }
-    if (digest !== undefined) await checkDigest(source, databaseBytes, digest.finish());
+    if (digest !== undefined) await checkDigest(source, digest.finish());
   } finally {
     await source.close();
   }
 }
 
-const hasDigest = (fileBytes: number): boolean => fileBytes % sectorBytes === digestBytes;
+/**
+ * Compares a snapshot with its digest.
+ * @returns false for a database without one, such as a copy from a data directory
+ * @throws CodedError restore/checksum, restore/truncated
+ */
+export async function verifySnapshotDigest({ disk, sha256 }: SnapshotFileDeps, path: string): Promise<boolean> {
+  const file = await disk.open(path);
+  try {
+    const size = file.size();
+    if (size % sectorBytes === 0) return false;
+    if (!hasDigest(size))
+      throw new CodedError('restore/truncated', `the snapshot is truncated or has extra bytes [bytes: ${size}]`);
+    const digest = sha256();
+    await readChunks(file, size - digestBytes, (chunk) => digest.update(chunk));
+    if (equalBytes(digest.finish(), await readDigest(file))) return true;
+    throw new CodedError('restore/checksum', 'the snapshot does not match its sha256 checksum');
+  } finally {
+    await file.close();
+  }
+}
 
-async function checkDigest(source: DiskFile, position: number, actual: Uint8Array): Promise<void> {
-  const expected = new Uint8Array(digestBytes);
-  await source.read(expected, position);
+/** Tells by its size whether a snapshot ends with a digest. */
+export const hasDigest = (fileBytes: number): boolean => fileBytes % sectorBytes === digestBytes;
+
+async function readDigest(file: DiskFile): Promise<Uint8Array> {
+  const digest = new Uint8Array(digestBytes);
+  await file.read(digest, file.size() - digestBytes);
+  return digest;
+}
+
+async function checkDigest(source: DiskFile, actual: Uint8Array): Promise<void> {
+  const expected = await readDigest(source);
   if (equalBytes(actual, expected)) return;
   throw new CodedError('restore/checksum', `expected sha256 [${expected.join(' ')}], got [${actual.join(' ')}]`);
 }
