@@ -20,6 +20,8 @@ export interface HttpServerSettings {
   readonly onRequest: (message: IncomingMessage, response: ServerResponse) => void;
   /** Receives requests that offer another protocol. Without it they are served like all others. */
   readonly onUpgrade?: (message: IncomingMessage, socket: Socket, head: Buffer) => void;
+  /** Selects the requests for `onUpgrade`. Node.js 20 passes it all of them. */
+  readonly shouldUpgrade?: (message: IncomingMessage) => boolean;
 }
 
 /** An HTTP/1 server of Node that accepts the same requests as Go's. */
@@ -104,7 +106,7 @@ class LastRequests {
 }
 
 function createNodeServer(settings: HttpServerSettings, onRequest: HttpServerSettings['onRequest']): Server {
-  const { headersTimeoutMs, idleTimeoutMs = 0, tls } = settings;
+  const { headersTimeoutMs, idleTimeoutMs = 0, tls, shouldUpgrade } = settings;
   const options: ServerOptions = {
     insecureHTTPParser: true,
     // `headProblem` checks the Host header, and returns etcd's error text.
@@ -117,6 +119,11 @@ function createNodeServer(settings: HttpServerSettings, onRequest: HttpServerSet
     keepAliveTimeout: idleTimeoutMs,
     noDelay: true,
     ...tcpKeepAlive,
+    ...(shouldUpgrade === undefined
+      ? {}
+      : {
+          shouldUpgradeCallback: (message: IncomingMessage) => message.method === 'CONNECT' || shouldUpgrade(message),
+        }),
   };
   const server =
     tls === undefined ? createServer(options, onRequest) : createSecureServer({ ...options, ...tls }, onRequest);

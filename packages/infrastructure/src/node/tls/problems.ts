@@ -18,12 +18,15 @@ const texts: Readonly<Record<string, string>> = {
   ERR_SSL_HTTP_REQUEST: 'tls: first record does not look like a TLS handshake',
   ERR_SSL_WRONG_VERSION_NUMBER: 'tls: first record does not look like a TLS handshake',
   ERR_SSL_SSLV3_ALERT_BAD_CERTIFICATE: 'remote error: tls: bad certificate',
+  'ERR_SSL_SSL/TLS_ALERT_BAD_CERTIFICATE': 'remote error: tls: bad certificate',
   ERR_SSL_TLSV1_ALERT_UNKNOWN_CA: 'remote error: tls: unknown certificate authority',
   ERR_TLS_HANDSHAKE_TIMEOUT: 'i/o timeout',
   ECONNRESET: 'EOF',
   CERT_HAS_EXPIRED: 'tls: failed to verify certificate: x509: certificate has expired or is not yet valid',
   CERT_NOT_YET_VALID: 'tls: failed to verify certificate: x509: certificate has expired or is not yet valid',
   INVALID_PURPOSE: 'tls: failed to verify certificate: x509: certificate specifies an incompatible key usage',
+  // Node.js has no codes for the newer checks of OpenSSL, such as that of the security level.
+  UNSPECIFIED: 'tls: failed to verify certificate: x509: insecure algorithm, short key or violated constraint',
   DEPTH_ZERO_SELF_SIGNED_CERT: 'tls: failed to verify certificate: x509: certificate signed by unknown authority',
   SELF_SIGNED_CERT_IN_CHAIN: 'tls: failed to verify certificate: x509: certificate signed by unknown authority',
   UNABLE_TO_GET_ISSUER_CERT: 'tls: failed to verify certificate: x509: certificate signed by unknown authority',
@@ -46,5 +49,6 @@ export function problemText(error: unknown): string {
   if (fileProblem !== undefined && path !== undefined) {
     return `${code === 'EISDIR' ? 'read' : 'open'} ${path}: ${fileProblem}`;
   }
-  return texts[code] ?? message;
+  // A failed verification has only a code.
+  return texts[code] ?? message ?? `tls: failed to verify certificate: ${code}`;
 }

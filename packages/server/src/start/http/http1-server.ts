@@ -4,7 +4,7 @@ import { createHttpServer, peerOfSocket } from '@quorate/transport/node';
 import type { HeaderList, HttpHandler, HttpRequest, HttpResponse, RequestHeaders } from '../../gateway/http-types.ts';
 import { sendWithBackpressure } from '../../gateway/send-with-backpressure.ts';
 import { Pipeline } from './pipeline.ts';
-import { webSocketUpgrade } from './web-socket.ts';
+import { isWebSocketRequest, webSocketUpgrade } from './web-socket.ts';
 
 /** The headers of a request must arrive within this time, as in etcd. */
 const headersTimeoutMs = 300_000;
@@ -34,6 +34,7 @@ export function createHttp1Server(handler: HttpHandler, idleConnectionsMax?: num
       });
       pipeline.enqueue(socket, response, () => handler(requestOf(message), responseOf(message, response)));
     },
+    shouldUpgrade: isWebSocketRequest,
     onUpgrade: (message, socket, head) => upgrade(message, socket, head),
   });
   const upgrade = webSocketUpgrade(server, handler);

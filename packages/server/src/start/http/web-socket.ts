@@ -1,5 +1,6 @@
 import type { IncomingMessage, Server } from 'node:http';
 import type { Socket } from 'node:net';
+import { originTarget } from '@quorate/transport';
 import { peerOfSocket } from '@quorate/transport/node';
 import { type WebSocket, WebSocketServer } from 'ws';
 import type { HttpHandler, HttpRequest, HttpResponse, RequestHeaders } from '../../gateway/http-types.ts';
@@ -27,13 +28,17 @@ export function webSocketUpgrade(
     maxPayload: frameBytesMax,
   });
   return (message, socket, head) => {
-    const isWebSocket = message.headers.upgrade?.toLowerCase() === 'websocket';
-    if (isWebSocket && /^\/v3(?:beta)?\//.test(message.url ?? '')) {
+    if (isWebSocketRequest(message)) {
       webSocketServer.handleUpgrade(message, socket, head, (webSocket) => serveWebSocket(message, webSocket, handler));
     } else {
       serveWithoutUpgrade(server, message, socket, head);
     }
   };
+}
+
+/** Tells whether a request opens a WebSocket of the gateway. */
+export function isWebSocketRequest({ headers, url = '/' }: IncomingMessage): boolean {
+  return headers.upgrade?.toLowerCase() === 'websocket' && /^\/v3(?:beta)?\//.test(originTarget(url).target);
 }
 
 /** Serves a request whose `Upgrade` header names an unsupported protocol as if it had no such header. curl does that with h2c. */
