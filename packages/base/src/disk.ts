@@ -87,6 +87,8 @@ export interface DiskFile {
 
 /** Gives access to files: `NodeDisk` to those of the machine, `MemoryDisk` to simulated ones. Paths use `/`. */
 export interface Disk {
+  /** Paths may also have drives and backslashes. A rename neither replaces an open file or a directory, nor moves a directory with open files. */
+  readonly isWindows?: boolean;
   /** @throws CodedError disk/not-found, disk/exists */
   open(path: string, options?: OpenOptions): Promise<DiskFile>;
   /** Reads the whole file. @throws CodedError disk/not-found */

@@ -51,6 +51,8 @@ export interface Misdirection {
 export type CrashMode = 'process' | 'synced' | 'torn';
 
 export interface MemoryDiskOptions {
+  /** Applies the rules of {@link Disk.isWindows}. */
+  readonly isWindows?: boolean;
   /** The disk calls it before every operation. It may return a fault. */
   readonly onOperation?: (operation: DiskOperation, path: string) => DiskFault | undefined;
   /**
@@ -62,6 +64,7 @@ export interface MemoryDiskOptions {
 
 class MemoryFile {
   readonly content = new MemoryContent();
+  readonly handles = new Set<MemoryHandle>();
   exclusive: MemoryHandle | undefined;
   readonly shared = new Set<MemoryHandle>();
 }
@@ -85,6 +88,7 @@ type DirectoryChange = readonly {
  * {@link crash} only when their directory was synced, and data only when the file was synced. The disk begins with an empty `/`.
  */
 export class MemoryDisk implements Disk {
+  readonly isWindows: boolean;
   private readonly root = new MemoryDirectory();
   private readonly options: MemoryDiskOptions;
   private readonly counts = new Map<DiskOperation, number>();
@@ -96,6 +100,7 @@ export class MemoryDisk implements Disk {
 
   constructor(options: MemoryDiskOptions = {}) {
     this.options = options;
+    this.isWindows = options.isWindows === true;
     this.onOperation = options.onOperation;
   }
 
@@ -137,6 +142,7 @@ export class MemoryDisk implements Disk {
       }
       node.exclusive = undefined;
       node.shared.clear();
+      node.handles.clear();
       if (mode !== 'process') node.content.crash(mode === 'torn' ? random : undefined);
     }
   }
@@ -203,7 +209,7 @@ export class MemoryDisk implements Disk {
   async makeDirectory(path: string, _mode?: number): Promise<void> {
     const fault = this.begin('make-directory', path);
     let directory = this.root;
-    for (const name of segments(path)) {
+    for (const name of segments(this, path)) {
       let node = directory.current.get(name);
       if (node instanceof MemoryFile) throw new CodedError('io/ENOTDIR', `${path}: ${name} is a file`);
       if (node === undefined) {
@@ -222,6 +228,9 @@ export class MemoryDisk implements Disk {
     const source = this.parent(from);
     const target = this.parent(to);
     const replaced = target.directory.current.get(target.name);
+    const isBusy =
+      replaced instanceof MemoryDirectory || isOpen(replaced) || (node instanceof MemoryDirectory && isOpen(node));
+    if (this.isWindows && isBusy) throw new CodedError('io/EPERM', `rename ${from} to ${to}: operation not permitted`);
     if (replaced instanceof MemoryDirectory && replaced.current.size > 0) {
       throw new CodedError('io/ENOTEMPTY', `${to} is not empty`);
     }
@@ -317,7 +326,7 @@ export class MemoryDisk implements Disk {
   /** @internal */
   find(path: string): MemoryNode | undefined {
     let node: MemoryNode | undefined = this.root;
-    for (const name of segments(path)) {
+    for (const name of segments(this, path)) {
       if (!(node instanceof MemoryDirectory)) return undefined;
       node = node.current.get(name);
     }
@@ -331,7 +340,7 @@ export class MemoryDisk implements Disk {
   }
 
   private parent(path: string): { directory: MemoryDirectory; name: string } {
-    const names = segments(path);
+    const names = segments(this, path);
     const name = names.pop();
     assert(name !== undefined, 'the root has no parent');
     return { directory: this.directory(names.join('/')), name };
@@ -352,6 +361,7 @@ class MemoryHandle implements DiskFile {
     this.file = file;
     this.writable = writable;
     this.incarnation = incarnation;
+    file.handles.add(this);
   }
 
   size(): number {
@@ -437,6 +447,7 @@ class MemoryHandle implements DiskFile {
   async close(): Promise<void> {
     if (this.closed) return;
     this.closed = true;
+    this.file.handles.delete(this);
     // After a crash there is nothing to close, and cleanup code must not fail because of that.
     if (this.disk.isStopped) return;
     this.unlock();
@@ -465,8 +476,12 @@ function makeDurable(change: DirectoryChange): void {
   }
 }
 
-function segments(path: string): string[] {
-  return path.split('/').filter((name) => name !== '' && name !== '.');
+function isOpen(node: MemoryNode | undefined): boolean {
+  return node instanceof MemoryDirectory ? [...node.current.values()].some(isOpen) : (node?.handles.size ?? 0) > 0;
+}
+
+function segments({ isWindows }: Disk, path: string): string[] {
+  return path.split(isWindows ? /[/\\]/ : '/').filter((name) => name !== '' && name !== '.');
 }
 
 function notFound(path: string): CodedError {

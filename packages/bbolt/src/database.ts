@@ -144,7 +144,7 @@ export class Database {
       const newPageSize = options.pageSize ?? defaultPageSize;
       const isNew = !readOnly && options.mustExist !== true && (await isUninitialized(file, newPageSize));
       const meta = isNew ? await initializeFile(file, newPageSize) : await readMeta(file);
-      if (isNew) await disk.syncDirectory(parentOf(path));
+      if (isNew) await disk.syncDirectory(parentOf(disk, path));
       // A killed process may have left its last meta page in the page cache only. The pages that this commit freed must not be overwritten
       // before the meta page is durable: after a power failure the previous root would be valid again, and it uses these pages.
       else if (!readOnly) await file.datasync();
@@ -242,7 +242,7 @@ export class Database {
         throw error;
       }
       await file.close();
-      await this.disk.syncDirectory(parentOf(path));
+      await this.disk.syncDirectory(parentOf(this.disk, path));
     } finally {
       transaction.close();
     }

@@ -1,7 +1,7 @@
 import fs from 'node:fs';
 import fsPromises from 'node:fs/promises';
 import path from 'node:path';
-import type { Disk, DiskFile, LockScope, OpenOptions } from '@quorate/base';
+import { type Disk, type DiskFile, hasCode, type LockScope, type OpenOptions } from '@quorate/base';
 import type { LockTarget } from './lock-target.ts';
 import { diskError } from './node-disk-error.ts';
 import { acquireLock, isLockedElsewhere, type NodeLock, type NodeLockOptions } from './node-lock.ts';
@@ -16,6 +16,7 @@ const canSyncWrites = process.platform === 'linux';
 
 /** Gives access to the files of the machine. */
 export class NodeDisk implements Disk {
+  readonly isWindows = process.platform === 'win32';
   private readonly locks: NodeLockOptions;
   private readonly syncs: boolean;
 
@@ -85,11 +86,13 @@ export class NodeDisk implements Disk {
 
   async syncDirectory(name: string): Promise<void> {
     if (!this.syncs) return;
-    const fd = await promiseOf<number>((done) => fs.open(name === '' ? '.' : name, fs.constants.O_RDONLY, done));
     try {
-      await promiseOf<void>((done) => fs.fsync(fd, done));
-    } finally {
-      await promiseOf<void>((done) => fs.close(fd, done));
+      // Windows syncs only what is open for writing.
+      const directory = await this.open(name === '' ? '.' : name, { write: this.isWindows });
+      await directory.sync().finally(() => directory.close());
+    } catch (error) {
+      // There a user may create a directory in one that cannot be opened so, such as the root of a drive.
+      if (!this.isWindows || !hasCode(error, 'io/EPERM')) throw error;
     }
   }
 }
@@ -231,7 +234,8 @@ class NodeFile implements DiskFile {
     const own = fs.fstatSync(this.fd, { bigint: true });
     // path.resolve() would cancel a symbolic link against a following `..`.
     const named = await statIfExists(this.base === '' || path.isAbsolute(name) ? name : `${this.base}/${name}`);
-    return named?.ino === own.ino && named.dev === own.dev;
+    // On Windows the two calls do not always report the same device.
+    return named?.ino === own.ino && (named.dev === own.dev || process.platform === 'win32');
   }
 
   isUnlinked(): boolean {

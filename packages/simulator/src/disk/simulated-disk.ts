@@ -18,6 +18,8 @@ export interface DiskSpeed {
   readonly syncMs: number;
   /** The mean duration of any other operation. */
   readonly otherMs: number;
+  /** The disk has the rules of Windows. */
+  readonly isWindows?: boolean;
 }
 
 export interface SimulatedDiskDeps {
@@ -57,6 +59,7 @@ export class SimulatedDisk {
     this.deps = deps;
     this.speed = speed;
     this.disk = new MemoryDisk({
+      isWindows: speed.isWindows === true,
       onOperation: (operation, path) => this.beginOperation(operation, path),
       settle: (operation, path) => this.settle(operation, path),
     });

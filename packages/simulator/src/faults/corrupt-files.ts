@@ -55,7 +55,8 @@ export async function corruptDatabase(
   node.recover('process');
   const random = sourceOf(seed, `rot database ${node.name} ${node.processNumber}`);
   const path = databaseOf(node);
-  const bytes = await node.disk.disk.readFile(path);
+  // On Windows the database has another name for a moment while it is replaced.
+  const bytes = (await node.disk.disk.exists(path)) ? await node.disk.disk.readFile(path) : new Uint8Array(1);
   invertBits(cluster, node, path, random, bits, () => {
     for (let draws = 0; draws < drawsMax; draws++) {
       const position = nextBelow(random, bytes.length);

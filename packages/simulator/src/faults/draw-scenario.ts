@@ -22,6 +22,8 @@ export interface ScenarioLimits {
 const electionHeartbeats = 10;
 /** The share of scenarios with crashes after a sent message. */
 const sendCrashRate = 0.15;
+/** The share of disks with the rules of Windows. */
+const windowsRate = 0.25;
 /** The defaults of {@link ScenarioLimits}. */
 const defaults: ScenarioLimits = { operations: 400 };
 
@@ -66,7 +68,13 @@ export function drawScenario(seed: number, limits: Partial<ScenarioLimits> = {})
   );
   const withAllScripts = withWipes(withSnapshotScript(withLeaderScripts(scripted)), durationMs);
   const corrupted = withDiskCorruption(sourceOf(seed, 'disk corruption'), withAllScripts, durationMs);
-  return withAdministration(withQuota(sourceOf(seed, 'quota'), corrupted), durationMs);
+  return withAdministration(withQuota(sourceOf(seed, 'quota'), withWindows(corrupted)), durationMs);
+}
+
+function withWindows(scenario: Scenario): Scenario {
+  const random = sourceOf(scenario.seed, 'windows');
+  const disks = scenario.disks.map((disk) => (chance(random, windowsRate) ? { ...disk, isWindows: true } : disk));
+  return { ...scenario, disks };
 }
 
 /** Draws crashes between two messages of a member. */

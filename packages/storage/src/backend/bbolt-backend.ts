@@ -8,11 +8,11 @@ import {
   latin1FromBytes,
   type Metrics,
   noMetrics,
-  parentOf,
   silentLogger,
   type Timer,
 } from '@quorate/base';
 import { Database, type DatabaseOptions, Slice } from '@quorate/bbolt';
+import { replaceFile } from '../datadir/replace-file.ts';
 import type {
   Backend,
   BackendErrorCode,
@@ -66,7 +66,7 @@ export async function openBackend(deps: BackendDeps, path: string, options: Back
   const mustExist = options.mustExist === true || replacement !== undefined;
   const database = await Database.open(deps, replacement ?? path, { ...options, mustExist });
   try {
-    if (replacement !== undefined) await renameDurably(deps.disk, replacement, path);
+    if (replacement !== undefined) await replaceFile(deps.disk, replacement, path);
     await removeCompactCopy(deps.disk, path);
     const backend = new BboltBackend(deps, path, options, database);
     await backend.createBuckets();
@@ -76,11 +76,6 @@ export async function openBackend(deps: BackendDeps, path: string, options: Back
     await database.close().catch(() => undefined);
     throw error;
   }
-}
-
-async function renameDurably(disk: Disk, from: string, to: string): Promise<void> {
-  await disk.rename(from, to);
-  await disk.syncDirectory(parentOf(to));
 }
 
 class BboltBackend implements Backend {
@@ -469,7 +464,7 @@ class BboltBackend implements Backend {
     this.logger.info('defragmenting', { path: this.path, ...databaseSizeFields(before) });
     const compacted = await openCompactCopy(this.deps, old, this.path, this.options);
     try {
-      await renameDurably(this.deps.disk, compacted.path, this.path);
+      await replaceFile(this.deps.disk, compacted.path, this.path);
     } catch (error) {
       // It is unknown which of the two files has the name after a crash.
       this.fail(error);

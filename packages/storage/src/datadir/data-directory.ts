@@ -11,6 +11,7 @@ import {
 import { walExists } from '../wal/read-wal.ts';
 import { type DirectoryUse, type LockWait, lockDirectory } from './directory-lock.ts';
 import { type DataDirectoryLayout, restoreDirectoryName } from './layout.ts';
+import { recoverReplacedFile } from './replace-file.ts';
 
 export type DataDirectoryErrorCode =
   | 'datadir/locked'
@@ -73,6 +74,7 @@ export class DataDirectory {
         await touchDirectory(disk, layout.root, 'data');
         for (const directory of [layout.member, layout.snap]) await touchDirectory(disk, directory, 'member');
       }
+      if (use !== 'read') await recoverReplacedFile(disk, layout.database);
       return new DataDirectory(layout, lock, held);
     } catch (error) {
       await held.close();
@@ -126,7 +128,10 @@ async function checkAccess(kind: 'data' | 'member', access: () => Promise<void>)
 /** Returns the directories that get a new entry when `directory` is created. */
 async function missingParents(disk: Disk, directory: string): Promise<string[]> {
   const parents: string[] = [];
-  for (let path = directory; !(await disk.exists(path)); path = parentOf(path)) parents.push(parentOf(path));
+  // A drive that does not exist is its own parent.
+  for (let path = directory; path !== parentOf(disk, path) && !(await disk.exists(path)); path = parentOf(disk, path)) {
+    parents.push(parentOf(disk, path));
+  }
   return parents;
 }
 

@@ -24,7 +24,10 @@ export function layoutOf(dataDirectory: string, walDirectory?: string): DataDire
     root,
     member,
     snap: `${member}/snap`,
-    wal: walDirectory === undefined || walDirectory === '' ? `${member}/wal` : walDirectory.replace(/(?<=.)\/+$/, ''),
+    wal:
+      walDirectory === undefined || walDirectory === ''
+        ? `${member}/wal`
+        : walDirectory.replace(/(?<=.)\/+$|(?<=^[^/]*[^/:])\\$/, ''),
     database: `${member}/snap/db`,
     lock: `${member}/quorate.lock`,
   };

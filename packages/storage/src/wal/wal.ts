@@ -152,7 +152,7 @@ export class Wal {
     await disk.syncDirectory(temporary);
     await disk.removeAll(directory);
     await disk.rename(temporary, directory);
-    await disk.syncDirectory(parentOf(directory));
+    await disk.syncDirectory(parentOf(disk, directory));
     const { wal } = await Wal.open(deps, options);
     return wal;
   }
@@ -407,5 +407,5 @@ function resolveOptions(options: WalOptions): SegmentWriterOptions {
 async function makeDurable({ disk }: WalDeps, directory: string, files: readonly DiskFile[]): Promise<void> {
   for (const file of files) await file.datasync();
   await disk.syncDirectory(directory);
-  await disk.syncDirectory(parentOf(directory));
+  await disk.syncDirectory(parentOf(disk, directory));
 }
