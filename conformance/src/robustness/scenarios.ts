@@ -14,5 +14,5 @@ export const scenarios = [
   ...[13766, 15220, 15271, 20221].map(regression),
 ];
 
-/** These scenarios restart a single member, kill one of three, and cut one off until it needs a snapshot. */
-export const quickScenarios = [exploratory('KubernetesHighTraffic', 1), regression(13766), regression(15271)];
+/** These scenarios restart members. Those that block a member until it needs a snapshot are left out, because they need an idle machine. */
+export const quickScenarios = [exploratory('KubernetesHighTraffic', 1), regression(13766), regression(15220)];

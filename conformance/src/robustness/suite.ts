@@ -20,11 +20,11 @@ const launcher = [process.execPath, fileURLToPath(new URL('without-failpoints.js
 async function runScenario(programs: TestPrograms, scenario: string, options: Options): Promise<Verdict> {
   const results = scratchDir('robustness');
   const tested = { server: options.serverUnderTest, tools: options.tools };
+  // EXPECT_DEBUG adds the logs of the members to the output.
   const setup = { launcher, env: { RESULTS_DIR: results, EXPECT_DEBUG: 'true' } };
   const { stdout, stderr, exit } = await programs.run('robustness', scenario, tested, setup);
   const output = `${stdout}${stderr}`;
-  // EXPECT_DEBUG adds the logs of the members. Their lines begin with the path of the program.
-  let verdict = readVerdict(scenario, output.replace(/^\/.*\n/gm, ''), exit);
+  let verdict = readVerdict(scenario, output, exit);
   if (verdict.kind === 'failed') {
     const kept = mkdtempSync(join(tmpdir(), 'quorate-robustness-failure-'));
     writeFileSync(join(kept, 'output.log'), output);

@@ -32,3 +32,7 @@ test('a low request rate hides no other failure', () => {
   assert.equal(verdictOf('FAIL', [tooSlow, ...log.slice(0, -1)]).kind, 'failed');
   assert.equal(verdictOf('FAIL', [tooSlow, '    main_test.go:178: the hashes differ', ...log]).kind, 'failed');
 });
+
+test('the reason of a failure omits the logs of the members', () => {
+  assert.deepEqual(verdictOf('FAIL', ['/bin/etcd (m1) (7): {}\r']), verdictOf('FAIL', []));
+});

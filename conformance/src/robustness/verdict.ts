@@ -12,9 +12,12 @@ const validations = ['Linearization success', 'Watch validation success', 'Seria
 /** Matches the errors of a scenario. These two files print nothing else. */
 const errorLine = /^\s*(?:(?:main_test|traffic)\.go:\d+:|Error Trace:|panic:).*/gm;
 
+/** Matches a log line of a member, which begins with the path of its program. */
+const memberLine = /^\/[^\n]*\n/gm;
+
 /** Judges one run of a scenario by the output of `go test -v`. */
 export function readVerdict(scenario: string, output: string, exit: number | string): Verdict {
-  const outcome = readOutcome(scenario, output, exit);
+  const outcome = readOutcome(scenario, output.replace(memberLine, ''), exit);
   const results = [...outcome.results.values()];
   if (results.includes('skipped')) return { kind: 'failed', reason: `the scenario skips itself\n${outcome.output}` };
   const missing = validations.find((line) => !output.includes(line));
