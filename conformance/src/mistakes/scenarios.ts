@@ -1,12 +1,13 @@
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
-import { readdirSync, renameSync, rmSync, truncateSync } from 'node:fs';
+import { existsSync, readdirSync, renameSync, rmSync, truncateSync } from 'node:fs';
 import type { Cluster } from '../support/cluster.ts';
 import type { ClusterMember } from '../support/cluster-member.ts';
 import type { Child } from '../support/process.ts';
 import type { ServerKind } from '../support/programs.ts';
+import type { RunningServer } from '../support/server.ts';
 import { waitUntil } from '../support/text.ts';
-import { countKeys, flagsOf, putKeys, runTool, TIMEOUT_MS } from './support.ts';
+import { countKeys, flagsOf, putKeys, runTool, startTool, TIMEOUT_MS } from './support.ts';
 
 /** One mistake of an operator. It concerns the first member, which is the server under test. */
 export interface Scenario {
@@ -146,6 +147,50 @@ async function startOldImage(cluster: Cluster): Promise<void> {
   assert.equal(await countKeys(member, 'key'), 20);
 }
 
+async function restoreOneMember(cluster: Cluster): Promise<void> {
+  const [member, second, third] = cluster.members as Members;
+  const { dataDir, endpoint, name, peerUrl } = member;
+  await runTool('etcdctl', `--endpoints=${endpoint}`, 'snapshot', 'save', `${dataDir}.db`);
+  const clusterFlags = (member.server as RunningServer).child.process.spawnargs.filter((flag) =>
+    /^--initial-cluster(-token)?=/.test(flag),
+  );
+  await member.stop();
+  member.removeData();
+  const flags = [
+    `--data-dir=${dataDir}`,
+    `--name=${name}`,
+    `--initial-advertise-peer-urls=${peerUrl}`,
+    ...clusterFlags,
+  ];
+  await runTool('etcdutl', 'snapshot', 'restore', `${dataDir}.db`, ...flags);
+  // A new leader does not know how long the log of the member was.
+  for (const leader of [second, third]) await cluster.moveLeader(leader);
+  member.start();
+  await expectFailure(member, /other members still run with the data from before/);
+}
+
+async function saveTwice(cluster: Cluster): Promise<void> {
+  const [{ dataDir, endpoint, server }] = cluster.members as Members;
+  const save = () =>
+    startTool(
+      'etcdctl',
+      `--endpoints=${endpoint}`,
+      '--dial-timeout=30s',
+      '--keepalive-time=30s',
+      'snapshot',
+      'save',
+      `${dataDir}.db`,
+    );
+  server?.child.signal('SIGSTOP');
+  const first = save();
+  await waitUntil('the partial file', TIMEOUT_MS, async () => existsSync(`${dataDir}.db.part`));
+  const second = save();
+  const isRefused = await second.waitForOutput(() => second.stderr.includes('another snapshot is being saved'), 10_000);
+  server?.child.signal('SIGCONT');
+  assert.deepEqual([isRefused, await first.exited, await second.exited], [true, 0, 5]);
+  await runTool('etcdutl', 'snapshot', 'status', `${dataDir}.db`);
+}
+
 /** The flags of the first member of a cluster that has grown name only itself. */
 async function wipeFounder(cluster: Cluster): Promise<void> {
   const [founder] = cluster.members as Members;
@@ -171,6 +216,7 @@ export function singleScenarios(kind: ServerKind): Scenario[] {
     scenario('the refusal of a missing database names a command that works', (cluster) =>
       followAdvice(cluster, (directory) => rmSync(`${directory}/member/snap/db`)),
     ),
+    scenario('a second save to one file is refused', saveTwice),
     scenario('a wiped founder stays out of the cluster that it has forgotten', wipeFounder),
   ];
 }
@@ -189,6 +235,7 @@ export function clusterScenarios(kind: ServerKind, others: ServerKind): Scenario
     ),
     scenario('a wiped follower gets its data back', wipeFollower),
     scenario('a wiped member of two gets its data back', wipeFollower, [kind, others]),
+    scenario('a restored member stays out of the old cluster', restoreOneMember),
     scenario('a member from an old image stays stopped until it is replaced', startOldImage),
   ];
 }

@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { mkdirSync, statSync } from 'node:fs';
+import { chownSync, mkdirSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { NodeClock, NodeDisk } from '@quorate/base/node';
@@ -7,18 +7,21 @@ import { Database } from '@quorate/bbolt';
 import { utl } from './testing/run-utl.ts';
 import { createStore, temporaryDirectory } from './testing/sample-store.ts';
 
-test('a defragmented database is smaller and has the same content', async (t) => {
+test('a defragmented database is smaller and has the same content and owner', async (t) => {
   const directory = temporaryDirectory(t);
   mkdirSync(join(directory, 'member/snap'), { recursive: true });
   const file = join(directory, 'member/snap/db');
   await createStore(file);
   await addAndRemoveValue(file);
+  if (process.geteuid?.() === 0) chownSync(file, 1, 1);
+  const { uid } = statSync(file);
   const [size, { stdout: status }] = [statSync(file).size, await utl('hashkv', file)];
   const { code, stderr } = await utl('defrag', '--data-dir', directory);
   assert.equal(code, 0, stderr);
   assert.match(stderr, /^\S+\tinfo\tutl\/defrag\tdefragmenting\t\{"path": ".+", "current-db-size-bytes": \d+, /);
   assert.match(stderr, /\tfinished defragmenting directory\t/);
   assert.ok(statSync(file).size < size - 500_000);
+  assert.equal(statSync(file).uid, uid);
   assert.equal((await utl('hashkv', file)).stdout, status);
 });
 

@@ -1,3 +1,4 @@
+import { chown, stat } from 'node:fs/promises';
 import { NodeClock } from '@quorate/base/node';
 import { layoutOf, openBackend } from '@quorate/storage';
 import { ExitError, exitCodes, type Invocation } from '../command-line/command.ts';
@@ -26,7 +27,10 @@ export async function defrag({ program, flags }: Invocation): Promise<void> {
   );
   try {
     disk.expectedBytes = backend.sizeInUse();
+    const { uid, gid } = await stat(path);
     await backend.defragment();
+    // The user of the member could not open a new file of root.
+    if (process.geteuid?.() === 0 && uid !== 0) await chown(path, uid, gid);
   } catch (error) {
     failed(failureText(error), error);
   } finally {

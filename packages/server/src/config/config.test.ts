@@ -148,7 +148,7 @@ test('an unknown flag is rejected with the nearest known flag', () => {
   for (const [flag, hint] of [
     ['listen-client-url', 'did you mean --listen-client-urls?'],
     ['experimental-set-member-localaddr', 'use --feature-gates=SetMemberLocalAddr=true instead'],
-    ['experimental-max-learners', 'use --max-learners instead'],
+    ['experimental-max-wals', 'use --max-wals instead'],
     ['nonsense', undefined],
   ] as const) {
     assert.throws(

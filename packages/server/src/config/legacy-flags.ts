@@ -55,6 +55,7 @@ export const legacyFlags: readonly LegacyFlag[] = [
   promoted('distributed-tracing-service-name', 'string'),
   promoted('downgrade-check-time', 'duration'),
   promoted('enable-distributed-tracing', 'bool'),
+  promoted('max-learners', 'int'),
   promoted('memory-mlock', 'bool'),
   promoted('peer-skip-client-san-verification', 'bool'),
   { ...promoted('snapshot-catchup-entries', 'uint'), fileKey: 'experimental-snapshot-catch-up-entries' },

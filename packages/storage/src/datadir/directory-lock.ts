@@ -69,7 +69,7 @@ export async function lockDirectory(
   }
   // etcd unlocks its database while it defragments or replaces it, but never its log.
   while (use !== 'read' && (await isLogLocked(disk, layout.wal)))
-    await waitFor('a program that has locked the log, such as etcd');
+    await waitFor(`etcd, or by another member with its log in ${layout.wal}`);
   return file;
 }
 

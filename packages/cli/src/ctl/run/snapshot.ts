@@ -1,7 +1,7 @@
 import { rmSync } from 'node:fs';
 import { type FileHandle, open, rename, rm } from 'node:fs/promises';
 import { dirname } from 'node:path';
-import { humanBytes } from '@quorate/base';
+import { type DiskFile, humanBytes, openLocked } from '@quorate/base';
 import { NodeClock, NodeDisk } from '@quorate/base/node';
 import { hasDigest } from '@quorate/storage';
 import { ExitError, exitCodes, type Invocation } from '../../command-line/command.ts';
@@ -26,11 +26,17 @@ export async function save(invocation: Invocation): Promise<void> {
       throw new ExitError(exitCodes.interrupted, problem);
     }
     const partPath = `${path}.part`;
-    const file = await open(partPath, 'w', 0o600).catch((error: Error) => {
-      throw new ExitError(exitCodes.interrupted, `could not open ${partPath} (${error.message})`);
-    });
-    const stopListening = removeOnSignal(partPath);
+    const cannotOpen = (error: Error): never => {
+      throw new ExitError(
+        exitCodes.interrupted,
+        `could not open ${partPath} (${error.message.replace(`${partPath}.lock`, partPath)})`,
+      );
+    };
+    const lock = await lockPart(partPath).catch(cannotOpen);
+    const stopListening = removeOnSignal(partPath, lock.path);
+    let file: FileHandle | undefined;
     try {
+      file = await open(partPath, 'w', 0o600).catch(cannotOpen);
       writeLog(program, 'info', 'created temporary db file', { path: partPath });
       const version = await copySnapshot(session, file);
       await file.close();
@@ -43,22 +49,31 @@ export async function save(invocation: Invocation): Promise<void> {
       writeLog(program, 'info', 'saved', { path });
       program.stdout.write(`Snapshot saved at ${path}\n${version === '' ? '' : `Server version ${version}\n`}`);
     } catch (error) {
+      if (file === undefined) throw error;
       await file.close().catch(() => {});
       await rm(partPath, { force: true });
       throw session.failure(error, { exitCode: exitCodes.interrupted });
     } finally {
       stopListening();
+      await rm(lock.path, { force: true });
+      await lock.close();
     }
   });
 }
 
-/** Removes a file if a signal ends the process. Returns a function that cancels this. */
-function removeOnSignal(path: string): () => void {
+/** Two saves to one name would write to the same partial file. */
+function lockPart(partPath: string): Promise<DiskFile> {
+  const onLocked = () => Promise.reject(new Error('another snapshot is being saved to this file'));
+  return openLocked(new NodeDisk(), `${partPath}.lock`, { kind: 'exclusive', write: true, create: true, onLocked });
+}
+
+/** Removes files if a signal ends the process. Returns a function that cancels this. */
+function removeOnSignal(...paths: string[]): () => void {
   const stopListening = () => {
     for (const signal of endingSignals) process.off(signal, onSignal);
   };
   const onSignal = (signal: NodeJS.Signals) => {
-    rmSync(path, { force: true });
+    for (const path of paths) rmSync(path, { force: true });
     stopListening();
     process.kill(process.pid, signal);
     // Process 1 of a container survives a signal without a handler.

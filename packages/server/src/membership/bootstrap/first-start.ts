@@ -52,7 +52,7 @@ async function startNewCluster(deps: FirstStartDeps, config: MemberConfig): Prom
     deps.logger.warn('this member has run before, but its data directory has no log', {
       'data-dir': config.dataDir,
       advice:
-        'If the directory is right and its data is lost, start with --initial-cluster-state=existing to get the data from the other members.',
+        'If the directory is right and its data is lost, start with --initial-cluster-state=existing and all current members in --initial-cluster, to get the data from the other members.',
     });
     throw new CodedError(
       'bootstrap/already-done',

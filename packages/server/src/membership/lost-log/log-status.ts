@@ -7,11 +7,13 @@ export type LogStatus =
   | { readonly kind: 'complete' }
   /** The member has started with an empty directory, and nothing shows so far that it has run before. */
   | { readonly kind: 'unverified' }
+  /** The same for a directory that a restore has written. The log itself shows this status, so it is never stored. */
+  | { readonly kind: 'restored' }
   /** The member has run before, and does not know in which terms. */
   | { readonly kind: 'lost' }
   /** The member has run before, in no term after `lostTerm`. */
   | { readonly kind: 'recovering'; readonly lostTerm: number }
-  /** The log is shorter than the member has told the leader. It may be an old copy, or belong to a restored cluster with the same ids. */
+  /** The log is shorter than the member has told the leader. It may be an old copy. */
   | { readonly kind: 'stale' };
 
 /** Stores the status as one line, such as `lost` or `recovering 7`. A complete log has no file, like every log of etcd. */
@@ -72,5 +74,14 @@ export function staleLogError(finding: string, config: AdviceConfig, id: bigint,
     'member/stale-log',
     `${finding} This member lacks entries that it has acknowledged, for example because its disk is from an old image. ` +
       `${replaceAdvice(config, id)} To set the whole cluster back instead, stop all members first, and delete ${statusPath} if it exists.`,
+  );
+}
+
+/** Returns the error of a restored member that meets the cluster from before the restore, which has the same ids and another history. */
+export function oldClusterError({ dataDir }: AdviceConfig): CodedError {
+  return new CodedError(
+    'member/old-cluster',
+    `${dataDir} was restored from a backup, but other members still run with the data from before. To restore the cluster, stop all members ` +
+      'and restore each from the same file. To repair only this member, start it with an empty directory and --initial-cluster-state=existing.',
   );
 }

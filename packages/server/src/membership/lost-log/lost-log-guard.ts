@@ -8,7 +8,7 @@ import { type LinearizableReads, readBarrier } from '../../replica/linearizable-
 import type { PeerNetwork } from '../../replica/peer-network.ts';
 import { otherPeerUrls } from '../bootstrap/first-start.ts';
 import { replaceAdvice } from '../bootstrap/recovery-advice.ts';
-import { type LogStatus, type LogStatusFile, staleLogError } from './log-status.ts';
+import { type LogStatus, type LogStatusFile, oldClusterError, staleLogError } from './log-status.ts';
 import { hasServed, MemberLists } from './member-lists.ts';
 
 export interface LostLogGuardDeps {
@@ -74,8 +74,14 @@ export class LostLogGuard implements MemberPart {
   constructor(deps: LostLogGuardDeps, config: MemberConfig) {
     this.deps = deps;
     this.config = config;
-    this.status = deps.logStatus;
-    this.enter(deps.logStatus);
+    const isRestored =
+      deps.logStatus.kind === 'complete' &&
+      deps.cluster.members.length > 1 &&
+      deps.raftStorage.firstIndex() > 1 &&
+      this.hasOnlyBootstrapEntries() &&
+      !this.hasOwnRecord();
+    this.status = isRestored ? { kind: 'restored' } : deps.logStatus;
+    this.enter(this.status);
     const knownMembers = () => [...deps.firstPeers, ...deps.cluster.members];
     const onList = (url: string, members: readonly MemberInfo[]) => this.handleList(url, members);
     this.lists = new MemberLists({ ...deps, knownMembers, onList }, otherPeerUrls(config));
@@ -84,6 +90,10 @@ export class LostLogGuard implements MemberPart {
   /** The member publishes its client URLs only when this is true, so that until then they prove an earlier run. */
   get isComplete(): boolean {
     return this.status.kind === 'complete';
+  }
+
+  private get isUnverified(): boolean {
+    return this.status.kind === 'unverified' || this.status.kind === 'restored';
   }
 
   start(): void {
@@ -103,7 +113,7 @@ export class LostLogGuard implements MemberPart {
 
   entriesApplied(): void {
     if (this.isComplete) return;
-    if (this.status.kind === 'unverified' && this.hasOwnRecord()) this.becomeLost();
+    if (this.isUnverified && this.hasOwnRecord()) this.becomeLost();
     this.maybeComplete();
   }
 
@@ -118,6 +128,7 @@ export class LostLogGuard implements MemberPart {
       case 'complete':
         return !this.rejectStranger(message) && !this.detectShortLog(message);
       case 'unverified':
+      case 'restored':
         return !this.detectShortLog(message) && this.admitsUnverified(message);
       case 'lost':
         if (message.type === MsgPreVoteResp) this.recordTerm(message);
@@ -157,9 +168,7 @@ export class LostLogGuard implements MemberPart {
     const finding = `tocommit(${commit}) is out of range [lastIndex(${lastIndex})]. Was the raft log corrupted, truncated, or lost?`;
     const fail = () => onFatal(staleLogError(finding, this.config, memberId, logStatusFile.path));
     this.enter({ kind: 'stale' });
-    // A member that was just restored from a backup may start again when the others are restored too.
-    if (this.hasOwnRecord()) logStatusFile.save(this.status).then(fail, fail);
-    else fail();
+    logStatusFile.save(this.status).then(fail, fail);
     return true;
   }
 
@@ -176,8 +185,12 @@ export class LostLogGuard implements MemberPart {
   /** Tells whether the message shows that its sender has no entry of any leader, and so knows of no member that has served. */
   private isFirstElection(message: Message): boolean {
     if (isVoteRequest(message)) return message.logTerm <= bootstrapTerm;
+    return isVoteResponse(message) && !message.reject && this.hasOnlyBootstrapEntries();
+  }
+
+  private hasOnlyBootstrapEntries(): boolean {
     const { raftStorage } = this.deps;
-    return isVoteResponse(message) && !message.reject && raftStorage.term(raftStorage.lastIndex()) <= bootstrapTerm;
+    return raftStorage.term(raftStorage.lastIndex()) <= bootstrapTerm;
   }
 
   private admitsRecovering(message: Message, lostTerm: number): boolean {
@@ -200,7 +213,7 @@ export class LostLogGuard implements MemberPart {
   private handleList(url: string, members: readonly MemberInfo[]): void {
     if (this.isStopped) return;
     if (this.status.kind === 'lost') this.probeTerms();
-    if (this.status.kind !== 'unverified') return;
+    if (!this.isUnverified) return;
     if (hasServed(members.find(({ id }) => id === this.deps.memberId))) {
       this.becomeLost();
       return;
@@ -214,6 +227,11 @@ export class LostLogGuard implements MemberPart {
   }
 
   private becomeLost(): void {
+    if (this.status.kind === 'restored') {
+      this.enter({ kind: 'stale' });
+      this.deps.onFatal(oldClusterError(this.config));
+      return;
+    }
     this.deps.logger.warn(
       'this member has run before and has lost its log; it takes no part in elections until it has the data again',
       {
@@ -251,7 +269,7 @@ export class LostLogGuard implements MemberPart {
 
   private maybeComplete(): void {
     const { kind } = this.status;
-    if (this.isReading || this.deps.replica.leader === 0n || (kind !== 'unverified' && kind !== 'recovering')) return;
+    if (this.isReading || this.deps.replica.leader === 0n || (!this.isUnverified && kind !== 'recovering')) return;
     this.isReading = true;
     this.complete().then(() => {
       this.isReading = false;
@@ -275,7 +293,7 @@ export class LostLogGuard implements MemberPart {
     this.status = status;
     this.held = [];
     this.probed.clear();
-    this.deps.replica.mayCampaign = status.kind === 'complete' || status.kind === 'unverified';
+    this.deps.replica.mayCampaign = this.isComplete || this.isUnverified;
   }
 
   private enterAndSave(status: LogStatus): void {
@@ -299,7 +317,7 @@ export class LostLogGuard implements MemberPart {
       this.warn('this member has lost its log, and waits until the other members elect a leader', this.otherIds());
     } else if (this.held.length === heldMessagesMax) {
       this.warn(
-        'this member starts with an empty directory, and waits until it can connect to the peer URLs of members that contact it',
+        'this member starts for the first time, and waits until it can connect to the peer URLs of members that contact it',
         [...new Set(this.held.map(({ from }) => from))],
       );
     }
