@@ -19,8 +19,8 @@ const BULK_KEYS = 100;
 const BULK_VALUE_BYTES = 100_000;
 /** Enough entries for several snapshots. */
 const LAG_ENTRIES = 50;
-/** The second activity gets this time to do harm. It cannot be awaited, because it may wait for the first one. */
-const SUSPENSION_MS = 500;
+/** The second activity gets this time to do harm once it has reached the directory. It cannot be awaited, because it may wait for the first one. */
+const SUSPENSION_MS = 250;
 const KILL_DELAY_MS_MAX = 60;
 const ATTEMPTS_MAX = 5;
 
@@ -119,7 +119,10 @@ export class Matrix implements Site {
       child.signal('SIGKILL');
       await child.exited;
     };
-    await Promise.race([second.done, sleep(SUSPENSION_MS)]);
+    if (second.child !== first.child) {
+      await untilAtWork({ openFile: /\.lock$|\/snap\/db$/ }, second);
+      await Promise.race([second.done, sleep(SUSPENSION_MS)]);
+    }
     first.child.signal('SIGCONT');
     const kills = {
       neither: async () => {},
