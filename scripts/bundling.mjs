@@ -4,9 +4,12 @@ import { mkdirSync, readdirSync, readFileSync, realpathSync, renameSync, rmSync,
 import { SourceMap } from 'node:module';
 import { dirname, join, relative, resolve, sep } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { build } from 'esbuild';
+import { build, transform } from 'esbuild';
 
 export const root = dirname(dirname(fileURLToPath(import.meta.url)));
+
+/** esbuild omits the unused parts of a package only if it reads its ES modules. */
+const mainFields = ['module', 'main'];
 
 /**
  * Returns the declaration file or the module that a package of the workspace exports under this specifier, for example `@quorate/base/node`,
@@ -88,6 +91,7 @@ export async function bundleModules(folder, entryPoints, imported = []) {
     sourcesContent: false,
     platform: 'node',
     format: 'esm',
+    mainFields,
     target: 'node20.19',
     // Packages in CommonJS call `require` for the modules of Node.js.
     banner: { js: "import { createRequire } from 'node:module';\nconst require = createRequire(import.meta.url);" },
@@ -122,6 +126,7 @@ export async function bundleCommonJs(contents, plugins = [], imported = []) {
     write: false,
     platform: 'node',
     format: 'cjs',
+    mainFields,
     target: 'node20.19',
     minifyWhitespace: true,
     minifySyntax: true,
@@ -140,11 +145,11 @@ export async function bundleCommonJs(contents, plugins = [], imported = []) {
 
 /**
  * Escapes the characters that esbuild leaves in regular expressions. A single one doubles the time in which Node.js reads the file.
- * @param {Buffer} code
+ * @param {string} code
  */
 function toAscii(code) {
   return Buffer.from(
-    code.toString().replace(/[\u0080-\uffff]/g, (unit) => `\\u${unit.charCodeAt(0).toString(16).padStart(4, '0')}`),
+    code.replace(/[\u0080-\uffff]/g, (unit) => `\\u${unit.charCodeAt(0).toString(16).padStart(4, '0')}`),
   );
 }
 
@@ -154,7 +159,9 @@ function toAscii(code) {
  * @returns {Promise<Record<string, Buffer>>}
  */
 export async function bundleCtl() {
-  const commands = toAscii(await bundleCommonJs("export { run } from './packages/cli/src/ctl/program.ts';"));
+  const bundled = await bundleCommonJs("export { run } from './packages/cli/src/ctl/program.ts';");
+  // Short names save a quarter of the file, which every start reads.
+  const commands = toAscii((await transform(bundled, { minify: true, format: 'cjs', target: 'node20.19' })).code);
   const tag = createHash('sha256').update(commands).digest('hex').slice(0, 16);
   const loader = `import { cacheFolder } from './packages/cli/src/compile-cache.ts';
 import { loadCompiled } from './packages/cli/src/ctl/load-compiled.ts';
