@@ -7,11 +7,11 @@ COPY . .
 RUN npm ci --ignore-scripts --no-audit --no-fund
 # npm builds the package before it packs it. The image needs only the command.
 RUN npm pack --silent --pack-destination=/tmp && mkdir /quorate && tar -xzf /tmp/quorate-*.tgz -C /quorate --strip-components=1 \
-  && rm -r /quorate/dist/types /quorate/dist/*.cjs /quorate/dist/*.cts
+  && rm -r /quorate/dist/types /quorate/dist/all.cjs /quorate/dist/*.cts && cp deploy/entrypoint.sh /quorate
 
 FROM node:24-alpine
 COPY --from=build /quorate /usr/lib/quorate
-RUN ln -s /usr/lib/quorate/dist/bin/quorate /usr/local/bin/quorate \
+RUN for name in quorate etcdctl etcdutl; do ln -s /usr/lib/quorate/entrypoint.sh /usr/local/bin/$name; done \
   && mkdir /var/lib/quorate && chown 65532:65532 /var/lib/quorate
 USER 65532:65532
 VOLUME /var/lib/quorate

@@ -1,9 +1,8 @@
 # Three members on one machine, for development: docker compose --file deploy/compose.yaml up
 x-member: &member
   image: quorate
-  build:
-    context: ..
-    dockerfile: deploy/Dockerfile
+  # m1 builds the image. Several builds of one tag would collide.
+  pull_policy: never
   read_only: true
   stop_grace_period: 30s
 x-environment: &environment
@@ -14,6 +13,9 @@ x-environment: &environment
 services:
   m1:
     <<: *member
+    build:
+      context: ..
+      dockerfile: deploy/Dockerfile
     environment:
       <<: *environment
       ETCD_NAME: m1
@@ -23,6 +25,7 @@ services:
     volumes: ["m1:/var/lib/quorate"]
   m2:
     <<: *member
+    depends_on: [m1]
     environment:
       <<: *environment
       ETCD_NAME: m2
@@ -31,6 +34,7 @@ services:
     volumes: ["m2:/var/lib/quorate"]
   m3:
     <<: *member
+    depends_on: [m1]
     environment:
       <<: *environment
       ETCD_NAME: m3

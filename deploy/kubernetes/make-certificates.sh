@@ -1,13 +1,19 @@
 #!/bin/sh
 # Makes an authority and a certificate for members and clients in the folder FOLDER: make-certificates.sh FOLDER [NAMESPACE]
+# In a folder that has an authority it renews only the certificate, so that old and new certificates trust each other.
 set -eu
 folder=$1
 namespace=${2:-default}
 mkdir -p "$folder"
 cd "$folder"
 members="quorate-members"
-openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -days 3650 -subj "/CN=Quorate authority" \
-  -keyout ca.key -out ca.crt 2>/dev/null
+if [ ! -e ca.crt ] && [ ! -e ca.key ]; then
+  openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -days 3650 -subj "/CN=Quorate authority" \
+    -keyout ca.key -out ca.crt 2>/dev/null
+elif [ ! -r ca.crt ] || [ ! -r ca.key ]; then
+  echo "make-certificates: a renewal needs both ca.crt and ca.key in $folder" >&2
+  exit 1
+fi
 openssl req -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj "/CN=quorate" -keyout tls.key -out tls.csr 2>/dev/null
 cat >extensions <<EOF
 keyUsage = digitalSignature

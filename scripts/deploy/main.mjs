@@ -178,10 +178,11 @@ async function checkImage() {
   const image = buildImage();
   const data = join(image, 'data');
   mkdirSync(data);
-  symlinkSync(join(image, 'dist', 'bin', 'quorate'), join(image, 'quorate'));
+  symlinkSync(join(image, 'entrypoint.sh'), join(image, 'quorate'));
+  for (const tool of ['ctl', 'utl']) run(join(image, 'quorate'), [tool, 'version']);
   for (const path of [folder, image]) chmodSync(path, 0o755);
   chownSync(data, Number(uid), Number(gid));
-  const script = `mount --bind ${data} ${data} && mount -o remount,bind,ro / && exec setpriv --reuid=${uid} --regid=${gid} --clear-groups ${image}/quorate`;
+  const script = `mount --bind ${data} ${data} && mount -o remount,bind,ro / && exec setpriv --reuid=${uid} --regid=${gid} --clear-groups ${image}/quorate --name=default`;
   const probe = `
     "$@" & sleep 0.1; child=$!
     for i in $(seq 300); do ${healthCheck.join(' ')} && break; sleep 0.1; done

@@ -1,0 +1,55 @@
+import assert from 'node:assert/strict';
+import { spawnSync } from 'node:child_process';
+import { X509Certificate } from 'node:crypto';
+import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { after, test } from 'node:test';
+import { fileURLToPath } from 'node:url';
+import { parse } from 'yaml';
+
+const deploy = fileURLToPath(new URL('../deploy', import.meta.url));
+const folder = mkdtempSync(join(tmpdir(), 'quorate deploy '));
+after(() => rmSync(folder, { recursive: true }));
+
+test('a flag replaces each variable of the image, and no other', { skip: process.platform === 'win32' }, () => {
+  const entrypoint = join(folder, 'entrypoint.sh');
+  cpSync(join(deploy, 'entrypoint.sh'), entrypoint);
+  mkdirSync(join(folder, 'dist', 'bin'), { recursive: true });
+  writeFileSync(join(folder, 'dist', 'bin', 'quorate'), '#!/bin/sh\nenv\n', { mode: 0o755 });
+  const names =
+    readFileSync(join(deploy, 'Dockerfile'), 'utf8')
+      .match(/(?<=^ENV )\w+/gm)
+      ?.sort() ?? assert.fail();
+  const env = { PATH: process.env.PATH, ...Object.fromEntries(names.map((name) => [name, 'x'])) };
+  for (const name of names) {
+    const flag = name.replace('ETCD', '').replaceAll('_', '-').toLowerCase();
+    for (const args of [[`-${flag}=y`], [flag, 'y']]) {
+      const { stdout } = spawnSync(entrypoint, args, { env, encoding: 'utf8' });
+      assert.deepEqual(
+        stdout.match(/^ETCD_\w+/gm)?.sort(),
+        names.filter((other) => other !== name),
+      );
+    }
+  }
+});
+
+test('one service of the compose file builds the image', () => {
+  const { services } = parse(readFileSync(join(deploy, 'compose.yaml'), 'utf8'), { merge: true });
+  assert.equal(Object.values(services).filter(({ build }) => build).length, 1);
+});
+
+test('a renewal of the certificate keeps the authority', {
+  skip: spawnSync('openssl', ['version']).status !== 0,
+}, () => {
+  const make = () => spawnSync('sh', [join(deploy, 'kubernetes', 'make-certificates.sh'), folder]).status;
+  const read = (/** @type {string} */ name) => new X509Certificate(readFileSync(join(folder, name)));
+  assert.equal(make(), 0);
+  const [authority, first] = [read('ca.crt'), read('tls.crt')];
+  assert.equal(make(), 0);
+  assert.notEqual(read('tls.crt').fingerprint, first.fingerprint);
+  assert.ok(read('tls.crt').verify(authority.publicKey));
+  rmSync(join(folder, 'ca.key'));
+  assert.equal(make(), 1);
+  assert.equal(read('ca.crt').fingerprint, authority.fingerprint);
+});
