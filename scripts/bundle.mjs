@@ -7,10 +7,7 @@ import { bundleCtl, bundleModules, root, writeBundle } from './bundling.mjs';
 
 const dist = join(root, 'packages', 'cli', 'dist');
 const folder = join(dist, 'bundle');
-const entryPoints = {
-  main: 'packages/cli/src/main.ts',
-  'bcrypt-worker': 'packages/server/src/auth/node/bcrypt-worker.ts',
-};
+const entryPoints = { main: 'packages/cli/src/main.ts' };
 const { files } = await bundleModules(folder, entryPoints);
 // Newer versions of Node.js keep the compiled code of the earlier bundle there.
 rmSync(join(dist, 'code-cache'), { recursive: true, force: true });

@@ -1,10 +1,11 @@
 // Bundles sources of the workspace with esbuild. The packages of the workspace are read from their sources, so no other build is needed.
 import { createHash } from 'node:crypto';
 import { mkdirSync, readdirSync, readFileSync, realpathSync, renameSync, rmSync, writeFileSync } from 'node:fs';
-import { SourceMap } from 'node:module';
+import { isBuiltin, SourceMap } from 'node:module';
 import { dirname, join, relative, resolve, sep } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { build, transform } from 'esbuild';
+import { sourceOf } from './portable.mjs';
 
 export const root = dirname(dirname(fileURLToPath(import.meta.url)));
 
@@ -36,10 +37,50 @@ const workspaceSources = (imported) => ({
     onResolve({ filter: /^(@quorate\/[^/]+|quorate)(\/|$)/ }, ({ path }) => {
       if (imported.includes(path)) return { path, external: true };
       const built = workspaceExport(path, 'default') ?? '';
-      return { path: built.replace(/\/dist\/(.*)\.js$/, '/src/$1.ts'), sideEffects: false };
+      return { path: sourceOf(root, built), sideEffects: false };
     });
   },
 });
+
+/**
+ * Turns `require` of the modules of Node.js, which packages in CommonJS call, into imports. `createRequire` would fail when a program bundles
+ * the result again.
+ * @type {import('esbuild').Plugin}
+ */
+const importedBuiltins = {
+  name: 'imported-builtins',
+  setup({ onResolve, onLoad }) {
+    onResolve({ filter: /^(node:)?[a-z0-9_/]+$/ }, ({ path, kind }) => {
+      if (!isBuiltin(path)) return undefined;
+      const name = path.replace(/^(node:)?/, 'node:');
+      return kind === 'require-call'
+        ? { path: name, namespace: 'builtin' }
+        : { path: name, external: true, sideEffects: false };
+    });
+    onLoad({ filter: /./, namespace: 'builtin' }, ({ path }) => ({
+      contents: `import builtin from '${path}';\nmodule.exports = builtin;`,
+    }));
+  },
+};
+
+/**
+ * Puts the code of the thread that hashes passwords into the bundle. It is valid as a script and as a module, because `--input-type` decides that.
+ * @type {import('esbuild').Plugin}
+ */
+const embeddedWorker = {
+  name: 'embedded-worker',
+  setup({ onLoad }) {
+    onLoad({ filter: /node[\\/]worker-script\.ts$/ }, async ({ path }) => {
+      const entryPoints = [join(dirname(path), 'bcrypt-worker.ts')];
+      const { outputFiles } = await build({ entryPoints, bundle: true, write: false, minify: true, platform: 'node' });
+      const script = `import('node:module').then(({ createRequire }) => { const require = createRequire(process.execPath); ${outputFiles[0]?.text} })`;
+      return { contents: `export const workerScript = () => ${JSON.stringify(script)};` };
+    });
+  },
+};
+
+/** The package `ws` would look for native modules. */
+const withoutNativeModules = { 'process.env.WS_NO_BUFFER_UTIL': 'true', 'process.env.WS_NO_UTF_8_VALIDATE': 'true' };
 
 /**
  * Converts a source map to the table that packages/infrastructure/src/node/logging/source-positions.ts reads: a line with the names of the
@@ -75,9 +116,10 @@ function positionTable(sourceMap, bundled, folder) {
  * @param {string} folder the folder for the files
  * @param {Record<string, string>} entryPoints the sources by the names of their bundled files, without `.js`
  * @param {readonly string[]} imported packages of the workspace that are not bundled
+ * @param {import('esbuild').Plugin[]} plugins
  * @returns {Promise<Bundle>}
  */
-export async function bundleModules(folder, entryPoints, imported = []) {
+export async function bundleModules(folder, entryPoints, imported = [], plugins = []) {
   const { outputFiles, metafile } = await build({
     absWorkingDir: root,
     entryPoints,
@@ -93,9 +135,8 @@ export async function bundleModules(folder, entryPoints, imported = []) {
     format: 'esm',
     mainFields,
     target: 'node20.19',
-    // Packages in CommonJS call `require` for the modules of Node.js.
-    banner: { js: "import { createRequire } from 'node:module';\nconst require = createRequire(import.meta.url);" },
-    plugins: [workspaceSources(imported)],
+    define: withoutNativeModules,
+    plugins: [...plugins, embeddedWorker, workspaceSources(imported), importedBuiltins],
     logLevel: 'warning',
   });
   /** @type {Map<string, Buffer>} */
@@ -130,17 +171,16 @@ export async function bundleCommonJs(contents, plugins = [], imported = []) {
     target: 'node20.19',
     minifyWhitespace: true,
     minifySyntax: true,
-    define: {
-      'import.meta.url': 'fileUrl',
-      // The package `ws` would look for native modules.
-      'process.env.WS_NO_BUFFER_UTIL': 'true',
-      'process.env.WS_NO_UTF_8_VALIDATE': 'true',
-    },
-    banner: { js: "const fileUrl = require('node:url').pathToFileURL(__filename).href;" },
-    plugins: [...plugins, workspaceSources(imported)],
+    define: { ...withoutNativeModules, 'import.meta.url': 'fileUrl' },
+    plugins: [...plugins, embeddedWorker, workspaceSources(imported)],
     logLevel: 'warning',
   });
-  return Buffer.from(outputFiles[0]?.contents ?? []);
+  const code = outputFiles[0]?.text ?? '';
+  // A library that needs nothing of Node.js also runs in browsers.
+  const banner = code.includes('fileUrl')
+    ? "const fileUrl = require('node:url').pathToFileURL(__filename).href;\n"
+    : '';
+  return Buffer.from(banner + code);
 }
 
 /**
@@ -175,7 +215,7 @@ loadCompiled({ path, tag: 'ctl-${tag}', cacheFolder }).run();`;
  * @param {string} path
  * @param {Buffer} contents
  */
-function replaceFile(path, contents) {
+export function replaceFile(path, contents) {
   try {
     if (readFileSync(path).equals(contents)) return;
   } catch {

@@ -2,7 +2,7 @@
 // and clocks, random numbers, timers, `process` or `node:` imports outside the edge folders. Pure code must not import edge files either.
 import assert from 'node:assert/strict';
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
-import { dirname, join, posix, relative } from 'node:path';
+import { dirname, join, posix, relative, sep } from 'node:path';
 import { test } from 'node:test';
 import { fileURLToPath } from 'node:url';
 
@@ -119,7 +119,7 @@ test('every import follows layers.json, and core code is pure', () => {
     const folder = folderOf(packageName);
     const base = join(root, folder);
     for (const path of sources(join(base, 'src'))) {
-      const fileName = relative(base, path);
+      const fileName = relative(base, path).replaceAll(sep, '/');
       for (const violation of violations(packageName, fileName, readFileSync(path, 'utf8'))) {
         found.push(`${folder}/${fileName}: ${violation}`);
       }

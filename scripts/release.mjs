@@ -5,6 +5,7 @@ import { createHash } from 'node:crypto';
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { npmCommand } from './portable.mjs';
 import { changelogOf, withVersion } from './release-text.mjs';
 
 const root = dirname(dirname(fileURLToPath(import.meta.url)));
@@ -18,7 +19,8 @@ function fail(message) {
 
 /** @param {string} command @param {string[]} args @returns {string} */
 function run(command, ...args) {
-  const { status, stdout } = spawnSync(command, args, {
+  const [program, ...words] = command === 'npm' ? npmCommand(...args) : [command, ...args];
+  const { status, stdout } = spawnSync(program, words, {
     cwd: root,
     encoding: 'utf8',
     stdio: ['ignore', 'pipe', 'inherit'],

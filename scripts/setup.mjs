@@ -5,6 +5,7 @@ import { createHash } from 'node:crypto';
 import { existsSync, mkdirSync, readFileSync, realpathSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { npmCommand } from './portable.mjs';
 
 const root = dirname(dirname(fileURLToPath(import.meta.url)));
 const stampPath = join(root, 'node_modules', '.quorate-lock-digest');
@@ -14,11 +15,11 @@ function fail(message) {
   process.exit(1);
 }
 
-function run(command, args) {
+/** @param {string[]} words */
+function run([command, ...args]) {
   const result = spawnSync(command, args, {
     cwd: root,
     stdio: ['ignore', 2, 2],
-    shell: process.platform === 'win32',
   });
   if (result.error) fail(`cannot run ${command}: ${result.error.message}`);
   if (result.status !== 0) fail(`\`${command} ${args.join(' ')}\` exited with ${result.status ?? result.signal}`);
@@ -44,7 +45,7 @@ export function markInstalled() {
 function install() {
   if (existsSync(stampPath) && readFileSync(stampPath, 'utf8') === lockDigest()) return;
   console.error('Installing the dependencies with npm…');
-  run('npm', ['ci', '--ignore-scripts', '--no-audit', '--no-fund', '--loglevel=error']);
+  run(npmCommand('ci', '--ignore-scripts', '--no-audit', '--no-fund', '--loglevel=error'));
   markInstalled();
 }
 
@@ -55,8 +56,12 @@ function install() {
 export async function setUp(compiles) {
   checkNodeVersion();
   install();
-  if (compiles) run(process.execPath, [join(root, 'node_modules', 'typescript', 'bin', 'tsc'), '-b']);
+  if (compiles) run([process.execPath, join(root, 'node_modules', 'typescript', 'bin', 'tsc'), '-b']);
   await import('./bundle.mjs');
+  if (compiles) {
+    const { forwardModules } = await import('./package/modules.mjs');
+    forwardModules();
+  }
 }
 
 // The checkout may be reached through a link.

@@ -5,22 +5,18 @@ import { existsSync, readdirSync } from 'node:fs';
 import { availableParallelism } from 'node:os';
 import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { sourceOf } from './portable.mjs';
 
 const root = dirname(dirname(fileURLToPath(import.meta.url)));
 
-/** Returns whether the source of a built file no longer exists. */
-function isLeftover(path) {
-  const source = path.replace(/\/dist\//, '/src/').replace(/\.js$/, '.ts');
-  return source !== path && path.includes('/dist/') && !existsSync(source);
-}
-
+/** Omits the built files whose source no longer exists. */
 function testFiles(folder) {
   const found = [];
   for (const entry of readdirSync(folder, { withFileTypes: true })) {
     if (entry.name === 'node_modules' || entry.name.startsWith('.')) continue;
     const path = join(folder, entry.name);
     if (entry.isDirectory()) found.push(...testFiles(path));
-    else if (/\.test\.m?js$/.test(entry.name) && !isLeftover(path)) found.push(path);
+    else if (/\.test\.m?js$/.test(entry.name) && existsSync(sourceOf(root, path))) found.push(path);
   }
   return found;
 }

@@ -6,7 +6,7 @@ import { root, workspaceExport } from '../bundling.mjs';
 const packages = join(root, 'packages');
 
 /** Types that only `@types/node` or the library `DOM` of TypeScript declares, outside comments. */
-const globalTypes = /^(?!\s*(\/?\*|\/\/)).*[ <(|](Buffer|URL)\b/;
+const globalTypes = /^(?!\s*(\/?\*|\/\/)).*[ <(|](AbortSignal|Buffer|URL)\b/;
 
 /**
  * Returns the path of a built declaration file in the published package: `packages/base/dist/node/index.d.ts` becomes
@@ -90,6 +90,8 @@ export function commonJsDeclarations(entry, values, up = './') {
   );
   for (const [, name = ''] of text.matchAll(/^export (?:declare )?(?:const|function|class|interface|type) (\w+)/gm))
     names.add(name);
+  // The list above lacks what `export *` exports.
+  for (const name of values) names.add(name);
   names.delete('');
   const module = `import('${up}${publishedPath(entry).replace(/\.d\.ts$/, '.js')}', { with: { 'resolution-mode': 'import' } })`;
   return `${[...names]

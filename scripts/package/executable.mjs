@@ -13,14 +13,13 @@ import {
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { freePorts } from '@quorate/infrastructure/testing';
-import { build } from 'esbuild';
 import { inject } from 'postject';
-import { bundleDashboard } from '../../packages/dashboard/scripts/bundle.mjs';
 import { bundleCommonJs, root } from '../bundling.mjs';
 import { waitFor } from '../deploy/members.mjs';
+import { embeddedDashboard } from './embedded-dashboard.mjs';
 
 const folder = join(root, '.build', 'executable');
-const program = join(root, '.build', 'quorate');
+const program = join(root, '.build', process.platform === 'win32' ? 'quorate.exe' : 'quorate');
 /** Node.js looks for the script behind this mark. */
 const fuse = 'NODE_SEA_FUSE_fce680ab2cc467b6e072b8b5df1996b2';
 
@@ -37,43 +36,8 @@ import { endOnSignals } from './packages/cli/src/end-on-signals.ts';
 import { run } from './packages/cli/src/run.ts';
 endOnSignals();
 // Under the names of etcd's tools, which are links to the file, it is that tool.
-const name = basename(process.argv0);
+const name = basename(process.argv0, '.exe');
 run(name === 'etcdctl' || name === 'etcdutl' ? [name, ...ownArguments()] : ownArguments());`;
-
-/** @type {import('esbuild').Plugin} */
-const embeddedWorker = {
-  name: 'embedded-worker',
-  setup({ onLoad }) {
-    onLoad({ filter: /auth\/node\/worker-url\.ts$/ }, async () => {
-      const { outputFiles } = await build({
-        absWorkingDir: root,
-        entryPoints: ['packages/server/src/auth/node/bcrypt-worker.ts'],
-        ...{ bundle: true, write: false, minify: true, platform: 'node', format: 'esm' },
-      });
-      const source = Buffer.from(outputFiles[0]?.contents ?? []).toString('base64');
-      return { contents: `export const workerUrl = () => new URL('data:text/javascript;base64,${source}');` };
-    });
-  },
-};
-
-/**
- * The executable has no files beside it, so it contains those of the dashboard.
- * @type {import('esbuild').Plugin}
- */
-const embeddedDashboard = {
-  name: 'embedded-dashboard',
-  setup({ onLoad }) {
-    onLoad({ filter: /start\/dashboard-files\.ts$/ }, async () => {
-      const files = [...(await bundleDashboard())].map(([name, content]) => [name, content.toString('base64')]);
-      const contents = `import { promisify } from 'node:util';
-import { gzip } from 'node:zlib';
-import { Dashboard } from '../gateway/dashboard.ts';
-const files = new Map(${JSON.stringify(files)}.map(([name, content]) => [name, Buffer.from(content, 'base64')]));
-export const loadDashboard = () => Dashboard.create(files, (bytes) => promisify(gzip)(bytes));`;
-      return { contents, loader: 'ts' };
-    });
-  },
-};
 
 /** @param {string} command @param {string[]} args */
 function run(command, ...args) {
@@ -84,7 +48,7 @@ function run(command, ...args) {
 async function buildExecutable() {
   rmSync(folder, { recursive: true, force: true });
   mkdirSync(folder, { recursive: true });
-  writeFileSync(join(folder, 'quorate.cjs'), await bundleCommonJs(entryPoint, [embeddedWorker, embeddedDashboard]));
+  writeFileSync(join(folder, 'quorate.cjs'), await bundleCommonJs(entryPoint, [embeddedDashboard]));
   const settings = {
     main: 'quorate.cjs',
     output: 'quorate.blob',

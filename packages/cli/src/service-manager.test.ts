@@ -8,7 +8,6 @@ import { createInterface } from 'node:readline';
 import { type TestContext, test } from 'node:test';
 import { fileURLToPath } from 'node:url';
 
-const launcher = fileURLToPath(new URL('../bin/quorate', import.meta.url));
 const isMissing = (command: string, ...args: string[]) => spawnSync(command, args).status !== 0;
 const skip =
   (process.platform !== 'linux' || isMissing('perl', '-v') || isMissing('python3', '-V')) &&
@@ -26,7 +25,7 @@ text, ancillary, _, _ = server.recvmsg(4096, 1024)
 print(text.decode(), struct.unpack("iII", ancillary[0][2])[0], flush=True)
 `;
 
-async function assertReady(t: TestContext, name: string, dataDir: string): Promise<void> {
+async function assertReady(t: TestContext, file: string, name: string, dataDir: string): Promise<void> {
   const children: ChildProcess[] = [];
   t.after(() => {
     for (const child of children) child.kill('SIGKILL');
@@ -41,6 +40,7 @@ async function assertReady(t: TestContext, name: string, dataDir: string): Promi
     ...['--listen-client-urls=http://127.0.0.1:0', `--advertise-client-urls=${advertised}`],
     ...['--listen-peer-urls=http://127.0.0.1:0', `--initial-advertise-peer-urls=${advertised}`],
   ];
+  const launcher = fileURLToPath(new URL(`../bin/${file}`, import.meta.url));
   const member = spawn(launcher, flags, { stdio: 'ignore', env: { ...process.env, NOTIFY_SOCKET: name } });
   children.push(member);
   await once(member, 'spawn');
@@ -53,6 +53,7 @@ test('the main process of the service notifies systemd when the member is ready'
 }, async (t) => {
   const folder = mkdtempSync(join(tmpdir(), 'quorate-notify-'));
   t.after(() => rmSync(folder, { recursive: true, force: true }));
-  await assertReady(t, join(folder, 'notify'), join(folder, 'a'));
-  await assertReady(t, `@quorate-notify-${process.pid}`, join(folder, 'b'));
+  await assertReady(t, 'quorate', join(folder, 'notify'), join(folder, 'a'));
+  await assertReady(t, 'quorate', `@quorate-notify-${process.pid}`, join(folder, 'b'));
+  await assertReady(t, 'quorate.cjs', join(folder, 'installed'), join(folder, 'c'));
 });

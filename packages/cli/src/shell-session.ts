@@ -7,7 +7,8 @@ import { readFileSync } from 'node:fs';
 export function isReadByPerson(stream: { readonly isTTY?: boolean }): boolean {
   if (stream.isTTY !== true) return false;
   try {
-    return !isSessionLeader(readFileSync('/proc/self/stat', 'latin1'));
+    // A launcher that runs this process as its child stands in its place.
+    return !isSessionLeader(readFileSync(`/proc/${process.env.QUORATE_LAUNCHER_PID ?? 'self'}/stat`, 'latin1'));
   } catch {
     return true; // Only Linux tells it.
   }

@@ -72,4 +72,5 @@ export {
 export { makeProfilePages, type ProfilePages } from './start/profile-pages.ts';
 export { srvResolver } from './start/srv-resolver.ts';
 export { type RunningMember, type StartOptions, type StopOptions, startMember } from './start/start-member.ts';
-export { type QuorateOptions, startQuorate } from './start/start-quorate.ts';
+export { type QuorateOptions, type QuorateWorkerOptions, startQuorate } from './start/start-quorate.ts';
+export type { EmbeddedMember } from './start/with-clients.ts';

@@ -1,5 +1,7 @@
 import assert from 'node:assert/strict';
+import { once } from 'node:events';
 import { test } from 'node:test';
+import { Worker } from 'node:worker_threads';
 import { startTestCluster } from './test-cluster.ts';
 
 test('a cluster of three members starts, keeps its data through kills, and stops in under half a second', {
@@ -72,4 +74,44 @@ test('several clusters run side by side, with the flags of their members', { tim
     ).succeeded,
     true,
   );
+});
+
+test('members start one after another after all were killed, and stop while they lack a quorum', {
+  timeout: 60_000,
+}, async () => {
+  await using cluster = await startTestCluster({ members: 3 });
+  const client = cluster.connect();
+  await client.put('a', '1');
+  const first = await cluster.leader();
+  for (const member of cluster.members) await member.kill();
+  await first.start();
+  await assert.rejects(client.get('a', { timeoutMs: 200 }));
+  await first.kill();
+  first.cutOff();
+  for (const member of cluster.members) await member.start();
+  first.reconnect();
+  assert.equal((await client.get('a'))?.value, '1');
+});
+
+test('a cluster elects leaders under fake timers', { timeout: 60_000 }, async (t) => {
+  t.mock.timers.enable();
+  await using cluster = await startTestCluster({ members: 3 });
+  await (await cluster.leader()).kill();
+  await cluster.leader();
+  await cluster.connect().put('a', '1');
+});
+
+test('a cluster in another thread leaves the ports of a killed member alone', { timeout: 60_000 }, async (t) => {
+  const script = `import(${JSON.stringify(new URL('./index.js', import.meta.url))}).then(async ({ startTestCluster }) => {
+    const { parentPort } = require('node:worker_threads');
+    const { members: [member] } = await startTestCluster();
+    await member.kill();
+    parentPort.on('message', () => member.start().then(() => parentPort.postMessage('started'))).postMessage('killed');
+  })`;
+  const workers = [0, 1].map(() => new Worker(script, { eval: true }));
+  t.after(() => Promise.all(workers.map((worker) => worker.terminate())));
+  const answers = () => Promise.all(workers.map((worker) => once(worker, 'message')));
+  await answers();
+  for (const worker of workers) worker.postMessage('start');
+  assert.deepEqual(await answers(), [['started'], ['started']]);
 });

@@ -1,9 +1,10 @@
 /// <reference lib="esnext.disposable" preserve="true" />
 import { type Client, type ConnectOptions, connect } from '@quorate/client';
 import { MemoryDisk, type RunningMember, startQuorate } from 'quorate';
+import { MemberProcess, MemberStarts } from './member-starts.ts';
 import { ClientProxy } from './network/client-proxy.ts';
 import { PeerNetwork } from './network/peer-network.ts';
-import { reusablePorts } from './network/ports.ts';
+import { type ReservedPorts, reservePorts } from './network/ports.ts';
 import { waitUntil } from './network/wait-until.ts';
 
 /** The options of {@link startTestCluster}. */
@@ -30,66 +31,90 @@ export class TestMember {
   readonly endpoint: string;
   private readonly proxy: ClientProxy;
   private readonly network: PeerNetwork;
-  private readonly launch: () => Promise<RunningMember>;
-  private running: RunningMember | undefined;
+  private readonly starts: MemberStarts;
+  private readonly launch: (signal: AbortSignal) => Promise<RunningMember>;
+  private memberId: bigint | undefined;
+  private stopped: Promise<unknown> = Promise.resolve();
 
   /** @internal */
-  constructor(name: string, proxy: ClientProxy, network: PeerNetwork, launch: () => Promise<RunningMember>) {
+  constructor(
+    name: string,
+    proxy: ClientProxy,
+    network: PeerNetwork,
+    starts: MemberStarts,
+    launch: (signal: AbortSignal) => Promise<RunningMember>,
+  ) {
     this.name = name;
     this.endpoint = `http://127.0.0.1:${proxy.port}`;
     this.proxy = proxy;
     this.network = network;
+    this.starts = starts;
     this.launch = launch;
   }
 
   get isRunning(): boolean {
-    return this.running !== undefined;
+    return this.process?.hasFailed === false;
   }
 
   /** @throws Error while the member is not running */
   get id(): bigint {
-    return this.process.memberId;
+    if (!this.isRunning || this.memberId === undefined) throw new Error(`${this.name} is not running`);
+    return this.memberId;
   }
 
   get isLeader(): boolean {
-    return this.running?.member.isLeader() === true;
+    return this.process?.running?.member.isLeader() === true;
   }
 
-  private get process(): RunningMember {
-    if (this.running === undefined) throw new Error(`${this.name} is not running`);
-    return this.running;
+  private get process(): MemberProcess | undefined {
+    return this.starts.processes.get(this.name);
   }
 
-  /** Starts the member, for the first time or after a stop. */
+  /**
+   * Starts the member, for the first time or after a stop. Resolves when it serves clients, or at once if it cannot reach a quorum. The
+   * start that completes the quorum waits for the earlier ones.
+   */
   async start(): Promise<void> {
-    if (this.running !== undefined) return;
-    this.running = await this.launch();
-    this.network.identify(this.running.memberId.toString(16), this.name);
+    if (!this.isRunning)
+      this.starts.processes.set(this.name, new MemberProcess((signal) => this.launchAfterStop(signal)));
+    await this.starts.waitIfQuorum();
+  }
+
+  private async launchAfterStop(signal: AbortSignal): Promise<RunningMember> {
+    await this.stopped;
+    const running = await this.launch(signal);
+    this.memberId = running.memberId;
+    this.network.identify(running.memberId.toString(16), this.name);
+    return running;
+  }
+
+  private async end(graceful: boolean): Promise<void> {
+    const stopping = this.process?.stop(graceful);
+    this.starts.processes.delete(this.name);
+    this.stopped = Promise.allSettled([this.stopped, stopping]);
+    await stopping;
   }
 
   /** Stops the member as an operator does: it moves the leadership and completes active requests first. */
   async stop(): Promise<void> {
-    const { running } = this;
-    this.running = undefined;
-    await running?.stop();
+    await this.end(true);
   }
 
   /** Closes all connections of the member at once, as if its process were killed. */
   async kill(): Promise<void> {
-    const { running } = this;
-    this.running = undefined;
     this.proxy.reset();
-    await running?.stop({ graceful: false });
+    await this.end(false);
   }
 
   /** Separates the member from its clients and from the other members. Nobody is notified: connections stay open and transfer nothing. */
   cutOff(): void {
     this.proxy.block();
-    this.network.isolate(this.name, 'both');
+    this.cutOffFromMembers();
   }
 
   /** Separates the member from the other members only. */
   cutOffFromMembers(): void {
+    this.starts.isolated.add(this.name);
     this.network.isolate(this.name, 'both');
   }
 
@@ -101,6 +126,7 @@ export class TestMember {
   /** Ends the separation of this and all other members. */
   reconnect(): void {
     this.proxy.unblock();
+    this.starts.isolated.clear();
     this.network.heal();
   }
 
@@ -114,10 +140,12 @@ export class TestMember {
 export class TestCluster implements AsyncDisposable {
   readonly members: readonly TestMember[];
   private readonly network: PeerNetwork;
+  private readonly ports: ReservedPorts;
   private readonly clients: Client[] = [];
 
   /** @internal */
-  constructor(members: readonly TestMember[], network: PeerNetwork) {
+  constructor(members: readonly TestMember[], network: PeerNetwork, ports: ReservedPorts) {
+    this.ports = ports;
     this.members = members;
     this.network = network;
   }
@@ -164,6 +192,7 @@ export class TestCluster implements AsyncDisposable {
   async stop(): Promise<void> {
     await Promise.all([...this.clients.splice(0), ...this.members].map((one) => one.close()));
     await this.network.close();
+    await this.ports.release();
   }
 
   [Symbol.asyncDispose](): Promise<void> {
@@ -184,10 +213,11 @@ export class TestCluster implements AsyncDisposable {
 export async function startTestCluster(options: TestClusterOptions = {}): Promise<TestCluster> {
   const network = new PeerNetwork();
   const count = options.members ?? 1;
-  const ports = await reusablePorts(2 * count);
+  const reserved = await reservePorts(2 * count);
+  const starts = new MemberStarts(count);
   const plans: { readonly name: string; readonly ports: MemberPorts; readonly peerUrl: string }[] = [];
   for (let i = 0; i < count; i++) {
-    const [client, peer] = ports.slice(2 * i, 2 * i + 2) as [number, number];
+    const [client, peer] = reserved.ports.slice(2 * i, 2 * i + 2) as [number, number];
     const name = `member-${i + 1}`;
     plans.push({ name, ports: { client, peer }, peerUrl: `http://127.0.0.1:${await network.add(name, peer)}` });
   }
@@ -196,9 +226,10 @@ export async function startTestCluster(options: TestClusterOptions = {}): Promis
     plans.map(async ({ name, ports: { client, peer }, peerUrl }) => {
       const proxy = await ClientProxy.open(client);
       const disk = new MemoryDisk();
-      return new TestMember(name, proxy, network, () =>
+      return new TestMember(name, proxy, network, starts, (signal) =>
         startQuorate({
           disk,
+          signal,
           sharesProcess: true,
           clientUrls: [`http://127.0.0.1:${client}`],
           peerUrls: [`http://127.0.0.1:${peer}`],
@@ -215,7 +246,7 @@ export async function startTestCluster(options: TestClusterOptions = {}): Promis
       );
     }),
   );
-  const cluster = new TestCluster(members, network);
+  const cluster = new TestCluster(members, network, reserved);
   try {
     network.hidesMembers = true;
     await Promise.all(members.map((member) => member.start()));

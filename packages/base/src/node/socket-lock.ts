@@ -1,6 +1,7 @@
 import fs from 'node:fs';
 import net from 'node:net';
 import path from 'node:path';
+import { setTimeout } from 'node:timers';
 import type { LockAttempt, LockTarget } from './lock-target.ts';
 
 /** A socket is named `.INODE-RANDOM-KIND.lock`. The kind is `x` (exclusive), `s` (shared) or `n` (new, may not listen yet). */

@@ -6,6 +6,7 @@ import {
   type RequestOptions,
 } from 'node:http';
 import { request as httpsRequest, Agent as SecureAgent } from 'node:https';
+import { clearImmediate, setImmediate } from 'node:timers';
 import { concatBytes, emptyBytes } from '@quorate/base';
 import type { PeerDialer, PeerExchange, PeerRequest, PeerResponse, PeerStreamEvents } from '../peer-http.ts';
 import { type PeerConnectOptions, peerTarget, prepareSocket } from './peer-target.ts';

@@ -2,6 +2,7 @@ import { rmSync } from 'node:fs';
 import type { Server as HttpServer, IncomingMessage, ServerResponse } from 'node:http';
 import type { Server as SecureServer } from 'node:https';
 import type { Socket } from 'node:net';
+import { clearTimeout, setTimeout } from 'node:timers';
 import type { TLSSocket } from 'node:tls';
 import { CodedError, type Logger } from '@quorate/base';
 import { guardServer, type Resolver, type TlsMaterial } from '@quorate/infrastructure/node';

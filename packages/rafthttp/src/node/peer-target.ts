@@ -1,4 +1,5 @@
 import { connect, isIP, type OnReadOpts, type Socket } from 'node:net';
+import { clearTimeout, setTimeout } from 'node:timers';
 import { connect as connectSecurely } from 'node:tls';
 import { handshakeTimeoutMs, type TlsMaterial } from '@quorate/infrastructure/node';
 import { tcpKeepAlive } from '@quorate/transport/node';

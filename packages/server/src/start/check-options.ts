@@ -7,6 +7,7 @@ import type { QuorateOptions } from './start-quorate.ts';
 
 /** The options have been checked. They have texts instead of URL objects and other values. */
 export interface CheckedOptions extends Omit<QuorateOptions, 'dataDir' | 'clientUrls' | 'peerUrls' | 'flags'> {
+  readonly worker?: boolean;
   readonly dataDir?: string;
   readonly clientUrls?: readonly string[];
   readonly peerUrls?: readonly string[];
@@ -17,7 +18,7 @@ export interface CheckedOptions extends Omit<QuorateOptions, 'dataDir' | 'client
 
 type Reader = (name: string, value: unknown) => unknown;
 
-const readers: Readonly<Record<keyof QuorateOptions, Reader>> = {
+const readers: Readonly<Record<keyof QuorateOptions | 'worker', Reader>> = {
   dataDir: readPath,
   inMemory: ofType('boolean', 'true or false'),
   sharesProcess: ofType('boolean', 'true or false'),
@@ -29,6 +30,9 @@ const readers: Readonly<Record<keyof QuorateOptions, Reader>> = {
   flags: readFlags,
   logger: ofType('object', 'an object with the methods debug, info, warn and error'),
   onFatal: ofType('function', 'a function'),
+  worker: ofType('boolean', 'true or false'),
+  signal: (name, value) =>
+    typeof (value as AbortSignal).throwIfAborted === 'function' ? value : refuse(name, 'an AbortSignal', value),
 };
 
 const flagNames: ReadonlySet<string> = new Set(flags.map(({ name }) => name));
@@ -67,6 +71,9 @@ export function checkOptions(options: QuorateOptions): CheckedOptions {
   }
   if (read.inMemory === true && read.dataDir !== undefined) {
     warnings.push('dataDir has no effect beside inMemory: nothing is written to the disk');
+  }
+  if (read.worker === true && read.disk !== undefined) {
+    throw new CodedError('embed/option', 'a worker cannot use the disk of another thread: use dataDir or inMemory');
   }
   return { ...(read as Omit<CheckedOptions, 'warnings'>), warnings };
 }

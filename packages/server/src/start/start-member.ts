@@ -39,6 +39,8 @@ export interface StartOptions {
   readonly connectionsMax?: number;
   /** The default is the file system, or a new disk in memory if the configuration says so. */
   readonly disk?: Disk;
+  /** Ends a start that waits for a quorum. */
+  readonly signal?: AbortSignal | undefined;
 }
 
 export interface StopOptions {
@@ -65,6 +67,7 @@ const grpcExtraBytes = 512 * 1024;
 /** Starts a member in this process. Resolves when it serves clients. @throws CodedError, UsageError */
 export async function startMember(config: MemberConfig, options: StartOptions): Promise<RunningMember> {
   const { logger } = options;
+  options.signal?.throwIfAborted();
   const platform: Platform = {
     clock: new NodeClock(),
     disk: options.disk ?? (config.inMemory ? new MemoryDisk() : new NodeDisk({ unsafeNoSync: config.unsafeNoFsync })),
@@ -91,7 +94,7 @@ async function openAndServe(
   platform: Platform,
   cleanup: CleanupStack,
   given: MemberConfig,
-  { logger, onFatal, onReady, connectionsMax = Number.POSITIVE_INFINITY }: StartOptions,
+  { logger, onFatal, onReady, signal, connectionsMax = Number.POSITIVE_INFINITY }: StartOptions,
 ): Promise<RunningMember> {
   const resolvedConfig = await findBySrvRecords(platform, given);
   // Calls that end late still write to these, so they close after all connections.
@@ -130,13 +133,13 @@ async function openAndServe(
   const grpc = cleanup.add(makeGrpcServer(platform, member, config, wrapper));
   member.serveOn(grpc);
   const httpServices = makeHttpServices({ ...platform, member, grpc, recentCalls }, config);
-  await Promise.race([member.checkInitially(), fatal.rejection]);
+  await fatal.race(member.checkInitially(), signal);
   const started = member.start();
   peers.serve();
   await clients.serveMetrics(config.listenMetricsUrls, httpServices.metricsHandler);
   logServing(logger, config, member.memberId);
   // If the member fails before it has a leader, the start would otherwise wait forever.
-  await Promise.race([started, fatal.rejection]);
+  await fatal.race(started, signal);
   let isGraceful = true;
   cleanup.add(clients, async () => {
     if (isGraceful) await stopServing(member, clients, grpc, requestTimeoutMs(config));
@@ -167,7 +170,7 @@ function startProcessMetrics({ metrics }: Platform, cleanup: CleanupStack): void
 /** Reports the error that makes the member fail. It calls `onFatal` once, and ends a start that is still in progress. */
 class FatalErrorReporter {
   /** Rejects with the error. */
-  readonly rejection: Promise<never>;
+  private readonly rejection: Promise<never>;
   private reject: (error: unknown) => void = () => {};
   private isReported = false;
   private readonly onFatal: (error: unknown) => void;
@@ -179,6 +182,14 @@ class FatalErrorReporter {
     });
     // After the start nothing handles the rejection, and an unhandled one would end the process.
     this.rejection.catch(() => {});
+  }
+
+  /** Waits for a step of the start, unless the member fails or the caller aborts the start. */
+  async race(step: Promise<unknown>, signal: AbortSignal | undefined): Promise<void> {
+    const abort = () => this.reject(signal?.reason);
+    if (signal?.aborted) abort();
+    signal?.addEventListener('abort', abort);
+    await Promise.race([step, this.rejection]).finally(() => signal?.removeEventListener('abort', abort));
   }
 
   readonly report = (error: unknown): void => {

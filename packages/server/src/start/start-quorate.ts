@@ -7,6 +7,8 @@ import { emptySettings, type RawSettings } from '../config/parse.ts';
 import { checkValue } from '../config/values.ts';
 import { type CheckedOptions, checkOptions } from './check-options.ts';
 import { type RunningMember, startMember } from './start-member.ts';
+import { type EmbeddedMember, withClients } from './with-clients.ts';
+import { startInWorker } from './worker/start-in-worker.ts';
 
 /** Configures an embedded member. */
 export interface QuorateOptions {
@@ -41,15 +43,26 @@ export interface QuorateOptions {
   readonly logger?: Logger;
   /** The member calls this when it has failed, for example after a failed write. By default the error is an uncaught exception. */
   readonly onFatal?: (error: unknown) => void;
+  /** Ends a start that waits for a quorum, which then rejects with the reason. It has no effect on a member that has started. */
+  readonly signal?: AbortSignal;
+}
+
+/** Configures a member in a worker thread. */
+export interface QuorateWorkerOptions extends Omit<QuorateOptions, 'disk'> {
+  /** Runs the member in a thread of its own, so that it serves clients and sends heartbeats while the program blocks its event loop. */
+  readonly worker: boolean;
 }
 
 const byName = new Map(flags.map((flag) => [flag.name, flag]));
 
+/** Starts a member in a worker thread. Resolves when it serves clients. */
+export function startQuorate(options: QuorateWorkerOptions): Promise<EmbeddedMember>;
 /**
  * Starts a member in this process. Resolves when it serves clients.
  *
  * ```ts
  * const member = await startQuorate({ inMemory: true });
+ * await member.client().put('greeting', 'hello');
  * console.log(member.clientUrls); // for any etcd client
  * await member.stop();
  * ```
@@ -57,13 +70,15 @@ const byName = new Map(flags.map((flag) => [flag.name, flag]));
  * Rejects with a CodedError `embed/option` or `embed/flag` for an invalid option or flag, with a UsageError for contradictory settings, and
  * with the errors of the disk.
  */
-export async function startQuorate(options: QuorateOptions = {}): Promise<RunningMember> {
+export function startQuorate(options?: QuorateOptions): Promise<EmbeddedMember & RunningMember>;
+export async function startQuorate(options: QuorateOptions = {}): Promise<EmbeddedMember> {
   const checked = checkOptions(options);
   const settings = settingsOf(checked);
   const { disk, inMemory = disk !== undefined, sharesProcess = false, logger = silentLogger } = checked;
   const { clientTls = {}, peerTls = {} } = checked;
   const withoutPeers = !settings.values.has('listen-peer-urls');
-  const config = makeConfig(settings, { inMemory, sharesProcess, withoutPeers, clientTls, peerTls });
+  const embedding = { inMemory, sharesProcess, withoutPeers, clientTls, peerTls };
+  const config = makeConfig(settings, embedding);
   refuseUnusedTls(config, checked);
   for (const warning of checked.warnings) {
     if (checked.logger === undefined) process.emitWarning(warning, 'QuorateWarning');
@@ -74,7 +89,9 @@ export async function startQuorate(options: QuorateOptions = {}): Promise<Runnin
     ((error: unknown) => {
       throw error;
     });
-  return startMember(config, { logger, onFatal, ...(disk === undefined ? {} : { disk }) });
+  const start = { logger, onFatal, signal: checked.signal, ...(disk === undefined ? {} : { disk }) };
+  const running = await (checked.worker ? startInWorker([settings, embedding], start) : startMember(config, start));
+  return withClients(running, config.clientTls);
 }
 
 function settingsOf(options: CheckedOptions): RawSettings {

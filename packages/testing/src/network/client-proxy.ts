@@ -1,6 +1,6 @@
 import { createServer, type Server, Socket } from 'node:net';
 import { Forwarder } from './forwarder.ts';
-import { reusablePorts } from './ports.ts';
+import { listenOnFreePort } from './ports.ts';
 
 interface ProxiedConnection {
   readonly sockets: readonly [Socket, Socket];
@@ -22,12 +22,8 @@ export class ClientProxy {
 
   /** Opens a proxy in front of a port, which need not be in use yet. */
   static async open(targetPort: number): Promise<ClientProxy> {
-    const [port] = (await reusablePorts(1)) as [number];
     const server = createServer();
-    await new Promise<void>((resolve, reject) => {
-      server.once('error', reject);
-      server.listen(port, '127.0.0.1', resolve);
-    });
+    const port = await listenOnFreePort(server);
     return new ClientProxy(server, port, targetPort);
   }
 

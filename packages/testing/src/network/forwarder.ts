@@ -1,4 +1,6 @@
 import type { Socket } from 'node:net';
+import { performance } from 'node:perf_hooks';
+import { clearTimeout, setTimeout } from 'node:timers';
 
 export interface ForwarderRules {
   isBlocked(): boolean;
@@ -25,7 +27,7 @@ export class Forwarder {
     this.rules = rules;
     source.on('data', (chunk: Buffer) => {
       rules.inspect(chunk);
-      this.buffered.push({ chunk, dueMs: Date.now() + rules.delayMs() });
+      this.buffered.push({ chunk, dueMs: performance.now() + rules.delayMs() });
       this.bufferedBytes += chunk.length;
       this.flush();
       if (this.bufferedBytes > BUFFERED_BYTES_MAX) source.pause();
@@ -52,7 +54,7 @@ export class Forwarder {
     while (!this.rules.isBlocked() && !this.sink.writableNeedDrain) {
       const next = this.buffered[0];
       if (next === undefined) break;
-      const leftMs = next.dueMs - Date.now();
+      const leftMs = next.dueMs - performance.now();
       if (leftMs > 0) {
         this.timer = setTimeout(() => this.flush(), leftMs);
         return;

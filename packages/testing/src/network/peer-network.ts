@@ -1,6 +1,6 @@
 import { createServer, type Server, Socket } from 'node:net';
 import { Forwarder } from './forwarder.ts';
-import { reusablePorts } from './ports.ts';
+import { listenOnFreePort } from './ports.ts';
 
 /**
  * The network between the members of a cluster, with faults. Each member advertises a proxy in this process as its peer URL and listens on
@@ -25,13 +25,8 @@ export class PeerNetwork {
 
   /** Starts a proxy for the peer port of a member and returns the port to advertise. */
   async add(name: string, targetPort: number): Promise<number> {
-    const [port] = await reusablePorts(1);
-    if (port === undefined) throw new Error('no free port');
     const server = createServer((socket) => this.accept(socket, name, targetPort));
-    await new Promise<void>((resolve, reject) => {
-      server.once('error', reject);
-      server.listen(port, '127.0.0.1', resolve);
-    });
+    const port = await listenOnFreePort(server);
     this.nodes.set(name, { name, server });
     return port;
   }

@@ -1,11 +1,10 @@
+import { randomInt } from 'node:crypto';
+import { once } from 'node:events';
 import { type AddressInfo, createServer, type Server } from 'node:net';
 
-function listen(port: number): Promise<Server> {
-  return new Promise((resolve, reject) => {
-    const server = createServer();
-    server.once('error', reject);
-    server.listen(port, '127.0.0.1', () => resolve(server));
-  });
+async function listen(port: number, server = createServer((socket) => socket.destroy())): Promise<Server> {
+  await once(server.listen(port, '127.0.0.1'), 'listening');
+  return server;
 }
 
 function close(server: Server): Promise<void> {
@@ -22,30 +21,44 @@ export async function freePorts(count: number): Promise<number[]> {
 
 // These ports are below the range from which the system takes the local ports of outgoing connections.
 const REUSABLE_PORT_FIRST = 12_000;
-const REUSABLE_PORTS = 20_000;
-const REUSABLE_PORT_STEP = 7919;
-const assigned = new Set<number>();
+const PORT_PAIRS = 10_000;
+let nextPair = randomInt(PORT_PAIRS);
 
-/**
- * Finds free loopback ports for servers that restart on the same port. Outgoing connections of the cluster cannot occupy them. A run never
- * gets the same port twice.
- */
-export async function reusablePorts(count: number): Promise<number[]> {
-  const ports: number[] = [];
-  // Concurrent runs begin at different ports.
-  let offset = (process.pid * REUSABLE_PORT_STEP + assigned.size) % REUSABLE_PORTS;
-  for (let tried = 0; ports.length < count; tried++) {
-    if (tried > REUSABLE_PORTS) throw new Error('no free ports');
-    const port = REUSABLE_PORT_FIRST + offset;
-    offset = (offset + 1) % REUSABLE_PORTS;
-    if (assigned.has(port)) continue;
-    assigned.add(port);
+/** Lets a server listen on a free even port, and returns it. The odd port after it belongs to the caller while the server listens. */
+export async function listenOnFreePort(server: Server): Promise<number> {
+  let cause: unknown;
+  for (let tried = 0; tried < PORT_PAIRS; tried++) {
+    const port = REUSABLE_PORT_FIRST + 2 * (nextPair++ % PORT_PAIRS);
     try {
-      await close(await listen(port));
-      ports.push(port);
-    } catch {
-      // Another process uses this port, so the loop tries the next one.
+      await listen(port, server);
+      await close(await listen(port + 1));
+      return port;
+    } catch (error) {
+      cause = error;
+      if (server.listening) await close(server);
     }
   }
+  throw new Error('no free ports', { cause });
+}
+
+export interface ReservedPorts {
+  readonly ports: number[];
+  release(): Promise<unknown>;
+}
+
+/** Reserves ports against the test clusters of all threads and processes, also for the time in which a member is stopped. */
+export async function reservePorts(count: number): Promise<ReservedPorts> {
+  const holders = Array.from({ length: count }, () => createServer((socket) => socket.destroy()).unref());
+  const held = await Promise.all(holders.map(listenOnFreePort));
+  return { ports: held.map((port) => port + 1), release: () => Promise.all(holders.map(close)) };
+}
+
+/**
+ * Finds free loopback ports for servers that restart on the same port. Outgoing connections of the cluster cannot occupy them. A run gets
+ * a port again only after all others.
+ */
+export async function reusablePorts(count: number): Promise<number[]> {
+  const { ports, release } = await reservePorts(count);
+  await release();
   return ports;
 }

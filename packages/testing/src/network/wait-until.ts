@@ -1,3 +1,4 @@
+import { performance } from 'node:perf_hooks';
 import { setTimeout as sleep } from 'node:timers/promises';
 
 /** Waits until `probe` returns true. Throws an error with `what` after `timeoutMs`. */

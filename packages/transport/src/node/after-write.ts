@@ -1,3 +1,5 @@
+import { performance } from 'node:perf_hooks';
+import { setImmediate } from 'node:timers';
 import { Fifo } from '@quorate/base';
 
 /** Shorter writes call back at once, since even many of them do not block the event loop for long. */

@@ -1,4 +1,6 @@
 import type { Socket } from 'node:net';
+import { performance } from 'node:perf_hooks';
+import { setImmediate } from 'node:timers';
 import { Fifo } from '@quorate/base';
 
 /** If the data of a socket takes longer than this to process, the socket waits before it is read again. */

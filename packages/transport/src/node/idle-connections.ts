@@ -1,4 +1,5 @@
 import type { Socket } from 'node:net';
+import { performance } from 'node:perf_hooks';
 
 /**
  * A connection is not closed before it has been idle for this time, even if there are too many. When thousands of clients connect at once,

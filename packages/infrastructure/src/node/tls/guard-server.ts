@@ -1,5 +1,7 @@
 import { randomBytes, type X509Certificate } from 'node:crypto';
 import type { Socket } from 'node:net';
+import { performance } from 'node:perf_hooks';
+import { setTimeout } from 'node:timers';
 import type { Server, TLSSocket } from 'node:tls';
 import type { Logger } from '@quorate/base';
 import {

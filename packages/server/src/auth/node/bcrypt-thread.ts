@@ -1,5 +1,5 @@
 import { Worker } from 'node:worker_threads';
-import { workerUrl } from './worker-url.ts';
+import { workerScript } from './worker-script.ts';
 
 /** A task for the worker thread. Only the first 72 bytes of a password in UTF-8 are hashed and compared. */
 export type BcryptTask =
@@ -32,7 +32,7 @@ export function runBcryptTask(task: BcryptTask): Promise<BcryptResult> {
 }
 
 function startThread(): { worker: Worker; pending: Pending[] } {
-  const worker = new Worker(workerUrl());
+  const worker = new Worker(workerScript(), { eval: true });
   const pending: Pending[] = [];
   worker.on('message', (result: BcryptResult) => {
     pending.shift()?.resolve(result);

@@ -1,0 +1,31 @@
+// Starts the commands that package managers install, as the shell script `quorate` does. Yarn and Windows need a script for Node.js, and
+// pnpm needs a file for each command, because it hides the name under which the command was called.
+const { existsSync } = require('node:fs');
+const { basename, join } = require('node:path');
+const { pathToFileURL } = require('node:url');
+
+/** The shell script explains these options. V8 reads them only when a process starts. */
+const serverOptions = '--max-semi-space-size=32 --initial-old-space-size=128';
+const tools = ['etcdctl', 'etcdutl'];
+const shortCommands = [...tools, 'ctl', 'utl', '--version', '--help'];
+const bundle = join(__dirname, existsSync(join(__dirname, '../main.js')) ? '..' : '../dist/bundle');
+
+/** @param {string} name the command, unless a link with the name of a tool leads to it */
+exports.launch = (name) => {
+  const tool = [name, basename(process.argv[1])].find((one) => tools.includes(one));
+  if (tool !== undefined) process.argv.splice(2, 0, tool);
+  const args = process.argv.slice(2);
+  const isCtl = args[0] === 'ctl' || args[0] === 'etcdctl';
+  const main = join(bundle, isCtl ? 'ctl.cjs' : 'main.js');
+  const options = process.env.QUORATE_NODE_OPTIONS || (shortCommands.includes(args[0]) ? '' : serverOptions);
+  if (options !== '' && canRestart(args))
+    require('./restart.cjs').restart([...options.split(/\s+/).filter(Boolean), ...process.execArgv, main, ...args]);
+  else if (isCtl) require(main);
+  else import(pathToFileURL(main).href);
+};
+
+/** Other runtimes have other options, and Node.js does not pass inherited files on. @param {string[]} args */
+function canRestart(args) {
+  const { bun, deno } = process.versions;
+  return bun === undefined && deno === undefined && !args.some((arg) => /\/(dev|proc\/self)\/fd\//.test(arg));
+}

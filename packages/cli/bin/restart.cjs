@@ -1,0 +1,85 @@
+// Starts Node.js again with other options: in the same process from version 22.15 on, and in a child process before that and on Windows.
+const { spawn } = require('node:child_process');
+const { once } = require('node:events');
+const { existsSync, readdirSync, statSync, write } = require('node:fs');
+const { constants } = require('node:os');
+const { delimiter, join } = require('node:path');
+
+const notifyScript = join(__dirname, 'notify-socket.pl');
+/** A terminal and systemd signal both processes. The child must get their signal first, or it would take that for a second one. */
+const forwardDelayMs = 50;
+
+/** @param {string[]} args the arguments of Node.js */
+exports.restart = async (args) => {
+  const perl = process.env.NOTIFY_SOCKET ? findProgram('perl') : undefined;
+  const { execve } = /** @type {{ execve?: (file: string, args: string[], env: object) => never }} */ (process);
+  if (execve !== undefined && process.platform !== 'win32') {
+    const command = [...(perl === undefined ? [] : [perl, notifyScript]), process.execPath, ...args];
+    execve(command[0], command, process.env);
+  } else supervise(args, perl === undefined ? undefined : await openNotifySocket(perl));
+};
+
+/** @param {string} name */
+function findProgram(name) {
+  return process.env.PATH?.split(delimiter)
+    .map((folder) => join(folder, name))
+    .find(existsSync);
+}
+
+/**
+ * Runs a child process, forwards signals to it and its notifications to systemd, and ends as it ends.
+ * @param {string[]} args
+ * @param {((message: Buffer) => void) | undefined} notify
+ */
+function supervise(args, notify) {
+  const notifies = notify !== undefined;
+  const child = spawn(process.execPath, ['--require', join(__dirname, 'supervised.cjs'), ...args], {
+    stdio: ['inherit', 'inherit', 'inherit', 'ipc', notifies ? 'pipe' : 'ignore'],
+    env: { ...process.env, QUORATE_LAUNCHER_PID: String(process.pid), ...(notifies && { QUORATE_NOTIFY_FD: '4' }) },
+  });
+  if (notifies) child.stdio[4]?.once('data', notify);
+  // A message fails only if the child has ended.
+  for (const signal of ['SIGINT', 'SIGTERM'])
+    process.on(signal, () => setTimeout(() => child.send(signal, () => {}), forwardDelayMs));
+  child.on('exit', (code, signal) => {
+    if (signal === null) process.exit(code ?? 1);
+    process.removeAllListeners(signal);
+    process.kill(process.pid, signal);
+    // Process 1 survives its own signal.
+    if (process.pid === 1 && (signal === 'SIGINT' || signal === 'SIGTERM')) process.exit(0);
+    process.exit(128 + constants.signals[signal]);
+  });
+}
+
+const sendSocket = `
+const descriptor = Number(process.env.QUORATE_NOTIFY_FD);
+const handle = new (process.binding('pipe_wrap').Pipe)(0);
+handle.open(descriptor);
+process.send('socket', handle);
+process.send(fs.fstatSync(descriptor).ino);
+process.on('disconnect', () => process.exit());`;
+
+/**
+ * Returns a function that sends one message to systemd, which accepts it only from this process. Another process opens the socket and sends
+ * it here. Node.js has no class for a datagram socket of Unix, but keeps it open as long as the channel, so its inode identifies it.
+ * Where this fails, the server runs `systemd-notify`.
+ * @param {string} perl
+ */
+async function openNotifySocket(perl) {
+  const folder = '/proc/self/fd';
+  if (!existsSync(folder)) return undefined;
+  const sender = spawn(perl, [notifyScript, process.execPath, '--eval', sendSocket], {
+    stdio: ['ignore', 'ignore', 'ignore', 'ipc'],
+  });
+  const [inode] = await Promise.race([once(sender, 'message'), once(sender, 'disconnect')]);
+  const descriptor = readdirSync(folder).find((name) => {
+    const file = statSync(join(folder, name), { throwIfNoEntry: false });
+    return file?.isSocket() && file.ino === inode;
+  });
+  if (descriptor === undefined) return void sender.kill();
+  return (/** @type {Buffer} */ message) =>
+    write(Number(descriptor), message, (error) => {
+      if (error !== null) console.error(`quorate: failed to notify systemd for readiness: ${error.message}`);
+      sender.kill();
+    });
+}

@@ -1,0 +1,49 @@
+import assert from 'node:assert/strict';
+import { spawn, spawnSync } from 'node:child_process';
+import { once } from 'node:events';
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { type TestContext, test } from 'node:test';
+import { fileURLToPath } from 'node:url';
+
+const launcher = (name: string) => fileURLToPath(new URL(`../bin/${name}.cjs`, import.meta.url));
+const options = { skip: process.platform === 'win32', timeout: 60_000 };
+
+/** Starts a member in a process group of its own, and returns the output of all its processes when they have ended. */
+async function runUntil(t: TestContext, signal: NodeJS.Signals, target: 'process' | 'group'): Promise<string> {
+  const cwd = mkdtempSync(join(tmpdir(), 'quorate-launcher-'));
+  writeFileSync(join(cwd, 'options.cjs'), 'console.error(process.execArgv.join(" "));');
+  const flags = ['listen-client', 'advertise-client', 'listen-peer'].map((name) => `--${name}-urls=http://127.0.0.1:0`);
+  const env = { ...process.env, NODE_OPTIONS: '--require ./options.cjs' };
+  const child = spawn(process.execPath, [launcher('quorate'), ...flags], { cwd, env, detached: true });
+  t.after(() => {
+    child.kill('SIGKILL');
+    rmSync(cwd, { recursive: true });
+  });
+  let output = '';
+  await new Promise<void>((resolve) => {
+    child.stderr.on('data', (chunk) => {
+      output += chunk;
+      if (output.includes('notified init daemon')) resolve();
+    });
+  });
+  process.kill(Number(child.pid) * (target === 'group' ? -1 : 1), signal);
+  assert.deepEqual(await once(child, 'close'), [null, signal]);
+  return output;
+}
+
+test('the installed server has its options of V8, and stops orderly at a signal', options, async (t) => {
+  assert.match(await runUntil(t, 'SIGTERM', 'process'), /--max-semi-space-size=32.*closed etcd server/s);
+  assert.match(await runUntil(t, 'SIGINT', 'group'), /closed etcd server/);
+});
+
+test('no process of the installed server survives SIGKILL', options, async (t) => {
+  assert.doesNotMatch(await runUntil(t, 'SIGKILL', 'process'), /closing etcd server|Warning/);
+});
+
+test('each installed command runs its own tool and has its exit code', () => {
+  const run = (name: string, word: string) => spawnSync(process.execPath, [launcher(name), word], { encoding: 'utf8' });
+  for (const name of ['etcdctl', 'etcdutl']) assert.match(run(name, 'version').stdout, new RegExp(`^${name} version`));
+  assert.equal(run('quorate', '--no-such-flag').status, 2);
+});

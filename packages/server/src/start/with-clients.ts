@@ -1,0 +1,46 @@
+/// <reference lib="esnext.disposable" preserve="true" />
+import { type Client, type ConnectOptions, connect, type TlsOptions } from '@quorate/client';
+import type { TlsSettings } from '@quorate/infrastructure';
+import type { RunningMember, StopOptions } from './start-member.ts';
+
+/** A member inside a program, in the program's thread or in another one. */
+export interface EmbeddedMember extends Omit<RunningMember, 'member'>, AsyncDisposable {
+  /**
+   * Creates a client of this member, which is closed when the member stops. It trusts the certificate and the authorities of `clientTls`,
+   * and has a certificate of its own only if the options name one.
+   */
+  client(options?: ConnectOptions): Client;
+}
+
+export function withClients(running: Omit<RunningMember, 'member'>, tls: TlsSettings): EmbeddedMember {
+  const clients: Client[] = [];
+  // Windows cannot connect to the address that stands for all addresses, and no certificate has it.
+  const endpoints = running.clientUrls.map((url) =>
+    url.replace(/\/\/(0\.0\.0\.0)?:/, '//127.0.0.1:').replace('//[::]:', '//[::1]:'),
+  );
+  const stop = async (options?: StopOptions) => {
+    const closing = clients.splice(0).map((client) => client.close());
+    // Clients revoke their leases while the member still serves them.
+    if (closing.length > 0 && options?.graceful !== false) await Promise.allSettled(closing);
+    await Promise.all([running.stop(options), ...closing]);
+  };
+  return {
+    ...running,
+    client(options = {}) {
+      const needsTrust = options.tls?.ca === undefined && endpoints.some((url) => /^\w+s:/.test(url));
+      const client = connect(
+        endpoints,
+        needsTrust ? { ...options, tls: { ...trustOf(tls), ...options.tls } } : options,
+      );
+      clients.push(client);
+      return client;
+    },
+    stop,
+    [Symbol.asyncDispose]: () => stop(),
+  };
+}
+
+/** Without a file the member has generated its certificate, which no authority has signed. */
+function trustOf({ certFile, trustedCaFile }: TlsSettings): TlsOptions {
+  return certFile === '' ? { skipVerification: true } : { ca: [certFile, trustedCaFile].filter((file) => file !== '') };
+}

@@ -1,0 +1,34 @@
+// Runs a member in a worker thread, until the thread that has started it sends a message.
+import { once } from 'node:events';
+import { type MessagePort, parentPort, workerData } from 'node:worker_threads';
+import { type LogFields, type LogLevel, silentLogger } from '@quorate/base';
+import { makeConfig } from '../../config/config.ts';
+import { startMember } from '../start-member.ts';
+import { cloneFields, encodeError, type WorkerData, type WorkerMessage } from './messages.ts';
+
+const port = parentPort as MessagePort;
+const { configArguments, hasLogger } = workerData as WorkerData;
+const send = (message: WorkerMessage) => port.postMessage(message);
+const log =
+  (level: LogLevel) =>
+  (text: string, fields: LogFields = {}) =>
+    send({ kind: 'log', level, text, fields: cloneFields(fields) });
+
+const starting = new AbortController();
+const stopRequested = once(port, 'message').finally(() => starting.abort());
+try {
+  const { memberId, clusterId, clientUrls, stop } = await startMember(makeConfig(...configArguments), {
+    logger: hasLogger
+      ? { debug: log('debug'), info: log('info'), warn: log('warn'), error: log('error') }
+      : silentLogger,
+    onFatal: (error) => send({ kind: 'fatal', error: encodeError(error) }),
+    signal: starting.signal,
+  });
+  send({ kind: 'ready', identity: { memberId, clusterId, clientUrls } });
+  const [options] = await stopRequested;
+  await stop(options);
+} catch (error) {
+  send({ kind: 'failed', error: encodeError(error) });
+}
+// This ends only the thread.
+process.exit();

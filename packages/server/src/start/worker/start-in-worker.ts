@@ -1,0 +1,69 @@
+import { existsSync } from 'node:fs';
+import { Worker } from 'node:worker_threads';
+import { CodedError, silentLogger } from '@quorate/base';
+import type { RunningMember, StartOptions, StopOptions } from '../start-member.ts';
+import { decodeError, type MemberIdentity, type WorkerData, type WorkerMessage } from './messages.ts';
+
+/** Starts a member in a thread of its own. The logger and `onFatal` run in the calling thread. */
+export async function startInWorker(
+  configArguments: WorkerData['configArguments'],
+  { logger, onFatal, signal }: StartOptions,
+): Promise<Omit<RunningMember, 'member'>> {
+  signal?.throwIfAborted();
+  const workerData: WorkerData = { configArguments, hasLogger: logger !== silentLogger };
+  // Node.js refuses to start a thread from a file under `--input-type`.
+  const worker = new Worker(`import(${JSON.stringify(workerModule())})`, { eval: true, workerData });
+  let failure: unknown;
+  let isReady = false;
+  const ready = new Promise<MemberIdentity>((resolve) => {
+    worker.on('message', (message: WorkerMessage) => {
+      switch (message.kind) {
+        case 'log':
+          return logger[message.level](message.text, message.fields);
+        case 'ready':
+          isReady = true;
+          return resolve(message.identity);
+        case 'fatal':
+          return onFatal(decodeError(message.error));
+        case 'failed':
+          failure = decodeError(message.error);
+          return;
+        default:
+          message satisfies never;
+      }
+    });
+  });
+  worker.on('error', (error) => {
+    if (isReady) onFatal(error);
+    else failure = error;
+  });
+  const exited = new Promise<undefined>((resolve) => worker.once('exit', () => resolve(undefined)));
+  const abort = () => worker.postMessage({ graceful: false });
+  signal?.addEventListener('abort', abort);
+  const identity = await Promise.race([ready, exited]);
+  signal?.removeEventListener('abort', abort);
+  if (identity === undefined || signal?.aborted) {
+    await exited;
+    signal?.throwIfAborted();
+    throw failure ?? new Error('the thread of the member has ended during its start');
+  }
+  return {
+    ...identity,
+    async stop({ graceful = true }: StopOptions = {}) {
+      worker.postMessage({ graceful });
+      await exited;
+      if (failure !== undefined) throw failure;
+    },
+  };
+}
+
+/** @throws CodedError `embed/option` in the bundle of a program, which lacks the file, and in CommonJS also its own URL */
+function workerModule(): URL {
+  const base: string | undefined = import.meta.url;
+  const url = base === undefined ? undefined : new URL('./member-worker.js', base);
+  if (url !== undefined && existsSync(url)) return url;
+  throw new CodedError(
+    'embed/option',
+    'worker needs the files of the package: mark quorate as external in the bundler',
+  );
+}

@@ -1,0 +1,34 @@
+// The modules that the package `quorate` exports.
+import { dirname, join, relative, sep } from 'node:path';
+import { replaceFile, root } from '../bundling.mjs';
+import { publishedPath } from './declarations.mjs';
+
+export const dist = join(root, 'dist');
+
+/** The sources by the names of their files in `dist`. */
+export const modules = {
+  index: 'packages/server/src/index.ts',
+  parts: 'packages/server/src/parts.ts',
+  config: 'packages/server/src/config/index.ts',
+  version: 'packages/server/src/version.ts',
+  client: 'packages/client/src/index.ts',
+  testing: 'packages/testing/src/index.ts',
+  raft: 'packages/raft/src/index.ts',
+};
+
+/** @param {string} source @param {string} extension */
+const compiled = (source, extension) => join(root, source.replace('/src/', '/dist/').replace(/\.ts$/, extension));
+
+/** @param {string} source */
+export const declarationsOf = (source) => compiled(source, '.d.ts');
+
+/** Lets a program in the checkout import `quorate`, which Node.js resolves to `dist`: the files there forward to the compiled packages. */
+export function forwardModules() {
+  for (const [name, source] of Object.entries(modules)) {
+    for (const file of [`${name}.js`, `${name}.d.cts`, publishedPath(declarationsOf(source))]) {
+      const path = join(dist, file);
+      const target = relative(dirname(path), compiled(source, '.js')).replaceAll(sep, '/');
+      replaceFile(path, Buffer.from(`export * from '${target}';\n`));
+    }
+  }
+}
