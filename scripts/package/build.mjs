@@ -3,7 +3,6 @@
 import { spawnSync } from 'node:child_process';
 import { cpSync, mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { pathToFileURL } from 'node:url';
 import { bundleDashboard } from '../../packages/dashboard/scripts/bundle.mjs';
 import { bundleCommonJs, bundleCtl, bundleModules, root } from '../bundling.mjs';
 import { markInstalled } from '../setup.mjs';
@@ -58,8 +57,7 @@ async function writeCommonJs() {
   );
   for (const name of names) {
     write(`${name}.cjs`, `module.exports = require('./all.cjs').${name};\n`);
-    const values = new Set(Object.keys(await import(pathToFileURL(join(dist, `${name}.js`)).href)));
-    write(`${name}.d.cts`, commonJsDeclarations(declarationsOf(modules[name]), values));
+    write(`${name}.d.cts`, commonJsDeclarations(declarationsOf(modules[name])));
   }
 }
 

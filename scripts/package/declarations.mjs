@@ -71,36 +71,10 @@ function rewriteImports(source, path, imported, onImport) {
 }
 
 /**
- * Declares for CommonJS what a module exports. TypeScript does not let a CommonJS file import the declarations of a module directly.
+ * Declares for CommonJS what a module exports. With `module: node16` TypeScript reports such an import, but follows it.
  * @param {string} entry the built declaration file of the module
- * @param {ReadonlySet<string>} values the names of the exports that exist at run time
  * @param {string} up the relative path from the declarations to the folder `dist`
  */
-export function commonJsDeclarations(entry, values, up = './') {
-  const text = readFileSync(entry, 'utf8').replace(/\/\*[\s\S]*?\*\//g, '');
-  const names = new Set(
-    [...text.matchAll(/^export (?:type )?\{([^}]*)\}/gm)].flatMap(([, list = '']) =>
-      list.split(',').map((name) =>
-        name
-          .trim()
-          .replace(/^type /, '')
-          .replace(/^.* as /, ''),
-      ),
-    ),
-  );
-  for (const [, name = ''] of text.matchAll(/^export (?:declare )?(?:const|function|class|interface|type) (\w+)/gm))
-    names.add(name);
-  // The list above lacks what `export *` exports.
-  for (const name of values) names.add(name);
-  names.delete('');
-  const module = `import('${up}${publishedPath(entry).replace(/\.d\.ts$/, '.js')}', { with: { 'resolution-mode': 'import' } })`;
-  return `${[...names]
-    .sort()
-    .flatMap((name) => [
-      ...(values.has(name) ? [`export declare const ${name}: typeof ${module}.${name};`] : []),
-      // A class is a value and a type. Other values with a capital letter have no type, which the comment permits.
-      ...(values.has(name) && /^[A-Z]/.test(name) ? ['// @ts-ignore'] : []),
-      ...(!values.has(name) || /^[A-Z]/.test(name) ? [`export type ${name} = ${module}.${name};`] : []),
-    ])
-    .join('\n')}\n`;
+export function commonJsDeclarations(entry, up = './') {
+  return `// @ts-ignore\nexport * from '${up}${publishedPath(entry).replace(/\.d\.ts$/, '.js')}';\n`;
 }

@@ -2,7 +2,6 @@
 // not published.
 import { cpSync, existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { pathToFileURL } from 'node:url';
 import { bundleCommonJs, bundleModules, root } from '../bundling.mjs';
 import { collectDeclarations, commonJsDeclarations, publishedPath } from './declarations.mjs';
 import { bundledLicenses } from './licenses.mjs';
@@ -47,8 +46,7 @@ export async function stageLibrary(name, folder) {
     const [path, depth] = [pathOf(target), pathOf(target).split('/').length - 1];
     const up = depth === 0 ? './' : '../'.repeat(depth);
     write(join(folder, 'dist', `${path}.cjs`), `module.exports = require('${up}all.cjs').module${i};\n`);
-    const values = new Set(Object.keys(await import(pathToFileURL(join(source, target.default)).href)));
-    write(join(folder, 'dist', `${path}.d.cts`), commonJsDeclarations(declarationsOf(target), values, up));
+    write(join(folder, 'dist', `${path}.d.cts`), commonJsDeclarations(declarationsOf(target), up));
   }
   const isBundled = inputs.some((path) => path.includes('node_modules/'));
   if (isBundled) writeFileSync(join(folder, 'dist', 'third-party-licenses.txt'), bundledLicenses(inputs));

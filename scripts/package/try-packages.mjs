@@ -1,12 +1,12 @@
 // Installs the tarballs into an empty project outside the checkout, and uses them there as a newcomer would.
-import { spawnSync } from 'node:child_process';
-import { cpSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, readdirSync, rmSync, statSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
 import { root } from '../bundling.mjs';
+import { npmCommand } from '../portable.mjs';
+import { addPrograms, createProject, npmInstall, run } from './commands.mjs';
+import { tryReadmes } from './readmes.mjs';
 
-const project = fileURLToPath(new URL('project', import.meta.url));
 /** The limits for all packages together, and for the client, which also runs in serverless functions. */
 const installedBytesMax = 12_000_000;
 const clientBytesMax = 2_000_000;
@@ -25,57 +25,45 @@ function sizeOf(folder) {
   return { files, bytes };
 }
 
+/** Reports a step that has just begun. @template T @param {string} what @param {Promise<T>} work */
+async function step(what, work) {
+  const startMs = performance.now();
+  const [{ status }] = await Promise.allSettled([work]);
+  const seconds = ((performance.now() - startMs) / 1000).toFixed(1);
+  console.log(`${status === 'fulfilled' ? 'ok    ' : 'failed'} ${seconds.padStart(5)} s  ${what}`);
+  return work;
+}
+
 /**
  * @param {readonly string[]} tarballs
  * @param {boolean} hasRunners whether to try the test runners vitest and Jest, which npm installs for it
  */
-export function tryPackages(tarballs, hasRunners) {
-  const folder = mkdtempSync(join(tmpdir(), 'quorate-package-'));
-  /** @param {string} what @param {string} command @param {string[]} args */
-  const run = (what, command, ...args) => {
-    const startMs = performance.now();
-    const { status, stdout, stderr } = spawnSync(command, args, {
-      cwd: folder,
-      encoding: 'utf8',
-      timeout: 180_000,
-      shell: process.platform === 'win32',
-    });
-    const seconds = ((performance.now() - startMs) / 1000).toFixed(1);
-    console.log(`${status === 0 ? 'ok    ' : 'failed'} ${seconds.padStart(5)} s  ${what}`);
-    if (status === 0) return stdout;
-    console.error(`${stdout}${stderr}`);
-    throw new Error(`${what} failed in ${folder}`);
-  };
-  cpSync(project, folder, { recursive: true });
-  writeFileSync(join(folder, 'package.json'), '{ "private": true }\n');
-  run('npm install of the tarballs', 'npm', 'install', '--no-audit', '--no-fund', ...tarballs);
+export async function tryPackages(tarballs, hasRunners) {
+  const parent = mkdtempSync(join(tmpdir(), 'quorate-package-'));
+  const folder = addPrograms(createProject(join(parent, 'all')));
+  const node = (/** @type {string[]} */ ...args) => run(folder, [process.execPath, ...args]);
+  const npx = (/** @type {string[]} */ ...args) => run(folder, npmCommand('exec', '--no', '--', ...args));
+  await step('npm install of the tarballs', npmInstall(folder, ...tarballs));
   const { files, bytes } = sizeOf(join(folder, 'node_modules'));
   console.log(`                ${files} files, ${(bytes / 1e6).toFixed(1)} MB`);
   if (bytes > installedBytesMax) throw new Error(`the packages take more than ${installedBytesMax} bytes`);
   const client = sizeOf(join(folder, 'node_modules', '@quorate', 'client'));
   console.log(`                ${(client.bytes / 1e6).toFixed(1)} MB of them for the client`);
   if (client.bytes > clientBytesMax) throw new Error(`the client takes more than ${clientBytesMax} bytes`);
-  const importMs = run('import of the client', process.execPath, 'import-time.mjs').trim();
-  console.log(`                ${importMs} ms without the start of Node.js`);
-  run('npx quorate --version', 'npx', '--no-install', 'quorate', '--version');
-  run('import', process.execPath, 'member.mjs');
-  run('require', process.execPath, 'member.cjs');
-  run('the libraries', process.execPath, 'libraries.mjs');
-  for (const name of ['api', 'bbolt', 'testing']) {
-    const readme = readFileSync(join(folder, 'node_modules', '@quorate', name, 'README.md'), 'utf8');
-    writeFileSync(
-      join(folder, `${name}.mjs`),
-      /```js\n([\s\S]*?)```/.exec(readme)?.[1] ?? 'throw new Error("no example")',
-    );
-    run(`the example of @quorate/${name}`, process.execPath, `${name}.mjs`);
-  }
+  const importMs = await step('import of the client', node('import-time.mjs'));
+  console.log(`                ${importMs.trim()} ms without the start of Node.js`);
+  await step('npx quorate --version', npx('quorate', '--version'));
+  await step('import', node('member.mjs'));
+  await step('require', node('member.cjs'));
+  await step('the libraries', node('libraries.mjs'));
+  await step('the code of the READMEs', tryReadmes(parent));
   const tsc = join(root, 'node_modules', 'typescript', 'bin', 'tsc');
-  run('TypeScript without @types/node', process.execPath, tsc, '-p', '.');
-  run('TypeScript for a bundler', process.execPath, tsc, '-p', 'tsconfig.bundler.json');
+  await step('TypeScript without @types/node', node(tsc, '-p', '.'));
+  await step('TypeScript for a bundler', node(tsc, '-p', 'tsconfig.bundler.json'));
   if (hasRunners) {
-    run('npm install of the test runners', 'npm', 'install', '--no-audit', '--no-fund', 'vitest', 'jest');
-    run('vitest', 'npx', '--no-install', 'vitest', 'run', 'vitest.spec.mjs');
-    run('Jest', 'npx', '--no-install', 'jest', 'jest.spec.js');
+    await step('npm install of the test runners', npmInstall(folder, 'vitest', 'jest'));
+    await step('vitest', npx('vitest', 'run', '--pool=threads', 'vitest.spec.mjs'));
+    await step('Jest', npx('jest', 'jest.spec.js'));
   }
-  rmSync(folder, { recursive: true });
+  rmSync(parent, { recursive: true });
 }

@@ -1,6 +1,6 @@
-import { startTestCluster } from '@quorate/testing';
 import { startQuorate } from 'quorate';
-import { expect, test } from 'vitest';
+import { startTestCluster } from 'quorate/testing';
+import { expect, test, vi } from 'vitest';
 
 test('a member runs inside a test', async () => {
   const member = await startQuorate({ inMemory: true });
@@ -8,10 +8,13 @@ test('a member runs inside a test', async () => {
   await member.stop();
 });
 
-test('a cluster runs inside a test', async () => {
+test('a cluster runs under fake timers', { timeout: 30_000 }, async () => {
+  vi.useFakeTimers();
   const cluster = await startTestCluster({ members: 3 });
   const client = cluster.connect();
   await client.put('greeting', 'hello');
+  await (await cluster.leader()).kill();
+  await cluster.leader();
   expect(await client.get('greeting')).toMatchObject({ value: 'hello' });
   await cluster.stop();
 });
