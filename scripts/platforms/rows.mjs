@@ -51,7 +51,7 @@ const packageManager = (name, source) => ({
   },
 });
 
-/** @typedef {(entry: string, outfile: string, platform: 'node' | 'browser') => Promise<unknown>} Bundler */
+/** @typedef {(entry: string, outfile: string, platform: 'node' | 'browser') => Promise<void>} Bundler */
 
 /** The bundles run where no package is installed. @param {string} name @param {string} extension @param {Bundler} bundle @returns {Row} */
 const bundler = (name, extension, bundle) => ({
