@@ -1,6 +1,8 @@
 import type { Clock } from '@quorate/base';
+import type { Closing } from './closing.ts';
 import type { Caller } from './connection/caller.ts';
 import type { Leases } from './leases/leases.ts';
+import type { Warnings } from './warnings.ts';
 import type { Beginnings } from './watch/beginnings.ts';
 import type { WatchMultiplexer } from './watch/watch-multiplexer.ts';
 
@@ -11,4 +13,6 @@ export interface ClientParts {
   readonly watches: WatchMultiplexer;
   readonly beginnings: Beginnings;
   readonly leases: Leases;
+  readonly warnings: Warnings;
+  readonly closing: Closing;
 }

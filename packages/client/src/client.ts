@@ -1,21 +1,27 @@
 /// <reference lib="esnext.disposable" preserve="true" />
+
 import { type Method, services } from '@quorate/api';
 import { PeriodicTask } from '@quorate/infrastructure';
 import { AuthCalls } from './administration/auth.ts';
 import { ClusterCalls } from './administration/cluster.ts';
 import { MaintenanceCalls } from './administration/maintenance.ts';
+import { Closing } from './closing.ts';
 import { Balancer, type BalancerOptions } from './connection/balancer.ts';
 import { Caller, type CallOptions, type CallPolicy, callPolicies } from './connection/caller.ts';
 import type { ClientDeps } from './connection/channel.ts';
 import { type ResponseStreamOptions, responseStream } from './connection/response-stream.ts';
 import { type FetchToken, TokenSource } from './connection/token-source.ts';
+import { ClosedError, UnavailableError } from './errors.ts';
 import { text } from './keys/codecs.ts';
 import { KeySpace } from './keys/key-space.ts';
 import { rootNamespace } from './keys/namespace.ts';
+import { knownOptions } from './known-options.ts';
 import type { Lease } from './leases/lease.ts';
 import { Leases } from './leases/leases.ts';
+import { Warnings } from './warnings.ts';
 import { Beginnings } from './watch/beginnings.ts';
 import { WatchMultiplexer } from './watch/watch-multiplexer.ts';
+import { withJson } from './with-json.ts';
 
 /** A user name with its password, or a token that the program gets elsewhere. */
 export type Credentials =
@@ -32,9 +38,12 @@ export interface ClientOptions {
   readonly findMembersMs?: number | undefined;
   /** Checks an idle connection with open watches or leases after this time. The default is 5 seconds. */
   readonly keepaliveMs?: number | undefined;
+  /** Receives warnings about ignored arguments and about watches without a connection. The default of `connect` is `process.emitWarning`. */
+  readonly onWarning?: ((message: string) => void) | undefined;
 }
 
 const closeMs = 1_000;
+const tokenFunctionMs = 60_000;
 const balancerOptions: BalancerOptions = {
   nextEndpointMs: 250,
   retryMsMin: 50,
@@ -53,27 +62,36 @@ export class Client extends KeySpace implements AsyncDisposable {
   readonly auth: AuthCalls;
   private readonly balancer: Balancer;
   private readonly memberSearch: PeriodicTask | undefined;
+  /** It closes after the leases are revoked, which may need a token. */
+  private readonly disconnecting: Closing;
+  private closed: Promise<void> | undefined;
 
   constructor(deps: ClientDeps, endpoints: readonly string[], options: ClientOptions = {}) {
     const { clock, random } = deps;
     const { timeoutMs = 10_000, keepaliveMs = balancerOptions.keepaliveMs } = options;
     const settings = { ...balancerOptions, keepaliveMs };
     const balancer = new Balancer(deps, endpoints, settings);
-    const common = { clock, random, defaultTimeoutMs: timeoutMs };
+    const warnings = new Warnings(options.onWarning);
+    const beginnings = new Beginnings();
+    const disconnecting = new Closing();
+    const common = { clock, random, warnings, beginnings, defaultTimeoutMs: timeoutMs };
     const withoutUser = new Caller({ ...common, balancer, tokens: new TokenSource(undefined) });
-    const tokens = new TokenSource(options.credentials && fetcherOf(options.credentials, withoutUser));
+    const tokens = new TokenSource(options.credentials && fetcherOf(options.credentials, withoutUser, disconnecting));
     const caller = new Caller({ ...common, balancer, tokens });
     const leases = new Leases(clock, random, caller);
     const watches = new WatchMultiplexer(clock, caller);
-    super({ clock, caller, leases, watches, beginnings: new Beginnings(clock) }, rootNamespace, text);
+    super({ clock, caller, leases, watches, beginnings, warnings, closing: new Closing() }, rootNamespace, text);
     this.balancer = balancer;
+    this.disconnecting = disconnecting;
     this.cluster = new ClusterCalls(caller);
     this.auth = new AuthCalls(caller);
     const atEndpoint = async <Result>(endpoint: string, run: (one: Caller) => Promise<Result>): Promise<Result> => {
       const single = new Balancer(deps, [endpoint], settings);
+      const forget = disconnecting.add(() => single.close());
       try {
         return await run(new Caller({ ...common, balancer: single, tokens }));
       } finally {
+        forget();
         single.close();
       }
     };
@@ -116,16 +134,24 @@ export class Client extends KeySpace implements AsyncDisposable {
   async compact(revision: number, options: CallOptions & { readonly physical?: boolean } = {}): Promise<void> {
     const { Compact } = services.KV.methods;
     const request = Compact.request.create({ revision, physical: options.physical });
-    await this.parts.caller.call(Compact, request, callPolicies.write, options);
+    await this.parts.caller.checkedCall(Compact, request, callPolicies.write, options, knownOptions.compact);
   }
 
   /** Makes any call of the API with its own messages, which `@quorate/api` describes. */
-  call<Request, Response>(
+  async call<Request, Response>(
     method: Method<Request, Response>,
     request: Request,
     options: CallOptions & { readonly policy?: CallPolicy } = {},
   ): Promise<Response> {
-    return this.parts.caller.call(method, request, options.policy ?? callPolicies.write, options);
+    return withJson(
+      await this.parts.caller.checkedCall(
+        method,
+        request,
+        options.policy ?? callPolicies.write,
+        options,
+        knownOptions.rawCall,
+      ),
+    );
   }
 
   /** Makes a call whose response is a stream. A lost connection ends it with an error. */
@@ -134,15 +160,23 @@ export class Client extends KeySpace implements AsyncDisposable {
     request: Request,
     options?: ResponseStreamOptions,
   ): AsyncGenerator<Response, void, undefined> {
+    this.parts.warnings.checkOptions('stream', options, knownOptions.stream);
     return responseStream(this.parts.caller, method, request, options);
   }
 
   /** Ends the watches, revokes the leases that the client renews, and closes the connection. Calls that are active fail. */
-  async close(): Promise<void> {
+  close(): Promise<void> {
+    this.closed ??= this.closeParts();
+    return this.closed;
+  }
+
+  private async closeParts(): Promise<void> {
     this.memberSearch?.stop();
     this.parts.watches.close();
+    this.parts.closing.close();
     await this.parts.leases.close(closeMs);
     this.balancer.close();
+    this.disconnecting.close();
   }
 
   [Symbol.asyncDispose](): Promise<void> {
@@ -150,10 +184,10 @@ export class Client extends KeySpace implements AsyncDisposable {
   }
 }
 
-function fetcherOf(credentials: Credentials, caller: Caller): FetchToken {
+function fetcherOf(credentials: Credentials, caller: Caller, closing: Closing): FetchToken {
   if ('token' in credentials) {
     const { token } = credentials;
-    return async () => (typeof token === 'string' ? token : await token());
+    return async () => (typeof token === 'string' ? token : await callTokenFunction(token, caller, closing));
   }
   const { Authenticate } = services.Auth.methods;
   const request = { name: credentials.user, password: credentials.password };
@@ -166,4 +200,26 @@ function fetcherOf(credentials: Credentials, caller: Caller): FetchToken {
       throw error;
     }
   };
+}
+
+/** A function that never returns must neither block all later calls nor delay the end of the program. */
+function callTokenFunction(
+  token: () => string | Promise<string>,
+  { parts }: Caller,
+  closing: Closing,
+): Promise<string> {
+  const stops: (() => void)[] = [];
+  return new Promise<string>((resolve, reject) => {
+    const timeoutMs = Math.max(parts.defaultTimeoutMs, tokenFunctionMs);
+    const timer = parts.clock.setTimer(timeoutMs, () =>
+      reject(new UnavailableError('the token function does not return')),
+    );
+    stops.push(
+      () => timer.cancel(),
+      closing.add(() => reject(new ClosedError())),
+    );
+    Promise.resolve(token()).then(resolve, reject);
+  }).finally(() => {
+    for (const stop of stops) stop();
+  });
 }

@@ -66,6 +66,16 @@ export class CompactedError extends EtcdError {
   }
 }
 
+/**
+ * The cluster was restored from a snapshot or replaced, so changes that the watch has reported may be undone. Read the current state, as after
+ * a compaction.
+ */
+export class ClusterReplacedError extends CompactedError {
+  constructor() {
+    super('the cluster was restored or replaced, and does not have the history of the watch');
+  }
+}
+
 /** The lease has expired or was revoked, and its keys are deleted. Grant a new lease and write the keys again. */
 export class LeaseLostError extends EtcdError {
   constructor(message: string, details: ErrorDetails = {}) {

@@ -44,7 +44,7 @@ export type { Lease } from './leases/lease.ts';
 export type { LeaseInfo, Leases } from './leases/leases.ts';
 export type { Election, Leadership } from './locks/election.ts';
 export type { Lock } from './locks/lock.ts';
-export type { QueueOptions } from './locks/owner-queue.ts';
+export type { LockOptions, QueueOptions } from './locks/owner-queue.ts';
 export type { ChangeListener, Mirror, MirrorOptions } from './mirror/mirror.ts';
 export { type ConnectOptions, connect, type Pem, type TlsOptions } from './node/connect.ts';
 export type { DeleteEvent, KeyEvent, PutEvent } from './watch/key-event.ts';

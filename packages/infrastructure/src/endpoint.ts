@@ -9,7 +9,13 @@ export function endpointAddress(endpoint: string): string | undefined {
     .trim();
   const [, path] = /^unixs?:(?:\/\/)?(.+)$/.exec(text) ?? [];
   if (path !== undefined) return `unix:${path}`;
-  const address = text.replace(/^https?:\/\//i, '').replace(/\/+$/, '');
+  const [start = '', scheme] = /^(https?):\/\/|^dns:\/\/\//i.exec(text) ?? [];
+  let address = text
+    .slice(start.length)
+    .replace(/\/+$/, '')
+    .replace(/^:(?=\d+$)/, 'localhost:');
+  // The default port of gRPC's names is that of HTTPS.
+  if (start !== '' && !/:\d+$/.test(address)) address += scheme?.toLowerCase() === 'http' ? ':80' : ':443';
   return /^(?:\[[^\]\s]+\]|[^:/\s]+):\d{1,5}$/.test(address) ? address : undefined;
 }
 

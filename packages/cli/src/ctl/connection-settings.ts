@@ -27,6 +27,10 @@ export async function connectionSettings(invocation: Invocation): Promise<Connec
       keepaliveMs: Math.max(1_000, flags.durationMs('keepalive-time')),
       connectTimeoutMs: flags.durationMs('dial-timeout') || noTimeoutMs,
       responseBytesMax: responseBytesMax(flags),
+      // Scripts get the output of etcdctl, which has no such warnings.
+      onWarning: (message) => {
+        if (program.stderr.isTTY === true) program.stderr.write(`Warning: ${message}\n`);
+      },
       ...(tls === undefined ? {} : { tls }),
       ...(credentials === undefined ? {} : { credentials }),
     },

@@ -1,4 +1,5 @@
 import { authpb, type Method, services } from '@quorate/api';
+import { choose } from '../arguments.ts';
 import { type Caller, type CallOptions, callPolicies } from '../connection/caller.ts';
 import { type KeySelector, rootNamespace } from '../keys/namespace.ts';
 
@@ -45,7 +46,7 @@ export class AuthCalls {
 
   /** Every change of users, roles and permissions increases `authRevision`. */
   async status(options?: CallOptions): Promise<{ readonly isEnabled: boolean; readonly authRevision: number }> {
-    const { enabled, authRevision } = await this.caller.call(methods.AuthStatus, {}, callPolicies.read, options);
+    const { enabled, authRevision } = await this.caller.checkedCall(methods.AuthStatus, {}, callPolicies.read, options);
     return { isEnabled: enabled, authRevision };
   }
 
@@ -69,12 +70,12 @@ export class AuthCalls {
   }
 
   async users(options?: CallOptions): Promise<string[]> {
-    return (await this.caller.call(methods.UserList, {}, callPolicies.read, options)).users;
+    return (await this.caller.checkedCall(methods.UserList, {}, callPolicies.read, options)).users;
   }
 
   /** Returns the names of the user's roles. */
   async rolesOf(name: string, options?: CallOptions): Promise<string[]> {
-    return (await this.caller.call(methods.UserGet, { name }, callPolicies.read, options)).roles;
+    return (await this.caller.checkedCall(methods.UserGet, { name }, callPolicies.read, options)).roles;
   }
 
   async grantRole(user: string, role: string, options?: CallOptions): Promise<void> {
@@ -94,16 +95,20 @@ export class AuthCalls {
   }
 
   async roles(options?: CallOptions): Promise<string[]> {
-    return (await this.caller.call(methods.RoleList, {}, callPolicies.read, options)).roles;
+    return (await this.caller.checkedCall(methods.RoleList, {}, callPolicies.read, options)).roles;
   }
 
   async permissionsOf(role: string, options?: CallOptions): Promise<Permission[]> {
-    const { perm } = await this.caller.call(methods.RoleGet, { role }, callPolicies.read, options);
+    const { perm } = await this.caller.checkedCall(methods.RoleGet, { role }, callPolicies.read, options);
     return perm.map(({ permType, key, rangeEnd }) => ({ access: accessOf(permType), key, rangeEnd }));
   }
 
   async grantPermission(role: string, access: Access, selector: KeySelector, options?: CallOptions): Promise<void> {
-    const perm = authpb.Permission.create({ permType: types[access], ...rootNamespace.rangeOf(selector) });
+    this.caller.parts.warnings.checkSelector(selector);
+    const perm = authpb.Permission.create({
+      permType: choose('the access', access, types),
+      ...rootNamespace.rangeOf(selector),
+    });
     await this.write(methods.RoleGrantPermission, { name: role, perm }, options);
   }
 
@@ -117,6 +122,6 @@ export class AuthCalls {
     request: Request,
     options?: CallOptions,
   ): Promise<void> {
-    await this.caller.call(method, request, callPolicies.write, options);
+    await this.caller.checkedCall(method, request, callPolicies.write, options);
   }
 }

@@ -1,5 +1,7 @@
 import { etcdserverpb, services } from '@quorate/api';
 import { type Caller, type CallOptions, callPolicies } from '../connection/caller.ts';
+import { knownOptions } from '../known-options.ts';
+import { withJson } from '../with-json.ts';
 
 const { MemberAdd, MemberList, MemberPromote, MemberRemove, MemberUpdate } = services.Cluster.methods;
 
@@ -14,7 +16,7 @@ export interface ClusterMember {
 }
 
 function readMember({ id, name, peerUrls, clientUrls, isLearner }: etcdserverpb.Member): ClusterMember {
-  return { id, name, peerUrls, clientUrls, isLearner };
+  return withJson({ id, name, peerUrls, clientUrls, isLearner });
 }
 
 /** Reads and changes the members of the cluster. */
@@ -28,7 +30,13 @@ export class ClusterCalls {
   async members(options: CallOptions & { readonly serializable?: boolean } = {}): Promise<ClusterMember[]> {
     const { serializable = false } = options;
     const policy = serializable ? callPolicies.localRead : callPolicies.read;
-    const response = await this.caller.call(MemberList, { linearizable: !serializable }, policy, options);
+    const response = await this.caller.checkedCall(
+      MemberList,
+      { linearizable: !serializable },
+      policy,
+      options,
+      knownOptions.members,
+    );
     return response.members.map(readMember);
   }
 
@@ -38,21 +46,27 @@ export class ClusterCalls {
     options: CallOptions & { readonly isLearner?: boolean } = {},
   ): Promise<ClusterMember> {
     const request = MemberAdd.request.create({ peerUrls: [...peerUrls], isLearner: options.isLearner });
-    const { member } = await this.caller.call(MemberAdd, request, callPolicies.write, options);
+    const { member } = await this.caller.checkedCall(
+      MemberAdd,
+      request,
+      callPolicies.write,
+      options,
+      knownOptions.addMember,
+    );
     return readMember(member ?? etcdserverpb.Member.create());
   }
 
   async remove(id: bigint, options?: CallOptions): Promise<void> {
-    await this.caller.call(MemberRemove, { id }, callPolicies.write, options);
+    await this.caller.checkedCall(MemberRemove, { id }, callPolicies.write, options);
   }
 
   /** Changes the addresses at which the other members reach this one. */
   async update(id: bigint, peerUrls: readonly string[], options?: CallOptions): Promise<void> {
-    await this.caller.call(MemberUpdate, { id, peerUrls: [...peerUrls] }, callPolicies.write, options);
+    await this.caller.checkedCall(MemberUpdate, { id, peerUrls: [...peerUrls] }, callPolicies.write, options);
   }
 
   /** Makes a learner a voting member. */
   async promote(id: bigint, options?: CallOptions): Promise<void> {
-    await this.caller.call(MemberPromote, { id }, callPolicies.write, options);
+    await this.caller.checkedCall(MemberPromote, { id }, callPolicies.write, options);
   }
 }

@@ -1,8 +1,11 @@
 import { etcdserverpb, type Method, services } from '@quorate/api';
+import { choose } from '../arguments.ts';
 import type { CancelSignal } from '../cancel-signal.ts';
 import { type Caller, type CallOptions, type CallPolicy, callPolicies } from '../connection/caller.ts';
 import { EtcdError, UnavailableError } from '../errors.ts';
 import { revisionOf } from '../keys/operations.ts';
+import { type KnownOptions, knownOptions } from '../known-options.ts';
+import { withJson } from '../with-json.ts';
 import { Snapshot } from './snapshot.ts';
 
 const { methods } = services.Maintenance;
@@ -62,7 +65,7 @@ export class MaintenanceCalls {
 
   async status(options: MemberCallOptions = {}): Promise<MemberStatus> {
     const response = await this.callMember(methods.Status, {}, callPolicies.localRead, options);
-    return {
+    return withJson({
       memberId: response.header?.memberId ?? 0n,
       version: response.version,
       databaseBytes: response.dbSize,
@@ -76,14 +79,14 @@ export class MaintenanceCalls {
       raftAppliedIndex: response.raftAppliedIndex,
       storageVersion: response.storageVersion,
       errors: response.errors,
-    };
+    });
   }
 
   /** Releases the unused parts of a member's database. The member is slow or does not respond meanwhile, so do one after the other. */
   async defragment(options: MemberCallOptions = {}): Promise<void> {
     // A second attempt could block a second member.
     const policy = { ...callPolicies.write, needsLeader: false };
-    await this.callMember(methods.Defragment, {}, policy, { timeoutMs: 600_000, ...options });
+    await this.callMember(methods.Defragment, {}, policy, { ...options, timeoutMs: options.timeoutMs ?? 600_000 });
   }
 
   /** Returns the hash of all keys up to a revision, which must be the same on all members. */
@@ -91,7 +94,13 @@ export class MaintenanceCalls {
     options: MemberCallOptions & { readonly revision?: number } = {},
   ): Promise<{ readonly hash: number; readonly compactRevision: number; readonly hashRevision: number }> {
     const request = methods.HashKV.request.create({ revision: options.revision });
-    const response = await this.callMember(methods.HashKV, request, callPolicies.localRead, options);
+    const response = await this.callMember(
+      methods.HashKV,
+      request,
+      callPolicies.localRead,
+      options,
+      knownOptions.hashKeys,
+    );
     const { hash, compactRevision, hashRevision } = response;
     return { hash, compactRevision, hashRevision };
   }
@@ -102,16 +111,18 @@ export class MaintenanceCalls {
 
   /** Ends an alarm. Remove its cause first. */
   async disarm({ memberId, alarm }: Alarm, options?: CallOptions): Promise<void> {
-    await this.callAlarm(AlarmAction.DEACTIVATE, memberId, AlarmType[alarm], options);
+    await this.callAlarm(AlarmAction.DEACTIVATE, memberId, choose('the alarm', alarm, AlarmType), options);
   }
 
   private async callAlarm(action: number, memberId: bigint, alarm: number, options?: CallOptions): Promise<Alarm[]> {
     const request = methods.Alarm.request.create({ action, memberId, alarm });
-    const { alarms } = await this.caller.call(methods.Alarm, request, callPolicies.repeatableWrite, options);
-    return alarms.map((one) => ({
-      memberId: one.memberId,
-      alarm: one.alarm === AlarmType.CORRUPT ? 'CORRUPT' : 'NOSPACE',
-    }));
+    const { alarms } = await this.caller.checkedCall(methods.Alarm, request, callPolicies.repeatableWrite, options);
+    return alarms.map((one) =>
+      withJson<Alarm>({
+        memberId: one.memberId,
+        alarm: one.alarm === AlarmType.CORRUPT ? 'CORRUPT' : 'NOSPACE',
+      }),
+    );
   }
 
   /** Makes another member the leader. */
@@ -131,13 +142,13 @@ export class MaintenanceCalls {
 
   /** Prepares the cluster for members of the previous minor version, or ends that. @returns the current version of the cluster */
   async downgrade(action: 'validate' | 'enable' | 'cancel', version = '', options?: CallOptions): Promise<string> {
-    const name = action.toUpperCase() as keyof typeof DowngradeAction;
-    const request = { action: DowngradeAction[name], version };
-    return (await this.caller.call(methods.Downgrade, request, callPolicies.write, options)).version;
+    const request = { action: choose('the action', action, DowngradeAction), version };
+    return (await this.caller.checkedCall(methods.Downgrade, request, callPolicies.write, options)).version;
   }
 
   /** Returns the database of the connected member as a stream. */
   snapshot(options: { readonly signal?: CancelSignal | undefined } = {}): Snapshot {
+    this.caller.parts.warnings.checkOptions('snapshot', options, knownOptions.signal);
     return new Snapshot(this.caller, options.signal);
   }
 
@@ -146,7 +157,9 @@ export class MaintenanceCalls {
     request: Request,
     policy: CallPolicy,
     options: MemberCallOptions,
+    known: KnownOptions = knownOptions.memberCall,
   ): Promise<Response> {
+    this.caller.parts.warnings.checkOptions(method.name, options, known);
     const { endpoint } = options;
     if (endpoint === undefined) return this.caller.call(method, request, policy, options);
     return this.atEndpoint(endpoint, (caller) => caller.call(method, request, policy, options));

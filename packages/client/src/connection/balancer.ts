@@ -1,3 +1,4 @@
+import { errorSymbolOf } from '@quorate/api';
 import type { Clock, Random, Timer } from '@quorate/base';
 import { nextBelow } from '@quorate/base';
 import type { ClientDeps } from './channel.ts';
@@ -15,6 +16,9 @@ export interface BalancerOptions extends SilenceOptions {
   /** Writes that wait for a silent server fail after this time, when another endpoint has replaced it. */
   readonly silentWritesMs: number;
 }
+
+/** The number of additional attempts that may be open while the first attempts of a round get no response. */
+const extraAttemptsMax = 8;
 
 /** A call that waits for a connection. */
 export interface Waiter {
@@ -40,6 +44,11 @@ export class Balancer {
   /** The connection that does not respond, until it does or another one replaces it. */
   private suspect: EndpointConnection | undefined;
   private readonly attempts = new Set<EndpointConnection>();
+  /** Those of the attempts that go to an endpoint which this round has tried before. */
+  private readonly extraAttempts = new Set<EndpointConnection>();
+  private usedSinceMs = 0;
+  /** The number of successive connections that the balancer has left although no endpoint was better. */
+  private reconnects = 0;
   /** Connections that get no new calls, until their last call has ended. */
   private readonly retired = new Set<EndpointConnection>();
   private readonly silenceTimers = new Set<Timer>();
@@ -48,7 +57,8 @@ export class Balancer {
   private untried: Endpoint[] = [];
   private nextTimer: Timer | undefined;
   private failedRounds = 0;
-  private wasConnected = false;
+  /** An endpoint has responded since the client was created. */
+  wasConnected = false;
   private isClosed = false;
 
   constructor(deps: ClientDeps, urls: readonly string[], options: BalancerOptions) {
@@ -60,7 +70,12 @@ export class Balancer {
     this.monitor = new SilenceMonitor(deps.clock, options, {
       onSilent: () => this.doubt(),
       onHeard: () => this.trust(),
-      onLeaderless: (connection, problem) => this.avoid(connection, problem),
+      onUnusable: (connection, problem) =>
+        this.avoid(
+          connection,
+          problem,
+          [...connection.movables].some(({ needsLeader }) => needsLeader),
+        ),
     });
   }
 
@@ -92,18 +107,33 @@ export class Balancer {
     this.monitor.start();
   }
 
-  /** The member behind the connection cannot serve now, for example because it has no leader. */
-  avoid(connection: EndpointConnection, problem: string): void {
+  /**
+   * The member behind the connection cannot serve now, for example because it has no leader.
+   * @param blocksCalls false if the active calls can succeed nevertheless
+   */
+  avoid(connection: EndpointConnection, problem: string, blocksCalls = true): void {
     const { endpoint } = connection;
     const nowMs = this.clock.nowMs();
     endpoint.problem = problem;
     endpoint.avoidUntilMs = nowMs + this.options.avoidMs;
-    // If all endpoints have the same problem, a change of the connection does not help.
-    if (connection !== this.used || !this.endpoints.some((other) => other.avoidUntilMs <= nowMs)) return;
+    if (connection !== this.used) return;
+    const hasBetter = this.endpoints.some((other) => other.avoidUntilMs <= nowMs);
+    if (!hasBetter && !(blocksCalls && this.admitReconnect(connection, problem))) return;
     this.used = undefined;
     connection.moveAll(problem);
     this.retire(connection);
     this.connect();
+  }
+
+  /** An endpoint may stand for several members, so a new connection can help. The pauses grow, because the whole cluster may be down. */
+  private admitReconnect(connection: EndpointConnection, problem: string): boolean {
+    const { retryMsMin, retryMsMax, keepaliveMs } = this.options;
+    const ageMs = this.clock.nowMs() - this.usedSinceMs;
+    if (ageMs < Math.min(retryMsMax, retryMsMin * 2 ** this.reconnects)) return false;
+    if (errorSymbolOf(problem) === 'ErrGRPCRequestTooManyRequests') return false;
+    if ([...connection.movables].some(({ isBoundToMember }) => isBoundToMember)) return false;
+    this.reconnects = ageMs > keepaliveMs ? 0 : this.reconnects + 1;
+    return true;
   }
 
   /** Replaces the endpoints. The connection stays if its endpoint does. */
@@ -157,15 +187,31 @@ export class Balancer {
     this.nextTimer = undefined;
     const endpoint = this.untried.shift();
     if (endpoint === undefined) return;
+    const next = this.untried.length > 0 ? () => this.tryNext() : () => this.tryExtra(0);
+    this.nextTimer = this.clock.setTimer(this.options.nextEndpointMs, next);
+    this.addAttempt(endpoint).channel.connect();
+  }
+
+  /** While an attempt gets no response, its endpoint may lead to another member, and the other endpoints may recover. */
+  private tryExtra(number: number): void {
+    const { endpoints, extraAttempts, options } = this;
+    const [oldest] = extraAttempts;
+    if (oldest !== undefined && extraAttempts.size >= extraAttemptsMax) this.onLost(oldest, 'timed out');
+    const delayMs = Math.min(options.retryMsMax, options.nextEndpointMs * Math.ceil((number + 1) / endpoints.length));
+    this.nextTimer = this.clock.setTimer(delayMs, () => this.tryExtra(number + 1));
+    const connection = this.addAttempt(endpoints[number % endpoints.length] as Endpoint);
+    extraAttempts.add(connection);
+    connection.channel.connect();
+  }
+
+  private addAttempt(endpoint: Endpoint): EndpointConnection {
     const channel = this.deps.openChannel(endpoint.url, {
       onReady: () => this.onReady(connection),
       onLost: (reason) => this.onLost(connection, reason),
     });
     const connection = new EndpointConnection(endpoint, channel);
     this.attempts.add(connection);
-    if (this.untried.length > 0)
-      this.nextTimer = this.clock.setTimer(this.options.nextEndpointMs, () => this.tryNext());
-    channel.connect();
+    return connection;
   }
 
   private onReady(connection: EndpointConnection): void {
@@ -197,6 +243,7 @@ export class Balancer {
     this.failedRounds = 0;
     this.wasConnected = true;
     this.used = connection;
+    this.usedSinceMs = this.clock.nowMs();
     this.monitor.watch(connection);
     const waiting = [...this.waiters];
     this.waiters.clear();
@@ -208,6 +255,7 @@ export class Balancer {
     this.nextTimer = undefined;
     this.untried = [];
     for (const attempt of this.attempts) attempt.channel.close();
+    this.extraAttempts.clear();
     this.attempts.clear();
   }
 
@@ -216,8 +264,9 @@ export class Balancer {
     connection.endpoint.problem = reason;
     if (this.attempts.delete(connection)) {
       connection.channel.close();
+      if (this.extraAttempts.delete(connection)) return;
       if (this.untried.length > 0) this.tryNext();
-      else if (this.attempts.size === 0) this.endRound();
+      else if (this.attempts.size === this.extraAttempts.size) this.endRound();
       return;
     }
     if (connection !== this.used && connection !== this.suspect) return;
@@ -231,6 +280,7 @@ export class Balancer {
 
   /** All endpoints have failed. */
   private endRound(): void {
+    this.endAttempts();
     const delayMs = Math.min(this.options.retryMsMax, this.options.retryMsMin * 2 ** this.failedRounds);
     this.failedRounds++;
     this.nextTimer = this.clock.setTimer(delayMs / 2 + nextBelow(this.random, Math.ceil(delayMs / 2)), () => {

@@ -196,3 +196,16 @@ test('an aborted signal ends a call with its reason', async () => {
   await assert.rejects(cluster.caller.send('/a', request, callPolicies.write, { signal: controller.signal }), reason);
   assert.equal(cluster.requests.length, 1);
 });
+
+test('a write waits for the watches before it until its timeout, and not for later ones', async () => {
+  const cluster = new FakeCluster(['a']);
+  const { beginnings } = cluster.caller.parts;
+  const onCreated = beginnings.add();
+  beginnings.add()();
+  assert.equal(await outcome(cluster, callPolicies.write, 3_000), 'UnavailableError');
+  assert.equal(cluster.requests.length, 0);
+  cluster.clock.setTimer(2_000, onCreated);
+  const written = outcome(cluster, callPolicies.write);
+  beginnings.add();
+  assert.equal(await written, 'ok');
+});

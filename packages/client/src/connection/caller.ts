@@ -1,6 +1,10 @@
 import type { Method } from '@quorate/api';
 import type { Clock, Random } from '@quorate/base';
+import { withCallerStack } from '../caller-stack.ts';
 import type { CancelSignal } from '../cancel-signal.ts';
+import { type KnownOptions, knownOptions } from '../known-options.ts';
+import type { Warnings } from '../warnings.ts';
+import type { Beginnings } from '../watch/beginnings.ts';
 import type { Balancer } from './balancer.ts';
 import { StreamCall, type StreamHandlers } from './stream-call.ts';
 import type { TokenSource } from './token-source.ts';
@@ -55,6 +59,8 @@ export interface CallerParts {
   readonly random: Random;
   readonly balancer: Balancer;
   readonly tokens: TokenSource;
+  readonly beginnings: Beginnings;
+  readonly warnings: Warnings;
   readonly defaultTimeoutMs: number;
 }
 
@@ -85,7 +91,23 @@ export class Caller {
     policy: CallPolicy,
     options?: RepeatableCallOptions,
   ): Promise<Response> {
-    return method.response.decode(await this.send(method.path, method.request.encode(request), policy, options));
+    try {
+      return method.response.decode(await this.send(method.path, method.request.encode(request), policy, options));
+    } catch (error) {
+      throw withCallerStack(error);
+    }
+  }
+
+  /** Does the same with options that come straight from the program. */
+  checkedCall<Request, Response>(
+    method: Method<Request, Response>,
+    request: Request,
+    policy: CallPolicy,
+    options: CallOptions | undefined,
+    known: KnownOptions = knownOptions.call,
+  ): Promise<Response> {
+    this.parts.warnings.checkOptions(method.name, options, known);
+    return this.call(method, request, policy, options);
   }
 
   /** Creates a stream, which `start` opens. */

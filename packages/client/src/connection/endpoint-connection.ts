@@ -11,6 +11,9 @@ export interface Endpoint {
 
 /** A call or stream that moves to another connection when this one stops responding. */
 export interface Movable {
+  readonly needsLeader: boolean;
+  /** A move ends it for good, although it works without a leader, as a snapshot does. */
+  readonly isBoundToMember?: boolean;
   move(problem: string): void;
 }
 

@@ -1,4 +1,5 @@
 import { type ErrorSymbol, errorSymbolOf, GrpcStatus } from '@quorate/api';
+import { EtcdError, UnavailableError, UnknownOutcomeError } from '../errors.ts';
 
 /**
  * What the status of a failed call tells about the request:
@@ -25,9 +26,24 @@ const rejectedToken: ReadonlySet<ErrorSymbol | undefined> = new Set<ErrorSymbol>
   'ErrGRPCUserEmpty',
 ]);
 
+/** The gRPC client reports REFUSED_STREAM with this text (RFC 9113 section 8.7). */
+const refusedStream = 'stream terminated by RST_STREAM with error code: 7';
+
+/** Tells whether the endpoint itself has failed, for example a proxy that responds with status 502 because its member is down. */
+export function isEndpointFailure(code: number, message: string): boolean {
+  const isBroken = code === GrpcStatus.Unavailable || code === GrpcStatus.Internal || code === GrpcStatus.Unknown;
+  return isBroken && errorSymbolOf(message) === undefined && failureOf(code, message) !== 'final';
+}
+
+/** Tells whether a call may succeed later. Errors of other classes come from the program's token function. */
+export function isOutage(error: unknown): boolean {
+  return error instanceof UnavailableError || error instanceof UnknownOutcomeError || !(error instanceof EtcdError);
+}
+
 export function failureOf(code: number, message: string): Failure {
   // The gRPC client begins the message so if it could not send the request.
   if (code === GrpcStatus.Unavailable && message.startsWith('connection error: ')) return 'notProcessed';
+  if (code === GrpcStatus.Unavailable && message === refusedStream) return 'notProcessed';
   const symbol = errorSymbolOf(message);
   if (notProcessed.has(symbol)) return 'notProcessed';
   if (rejectedToken.has(symbol)) return 'token';

@@ -1,7 +1,9 @@
 import { GrpcStatus, type Method } from '@quorate/api';
 import { copyBytes, Fifo } from '@quorate/base';
+import { withCallerStack } from '../caller-stack.ts';
 import { type CancelSignal, whenAborted } from '../cancel-signal.ts';
 import { ClosedError, errorOfStatus } from '../errors.ts';
+import { withJson } from '../with-json.ts';
 import type { Caller } from './caller.ts';
 import { failureOf } from './failure.ts';
 import type { StreamCall, StreamHandlers } from './stream-call.ts';
@@ -58,12 +60,13 @@ export async function* responseStream<Request, Response>(
   stream.start();
   try {
     for (;;) {
+      if (signal?.aborted) throw signal.reason;
       const bytes = responses.shift();
       if (bytes !== undefined) {
         if (responses.length < responsesMax / 2) stream.resume();
-        yield method.response.decode(bytes);
+        yield withJson(method.response.decode(bytes));
       } else if (end !== undefined) {
-        if (end.error !== undefined) throw end.error;
+        if (end.error !== undefined) throw withCallerStack(end.error);
         return;
       } else {
         await new Promise<void>((resolve) => {

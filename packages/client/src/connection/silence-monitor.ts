@@ -1,6 +1,7 @@
 import { errorSymbolOf, services } from '@quorate/api';
 import type { Clock, Timer } from '@quorate/base';
 import type { EndpointConnection } from './endpoint-connection.ts';
+import { isEndpointFailure } from './failure.ts';
 
 export interface SilenceOptions {
   /** A server that has sent nothing for this time, although calls wait for it, gets a probe. */
@@ -16,8 +17,8 @@ interface SilenceEvents {
   onSilent(): void;
   /** The silent server has sent something. */
   onHeard(): void;
-  /** The member responds, but cannot process requests. */
-  onLeaderless(connection: EndpointConnection, problem: string): void;
+  /** The endpoint responds, but cannot process requests. */
+  onUnusable(connection: EndpointConnection, problem: string): void;
 }
 
 /** All servers respond to this method, without authentication. It is no HTTP/2 PING, of which etcd accepts one in five seconds. */
@@ -95,9 +96,10 @@ export class SilenceMonitor {
   private probe(connection: EndpointConnection, nowMs: number): void {
     this.probeSentMs = nowMs;
     const options = { timeoutMs: this.options.keepaliveMs * 2, metadata: requireLeader };
-    connection.channel.unaryCallback(probePath, emptyRequest, options, (_code, message) => {
+    connection.channel.unaryCallback(probePath, emptyRequest, options, (code, message) => {
       // Any other response shows that the server works, also an error. The connection notes when it has received data.
-      if (errorSymbolOf(message) === 'ErrGRPCNoLeader') this.events.onLeaderless(connection, message);
+      if (errorSymbolOf(message) === 'ErrGRPCNoLeader' || isEndpointFailure(code, message))
+        this.events.onUnusable(connection, message);
     });
   }
 }

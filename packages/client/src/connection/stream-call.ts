@@ -1,9 +1,10 @@
 import { GrpcStatus } from '@quorate/api';
 import type { ClientStream, RequestMetadata } from '@quorate/transport';
+import { EtcdError } from '../errors.ts';
 import type { Waiter } from './balancer.ts';
 import type { CallerParts } from './caller.ts';
 import type { EndpointConnection, Movable } from './endpoint-connection.ts';
-import { failureOf } from './failure.ts';
+import { failureOf, isEndpointFailure } from './failure.ts';
 
 export interface StreamHandlers {
   /** Only a member with a leader opens the stream, and it ends the stream when it has none for a while. */
@@ -33,6 +34,14 @@ export class StreamCall implements Waiter, Movable {
     this.handlers = handlers;
   }
 
+  get needsLeader(): boolean {
+    return this.handlers.needsLeader;
+  }
+
+  get isBoundToMember(): boolean {
+    return !this.handlers.needsLeader;
+  }
+
   /** Opens the stream when there is a connection. Callbacks may run before this returns. */
   start(): void {
     const { balancer, tokens } = this.parts;
@@ -51,7 +60,10 @@ export class StreamCall implements Waiter, Movable {
       () => {
         if (!this.isEnded) this.start();
       },
-      (error: { code?: number; message: string }) => this.end(error.code ?? GrpcStatus.Unknown, error.message),
+      (error: unknown) => {
+        if (error instanceof EtcdError) this.end(error.code, error.message);
+        else this.end(GrpcStatus.Unavailable, `the client cannot get a token: ${error}`);
+      },
     );
   }
 
@@ -63,9 +75,11 @@ export class StreamCall implements Waiter, Movable {
       if (!this.isEnded) this.handlers.onMessage(message);
     });
     stream.onEnd(({ code, message }) => {
+      connection.movables.delete(this);
       const failure = failureOf(code, message);
       if (failure === 'token') this.rejectToken();
-      else if (failure === 'notProcessed') this.parts.balancer.avoid(connection, message);
+      else if (failure === 'notProcessed' || isEndpointFailure(code, message))
+        this.parts.balancer.avoid(connection, message);
       this.end(code, message);
     });
     this.parts.balancer.onCallStarted();

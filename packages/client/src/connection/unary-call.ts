@@ -6,7 +6,7 @@ import { ClosedError, EtcdError, errorOfStatus, UnavailableError, UnknownOutcome
 import type { Waiter } from './balancer.ts';
 import type { CallerParts, CallPolicy, RepeatableCallOptions } from './caller.ts';
 import type { EndpointConnection, Movable } from './endpoint-connection.ts';
-import { failureOf } from './failure.ts';
+import { failureOf, isEndpointFailure } from './failure.ts';
 
 export interface UnaryRequest {
   readonly path: string;
@@ -18,7 +18,7 @@ export interface UnaryRequest {
 /** The pause before the next attempt, when all endpoints have had one. It doubles up to the maximum. */
 const retryMsMin = 20;
 const retryMsMax = 500;
-/** A call fails if the servers reject this number of new tokens. */
+/** A call fails if the servers reject this number of new tokens, or if the token function fails so often. */
 const tokensMax = 3;
 
 /** What a call waits for. */
@@ -36,6 +36,8 @@ export class UnaryCall implements Waiter, Movable {
   private readonly resolve: (response: Uint8Array) => void;
   private readonly reject: (error: unknown) => void;
   private readonly timeoutMs: number;
+  /** The number of watches that the program has begun before this write; 0 for other calls. */
+  private readonly earlierWatches: number;
   private deadlineMs = 0;
   private attempt: Attempt = noAttempt;
   private attempts = 0;
@@ -58,8 +60,13 @@ export class UnaryCall implements Waiter, Movable {
     this.request = request;
     this.resolve = resolve;
     this.reject = reject;
-    this.timeoutMs = request.options.timeoutMs ?? parts.defaultTimeoutMs;
+    this.timeoutMs = Number(request.options.timeoutMs ?? parts.defaultTimeoutMs);
+    this.earlierWatches = request.policy.isWrite && request.policy.needsLeader ? parts.beginnings.count : 0;
     this.repeatMs = request.policy.repeatMs;
+  }
+
+  get needsLeader(): boolean {
+    return this.request.policy.needsLeader;
   }
 
   start(): void {
@@ -72,7 +79,7 @@ export class UnaryCall implements Waiter, Movable {
 
   /** @param remainingMs the time until the deadline */
   private tryAgain(remainingMs: number): void {
-    const { balancer, tokens } = this.parts;
+    const { balancer, tokens, beginnings } = this.parts;
     const { current } = balancer;
     if (current === undefined) {
       this.wait(balancer.wait(this), remainingMs);
@@ -80,6 +87,7 @@ export class UnaryCall implements Waiter, Movable {
     }
     const metadata = tokens.current(this.request.policy.needsLeader);
     if (metadata === undefined) this.waitForToken(remainingMs);
+    else if (beginnings.isPending(this.earlierWatches)) this.waitForWatches(remainingMs);
     else this.send(current, metadata, remainingMs);
   }
 
@@ -118,6 +126,11 @@ export class UnaryCall implements Waiter, Movable {
     this.failWith(new ClosedError());
   }
 
+  private waitForWatches(remainingMs: number): void {
+    const stop = this.parts.beginnings.wait(this.earlierWatches, () => this.resume());
+    this.wait(stop, remainingMs);
+  }
+
   private waitForToken(remainingMs: number): void {
     let isStopped = false;
     this.wait(() => {
@@ -128,7 +141,11 @@ export class UnaryCall implements Waiter, Movable {
         if (!isStopped) this.resume();
       },
       (error: unknown) => {
-        if (!isStopped) this.failWith(error);
+        if (isStopped) return;
+        this.stopWaiting();
+        this.lastProblem = `the client cannot get a token: ${error}`;
+        if (error instanceof EtcdError || ++this.rejectedTokens >= tokensMax) this.failWith(error);
+        else this.pause(retryMsMin * 2 ** this.rejectedTokens);
       },
     );
   }
@@ -192,6 +209,7 @@ export class UnaryCall implements Waiter, Movable {
       if (this.isAccepted(errorSymbolOf(message))) this.failWith(errorOfStatus(code, message));
       else this.pause(this.retryMs());
     } else {
+      if (isEndpointFailure(code, message)) balancer.avoid(connection, message);
       this.noteLoss();
       if (clock.nowMs() >= this.deadlineMs) this.expire();
       else if (this.request.policy.isRepeatable) this.pause(this.retryMs());
@@ -231,8 +249,9 @@ export class UnaryCall implements Waiter, Movable {
   }
 
   private expire(): void {
+    const cause = this.parts.beginnings.isPending(this.earlierWatches) ? 'an earlier watch is not created yet: ' : '';
     const problem = this.lastProblem === '' ? this.parts.balancer.describeProblems() : this.lastProblem;
-    this.failWith(new UnavailableError(`the call was not completed within ${this.timeoutMs} ms: ${problem}`));
+    this.failWith(new UnavailableError(`the call was not completed within ${this.timeoutMs} ms: ${cause}${problem}`));
   }
 
   /** Reports an error of the last attempt. */

@@ -1,5 +1,6 @@
 import { decodeUtf8 } from '@quorate/api';
 import { copyBytes, utf8ToBytes } from '@quorate/base';
+import { isThenable } from '../arguments.ts';
 import { InvalidValueError } from '../errors.ts';
 
 /** Converts between stored bytes and the values that a program uses. Both methods throw if a value is invalid. */
@@ -26,7 +27,8 @@ export const text: ValueCodec<string> = {
 /** Values are bytes. */
 export const bytes: ValueCodec<Uint8Array> = {
   encode(value) {
-    if (ArrayBuffer.isView(value)) return value;
+    if (ArrayBuffer.isView(value))
+      return value.BYTES_PER_ELEMENT === 1 ? value : new Uint8Array(value.buffer, value.byteOffset, value.byteLength);
     throw new InvalidValueError('the value is not a Uint8Array');
   },
   decode: (value) => copyBytes(value),
@@ -66,6 +68,7 @@ export function json<Value = unknown>(schema?: StandardSchema<Value>): ValueCode
   };
   return {
     encode(value) {
+      if (isThenable(value)) throw new InvalidValueError('the value is a promise; await it');
       const source = JSON.stringify(value) as string | undefined;
       if (source === undefined) throw new InvalidValueError('the value has no form in JSON');
       if (schema !== undefined) parse(source);
@@ -86,7 +89,7 @@ export function json<Value = unknown>(schema?: StandardSchema<Value>): ValueCode
 
 function validate<Value>(schema: StandardSchema<Value>, value: unknown): Value {
   const result = schema['~standard'].validate(value);
-  if (result instanceof Promise) throw new TypeError('the schema is asynchronous; only synchronous ones can be used');
+  if (isThenable(result)) throw new TypeError('the schema is asynchronous; only synchronous ones can be used');
   if (result.issues === undefined) return result.value;
   const problems = result.issues.map(({ message, path = [] }) => {
     const names = path.map((part) => String(typeof part === 'object' ? part.key : part));

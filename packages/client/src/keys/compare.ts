@@ -1,11 +1,13 @@
 import { etcdserverpb, type KeyRange } from '@quorate/api';
+import { leaseIdOf } from '../arguments.ts';
+import { InvalidRequestError } from '../errors.ts';
 import type { ValueCodec } from './codecs.ts';
 import type { KeySelector, Namespace } from './namespace.ts';
 
 const { Compare, CompareResult, CompareTarget } = etcdserverpb;
 
-/** Compares a field of a key with an operand. */
-export type Operator = '=' | '!=' | '<' | '>';
+/** Compares a field of a key with an operand. `<=` and `>=` apply to versions and revisions only. */
+export type Operator = '=' | '!=' | '<' | '>' | '<=' | '>=';
 
 type NumberField = 'version' | 'createRevision' | 'modRevision';
 
@@ -16,11 +18,15 @@ export type Condition<Value = string> = { readonly selector: KeySelector; readon
   | { readonly field: 'lease'; readonly operand: bigint }
 );
 
-const results: Readonly<Record<Operator, number>> = {
+const results: Readonly<Record<string, number>> = {
   '=': CompareResult.EQUAL,
   '!=': CompareResult.NOT_EQUAL,
   '<': CompareResult.LESS,
   '>': CompareResult.GREATER,
+  // Programs without types also use the operators of JavaScript.
+  '==': CompareResult.EQUAL,
+  '===': CompareResult.EQUAL,
+  '!==': CompareResult.NOT_EQUAL,
 };
 
 const numberCondition =
@@ -50,13 +56,42 @@ export const compare = {
   }),
 } as const;
 
-export function compareRequest<Value>(
+/** The condition of a lock has finished comparisons under this symbol, so that it means the same keys in every namespace. */
+export const fixedComparisons: unique symbol = Symbol.for('quorate.fixedComparisons');
+
+/** Returns the comparisons of a transaction. @throws InvalidRequestError */
+export function compareRequests<Value>(
+  namespace: Namespace,
+  codec: ValueCodec<Value>,
+  conditions: readonly (Condition<Value> & { readonly [fixedComparisons]?: readonly etcdserverpb.Compare[] })[],
+): etcdserverpb.Compare[] {
+  const requests: etcdserverpb.Compare[] = [];
+  for (const condition of conditions) {
+    const fixed = condition[fixedComparisons];
+    if (fixed === undefined) requests.push(compareRequest(namespace, codec, withoutInclusiveBound(condition)));
+    else requests.push(...fixed);
+  }
+  return requests;
+}
+
+/** etcd has neither `<=` nor `>=`, but its numbers are integers. */
+function withoutInclusiveBound<Value>(condition: Condition<Value>): Condition<Value> {
+  if (condition.field === 'value' || condition.field === 'lease') return condition;
+  const { operator, operand = 0 } = condition;
+  if (operator === '<=') return { ...condition, operator: '<', operand: Number(operand) + 1 };
+  return operator === '>=' ? { ...condition, operator: '>', operand: Number(operand) - 1 } : condition;
+}
+
+function compareRequest<Value>(
   namespace: Namespace,
   codec: ValueCodec<Value>,
   condition: Condition<Value>,
 ): etcdserverpb.Compare {
   const range: KeyRange = namespace.rangeOf(condition.selector);
-  const common = { ...range, result: results[condition.operator] };
+  const { field, operator } = condition;
+  const result = results[operator];
+  if (result === undefined) throw new InvalidRequestError(`the field ${field} has no operator ${operator}`);
+  const common = { ...range, result };
   switch (condition.field) {
     case 'value':
       return Compare.create({ ...common, target: CompareTarget.VALUE, value: codec.encode(condition.operand) });
@@ -67,8 +102,9 @@ export function compareRequest<Value>(
     case 'modRevision':
       return Compare.create({ ...common, target: CompareTarget.MOD, modRevision: condition.operand });
     case 'lease':
-      return Compare.create({ ...common, target: CompareTarget.LEASE, lease: condition.operand });
+      return Compare.create({ ...common, target: CompareTarget.LEASE, lease: leaseIdOf(condition.operand ?? 0n) });
     default:
-      return condition satisfies never;
+      condition satisfies never;
+      throw new InvalidRequestError(`a key has no field ${field}`);
   }
 }

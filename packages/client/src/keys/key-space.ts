@@ -1,11 +1,13 @@
 import { services } from '@quorate/api';
-import { emptyBytes } from '@quorate/base';
+import { emptyBytes, nextBelow } from '@quorate/base';
+import { withCallerStack } from '../caller-stack.ts';
 import type { ClientParts } from '../client-parts.ts';
 import { type CallOptions, callPolicies } from '../connection/caller.ts';
 import { ConflictError, LeaseLostError, LockTimeoutError, UnknownOutcomeError } from '../errors.ts';
+import { knownOptions } from '../known-options.ts';
 import { Election, type Leadership } from '../locks/election.ts';
 import { Lock } from '../locks/lock.ts';
-import { OwnerQueue, type QueueOptions } from '../locks/owner-queue.ts';
+import { type LockOptions, OwnerQueue, type QueueOptions } from '../locks/owner-queue.ts';
 import { Mirror, type MirrorOptions } from '../mirror/mirror.ts';
 import type { KeyEvent } from '../watch/key-event.ts';
 import { type ResetEvent, type SnapshotWatchOptions, Watch, type WatchOptions } from '../watch/watch.ts';
@@ -24,6 +26,7 @@ import {
   rangeRequest,
   readDelete,
   readPut,
+  rejectIfRevision,
 } from './operations.ts';
 import { type RangeOptions, RangeQuery, type ReadOptions, setReadOptions } from './range-query.ts';
 import { op, Transaction } from './transaction.ts';
@@ -32,14 +35,16 @@ const { Range, Put, DeleteRange } = services.KV.methods;
 
 /** The options of `put`. */
 export interface PutOptions extends CallOptions, PutSettings {
-  /** The key expires after this time, unless it is put again. The shortest time is one second or more, depending on the cluster. */
-  readonly ttlSeconds?: number | undefined;
   /**
    * Writes only if the key's last change has this revision; 0 means that the key must not exist. The client may then send the put again
    * after a lost response, because the cluster executes it at most once.
    */
   readonly ifRevision?: number | undefined;
 }
+
+const noOptions: PutOptions = {};
+/** The longest pause of `update` after a conflict. */
+const conflictPauseMsMax = 100;
 
 /** Reads and writes keys that have a common prefix, which may be empty, and values of one type. */
 export class KeySpace<Value = string> {
@@ -69,6 +74,8 @@ export class KeySpace<Value = string> {
 
   /** Reads a key. @returns undefined if it does not exist */
   async get(key: Key, options: ReadOptions = {}): Promise<KeyValue<Value> | undefined> {
+    this.parts.warnings.checkOptions('get', options, knownOptions.read);
+    if (!isKey(key)) this.parts.warnings.once('get reads one key; use range for a selector');
     const request = rangeRequest(this.reader.namespace, key, noFilters);
     const policy = setReadOptions(request, options);
     const { kvs } = await this.parts.caller.call(Range, request, policy, options);
@@ -80,6 +87,8 @@ export class KeySpace<Value = string> {
   range(selector: KeySelector, options: RangeOptions & { readonly keysOnly: true }): RangeQuery<undefined>;
   range(selector: KeySelector, options?: RangeOptions): RangeQuery<Value>;
   range(selector: KeySelector, options: RangeOptions = {}): RangeQuery<Value> | RangeQuery<undefined> {
+    this.parts.warnings.checkSelector(selector);
+    this.parts.warnings.checkOptions('range', options, knownOptions.range);
     const { caller } = this.parts;
     return options.keysOnly
       ? new RangeQuery(caller, this.reader.withoutValues(), selector, options)
@@ -88,6 +97,8 @@ export class KeySpace<Value = string> {
 
   /** Counts keys without reading them. */
   async count(selector: KeySelector, options: ReadOptions = {}): Promise<number> {
+    this.parts.warnings.checkSelector(selector);
+    this.parts.warnings.checkOptions('count', options, knownOptions.read);
     const request = rangeRequest(this.reader.namespace, selector, noFilters);
     request.countOnly = true;
     const policy = setReadOptions(request, options);
@@ -95,28 +106,70 @@ export class KeySpace<Value = string> {
   }
 
   /** Writes a key. */
-  async put(key: Key, value: Value, options: PutOptions = {}): Promise<PutResult<Value>> {
-    const { ttlSeconds, ifRevision } = options;
-    const lease = ttlSeconds === undefined ? options.lease : await this.parts.leases.grantOnce(ttlSeconds, options);
+  async put(key: Key, value: Value, options: PutOptions = noOptions): Promise<PutResult<Value>> {
+    if (options !== noOptions) this.checkPut(options);
+    const { ttlSeconds, ifRevision, timeoutMs, signal } = options;
+    const lease =
+      ttlSeconds === undefined ? options.lease : await this.parts.leases.grantOnce(ttlSeconds, { timeoutMs, signal });
     const settings = lease === options.lease ? options : { ...options, lease };
-    if (ifRevision !== undefined) return this.putIf(key, value, ifRevision, settings);
-    const { pending } = this.parts.beginnings;
-    if (pending !== undefined) await pending;
+    if (ifRevision !== undefined) return await this.putIf(key, value, ifRevision, settings);
     const request = putRequest(this.reader, key, value, settings);
     const response = await this.parts.caller.call(Put, request, callPolicies.write, options);
     return readPut(this.reader, response);
   }
 
+  private checkPut(options: PutOptions): void {
+    const { warnings } = this.parts;
+    warnings.checkOptions('put', options, knownOptions.put);
+    if (options.ifRevision === undefined && Object.hasOwn(options, 'ifRevision')) {
+      warnings.once('put writes unconditionally if ifRevision is undefined; pass 0 for a missing key, or use update');
+    }
+    if (options.ttlSeconds !== undefined && options.lease !== undefined)
+      warnings.once('put ignores the option lease beside ttlSeconds');
+  }
+
+  /**
+   * Reads a key and writes what `change` returns for its value, which is undefined for a missing key. If another client writes the key in
+   * between, `change` runs again. The key keeps its lease unless the options say otherwise.
+   * @throws ConflictError if the conflicts last until the timeout
+   */
+  async update(
+    key: Key,
+    change: (value: Value | undefined) => Value | PromiseLike<Value>,
+    options: CallOptions & PutSettings = {},
+  ): Promise<PutResult<Value> & { readonly value: Value }> {
+    const { clock, random, defaultTimeoutMs, warnings } = this.parts.caller.parts;
+    rejectIfRevision('update', options);
+    warnings.checkOptions('update', options, knownOptions.update);
+    const { timeoutMs = defaultTimeoutMs, signal, ttlSeconds, previous, keepLease = true } = options;
+    const call = { timeoutMs, signal };
+    const endMs = clock.nowMs() + Number(timeoutMs);
+    const given = ttlSeconds === undefined ? options.lease : await this.parts.leases.grantOnce(ttlSeconds, call);
+    for (let conflicts = 1; ; conflicts++) {
+      const current = await this.get(key, call);
+      const value = await change(current?.value);
+      const lease = given ?? (keepLease ? current?.lease : undefined);
+      try {
+        return { ...(await this.putIf(key, value, current?.modRevision ?? 0, { ...call, lease, previous })), value };
+      } catch (error) {
+        if (!(error instanceof ConflictError) || clock.nowMs() >= endMs) throw error;
+      }
+      const pauseMs = nextBelow(random, Math.min(conflictPauseMsMax, 2 ** conflicts));
+      await new Promise<void>((resolve) => clock.setTimer(pauseMs, resolve));
+    }
+  }
+
   private async putIf(key: Key, value: Value, revision: number, options: PutOptions): Promise<PutResult<Value>> {
+    const { lease, keepLease, previous, timeoutMs, signal } = options;
     let isRepeated = false;
     const onRepeat = () => {
       isRepeated = true;
     };
     const result = await this.transaction()
       .if(compare.modRevision(key, '=', revision))
-      .do(op.put(key, value, options))
+      .do(op.put(key, value, { lease, keepLease, previous }))
       .else(op.range(key, { keysOnly: true }))
-      .commit({ ...options, idempotent: true, onRepeat });
+      .commit({ timeoutMs, signal, idempotent: true, onRepeat });
     if (result.succeeded) return result.results[0];
     const actual = result.results[0].entries[0]?.modRevision ?? 0;
     // Either the first attempt has changed the key, or another client has.
@@ -126,8 +179,8 @@ export class KeySpace<Value = string> {
 
   /** Deletes a key or a range of keys. */
   async delete(selector: KeySelector, options: CallOptions & DeleteSettings = {}): Promise<DeleteResult<Value>> {
-    const { pending } = this.parts.beginnings;
-    if (pending !== undefined) await pending;
+    this.parts.warnings.checkSelector(selector);
+    this.parts.warnings.checkOptions('delete', options, knownOptions.delete);
     const request = deleteRequest(this.reader.namespace, selector, options);
     const response = await this.parts.caller.call(DeleteRange, request, callPolicies.write, options);
     return readDelete(this.reader, response);
@@ -151,6 +204,12 @@ export class KeySpace<Value = string> {
     selector: KeySelector,
     options: WatchOptions | SnapshotWatchOptions = {},
   ): Watch<KeyEvent<Value>> | Watch<KeyEvent<Value> | ResetEvent> {
+    this.parts.warnings.checkSelector(selector);
+    this.parts.warnings.checkOptions(
+      'watch',
+      options,
+      (options as SnapshotWatchOptions).snapshot ? knownOptions.snapshotWatch : knownOptions.watch,
+    );
     return new Watch(this.parts, this.reader, selector, options);
   }
 
@@ -163,21 +222,28 @@ export class KeySpace<Value = string> {
    * ```
    */
   async mirror(prefix: KeySelector, options: MirrorOptions = {}): Promise<Mirror<Value>> {
+    this.parts.warnings.checkSelector(prefix);
+    this.parts.warnings.checkOptions('mirror', options, knownOptions.signal);
     // A copy of a single key would be of little use.
     const selector = isKey(prefix) ? { prefix } : prefix;
     const mirror = new Mirror(this.parts, this.reader, selector, options);
-    await mirror.ready;
+    try {
+      await mirror.ready;
+    } catch (error) {
+      throw withCallerStack(error);
+    }
     return mirror;
   }
 
   /** Waits for a lock. Release it, or declare it with `await using`. @throws LockTimeoutError after `waitMs` */
-  async lock(name: string, options: QueueOptions = {}): Promise<Lock> {
+  async lock(name: string, options: LockOptions = {}): Promise<Lock> {
+    this.parts.warnings.checkOptions('lock', options, knownOptions.lock);
     const queue = new OwnerQueue(this.parts, this.reader.namespace, name);
-    return new Lock(await queue.enter(emptyBytes, options));
+    return new Lock(await queue.enter(emptyBytes, options, Boolean(options.etcd3)));
   }
 
   /** Takes a lock if nobody has it. @returns undefined if another client has it */
-  async tryLock(name: string, options: Omit<QueueOptions, 'waitMs'> = {}): Promise<Lock | undefined> {
+  async tryLock(name: string, options: Omit<LockOptions, 'waitMs'> = {}): Promise<Lock | undefined> {
     try {
       return await this.lock(name, { ...options, waitMs: 0 });
     } catch (error) {
@@ -197,7 +263,7 @@ export class KeySpace<Value = string> {
   async withLock<Result>(
     name: string,
     task: (lock: Lock) => Promise<Result> | Result,
-    options: QueueOptions = {},
+    options: LockOptions = {},
   ): Promise<Result> {
     const lock = await this.lock(name, options);
     try {

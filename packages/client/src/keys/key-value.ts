@@ -1,5 +1,6 @@
 import type { mvccpb } from '@quorate/api';
 import { emptyBytes } from '@quorate/base';
+import { withJson } from '../with-json.ts';
 import type { ValueCodec } from './codecs.ts';
 import type { KeyName, Namespace } from './namespace.ts';
 
@@ -45,7 +46,7 @@ export class KeyValueReader<Value> {
     } catch (error) {
       // One invalid value must not prevent the program from reading the others.
       const invalid = { key, createRevision, modRevision, version, lease, ...(keyBytes && { keyBytes }) };
-      return Object.defineProperty(invalid as unknown as KeyValue<Value>, 'value', {
+      return Object.defineProperty(withJson(invalid) as unknown as KeyValue<Value>, 'value', {
         enumerable: true,
         get() {
           throw error;
@@ -53,6 +54,6 @@ export class KeyValueReader<Value> {
       });
     }
     const result = { key, value, createRevision, modRevision, version, lease };
-    return keyBytes === undefined ? result : { ...result, keyBytes };
+    return withJson(keyBytes === undefined ? result : { ...result, keyBytes });
   }
 }

@@ -59,7 +59,7 @@ export class Namespace {
 
   /** @throws InvalidRequestError for an empty key or an empty interval */
   rangeOf(selector: KeySelector): KeyRange {
-    if (typeof selector !== 'object' || isKey(selector)) {
+    if (typeof selector !== 'object' || selector === null || isKey(selector)) {
       return { key: this.keyOf(selector), rangeEnd: emptyBytes };
     }
     if ('prefix' in selector) {

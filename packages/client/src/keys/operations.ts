@@ -1,5 +1,7 @@
 import { etcdserverpb } from '@quorate/api';
 import { assert } from '@quorate/base';
+import { choose, leaseIdOf } from '../arguments.ts';
+import { InvalidRequestError } from '../errors.ts';
 import type { ValueCodec } from './codecs.ts';
 import type { KeyValue, KeyValueReader } from './key-value.ts';
 import type { Key, KeySelector, Namespace } from './namespace.ts';
@@ -13,7 +15,7 @@ export interface RangeFilters {
   /** The default is by key. */
   readonly sortBy?: 'key' | 'version' | 'createRevision' | 'modRevision' | 'value' | undefined;
   readonly order?: 'ascending' | 'descending' | undefined;
-  /** The maximum number of keys. */
+  /** The maximum number of keys; 0 means no limit. */
   readonly limit?: number | undefined;
   /** These limits are inclusive. */
   readonly minModRevision?: number | undefined;
@@ -24,6 +26,8 @@ export interface RangeFilters {
 
 /** The settings of a put, also in a transaction. */
 export interface PutSettings {
+  /** The key expires after this time, unless it is put again. The shortest time is one second or more, depending on the cluster. */
+  readonly ttlSeconds?: number | undefined;
   /** The key expires with this lease. Without it, the key does not expire. */
   readonly lease?: bigint | { readonly id: bigint } | undefined;
   /** The key keeps the lease that it has. */
@@ -71,6 +75,17 @@ const sortTargets = {
   value: SortTarget.VALUE,
 } as const;
 
+/** Also understands the short forms of other libraries, such as `desc`. */
+export function isDescending({ order }: RangeFilters): boolean {
+  return /^desc/i.test(order ?? '');
+}
+
+/** A write that ignored its condition would destroy data, so a warning is not enough. @throws InvalidRequestError */
+export function rejectIfRevision(call: string, settings: object): void {
+  if ((settings as { ifRevision?: unknown }).ifRevision === undefined) return;
+  throw new InvalidRequestError(`${call} has no option ifRevision; use a transaction with compare.modRevision`);
+}
+
 export function rangeRequest(
   namespace: Namespace,
   selector: KeySelector,
@@ -86,8 +101,8 @@ export function rangeRequest(
   request.keysOnly = filters.keysOnly === true;
   request.limit = filters.limit ?? 0;
   if (sortBy !== undefined || order !== undefined) {
-    request.sortTarget = sortTargets[sortBy ?? 'key'];
-    request.sortOrder = order === 'descending' ? SortOrder.DESCEND : SortOrder.ASCEND;
+    request.sortTarget = choose('sortBy', sortBy ?? 'key', sortTargets);
+    request.sortOrder = isDescending(filters) ? SortOrder.DESCEND : SortOrder.ASCEND;
   }
   request.minModRevision = filters.minModRevision ?? 0;
   request.maxModRevision = filters.maxModRevision ?? 0;
@@ -105,7 +120,7 @@ export function putRequest<Value>(
   const request = PutRequest.create();
   request.key = namespace.keyOf(key);
   request.value = codec.encode(value);
-  request.lease = typeof lease === 'bigint' ? lease : lease.id;
+  request.lease = typeof lease === 'bigint' ? lease : leaseIdOf(lease);
   request.ignoreLease = keepLease === true;
   request.prevKv = previous === true;
   return request;
@@ -114,9 +129,10 @@ export function putRequest<Value>(
 export function deleteRequest(
   namespace: Namespace,
   selector: KeySelector,
-  { previous }: DeleteSettings,
+  settings: DeleteSettings,
 ): etcdserverpb.DeleteRangeRequest {
-  return DeleteRangeRequest.create({ ...namespace.rangeOf(selector), prevKv: previous });
+  rejectIfRevision('delete', settings);
+  return DeleteRangeRequest.create({ ...namespace.rangeOf(selector), prevKv: settings.previous });
 }
 
 /** Every response has a header. */

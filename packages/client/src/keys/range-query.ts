@@ -1,9 +1,11 @@
 import { type etcdserverpb, type KeyRange, services } from '@quorate/api';
 import { concatBytes } from '@quorate/base';
+import { withCallerStack } from '../caller-stack.ts';
 import { type Caller, type CallOptions, type CallPolicy, callPolicies } from '../connection/caller.ts';
+import { CompactedError } from '../errors.ts';
 import type { KeyValue, KeyValueReader } from './key-value.ts';
 import type { KeySelector } from './namespace.ts';
-import { type RangeFilters, rangeRequest, revisionOf } from './operations.ts';
+import { isDescending, type RangeFilters, rangeRequest, revisionOf } from './operations.ts';
 
 const { Range } = services.KV.methods;
 
@@ -29,7 +31,11 @@ export function setReadOptions(request: etcdserverpb.RangeRequest, options: Read
 }
 
 /** The first page has this number of keys. The size of its values determines that of the next ones. */
-const firstPageKeys = 500;
+const firstPageKeys = 10;
+/** A few small values say little about the later ones, so a page has at most this multiple of the keys before. */
+const pageGrowthMax = 16;
+/** `toArray` reads a range up to this number of times if compactions interrupt it. */
+const readsMax = 3;
 const pageKeysMax = 10_000;
 const pageBytes = 1024 * 1024;
 const zeroByte = Uint8Array.of(0);
@@ -47,7 +53,7 @@ export class RangeQuery<Value> implements AsyncIterable<KeyValue<Value>> {
     this.reader = reader;
     this.selector = selector;
     this.options = options;
-    this.readRevision = options.revision ?? 0;
+    this.readRevision = Math.max(0, Number(options.revision) || 0);
   }
 
   /** The revision at which the keys are read. It is known after the first key. A watch from the next revision misses nothing. */
@@ -57,23 +63,46 @@ export class RangeQuery<Value> implements AsyncIterable<KeyValue<Value>> {
 
   /** Reads all keys. */
   async toArray(): Promise<KeyValue<Value>[]> {
-    const entries: KeyValue<Value>[] = [];
-    for await (const page of this.pages()) for (const entry of page) entries.push(entry);
-    return entries;
+    const isPinned = this.readRevision > 0;
+    for (let reads = 1; ; reads++) {
+      try {
+        const entries: KeyValue<Value>[] = [];
+        for await (const page of this.pages()) for (const entry of page) entries.push(entry);
+        return entries;
+      } catch (error) {
+        if (isPinned || reads === readsMax || !(error instanceof CompactedError)) throw withCallerStack(error);
+        this.readRevision = 0;
+      }
+    }
   }
 
   async *[Symbol.asyncIterator](): AsyncIterator<KeyValue<Value>> {
-    for await (const page of this.pages()) yield* page;
+    const { signal } = this.options;
+    for await (const page of this.pages()) {
+      for (const entry of page) {
+        if (signal?.aborted) throw signal.reason;
+        yield entry;
+      }
+    }
   }
 
   /** Reads the keys in pages, each of which one response contains. */
   async *pages(): AsyncGenerator<readonly KeyValue<Value>[], void, undefined> {
+    try {
+      for await (const { kvs } of this.responses()) yield kvs.map((kv) => this.reader.read(kv));
+    } catch (error) {
+      throw withCallerStack(error);
+    }
+  }
+
+  /** @internal */
+  async *responses(): AsyncGenerator<etcdserverpb.RangeResponse, void, undefined> {
     const { selector, options, reader, caller } = this;
     const request = rangeRequest(reader.namespace, selector, options);
     const policy = setReadOptions(request, options);
     request.revision = this.readRevision;
     const isPaged = request.rangeEnd.length > 0 && isSortedByKey(options) && !hasRevisionFilter(options);
-    let remaining = options.limit || Number.POSITIVE_INFINITY;
+    let remaining = request.limit > 0 ? Number(request.limit) : Number.POSITIVE_INFINITY;
     let pageKeys = options.pageSize ?? firstPageKeys;
     for (;;) {
       if (isPaged) request.limit = Math.min(remaining, pageKeys);
@@ -81,7 +110,7 @@ export class RangeQuery<Value> implements AsyncIterable<KeyValue<Value>> {
       const response = Range.response.decode(bytes);
       const { kvs, more } = response;
       if (this.readRevision === 0) this.readRevision = revisionOf(response);
-      yield kvs.map((kv) => reader.read(kv));
+      yield response;
       const last = kvs.at(-1);
       remaining -= kvs.length;
       if (!isPaged || !more || last === undefined || remaining <= 0) return;
@@ -94,12 +123,12 @@ export class RangeQuery<Value> implements AsyncIterable<KeyValue<Value>> {
 }
 
 function nextPageKeys(keys: number, bytes: number): number {
-  return Math.max(1, Math.min(pageKeysMax, Math.floor((keys * pageBytes) / bytes)));
+  return Math.max(1, Math.min(pageKeysMax, keys * pageGrowthMax, Math.floor((keys * pageBytes) / bytes)));
 }
 
 /** The next page begins after the last key, so the keys must be in this order. */
 function isSortedByKey({ sortBy, order }: RangeOptions): boolean {
-  return (sortBy === undefined || sortBy === 'key') && order !== 'descending';
+  return (sortBy === undefined || sortBy === 'key') && !isDescending({ order });
 }
 
 /** With these filters a server reads the whole range for each page. */

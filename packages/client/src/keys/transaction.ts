@@ -1,7 +1,9 @@
 import { etcdserverpb, services } from '@quorate/api';
 import type { ClientParts } from '../client-parts.ts';
 import { callPolicies, type RepeatableCallOptions } from '../connection/caller.ts';
-import { type Condition, compareRequest } from './compare.ts';
+import { InvalidRequestError } from '../errors.ts';
+import { knownOptions } from '../known-options.ts';
+import { type Condition, compareRequests } from './compare.ts';
 import type { KeyValue, KeyValueReader } from './key-value.ts';
 import type { Key, KeySelector } from './namespace.ts';
 import {
@@ -19,6 +21,7 @@ import {
   readDelete,
   readPut,
   readRange,
+  rejectIfRevision,
   revisionOf,
 } from './operations.ts';
 
@@ -124,32 +127,49 @@ export class Transaction<
     return new Transaction(this.parts, this.reader, all, this.thenOperations, this.elseOperations);
   }
 
-  /** Sets the operations for the case that all conditions hold. */
+  /** Adds operations for the case that all conditions hold. */
   do<const Operations extends readonly Operation<Value>[]>(
     ...operations: Operations
-  ): Transaction<Value, Operations, Else> {
-    return new Transaction(this.parts, this.reader, this.conditions, operations, this.elseOperations);
+  ): Transaction<Value, readonly [...Then, ...Operations], Else> {
+    return new Transaction(
+      this.parts,
+      this.reader,
+      this.conditions,
+      [...this.thenOperations, ...operations] as const,
+      this.elseOperations,
+    );
   }
 
-  /** Sets the operations for the case that a condition does not hold. */
+  /** Adds operations for the case that a condition does not hold. */
   else<const Operations extends readonly Operation<Value>[]>(
     ...operations: Operations
-  ): Transaction<Value, Then, Operations> {
-    return new Transaction(this.parts, this.reader, this.conditions, this.thenOperations, operations);
+  ): Transaction<Value, Then, readonly [...Else, ...Operations]> {
+    return new Transaction(this.parts, this.reader, this.conditions, this.thenOperations, [
+      ...this.elseOperations,
+      ...operations,
+    ] as const);
+  }
+
+  /** `await` reads this property, which reveals a missing `commit`. */
+  // biome-ignore lint/suspicious/noThenProperty: the property is no function, so a transaction is no thenable.
+  protected get then(): undefined {
+    this.parts.warnings.once('a transaction is no promise, and does nothing without commit()');
+    return undefined;
   }
 
   /** Executes the transaction. */
   async commit(options: CommitOptions = {}): Promise<TransactionResult<Value, Then, Else>> {
+    this.parts.warnings.checkOptions('commit', options, knownOptions.commit);
     const { namespace, codec } = this.reader;
     const request = TxnRequest.create({
-      compare: this.conditions.map((condition) => compareRequest(namespace, codec, condition)),
+      compare: compareRequests(namespace, codec, this.conditions),
       success: this.thenOperations.map((operation) => this.encode(operation)),
       failure: this.elseOperations.map((operation) => this.encode(operation)),
     });
-    const isRead = [...this.thenOperations, ...this.elseOperations].every(isReading);
+    const all = [...this.thenOperations, ...this.elseOperations];
+    const isRead = all.every(isReading);
     const policy = isRead ? callPolicies.read : options.idempotent ? callPolicies.repeatableWrite : callPolicies.write;
-    const { pending } = this.parts.beginnings;
-    if (pending !== undefined && !isRead) await pending;
+    if (all.some((operation) => ttlOf(operation) !== undefined)) await this.grantLeases(all, request, options);
     const response = await this.parts.caller.call(Txn, request, policy, options);
     const { succeeded, responses } = response;
     const revision = revisionOf(response);
@@ -158,23 +178,51 @@ export class Transaction<
     return { succeeded, revision, results } as unknown as TransactionResult<Value, Then, Else>;
   }
 
+  /** Puts with the same time to live share a lease. */
+  private async grantLeases(
+    operations: readonly Operation<Value>[],
+    { success, failure }: etcdserverpb.TxnRequest,
+    { timeoutMs, signal }: CommitOptions,
+  ): Promise<void> {
+    const leases = new Map<number, bigint>();
+    for (const [i, { requestPut }] of [...success, ...failure].entries()) {
+      const ttlSeconds = ttlOf(operations[i]);
+      if (ttlSeconds === undefined || requestPut === undefined) continue;
+      if (requestPut.lease !== 0n || requestPut.ignoreLease) {
+        this.parts.warnings.once('op.put ignores the option ttlSeconds beside lease or keepLease');
+        continue;
+      }
+      requestPut.lease =
+        leases.get(ttlSeconds) ?? (await this.parts.leases.grantOnce(ttlSeconds, { timeoutMs, signal }));
+      leases.set(ttlSeconds, requestPut.lease);
+    }
+  }
+
   private encode(operation: Operation<Value>): etcdserverpb.RequestOp {
     const { namespace } = this.reader;
+    const { warnings } = this.parts;
     switch (operation.kind) {
       case 'get':
         return RequestOp.create({ requestRange: rangeRequest(namespace, operation.key, noFilters) });
       case 'range':
+        warnings.checkSelector(operation.selector);
+        warnings.checkOptions('op.range', operation.filters, knownOptions.filters);
         return RequestOp.create({ requestRange: rangeRequest(namespace, operation.selector, operation.filters) });
       case 'put':
+        rejectIfRevision('op.put', operation.settings);
+        warnings.checkOptions('op.put', operation.settings, knownOptions.putSettings);
         return RequestOp.create({
           requestPut: putRequest(this.reader, operation.key, operation.value, operation.settings),
         });
       case 'delete':
+        warnings.checkSelector(operation.selector);
+        warnings.checkOptions('op.delete', operation.settings, knownOptions.deleteSettings);
         return RequestOp.create({
           requestDeleteRange: deleteRequest(namespace, operation.selector, operation.settings),
         });
       default:
-        return operation satisfies never;
+        operation satisfies never;
+        throw new InvalidRequestError('each argument of do and else must be one operation of `op`');
     }
   }
 
@@ -197,4 +245,8 @@ export class Transaction<
 
 function isReading({ kind }: Operation<unknown>): boolean {
   return kind === 'get' || kind === 'range';
+}
+
+function ttlOf(operation: Operation<unknown> | undefined): number | undefined {
+  return operation?.kind === 'put' ? (operation.settings.ttlSeconds ?? undefined) : undefined;
 }

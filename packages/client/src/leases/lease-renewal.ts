@@ -27,6 +27,7 @@ interface Renewal {
 export class LeaseRenewal {
   private readonly clock: Clock;
   private readonly caller: Caller;
+  private readonly onExpired: (lease: Lease) => void;
   private readonly renewals = new Map<bigint, Renewal>();
   private stream: StreamCall | undefined;
   private isOpen = false;
@@ -34,13 +35,19 @@ export class LeaseRenewal {
   private timerDueMs = 0;
   private openAfterMs = 0;
 
-  constructor(clock: Clock, caller: Caller) {
+  /** @param onExpired receives a lease that was not renewed in time, which the cluster may still have */
+  constructor(clock: Clock, caller: Caller, onExpired: (lease: Lease) => void = () => {}) {
+    this.onExpired = onExpired;
     this.clock = clock;
     this.caller = caller;
   }
 
   get leases(): readonly Lease[] {
     return [...this.renewals.values()].map(({ lease }) => lease);
+  }
+
+  find(id: bigint): Lease | undefined {
+    return this.renewals.get(id)?.lease;
   }
 
   add(lease: Lease): void {
@@ -82,6 +89,7 @@ export class LeaseRenewal {
     for (const renewal of [...this.renewals.values()]) {
       if (this.isExpired(renewal, nowMs)) {
         this.lose(renewal.lease, 'the lease was not renewed in time');
+        this.onExpired(renewal.lease);
         continue;
       }
       const { lease, sentMs } = renewal;

@@ -62,6 +62,10 @@ export class Lease implements AsyncDisposable {
     return this.owner.revoke(this, options);
   }
 
+  toJSON(): { readonly id: string; readonly ttlSeconds: number } {
+    return { id: String(this.id), ttlSeconds: this.ttl };
+  }
+
   [Symbol.asyncDispose](): Promise<void> {
     return this.revoke();
   }

@@ -1,7 +1,11 @@
 import { services } from '@quorate/api';
 import { type Clock, nextUint64, type Random } from '@quorate/base';
+import { leaseIdOf } from '../arguments.ts';
 import { type Caller, type CallOptions, callPolicies } from '../connection/caller.ts';
-import { EtcdError, InvalidRequestError, UnavailableError, UnknownOutcomeError } from '../errors.ts';
+import { isOutage } from '../connection/failure.ts';
+import { ClosedError, EtcdError, InvalidRequestError, UnavailableError, UnknownOutcomeError } from '../errors.ts';
+import { knownOptions } from '../known-options.ts';
+import { withJson } from '../with-json.ts';
 import { Lease, type LeaseOwner } from './lease.ts';
 import { LeaseRenewal } from './lease-renewal.ts';
 
@@ -19,6 +23,8 @@ export interface LeaseInfo {
 
 /** A lease is granted again up to this number of times if the response was late. */
 const grantsMax = 3;
+/** The client tries for this time to revoke an abandoned lease, and again after its next grant. */
+const cleanUpMs = 60_000;
 
 /** Grants, renews and revokes leases. */
 export class Leases implements LeaseOwner {
@@ -26,19 +32,28 @@ export class Leases implements LeaseOwner {
   private readonly random: Random;
   private readonly caller: Caller;
   private readonly renewal: LeaseRenewal;
+  /** Leases that the client no longer renews and that may still exist. A new leader gives them their whole time again. */
+  private readonly abandoned = new Map<bigint, 'revoking' | 'waiting'>();
+  private isClosed = false;
 
   constructor(clock: Clock, random: Random, caller: Caller) {
     this.clock = clock;
     this.random = random;
     this.caller = caller;
-    this.renewal = new LeaseRenewal(clock, caller);
+    this.renewal = new LeaseRenewal(clock, caller, ({ id }) => this.cleanUp(id));
   }
 
   /** Grants a lease that the client renews until it is revoked, lost, or the client is closed. */
   async grant(ttlSeconds: number, options: CallOptions = {}): Promise<Lease> {
     for (let attempts = 1; ; attempts++) {
+      if (this.isClosed) throw new ClosedError();
       const startMs = this.clock.nowMs();
       const { id, ttl } = await this.request(ttlSeconds, options);
+      if (this.isClosed) {
+        this.cleanUp(id);
+        throw new ClosedError();
+      }
+      for (const old of this.abandoned.keys()) this.cleanUp(old);
       const lease = new Lease(this, id, ttl, startMs);
       // If the response took long, most of the time may be over already.
       if (lease.remainingMs * 2 >= ttl * 1000) {
@@ -64,9 +79,10 @@ export class Leases implements LeaseOwner {
     const ttl = Math.ceil(ttlSeconds);
     if (!Number.isSafeInteger(ttl))
       throw new InvalidRequestError(`the time to live ${ttlSeconds} is no number of seconds`);
+    if (ttl <= 0) this.caller.parts.warnings.once('a time to live of 0 or less means the shortest one of the cluster');
     try {
       const request = LeaseGrant.request.create({ id, ttl });
-      const response = await this.caller.call(LeaseGrant, request, callPolicies.repeatableWrite, options);
+      const response = await this.caller.checkedCall(LeaseGrant, request, callPolicies.repeatableWrite, options);
       return { id: response.id, ttl: response.ttl };
     } catch (error) {
       // The first attempt has granted the lease.
@@ -77,13 +93,42 @@ export class Leases implements LeaseOwner {
 
   /** Revokes a lease and deletes its keys. A lease that does not exist is no error. */
   async revoke(lease: Lease | bigint, options: CallOptions = {}): Promise<void> {
-    if (typeof lease !== 'bigint') {
-      this.renewal.remove(lease);
-      lease.end('the lease was revoked');
-    }
-    const request = LeaseRevoke.request.create({ id: typeof lease === 'bigint' ? lease : lease.id });
+    const id = leaseIdOf(lease);
+    const own = lease instanceof Lease ? lease : this.renewal.find(id);
+    if (own === undefined) return await this.sendRevoke(id, options);
+    this.abandoned.set(id, 'revoking');
+    this.renewal.remove(own);
+    own.end('the lease was revoked');
     try {
-      await this.caller.call(LeaseRevoke, request, callPolicies.repeatableWrite, options);
+      await this.sendRevoke(id, options);
+      this.abandoned.delete(id);
+    } catch (error) {
+      this.abandoned.delete(id);
+      if (isOutage(error) || options.signal?.aborted) this.cleanUp(id);
+      throw error;
+    }
+  }
+
+  /** @internal Ends a lease at once, and revokes it in the background. */
+  abandon(lease: Lease, reason: string): void {
+    this.renewal.remove(lease);
+    this.cleanUp(lease.id);
+    lease.end(reason);
+  }
+
+  private cleanUp(id: bigint): void {
+    if (this.abandoned.get(id) === 'revoking') return;
+    this.abandoned.set(id, 'revoking');
+    this.sendRevoke(id, { timeoutMs: cleanUpMs }).then(
+      () => this.abandoned.delete(id),
+      (error: unknown) => (isOutage(error) ? this.abandoned.set(id, 'waiting') : this.abandoned.delete(id)),
+    );
+  }
+
+  private async sendRevoke(id: bigint, options: CallOptions): Promise<void> {
+    const request = LeaseRevoke.request.create({ id });
+    try {
+      await this.caller.checkedCall(LeaseRevoke, request, callPolicies.repeatableWrite, options);
     } catch (error) {
       const problem = error instanceof UnknownOutcomeError ? error.cause : error;
       if (symbolOf(problem) !== 'ErrGRPCLeaseNotFound') throw error;
@@ -92,21 +137,35 @@ export class Leases implements LeaseOwner {
 
   /** Reads how long a lease still exists. */
   async timeToLive(id: bigint, options: CallOptions & { readonly keys?: boolean } = {}): Promise<LeaseInfo> {
-    const request = LeaseTimeToLive.request.create({ id, keys: options.keys });
-    const response = await this.caller.call(LeaseTimeToLive, request, callPolicies.read, options);
+    const request = LeaseTimeToLive.request.create({ id: leaseIdOf(id), keys: options.keys });
+    const response = await this.caller.checkedCall(
+      LeaseTimeToLive,
+      request,
+      callPolicies.read,
+      options,
+      knownOptions.timeToLive,
+    );
     const { ttl, grantedTtl, keys } = response;
-    return { id, remainingSeconds: ttl, grantedSeconds: grantedTtl, keys };
+    return withJson({ id: request.id, remainingSeconds: ttl, grantedSeconds: grantedTtl, keys });
   }
 
   /** Returns the ids of all leases. */
   async list(options?: CallOptions): Promise<bigint[]> {
-    const response = await this.caller.call(LeaseLeases, LeaseLeases.request.create(), callPolicies.read, options);
-    return response.leases.map(({ id }) => id);
+    const response = await this.caller.checkedCall(
+      LeaseLeases,
+      LeaseLeases.request.create(),
+      callPolicies.read,
+      options,
+    );
+    return withJson(response.leases.map(({ id }) => id));
   }
 
   /** Revokes the leases that the client renews, as far as this is possible in the given time. */
   async close(timeoutMs: number): Promise<void> {
-    await Promise.allSettled(this.renewal.leases.map((lease) => this.revoke(lease, { timeoutMs })));
+    this.isClosed = true;
+    await Promise.allSettled(
+      [...this.abandoned.keys(), ...this.renewal.leases].map((lease) => this.revoke(lease, { timeoutMs })),
+    );
   }
 }
 

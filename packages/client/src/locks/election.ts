@@ -6,6 +6,7 @@ import { bytes } from '../keys/codecs.ts';
 import { compare } from '../keys/compare.ts';
 import { type KeyValue, KeyValueReader } from '../keys/key-value.ts';
 import { op, Transaction } from '../keys/transaction.ts';
+import { knownOptions } from '../known-options.ts';
 import { Mirror, type MirrorOptions } from '../mirror/mirror.ts';
 import { Lock } from './lock.ts';
 import { type OwnedKey, OwnerQueue, type QueueOptions } from './owner-queue.ts';
@@ -39,7 +40,7 @@ export class Leadership<Value> extends Lock {
     for (;;) {
       const result = await new Transaction(this.parts, reader, [], [], [])
         .if(compare.createRevision(key, '=', token), compare.modRevision(key, '=', this.lastRevision))
-        .do(op.put(key, encoded, owned))
+        .do(op.put(key, encoded, { lease: owned.lease }))
         .else(op.get(key))
         .commit({ ...options, idempotent: true });
       if (result.succeeded) {
@@ -74,6 +75,7 @@ export class Election<Value> {
 
   /** Becomes a candidate. Resolves when this client is the leader. `value` tells the observers who it is. */
   async campaign(value: Value, options: QueueOptions = {}): Promise<Leadership<Value>> {
+    this.parts.warnings.checkOptions('campaign', options, knownOptions.campaign);
     const { namespace, codec } = this.reader;
     const queue = new OwnerQueue(this.parts, namespace, this.name);
     return new Leadership(this.parts, this.reader, await queue.enter(codec.encode(value), options));
@@ -90,17 +92,19 @@ export class Election<Value> {
 
   /** Reports the current leader, and every change of the leader or its value. It reports undefined while there is none. */
   async *observe(options: MirrorOptions = {}): AsyncGenerator<KeyValue<Value> | undefined, void, undefined> {
+    this.parts.warnings.checkOptions('observe', options, knownOptions.signal);
     const mirror = new Mirror(this.parts, this.reader, { prefix: `${this.name}/` }, options);
-    let reported: number | undefined;
+    let reported: string | undefined;
     try {
       for await (const _revision of mirror.updates()) {
         let leader: KeyValue<Value> | undefined;
         for (const entry of mirror) {
           if (leader === undefined || entry.createRevision < leader.createRevision) leader = entry;
         }
-        const revision = leader?.modRevision ?? 0;
-        if (revision === reported) continue;
-        reported = revision;
+        // A restored cluster uses revisions again.
+        const identity = `${leader?.modRevision} ${leader?.key}`;
+        if (identity === reported) continue;
+        reported = identity;
         yield leader;
       }
     } finally {

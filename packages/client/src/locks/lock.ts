@@ -1,7 +1,7 @@
 /// <reference lib="esnext.disposable" preserve="true" />
 import type { CancelSignal } from '../cancel-signal.ts';
 import type { CallOptions } from '../connection/caller.ts';
-import { type Condition, compare } from '../keys/compare.ts';
+import { type Condition, compare, fixedComparisons } from '../keys/compare.ts';
 import type { OwnedKey } from './owner-queue.ts';
 
 /** A lock that this client holds. */
@@ -25,7 +25,7 @@ export class Lock implements AsyncDisposable {
     return this.owned.createRevision;
   }
 
-  /** Is aborted with a LeaseLostError when the lock is lost, because its lease could not be renewed in time, and after `release`. */
+  /** Is aborted with a LeaseLostError when the lock is lost, because its lease could not be renewed in time or its key was deleted, and after `release`. */
   get signal(): CancelSignal {
     return this.owned.lease.signal;
   }
@@ -36,16 +36,21 @@ export class Lock implements AsyncDisposable {
   }
 
   /**
-   * The condition that this client still has the lock, for transactions of the same key space. With it the cluster itself does the fencing:
+   * The condition that this client still has the lock, for transactions in any namespace. With it the cluster itself does the fencing:
    * `client.transaction().if(lock.condition).do(…)`.
    */
   get condition(): Condition<never> {
-    return compare.createRevision(this.key, '=', this.token);
+    const fixed = { [fixedComparisons]: this.owned.comparisons };
+    return { ...compare.createRevision(this.key, '=', this.token), ...fixed };
   }
 
   /** Releases the lock. The next client in the queue gets it. */
   release(options?: CallOptions): Promise<void> {
     return this.owned.lease.revoke(options);
+  }
+
+  toJSON(): { readonly key: string; readonly token: number; readonly isHeld: boolean } {
+    return { key: this.key, token: this.token, isHeld: this.isHeld };
   }
 
   [Symbol.asyncDispose](): Promise<void> {

@@ -1,14 +1,18 @@
+import type { etcdserverpb } from '@quorate/api';
+import { emptyBytes } from '@quorate/base';
+import { withCallerStack } from '../caller-stack.ts';
 import { type CancelSignal, SignalSource, whenAborted } from '../cancel-signal.ts';
 import type { ClientParts } from '../client-parts.ts';
-import { CompactedError, LeaseLostError, LockTimeoutError } from '../errors.ts';
+import { LeaseLostError, LockTimeoutError } from '../errors.ts';
 import { bytes } from '../keys/codecs.ts';
-import { compare } from '../keys/compare.ts';
-import { KeyValueReader } from '../keys/key-value.ts';
-import type { Namespace } from '../keys/namespace.ts';
+import { compare, compareRequests } from '../keys/compare.ts';
+import { type KeyValue, KeyValueReader } from '../keys/key-value.ts';
+import type { Key, Namespace } from '../keys/namespace.ts';
 import { op, Transaction } from '../keys/transaction.ts';
 import type { Lease } from '../leases/lease.ts';
 import type { KeyEvent } from '../watch/key-event.ts';
-import { Watch } from '../watch/watch.ts';
+import { type ResetEvent, Watch } from '../watch/watch.ts';
+import { guardKey } from './guard-key.ts';
 
 /** The options of locks and campaigns. */
 export interface QueueOptions {
@@ -20,12 +24,22 @@ export interface QueueOptions {
   readonly signal?: CancelSignal | undefined;
 }
 
+/** The options of locks. */
+export interface LockOptions extends QueueOptions {
+  /** Also excludes `lock(name)` of the package etcd3, which has no queue and uses the name itself as its key. */
+  readonly etcd3?: boolean | undefined;
+}
+
 /** A key of this client that is the first one of its queue. */
 export interface OwnedKey {
   readonly key: string;
   readonly createRevision: number;
   readonly lease: Lease;
+  /** They hold as long as the client is the owner. */
+  readonly comparisons: readonly etcdserverpb.Compare[];
 }
+
+type Holder = Pick<KeyValue, 'createRevision' | 'lease'>;
 
 const defaultTtlSeconds = 10;
 
@@ -42,10 +56,11 @@ export class OwnerQueue {
     this.parts = parts;
     this.reader = new KeyValueReader(namespace, bytes);
     this.name = name;
+    if (typeof name !== 'string') parts.warnings.once('the name of a lock or an election should be a string');
   }
 
   /** Adds a key to the queue, and waits until it is the first one. @throws LockTimeoutError, LeaseLostError */
-  async enter(value: Uint8Array, options: QueueOptions): Promise<OwnedKey> {
+  async enter(value: Uint8Array, options: QueueOptions, excludesEtcd3 = false): Promise<OwnedKey> {
     const { signal, waitMs, ttlSeconds = defaultTtlSeconds } = options;
     const startMs = this.parts.clock.nowMs();
     const lease = await this.parts.leases.grant(ttlSeconds, { signal });
@@ -56,20 +71,30 @@ export class OwnerQueue {
     ];
     // Without any waiting, the first look at the queue decides.
     if (waitMs !== undefined && waitMs > 0) {
-      const leftMs = Math.max(0, startMs + waitMs - this.parts.clock.nowMs());
+      const leftMs = Math.max(0, startMs + Number(waitMs) - this.parts.clock.nowMs());
       const timer = this.parts.clock.setTimer(leftMs, () => end.abort(this.timeoutError()));
       stops.push(() => timer.cancel());
     }
     const key = `${this.name}/${lease.id.toString(16)}`;
     try {
-      const createRevision = await this.join(key, value, lease, end.signal);
-      await this.waitForTurn(key, createRevision, end.signal, waitMs === 0);
+      // No other client uses this lease. So if the key exists, it comes from an earlier attempt of this call.
+      const { createRevision } = await this.create(key, value, lease, end.signal);
+      const isTry = typeof waitMs === 'number' && waitMs <= 0;
+      await this.waitForTurn(key, createRevision, end.signal, isTry);
+      const keys = [{ key, createRevision, lease }];
+      if (excludesEtcd3)
+        keys.push({ key: this.name, createRevision: await this.takeName(lease, end.signal, isTry), lease });
+      await new Promise((resolve, reject) => {
+        whenAborted(end.signal, reject);
+        Promise.all(keys.map((one) => guardKey(this.parts, this.reader, one))).then(resolve, reject);
+      });
       if (!lease.isAlive) throw new LeaseLostError('the lease was lost while the client waited');
-      return { key, createRevision, lease };
+      const conditions = keys.map((one) => compare.createRevision(one.key, '=', one.createRevision));
+      return { key, createRevision, lease, comparisons: compareRequests(this.reader.namespace, bytes, conditions) };
     } catch (error) {
       // The key must leave the queue, or it would block the others until the lease expires. The caller does not wait for that.
-      lease.revoke().catch(() => {});
-      throw error;
+      this.parts.leases.abandon(lease, 'the client has left the queue');
+      throw withCallerStack(error);
     } finally {
       for (const stop of stops) stop();
     }
@@ -83,40 +108,50 @@ export class OwnerQueue {
     return new Transaction(this.parts, this.reader, [], [], []);
   }
 
-  /** @returns the create revision of the key */
-  private async join(key: string, value: Uint8Array, lease: Lease, signal: CancelSignal): Promise<number> {
+  /** Creates a key if it is missing. @returns the key that exists afterwards */
+  private async create(key: string, value: Uint8Array, lease: Lease, signal: CancelSignal): Promise<Holder> {
     const result = await this.transaction()
       .if(compare.missing(key))
       .do(op.put(key, value, { lease }))
       .else(op.get(key))
       .commit({ signal, idempotent: true });
-    // No other client uses this lease. So if the key exists, it comes from an earlier attempt of this call.
-    return result.succeeded ? result.revision : (result.results[0]?.createRevision ?? 0);
+    return result.succeeded ? { createRevision: result.revision, lease: lease.id } : (result.results[0] as Holder);
+  }
+
+  /** Takes the key of etcd3's lock. @returns its create revision */
+  private async takeName(lease: Lease, signal: CancelSignal, isTry: boolean): Promise<number> {
+    for (;;) {
+      const holder = await this.create(this.name, emptyBytes, lease, signal);
+      if (holder.lease === lease.id) return holder.createRevision;
+      if (isTry) throw this.timeoutError();
+      await this.waitForDelete(this.name, signal);
+    }
   }
 
   private async waitForTurn(key: string, createRevision: number, signal: CancelSignal, isTry: boolean): Promise<void> {
     const before = { sortBy: 'createRevision', order: 'descending', limit: 1, keysOnly: true } as const;
     for (;;) {
-      const { results, revision } = await this.transaction()
+      const { results } = await this.transaction()
         .do(op.get(key), op.range({ prefix: `${this.name}/` }, { ...before, maxCreateRevision: createRevision - 1 }))
         .commit({ signal });
       const [own, others] = results;
-      if (own === undefined) throw new LeaseLostError('the lease was lost while the client waited');
+      if (own?.createRevision !== createRevision)
+        throw new LeaseLostError('the lease was lost while the client waited');
       const previous = others?.entries[0];
       if (previous === undefined) return;
       if (isTry) throw this.timeoutError();
-      await this.waitForDelete(previous.key, revision + 1, signal);
+      await this.waitForDelete(previous.keyBytes ?? previous.key, signal);
     }
   }
 
-  private async waitForDelete(key: string, fromRevision: number, signal: CancelSignal): Promise<void> {
-    const options = { fromRevision, only: 'delete', signal } as const;
-    const watch = new Watch<KeyEvent<Uint8Array>>(this.parts, this.reader, key, options);
-    try {
-      for await (const _deletion of watch) return;
-    } catch (error) {
-      // The queue shows whether the key still exists.
-      if (!(error instanceof CompactedError)) throw error;
+  /** The watch begins with a snapshot, so that it also ends when a restore has removed the key. */
+  private async waitForDelete(key: Key, signal: CancelSignal): Promise<void> {
+    const watch = new Watch<KeyEvent<Uint8Array> | ResetEvent>(this.parts, this.reader, key, {
+      snapshot: true,
+      signal,
+    });
+    for await (const { events } of watch.batches()) {
+      if (events.length > 0 && events.at(-1)?.type !== 'put') return;
     }
   }
 }

@@ -4,6 +4,7 @@ import { etcdserverpb, mvccpb } from '@quorate/api';
 import { utf8ToBytes } from '@quorate/base';
 import { ManualClock } from '@quorate/base/testing';
 import type { ClientParts } from '../client-parts.ts';
+import { Closing } from '../closing.ts';
 import { CompactedError, PermissionDeniedError, UnavailableError } from '../errors.ts';
 import { text } from '../keys/codecs.ts';
 import { KeyValueReader } from '../keys/key-value.ts';
@@ -27,7 +28,12 @@ function setUp(...responses: (Uint8Array | Error)[]) {
     if (response instanceof Error) throw response;
     return response;
   };
-  const parts = { clock, caller: { send }, watches: { add: watches.push.bind(watches), remove() {} } };
+  const parts = {
+    clock,
+    closing: new Closing(),
+    caller: { send, parts: { balancer: {} } },
+    watches: { add: watches.push.bind(watches), remove() {} },
+  };
   const mirror = new Mirror(parts as unknown as ClientParts, new KeyValueReader(rootNamespace, text), { prefix: '' });
   const settle = async () => {
     for (let i = 0; i < 50; i++) await clock.advanceAsync(100);

@@ -1,4 +1,5 @@
 /// <reference lib="esnext.disposable" preserve="true" />
+
 import { services } from '@quorate/api';
 import { latin1FromBytes, utf8ToBytes } from '@quorate/base';
 import { type CancelSignal, SignalSource, whenAborted } from '../cancel-signal.ts';
@@ -8,6 +9,7 @@ import { UnavailableError } from '../errors.ts';
 import type { KeyValue, KeyValueReader } from '../keys/key-value.ts';
 import { type Key, type KeyName, type KeySelector, rootNamespace } from '../keys/namespace.ts';
 import { rangeRequest, revisionOf } from '../keys/operations.ts';
+import { knownOptions } from '../known-options.ts';
 import type { KeyEvent } from '../watch/key-event.ts';
 import { type ResetEvent, Watch, type WatchBatch } from '../watch/watch.ts';
 import { SortedEntries } from './sorted-entries.ts';
@@ -24,6 +26,8 @@ export type ChangeListener<Value> = (changes: readonly KeyEvent<Value>[], revisi
 const waitMsDefault = 10_000;
 /** The time that an awaited change gets to arrive before the mirror asks for the current revision. */
 const confirmMs = 50;
+/** While the server confirms nothing, the mirror reads its range once in this number of such pauses. */
+const roundsPerRead = 10;
 
 type MirrorEvent<Value> = KeyEvent<Value> | ResetEvent;
 
@@ -48,6 +52,8 @@ export class Mirror<Value> implements Iterable<KeyValue<Value>>, AsyncDisposable
   /** The entries of a snapshot that is not complete. */
   private loading: SortedEntries<KeyValue<Value>> | undefined;
   private appliedRevision = 0;
+  /** The snapshot comes from a restored or new cluster. */
+  private isReplaced = false;
   /** An error has ended the mirror, and not the program. */
   private hasFailed = false;
   private readonly batchListeners = new Set<() => void>();
@@ -63,16 +69,19 @@ export class Mirror<Value> implements Iterable<KeyValue<Value>>, AsyncDisposable
     this.parts = parts;
     this.reader = reader;
     this.selector = selector;
-    this.watch = new Watch(parts, reader, selector, { snapshot: true, signal });
+    this.watch = new Watch(parts, reader, selector, { snapshot: true, signal: this.signal });
+    const stops = [
+      whenAborted(signal, (reason) => this.source.abort(reason)),
+      parts.closing.add(() => void this.close()),
+    ];
+    whenAborted(this.signal, () => {
+      for (const stop of stops) stop();
+    });
     this.ready = new Promise((resolve, reject) => {
       this.follow(resolve).then(
-        () => {
-          const reason = new UnavailableError('the mirror was closed');
-          this.source.abort(reason);
-          reject(reason);
-        },
+        () => reject(this.signal.reason),
         (error: Error) => {
-          this.hasFailed = signal?.aborted !== true;
+          this.hasFailed = !this.signal.aborted;
           this.source.abort(error);
           reject(error);
         },
@@ -84,6 +93,7 @@ export class Mirror<Value> implements Iterable<KeyValue<Value>>, AsyncDisposable
 
   private async follow(onReady: () => void): Promise<void> {
     for await (const batch of this.watch.batches()) {
+      if (this.signal.aborted) return;
       this.apply(batch);
       if (this.loading === undefined) onReady();
     }
@@ -170,19 +180,34 @@ export class Mirror<Value> implements Iterable<KeyValue<Value>>, AsyncDisposable
    * @throws UnavailableError if that takes too long
    */
   async waitFor(revision: number, options: CallOptions = {}): Promise<void> {
+    this.parts.warnings.checkOptions('waitFor', options, knownOptions.call);
     const { clock } = this.parts;
     const { timeoutMs = waitMsDefault, signal } = options;
-    const endMs = clock.nowMs() + timeoutMs;
-    while (this.appliedRevision < revision) {
+    const endMs = clock.nowMs() + Number(timeoutMs);
+    let idleRounds = 0;
+    while (this.appliedRevision < revision || this.isInDoubt()) {
       const leftMs = endMs - clock.nowMs();
       if (leftMs <= 0) {
+        if (this.appliedRevision >= revision) return;
         throw new UnavailableError(`the mirror has not reached revision ${revision} within ${timeoutMs} ms`);
       }
+      const before = this.appliedRevision;
       await this.nextBatch(Math.min(confirmMs, leftMs), signal);
       if (signal?.aborted) throw signal.reason;
       if (this.signal.aborted) throw this.signal.reason;
-      if (this.appliedRevision < revision) await this.confirm({ timeoutMs: leftMs, signal });
+      if (this.appliedRevision >= revision || this.loading !== undefined || this.watch.isInterrupted) continue;
+      idleRounds = this.appliedRevision === before ? idleRounds + 1 : 0;
+      // A server ignores the request while any watch of the stream lags, or starts after the current revision.
+      const isIgnored = idleRounds % roundsPerRead === 2;
+      if (!this.parts.watches.requestProgress() || isIgnored) await this.confirm({ timeoutMs: leftMs, signal });
     }
+  }
+
+  /** The client has a new connection and the watch has not continued yet, so a revision may be one of a restored cluster. */
+  private isInDoubt(): boolean {
+    return this.loading === undefined
+      ? this.watch.isInterrupted && this.parts.caller.parts.balancer.current !== undefined
+      : this.isReplaced;
   }
 
   /** Resolves after the next batch, and at the latest after `timeoutMs`. */
@@ -203,18 +228,18 @@ export class Mirror<Value> implements Iterable<KeyValue<Value>>, AsyncDisposable
 
   /** Finds out whether the mirror already has everything, because the awaited revision may belong to other keys. */
   private async confirm(options: CallOptions): Promise<void> {
-    if (this.loading !== undefined || this.parts.watches.requestProgress()) return;
-    // Old servers do not confirm revisions reliably. But if no key has changed since, and their number is the same, nothing is missing.
+    // If no key has changed since, and their number is the same, nothing is missing.
     const { size, appliedRevision } = this;
     const request = rangeRequest(this.reader.namespace, this.selector, {
       ...{ keysOnly: true, limit: 1, minModRevision: appliedRevision + 1 },
     });
     const response = await this.parts.caller.call(services.KV.methods.Range, request, callPolicies.read, options);
     if (response.kvs.length > 0 || response.count !== size || appliedRevision !== this.appliedRevision) return;
-    this.appliedRevision = revisionOf(response);
+    if (!this.watch.isInterrupted) this.appliedRevision = revisionOf(response);
   }
 
   async close(): Promise<void> {
+    this.source.abort(new UnavailableError('the mirror was closed'));
     await this.watch.close();
   }
 
@@ -225,20 +250,26 @@ export class Mirror<Value> implements Iterable<KeyValue<Value>>, AsyncDisposable
   private apply({ events, revision, isPartOfSnapshot }: WatchBatch<MirrorEvent<Value>>): void {
     let changes: KeyEvent<Value>[] = [];
     for (const event of events) {
-      if (event.type === 'reset') this.loading = new SortedEntries();
-      else if (this.loading !== undefined && event.type === 'put') this.loading.set(orderOfName(event), event.current);
+      if (event.type === 'reset') {
+        this.loading = new SortedEntries();
+        this.isReplaced = event.isReplaced === true;
+      } else if (this.loading !== undefined && event.type === 'put')
+        this.loading.set(orderOfName(event), event.current);
       else changes.push(this.change(event));
     }
     if (isPartOfSnapshot) return;
     if (this.loading !== undefined) {
-      if (this.listeners.size > 0) changes = differences(this.entries, this.loading, revision);
+      if (this.listeners.size > 0) changes = differences(this.entries, this.loading, revision, this.isReplaced);
       this.entries = this.loading;
       this.loading = undefined;
+      this.appliedRevision = revision;
     }
     this.appliedRevision = Math.max(this.appliedRevision, revision);
     for (const listener of [...this.batchListeners]) listener();
     if (changes.length === 0) return;
-    for (const listener of [...this.listeners]) listener(changes, revision);
+    for (const listener of [...this.listeners]) {
+      if (!this.signal.aborted && this.listeners.has(listener)) listener(changes, revision);
+    }
   }
 
   private change(event: KeyEvent<Value>): KeyEvent<Value> {
@@ -257,6 +288,7 @@ function differences<Value>(
   before: SortedEntries<KeyValue<Value>>,
   after: SortedEntries<KeyValue<Value>>,
   revision: number,
+  isReplaced: boolean,
 ): KeyEvent<Value>[] {
   const changes: KeyEvent<Value>[] = [];
   for (const previous of before.range()) {
@@ -266,7 +298,7 @@ function differences<Value>(
   }
   for (const current of after.range()) {
     const previous = before.get(orderOfName(current));
-    if (previous?.modRevision === current.modRevision) continue;
+    if (!isReplaced && previous?.modRevision === current.modRevision) continue;
     const { key, keyBytes, modRevision } = current;
     changes.push({ type: 'put', key, revision: modRevision, current, previous, ...(keyBytes && { keyBytes }) });
   }

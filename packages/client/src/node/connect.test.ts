@@ -8,7 +8,7 @@ test('endpoints are URLs or addresses, in a list or in one text', async () => {
   const client = connect(' http://127.0.0.1:1 , 127.0.0.1:2,');
   assert.equal(client.endpoints.length, 2);
   await client.close();
-  for (const wrong of ['', [], 'localhost', 'http://localhost', 'ftp//x:1']) {
+  for (const wrong of ['', [], 'localhost', 'http://', 'ftp//x:1']) {
     assert.throws(() => connect(wrong), TypeError, JSON.stringify(wrong));
   }
 });
@@ -60,4 +60,20 @@ test('TLS with a client certificate, from files that may change and from text', 
   files.write(user.key, 'client-key.pem');
   await client.put('a', '2');
   await client.close();
+});
+
+test('a wildcard before a single label matches one label', async (t) => {
+  const files = new CertificateFolder();
+  t.after(() => files.remove());
+  const authority = new Authority();
+  const clientTls = authority.issueFiles(files, { hosts: ['*.members'] });
+  const member = await startQuorate({ inMemory: true, clientUrls: ['https://127.0.0.1:0'], clientTls });
+  t.after(() => member.stop());
+  const read = async (serverName: string, ca = authority.certificate) => {
+    await using client = connect(member.clientUrls, { tls: { ca, serverName } });
+    await client.get('a');
+  };
+  await read('etcd-0.members');
+  for (const name of ['members', 'a.b.members', 'etcd-0.others']) await assert.rejects(read(name), /altnames/);
+  await assert.rejects(read('etcd-0.members', new Authority().certificate), { name: 'UnavailableError' });
 });

@@ -1,11 +1,15 @@
+import dns from 'node:dns';
 import { readFileSync } from 'node:fs';
-import type { ConnectionOptions } from 'node:tls';
+import type { LookupFunction } from 'node:net';
+import { type ConnectionOptions, checkServerIdentity, type PeerCertificate } from 'node:tls';
 import { silentLogger } from '@quorate/base';
 import { NodeClock, NodeRandom } from '@quorate/base/node';
 import { endpointAddress, endpointProblem } from '@quorate/infrastructure';
 import { createGrpcClient } from '@quorate/transport/node';
 import { Client, type ClientOptions } from '../client.ts';
 import type { ClientDeps } from '../connection/channel.ts';
+import { knownOptions } from '../known-options.ts';
+import { Warnings } from '../warnings.ts';
 
 /** A certificate or key: its text in PEM, or the path of a file. */
 export type Pem = string | Uint8Array;
@@ -51,12 +55,19 @@ export function connect(endpoints: string | readonly string[], options: ConnectO
   for (const endpoint of list) {
     if (endpointAddress(endpoint) === undefined) throw new TypeError(endpointProblem(endpoint));
   }
-  return new Client(nodeDeps(options), list, options);
+  const { onWarning = (message: string) => process.emitWarning(message, 'QuorateWarning') } = options;
+  const warnings = new Warnings(onWarning);
+  warnings.checkOptions('connect', options, knownOptions.connect);
+  warnings.checkOptions('tls', options.tls, knownOptions.tls);
+  warnings.checkOptions('credentials', options.credentials, knownOptions.credentials);
+  const { credentials, timeoutMs, findMembersMs, keepaliveMs } = options;
+  return new Client(nodeDeps(options), list, { credentials, timeoutMs, findMembersMs, keepaliveMs, onWarning });
 }
 
 function nodeDeps({ tls, connectTimeoutMs = 5_000, responseBytesMax }: ConnectOptions): ClientDeps {
   const clock = new NodeClock();
   const random = new NodeRandom();
+  const attempts = new Map<string, number>();
   let secure = tlsOptions(tls);
   const readAgain = () => {
     try {
@@ -72,6 +83,8 @@ function nodeDeps({ tls, connectTimeoutMs = 5_000, responseBytesMax }: ConnectOp
     openChannel(endpoint, observer) {
       const [, scheme = tls === undefined ? '' : 'https'] = /^\W*(https?|unixs?):/i.exec(endpoint) ?? [];
       const isSecure = scheme.toLowerCase().endsWith('s');
+      const attempt = attempts.get(endpoint) ?? 0;
+      attempts.set(endpoint, attempt + 1);
       return createGrpcClient(
         { clock, random, logger: silentLogger, observer },
         {
@@ -80,11 +93,30 @@ function nodeDeps({ tls, connectTimeoutMs = 5_000, responseBytesMax }: ConnectOp
           ...{ backoffMinMs: 1, backoffMaxMs: 1, connectTimeoutMs },
           userAgent: 'quorate-client/0.1.0',
           ...(responseBytesMax === undefined ? {} : { limits: { messageBytesMax: responseBytesMax } }),
+          ...(attempt === 0 ? {} : { lookup: rotatedLookup(attempt) }),
           ...(isSecure ? { tls: readAgain() } : {}),
         },
       );
     },
   };
+}
+
+/** Each attempt begins with another address of the name, because the member at the first one may accept connections and not work. */
+function rotatedLookup(attempt: number): LookupFunction {
+  return (host, options, callback) =>
+    dns.lookup(host, { ...options, all: true }, (error, found) => {
+      if (error) return callback(error, []);
+      const at = attempt % found.length;
+      if (options.all) callback(null, [...found.slice(at), ...found.slice(0, at)]);
+      else callback(null, found[at]?.address ?? '', found[at]?.family);
+    });
+}
+
+/** Also accepts a wildcard before a single label, as Go does. `*.etcd` names the pods of a Kubernetes service. */
+function checkServerName(host: string, certificate: PeerCertificate): Error | undefined {
+  const [, parent] = /^[\w-]+\.([\w-]+)\.?$/.exec(host.toLowerCase()) ?? [];
+  const names = certificate.subjectaltname?.toLowerCase().split(', ') ?? [];
+  return parent !== undefined && names.includes(`dns:*.${parent}`) ? undefined : checkServerIdentity(host, certificate);
 }
 
 function tlsOptions({ ca, cert, key, serverName, skipVerification }: TlsOptions = {}): ConnectionOptions {
@@ -94,6 +126,7 @@ function tlsOptions({ ca, cert, key, serverName, skipVerification }: TlsOptions 
     ...(key === undefined ? {} : { key: readPem(key) }),
     ...(serverName === undefined ? {} : { servername: serverName }),
     rejectUnauthorized: skipVerification !== true,
+    checkServerIdentity: checkServerName,
   };
 }
 

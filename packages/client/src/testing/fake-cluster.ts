@@ -6,6 +6,8 @@ import { Balancer, type BalancerOptions } from '../connection/balancer.ts';
 import { Caller } from '../connection/caller.ts';
 import type { Channel, ClientDeps } from '../connection/channel.ts';
 import { type FetchToken, TokenSource } from '../connection/token-source.ts';
+import { Warnings } from '../warnings.ts';
+import { Beginnings } from '../watch/beginnings.ts';
 
 /** The response of a fake server: bytes, a status, or nothing. */
 export type FakeResponse = Uint8Array | { readonly code: number; readonly message: string } | 'none';
@@ -45,7 +47,15 @@ export class FakeCluster {
     const deps: ClientDeps = { clock, random, openChannel: (endpoint, observer) => this.open(endpoint, observer) };
     this.balancer = new Balancer(deps, endpoints, options);
     const tokens = new TokenSource(fetchToken);
-    this.caller = new Caller({ clock, random, balancer: this.balancer, tokens, defaultTimeoutMs: 10_000 });
+    this.caller = new Caller({
+      clock,
+      random,
+      balancer: this.balancer,
+      tokens,
+      beginnings: new Beginnings(),
+      warnings: new Warnings(),
+      defaultTimeoutMs: 10_000,
+    });
   }
 
   server(endpoint: string): FakeServer {

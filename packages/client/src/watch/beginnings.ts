@@ -1,37 +1,32 @@
-import type { Clock } from '@quorate/base';
-
-/** A write waits no longer than this for the watches before it. */
-const waitMsMax = 1_000;
-
 /**
  * Lets writes wait until the servers have created the watches that the program has begun before. So a watch reports every change that the
  * same client makes after it.
  */
 export class Beginnings {
-  private readonly clock: Clock;
-  private last: Promise<void> | undefined;
+  /** The numbers of the watches that are not created yet, in ascending order. */
+  private readonly pending = new Set<number>();
+  private readonly writes = new Map<() => void, number>();
+  /** The number of watches that the program has begun. */
+  count = 0;
 
-  constructor(clock: Clock) {
-    this.clock = clock;
+  /** Adds a watch. @returns the function to call when it is created or has ended */
+  add(): () => void {
+    const number = this.count++;
+    this.pending.add(number);
+    return () => {
+      if (!this.pending.delete(number)) return;
+      for (const [resume, count] of this.writes) if (!this.isPending(count)) resume();
+    };
   }
 
-  /** Resolves when a write may be sent. Undefined if no watch is beginning, which is the usual case. */
-  get pending(): Promise<void> | undefined {
-    return this.last;
+  /** Tells whether one of the first `count` watches is not created yet. */
+  isPending(count: number): boolean {
+    return this.pending.size > 0 && (this.pending.values().next().value as number) < count;
   }
 
-  /** Watches are created in their order, so only the last one counts. */
-  add(created: Promise<void>): void {
-    const wait = new Promise<void>((resolve) => {
-      const timer = this.clock.setTimer(waitMsMax, resolve);
-      const finish = () => {
-        timer.cancel();
-        resolve();
-      };
-      created.then(finish, finish);
-    }).then(() => {
-      if (this.last === wait) this.last = undefined;
-    });
-    this.last = wait;
+  /** Waits for the first `count` watches. @returns a function that ends the waiting, which `resume` must call, too */
+  wait(count: number, resume: () => void): () => void {
+    this.writes.set(resume, count);
+    return () => this.writes.delete(resume);
   }
 }

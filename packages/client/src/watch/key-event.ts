@@ -33,7 +33,8 @@ export function readEvent<Value>(reader: KeyValueReader<Value>, event: mvccpb.Ev
   }
   const current = reader.read(kv);
   const { key, keyBytes } = current;
-  return { type: 'put', key, revision, current, previous, ...(keyBytes && { keyBytes }) };
+  const put = { type: 'put', key, revision, current, previous } as const;
+  return keyBytes === undefined ? put : { ...put, keyBytes };
 }
 
 const emptyKeyValue: mvccpb.KeyValue = mvccpb.KeyValue.create();

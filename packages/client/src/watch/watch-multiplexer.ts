@@ -1,9 +1,9 @@
 import { errorSymbolOf, etcdserverpb, GrpcStatus, services } from '@quorate/api';
 import { type Clock, Fifo, type Timer } from '@quorate/base';
 import type { Caller } from '../connection/caller.ts';
-import { failureOf } from '../connection/failure.ts';
+import { failureOf, isOutage } from '../connection/failure.ts';
 import type { StreamCall } from '../connection/stream-call.ts';
-import { CompactedError, type EtcdError, errorOfStatus } from '../errors.ts';
+import { ClusterReplacedError, CompactedError, type EtcdError, errorOfStatus } from '../errors.ts';
 import { ProgressRequests } from './progress-requests.ts';
 
 const { WatchRequest, WatchResponse, WatchCancelRequest } = etcdserverpb;
@@ -13,18 +13,20 @@ const { path } = services.Watch.methods.Watch;
 
 /** A watch on the common stream. */
 export interface MultiplexedWatch {
+  /** Finds out whether the cluster has the history that the watch continues. @returns undefined if there is no doubt */
+  checkHistory(): Promise<boolean> | undefined;
   /** Returns the request that creates the watch, or creates it again after the last received event. */
   createRequest(): WatchCreateRequest;
   /** The server has created the watch. All later changes will be reported. */
-  onCreated(revision: number): void;
+  onCreated(revision: number, header?: etcdserverpb.ResponseHeader): void;
   /** Receives a response with events, whose memory is valid only during this call. `size` is its length in bytes. */
   onEvents(response: WatchResponse, size: number): void;
   /** All events up to this revision have been received. */
   onProgress(revision: number): void;
   /** The watch has ended with an error. */
   onFailed(error: EtcdError): void;
-  /** The client was closed. */
-  onClosed(): void;
+  /** The stream has ended. The watch continues on the next one. */
+  onInterrupted(): void;
 }
 
 /** The state of a watch on the stream. */
@@ -43,6 +45,8 @@ const reopenMsMin = 50;
 const reopenMsMax = 1_000;
 /** A watch fails if the servers reject this number of tokens. */
 const tokensMax = 2;
+/** The client warns when its watches have had no connection for this time. */
+const outageMs = 5_000;
 const statusText = /^rpc error: code = \w+ desc = /;
 
 /**
@@ -66,6 +70,8 @@ export class WatchMultiplexer {
   private acceptsIds: boolean | undefined;
   private reopenTimer: Timer | undefined;
   private reopenMs = reopenMsMin;
+  /** It is set from the first attempt to open a stream until a server creates a watch. */
+  private outage: { readonly timer: Timer; problem: string; isReported: boolean } | undefined;
 
   constructor(clock: Clock, caller: Caller) {
     this.clock = clock;
@@ -75,14 +81,10 @@ export class WatchMultiplexer {
 
   /** Creates the watch at the server. */
   add(watch: MultiplexedWatch): void {
-    if (this.isClosed) {
-      watch.onClosed();
-      return;
-    }
+    if (this.isClosed) return;
     const attachment: Attachment = { watch, state: 'unsent', id: 0, rejectedTokens: 0 };
     this.attachments.set(watch, attachment);
-    this.unsent.add(attachment);
-    if (this.isOpen) this.sendCreations();
+    if (this.isOpen) this.admit(attachment);
     else if (this.stream === undefined && this.reopenTimer === undefined) this.open();
   }
 
@@ -108,16 +110,15 @@ export class WatchMultiplexer {
     return this.progress.send();
   }
 
-  /** Ends all watches. */
+  /** Ends the stream for good. */
   close(): void {
     this.isClosed = true;
-    const watches = [...this.attachments.keys()];
     this.attachments.clear();
     this.endStream();
-    for (const watch of watches) watch.onClosed();
   }
 
   private endStream(): void {
+    this.endOutage();
     this.reopenTimer?.cancel();
     this.reopenTimer = undefined;
     this.stream?.cancel();
@@ -136,18 +137,55 @@ export class WatchMultiplexer {
   }
 
   private open(): void {
+    this.outage ??= { timer: this.clock.setTimer(outageMs, () => this.reportOutage()), problem: '', isReported: false };
     this.reopenTimer = undefined;
     this.stream = this.caller.stream(path, {
       needsLeader: true,
       onOpen: () => {
         this.isOpen = true;
         this.progress.start((request) => this.stream?.write(request));
-        this.sendCreations();
+        for (const attachment of [...this.attachments.values()]) this.admit(attachment);
       },
       onMessage: (bytes) => this.onResponse(WatchResponse.decode(bytes), bytes.length),
       onEnd: (code, message) => this.onEnd(code, message),
     });
     this.stream.start();
+  }
+
+  /** Describes why the watches have no connection. */
+  describeProblem(): string {
+    return this.outage?.problem || this.caller.parts.balancer.describeProblems();
+  }
+
+  private reportOutage(): void {
+    if (this.outage === undefined || this.outage.isReported) return;
+    this.outage.isReported = true;
+    this.caller.parts.warnings.report(`a watch cannot connect, and keeps trying: ${this.describeProblem()}`);
+  }
+
+  private endOutage(): void {
+    this.outage?.timer.cancel();
+    this.outage = undefined;
+  }
+
+  /** Creates a watch after the check of its history. The result is valid only for the stream that was open during the whole check. */
+  private admit(attachment: Attachment): void {
+    const { stream } = this;
+    const isCurrent = () => this.stream === stream && attachment.state === 'unsent';
+    const onChecked = (isSame: boolean) => {
+      if (!isCurrent()) return;
+      if (isSame) this.unsent.add(attachment);
+      else this.fail(attachment.watch, new ClusterReplacedError());
+      this.sendCreations();
+    };
+    const onError = (error: unknown) => {
+      // The creation reports lasting errors, such as a missing permission.
+      if (!isOutage(error)) onChecked(true);
+      else if (isCurrent()) this.clock.setTimer(reopenMsMin, () => isCurrent() && this.admit(attachment));
+    };
+    const check = attachment.watch.checkHistory();
+    if (check === undefined) onChecked(true);
+    else check.then(onChecked, onError);
   }
 
   private sendCreations(): void {
@@ -196,12 +234,13 @@ export class WatchMultiplexer {
       this.onRejected(attachment, response);
     } else {
       this.reopenMs = reopenMsMin;
+      this.endOutage();
       this.acceptsIds = watchId === attachment.id;
       attachment.state = 'created';
       attachment.id = watchId;
       attachment.rejectedTokens = 0;
       this.byId.set(watchId, attachment);
-      attachment.watch.onCreated(response.header?.revision ?? 0);
+      attachment.watch.onCreated(response.header?.revision ?? 0, response.header);
     }
     if (this.isOpen) this.sendCreations();
   }
@@ -229,11 +268,14 @@ export class WatchMultiplexer {
     const failure = failureOf(code, message);
     if (failure !== 'final') {
       this.reopen(failure === 'token' ? 0 : this.reopenMs);
+      if (this.outage !== undefined) this.outage.problem = message;
+      // The endpoints are probably wrong.
+      if (!this.caller.parts.balancer.wasConnected) this.reportOutage();
       return;
     }
     const watches = [...this.attachments.keys()];
     this.attachments.clear();
-    this.reset();
+    this.endStream();
     for (const watch of watches) watch.onFailed(errorOfStatus(code, message));
   }
 
@@ -242,7 +284,7 @@ export class WatchMultiplexer {
     this.reset();
     for (const attachment of this.attachments.values()) {
       attachment.state = 'unsent';
-      this.unsent.add(attachment);
+      attachment.watch.onInterrupted();
     }
     if (this.attachments.size === 0) return;
     this.reopenTimer = this.clock.setTimer(delayMs, () => this.open());

@@ -28,8 +28,11 @@ export class WatchPosition {
     return this.next;
   }
 
-  created(revision: number): void {
-    if (this.next === 0) this.next = revision + 1;
+  /** @returns true if the watch begins after this revision */
+  created(revision: number): boolean {
+    if (this.next !== 0) return false;
+    this.next = revision + 1;
+    return true;
   }
 
   /** The keys were read at this revision. */

@@ -2,8 +2,8 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { etcdserverpb, mvccpb } from '@quorate/api';
 import { utf8ToBytes } from '@quorate/base';
-import { ManualClock } from '@quorate/base/testing';
 import type { ClientParts } from '../client-parts.ts';
+import { Closing } from '../closing.ts';
 import { text } from '../keys/codecs.ts';
 import { KeyValueReader } from '../keys/key-value.ts';
 import { rootNamespace } from '../keys/namespace.ts';
@@ -25,7 +25,12 @@ function setUp(options: WatchOptions = {}) {
     },
     remove: (watch: MultiplexedWatch) => attached.delete(watch),
   };
-  const parts = { watches, beginnings: new Beginnings(new ManualClock()) } as unknown as ClientParts;
+  const parts = {
+    watches,
+    beginnings: new Beginnings(),
+    closing: new Closing(),
+    caller: { parts: { balancer: {} } },
+  } as unknown as ClientParts;
   const watch = new Watch<KeyEvent>(parts, new KeyValueReader<unknown>(rootNamespace, text), 'a', options);
   const send = (revisions: readonly number[], { fragment = false, size = 10 } = {}) => {
     const key = utf8ToBytes('a');

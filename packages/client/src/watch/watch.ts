@@ -1,13 +1,19 @@
 /// <reference lib="esnext.disposable" preserve="true" />
-import { etcdserverpb, type KeyRange } from '@quorate/api';
+
+import { etcdserverpb, GrpcStatus, type KeyRange } from '@quorate/api';
 import { Fifo } from '@quorate/base';
+import { choose, isThenable } from '../arguments.ts';
+import { withCallerStack } from '../caller-stack.ts';
 import { type CancelSignal, whenAborted } from '../cancel-signal.ts';
 import type { ClientParts } from '../client-parts.ts';
-import { CompactedError, type EtcdError, UnavailableError } from '../errors.ts';
+import { isOutage } from '../connection/failure.ts';
+import { ClusterReplacedError, CompactedError, EtcdError, UnavailableError } from '../errors.ts';
 import type { KeyValueReader } from '../keys/key-value.ts';
 import type { KeySelector } from '../keys/namespace.ts';
 import { RangeQuery } from '../keys/range-query.ts';
+import { withJson } from '../with-json.ts';
 import { filterTypes, type KeyEvent, readEvent } from './key-event.ts';
+import { SeenHistory } from './seen-history.ts';
 import type { MultiplexedWatch } from './watch-multiplexer.ts';
 import { WatchPosition } from './watch-position.ts';
 
@@ -23,6 +29,8 @@ export interface WatchOptions {
   readonly only?: 'put' | 'delete' | undefined;
   /** Also reports when the server confirms that there are no further changes: `batches` then returns a batch without events. */
   readonly progress?: boolean | undefined;
+  /** The watch fails with an UnavailableError if no server has created it after this time. By default it keeps trying. */
+  readonly timeoutMs?: number | undefined;
   /** Ends the watch. */
   readonly signal?: CancelSignal | undefined;
 }
@@ -31,7 +39,7 @@ export interface WatchOptions {
 export interface SnapshotWatchOptions extends Omit<WatchOptions, 'fromRevision' | 'only'> {
   /**
    * The watch begins with the keys that exist: an event `reset`, and one `put` for each key. It does so again if a compaction has removed
-   * changes that it has not reported yet, instead of failing with a CompactedError.
+   * changes that it has not reported yet, or if the cluster was restored, instead of failing with a CompactedError.
    */
   readonly snapshot: true;
 }
@@ -40,6 +48,8 @@ export interface SnapshotWatchOptions extends Omit<WatchOptions, 'fromRevision' 
 export interface ResetEvent {
   readonly type: 'reset';
   readonly revision: number;
+  /** The cluster was restored or replaced, so earlier revisions cannot be compared with those that follow. */
+  readonly isReplaced?: true;
 }
 
 /** Events that belong together: a batch contains complete revisions. */
@@ -61,11 +71,7 @@ interface QueuedBatch<Event> extends WatchBatch<Event> {
 const queuedBytesMax = 1024 * 1024;
 const listAgainMs = 100;
 
-/** The program waits for the next batch. */
-interface Iteration<Event> {
-  readonly resolve: (result: IteratorResult<WatchBatch<Event>, undefined>) => void;
-  readonly reject: (error: unknown) => void;
-}
+const done = { done: true, value: undefined } as const;
 
 /**
  * The changes of keys, in their order and without gaps or repetitions, also across lost connections. Iterate over it once, or pass a callback
@@ -85,10 +91,24 @@ export class Watch<Event> implements AsyncIterable<Event>, AsyncDisposable, Mult
   private isAttached = false;
   private isListing = false;
   private end: { readonly error: unknown } | undefined;
-  private iteration: Iteration<Event> | undefined;
+  /** It is set while the program waits for the next batch. */
+  private onBatch: (() => void) | undefined;
   private onRoom: (() => void) | undefined;
   private onCreation: { resolve: () => void; reject: (error: unknown) => void } | undefined;
-  private removeAbort = () => {};
+  private readonly filters: number[];
+  /** These functions run when the server has created the watch, or when it ends before that. */
+  private readonly untilCreated: (() => void)[] = [];
+  /** These functions run when the program can take nothing more. */
+  private readonly untilEnded: (() => void)[] = [];
+  private history: SeenHistory;
+  /** The connection that has delivered the history; undefined after an interruption. */
+  private source: object | undefined;
+  private phase: 'new' | 'listed' | 'created' | 'interrupted' = 'new';
+  /** The next listing is that of another history. */
+  private isReplaced = false;
+  /** The batch that the program is taking, and the index of its next event. */
+  private batch: WatchBatch<Event> | undefined;
+  private eventIndex = 0;
   private takenRevision = 0;
   /** Resolves when the server has created the watch for the first time. */
   readonly created: Promise<void>;
@@ -104,23 +124,45 @@ export class Watch<Event> implements AsyncIterable<Event>, AsyncDisposable, Mult
     this.selector = selector;
     this.range = reader.namespace.rangeOf(selector);
     this.options = options;
-    this.position = new WatchPosition(options.fromRevision ?? 0);
+    this.filters = options.only === undefined ? [] : [choose('only', options.only, filterTypes)];
+    const fromRevision = options.snapshot ? 0 : Number(options.fromRevision) || 0;
+    this.position = new WatchPosition(fromRevision);
+    this.takenRevision = this.position.revision;
+    this.history = new SeenHistory(parts.caller, this.range);
     this.created = new Promise((resolve, reject) => {
       this.onCreation = { resolve, reject };
     });
     // A program that does not use this promise gets the error from the iteration.
     this.created.catch(() => {});
-    this.removeAbort = whenAborted(options.signal, (reason) => this.finish({ error: reason }));
+    this.untilEnded.push(whenAborted(options.signal, (reason) => this.stop(reason)));
+    if (this.end === undefined) this.untilEnded.push(parts.closing.add(() => this.stop(undefined)));
     if (this.end !== undefined) return;
+    const { timeoutMs = 0 } = options;
+    if (timeoutMs > 0) {
+      const timer = parts.clock.setTimer(timeoutMs, () =>
+        this.finish(
+          new UnavailableError(`the watch was not created within ${timeoutMs} ms: ${parts.watches.describeProblem()}`),
+        ),
+      );
+      this.untilCreated.push(() => timer.cancel());
+    }
     if (options.snapshot) {
       this.list();
       return;
     }
-    if (options.fromRevision === undefined) parts.beginnings.add(this.created);
+    if (fromRevision === 0) this.untilCreated.push(parts.beginnings.add());
     this.attach();
   }
 
-  /** All changes up to this revision have been taken from the watch. A new watch can continue after it. */
+  /** True from a failed or lost connection until the watch continues. */
+  get isInterrupted(): boolean {
+    return this.phase === 'interrupted' && this.end === undefined;
+  }
+
+  /**
+   * The program has taken all changes up to this revision, so a new watch can continue after it. A transaction counts when the program has
+   * taken its last event.
+   */
   get revision(): number {
     return this.takenRevision;
   }
@@ -135,7 +177,7 @@ export class Watch<Event> implements AsyncIterable<Event>, AsyncDisposable, Mult
 
   /** Ends the watch. The iteration ends without an error. */
   async close(): Promise<void> {
-    this.finish(undefined);
+    this.stop(undefined);
   }
 
   [Symbol.asyncDispose](): Promise<void> {
@@ -143,24 +185,7 @@ export class Watch<Event> implements AsyncIterable<Event>, AsyncDisposable, Mult
   }
 
   [Symbol.asyncIterator](): AsyncIterator<Event, undefined> {
-    const batches = this.batches();
-    let events: readonly Event[] = [];
-    let at = 0;
-    return {
-      async next() {
-        while (at === events.length) {
-          const result = await batches.next();
-          if (result.done) return { done: true, value: undefined };
-          events = result.value.events;
-          at = 0;
-        }
-        return { done: false, value: events[at++] as Event };
-      },
-      async return() {
-        await batches.return?.();
-        return { done: true, value: undefined };
-      },
-    };
+    return this.iterate(() => this.takeEvent());
   }
 
   /**
@@ -168,52 +193,103 @@ export class Watch<Event> implements AsyncIterable<Event>, AsyncDisposable, Mult
    * watch or the callback has failed.
    */
   async forEach(callback: (event: Event) => unknown): Promise<void> {
-    for await (const { events } of this.batches()) {
-      for (const event of events) {
-        const result = callback(event);
-        if (result instanceof Promise) await result;
+    // The callback never runs before this method returns.
+    await undefined;
+    try {
+      for (;;) {
+        const event = this.takeEvent();
+        if (event !== undefined) {
+          const result = callback(event);
+          if (isThenable(result)) await result;
+        } else if (this.hasEnded()) return;
+        else await this.nextBatch();
       }
+    } finally {
+      this.stop(undefined);
     }
   }
 
   /** Returns the events in batches, so that the changes of a transaction stay together. */
   batches(): AsyncIterableIterator<WatchBatch<Event>, undefined> {
-    const iterator: AsyncIterableIterator<WatchBatch<Event>, undefined> = {
-      next: () => this.take(),
+    return this.iterate(() => this.takeBatch());
+  }
+
+  private iterate<Item>(take: () => Item | undefined): AsyncIterableIterator<Item, undefined> {
+    const iterator: AsyncIterableIterator<Item, undefined> = {
+      next: async () => {
+        for (;;) {
+          const value = take();
+          if (value !== undefined) return { done: false, value };
+          if (this.hasEnded()) return done;
+          await this.nextBatch();
+        }
+      },
       return: async () => {
-        this.finish(undefined);
-        return { done: true, value: undefined };
+        this.stop(undefined);
+        return done;
       },
       [Symbol.asyncIterator]: () => iterator,
     };
     return iterator;
   }
 
-  private take(): Promise<IteratorResult<WatchBatch<Event>, undefined>> {
-    return new Promise((resolve, reject) => {
-      if (this.iteration !== undefined) throw new Error('the program already waits for the next event of this watch');
-      this.iteration = { resolve, reject };
-      this.deliver();
+  private takeEvent(): Event | undefined {
+    for (;;) {
+      const batch = this.batch ?? this.openBatch();
+      if (batch === undefined) return undefined;
+      const event = batch.events[this.eventIndex++];
+      const next = batch.events[this.eventIndex] as KeyEvent | undefined;
+      if (next === undefined) this.closeBatch(batch);
+      else if (!batch.isPartOfSnapshot) this.takenRevision = Math.min((event as KeyEvent).revision, next.revision - 1);
+      if (event !== undefined) return event;
+    }
+  }
+
+  private takeBatch(): WatchBatch<Event> | undefined {
+    const batch = this.batch ?? this.openBatch();
+    if (batch === undefined) return undefined;
+    this.closeBatch(batch);
+    withJson(batch.header);
+    return this.eventIndex === 0 ? batch : { ...batch, events: batch.events.slice(this.eventIndex) };
+  }
+
+  private openBatch(): WatchBatch<Event> | undefined {
+    const batch = this.queue.shift() ?? this.progress();
+    if (batch === undefined) return undefined;
+    this.batch = batch;
+    this.eventIndex = 0;
+    this.queuedBytes -= batch.size;
+    if (this.queue.length === 0) this.onEmpty();
+    return batch;
+  }
+
+  private closeBatch({ isPartOfSnapshot, revision }: WatchBatch<Event>): void {
+    this.batch = undefined;
+    if (!isPartOfSnapshot) this.takenRevision = revision;
+  }
+
+  /** The program has taken everything. @throws the error that has ended the watch */
+  private hasEnded(): boolean {
+    if (this.end === undefined) return false;
+    runAll(this.untilEnded);
+    if (this.end.error !== undefined) throw withCallerStack(this.end.error);
+    return true;
+  }
+
+  private nextBatch(): Promise<void> {
+    return new Promise((resolve) => {
+      if (this.onBatch !== undefined) throw new Error('the program already waits for the next event of this watch');
+      this.onBatch = resolve;
     });
   }
 
-  /** Passes the next batch, or the end, to the program if it waits for one. */
+  /** Wakes the program if it waits. If so, its batch leaves the queue at once, so that a large one does not pause the watch. */
   private deliver(): void {
-    const { iteration } = this;
-    if (iteration === undefined) return;
-    const batch = this.queue.shift() ?? this.progress();
-    if (batch !== undefined) {
-      this.iteration = undefined;
-      this.queuedBytes -= batch.size;
-      if (!batch.isPartOfSnapshot) this.takenRevision = batch.revision;
-      if (this.queue.length === 0) this.onEmpty();
-      iteration.resolve({ done: false, value: batch });
-    } else if (this.end !== undefined) {
-      this.iteration = undefined;
-      const { error } = this.end;
-      if (error === undefined) iteration.resolve({ done: true, value: undefined });
-      else iteration.reject(error);
-    }
+    const { onBatch } = this;
+    if (onBatch === undefined) return;
+    this.onBatch = undefined;
+    this.openBatch();
+    onBatch();
   }
 
   /** Returns an empty batch if the server has confirmed a newer revision than that of the last batch. */
@@ -251,41 +327,63 @@ export class Watch<Event> implements AsyncIterable<Event>, AsyncDisposable, Mult
     this.parts.watches.remove(this);
   }
 
-  /** Ends the watch. What is queued can still be taken, unless the program has ended the watch itself. */
-  private finish(end: { readonly error: unknown } | undefined): void {
+  /** Ends the watch on behalf of the program, which gets no further event. */
+  private stop(error: unknown): void {
+    this.queue.clear();
+    this.batch = undefined;
+    runAll(this.untilEnded);
+    this.finish(error);
+  }
+
+  /** Ends the watch. The program can still take what is queued. */
+  private finish(error: unknown): void {
     if (this.end !== undefined) return;
-    this.end = end ?? { error: undefined };
+    this.end = { error };
     this.detach();
-    this.removeAbort();
-    if (end === undefined) this.queue.clear();
-    this.onCreation?.reject(end?.error ?? new Error('the watch was closed'));
+    runAll(this.untilCreated);
+    if (this.queue.length === 0 && this.batch === undefined) runAll(this.untilEnded);
+    this.onCreation?.reject(error ?? new EtcdError('the watch was closed', { code: GrpcStatus.Canceled }));
     this.onRoom?.();
     this.deliver();
   }
 
   // Implementation of MultiplexedWatch.
 
+  checkHistory(): Promise<boolean> | undefined {
+    const { history, position } = this;
+    if (history.isEmpty) return undefined;
+    const isSameSource = this.source === this.parts.caller.parts.balancer.current;
+    if (isSameSource && this.phase === 'listed') return undefined;
+    return history.isInCluster().then((isSame) => isSame && (isSameSource || history.hasSameKeys(position.revision)));
+  }
+
   createRequest(): etcdserverpb.WatchCreateRequest {
-    const { previous, only } = this.options;
+    const { previous } = this.options;
     return WatchCreateRequest.create({
       ...this.range,
       startRevision: this.position.startRevision,
       prevKv: previous === true,
-      filters: only === undefined ? [] : [filterTypes[only]],
+      filters: this.filters,
       progressNotify: true,
       fragment: true,
     });
   }
 
-  onCreated(revision: number): void {
-    this.position.created(revision);
-    if (this.takenRevision === 0) this.takenRevision = this.position.revision;
+  onCreated(revision: number, header?: etcdserverpb.ResponseHeader): void {
+    if (this.position.created(revision)) this.takenRevision = revision;
+    this.phase = 'created';
+    this.source = this.parts.caller.parts.balancer.current;
+    this.history.addHeader(header);
+    runAll(this.untilCreated);
     this.onCreation?.resolve();
     this.onCreation = undefined;
   }
 
   onEvents({ header, events, fragment }: etcdserverpb.WatchResponse, size: number): void {
-    const added = this.position.add(events, fragment).map((event) => readEvent(this.reader, event));
+    const received = this.position.add(events, fragment);
+    this.history.addHeader(header);
+    this.history.addEvents(received, fragment);
+    const added = received.map((event) => readEvent(this.reader, event));
     const all = this.incomplete.length === 0 ? added : [...this.incomplete, ...added];
     const last = all.at(-1)?.revision;
     const complete = fragment ? all.findIndex(({ revision }) => revision === last) : all.length;
@@ -296,6 +394,7 @@ export class Watch<Event> implements AsyncIterable<Event>, AsyncDisposable, Mult
   }
 
   onProgress(revision: number): void {
+    this.history.addRevision(revision);
     const isNew = this.position.progressed(revision);
     if (this.options.progress === true) this.push([], 0);
     else if (isNew) this.deliver();
@@ -303,13 +402,14 @@ export class Watch<Event> implements AsyncIterable<Event>, AsyncDisposable, Mult
 
   onFailed(error: EtcdError): void {
     this.isAttached = false;
+    this.isReplaced = error instanceof ClusterReplacedError;
     if (this.options.snapshot && error instanceof CompactedError) this.list();
-    else this.finish({ error });
+    else this.finish(error);
   }
 
-  onClosed(): void {
-    this.isAttached = false;
-    this.finish(undefined);
+  onInterrupted(): void {
+    this.phase = 'interrupted';
+    this.source = undefined;
   }
 
   /** Reports all keys, and then continues with the changes. */
@@ -323,8 +423,11 @@ export class Watch<Event> implements AsyncIterable<Event>, AsyncDisposable, Mult
       },
       (error: unknown) => {
         // Only the first listing fails without a cluster, because the endpoints may be wrong. Later ones wait, as the watch does.
-        const isOutage = error instanceof UnavailableError && this.position.revision > 0;
-        if (this.end !== undefined || !(isOutage || error instanceof CompactedError)) this.finish({ error });
+        const canWait = isOutage(error) && this.position.revision > 0;
+        // A restore between two pages may remove the revision of the listing.
+        const isGone =
+          error instanceof CompactedError || (error instanceof EtcdError && error.symbol === 'ErrGRPCFutureRev');
+        if (this.end !== undefined || !(canWait || isGone)) this.finish(error);
         else this.parts.clock.setTimer(listAgainMs, () => this.list());
       },
     );
@@ -333,12 +436,20 @@ export class Watch<Event> implements AsyncIterable<Event>, AsyncDisposable, Mult
   private async reportSnapshot(): Promise<void> {
     const range = new RangeQuery(this.parts.caller, this.reader, this.selector, { signal: this.options.signal });
     let isFirst = true;
-    for await (const entries of range.pages()) {
+    this.history = new SeenHistory(this.parts.caller, this.range);
+    for await (const { header, kvs } of range.responses()) {
       if (this.end !== undefined) return;
+      if (isFirst) {
+        this.source = this.parts.caller.parts.balancer.current;
+        this.history.addHeader(header);
+      }
+      if (this.filters.length === 0) this.history.addPage(kvs);
       const { revision } = range;
-      const events: unknown[] = isFirst ? [{ type: 'reset', revision } satisfies ResetEvent] : [];
+      const reset: ResetEvent = { type: 'reset', revision, ...(this.isReplaced && { isReplaced: true }) };
+      const events: unknown[] = isFirst ? [reset] : [];
       isFirst = false;
-      for (const current of entries) {
+      for (const kv of kvs) {
+        const current = this.reader.read(kv);
         const { key, keyBytes, modRevision } = current;
         const event = { type: 'put', key, revision: modRevision, current, previous: undefined } as const;
         events.push((keyBytes === undefined ? event : { ...event, keyBytes }) satisfies KeyEvent<unknown>);
@@ -346,6 +457,8 @@ export class Watch<Event> implements AsyncIterable<Event>, AsyncDisposable, Mult
       this.push(events as Event[], 0, { isPartOfSnapshot: true });
       await this.whenTaken();
     }
+    if (this.end !== undefined) return;
+    this.phase = 'listed';
     this.position.listed(range.revision);
     this.incomplete = [];
     this.push([], 0);
@@ -358,4 +471,8 @@ export class Watch<Event> implements AsyncIterable<Event>, AsyncDisposable, Mult
       if (this.queue.length === 0 || this.end !== undefined) resolve();
     });
   }
+}
+
+function runAll(functions: (() => void)[]): void {
+  for (const run of functions.splice(0)) run();
 }

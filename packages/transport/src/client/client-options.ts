@@ -3,8 +3,15 @@ import type { Decompress } from '../grpc/compression.ts';
 import type { ByteStream } from '../http2/byte-stream.ts';
 import { defaultHttp2Limits, type Http2Limits } from '../http2/limits.ts';
 
-/** Opens one connection and calls exactly one of the two callbacks, once. With TLS, the connection has negotiated h2 by then. */
-export type Connect = (onConnected: (stream: ByteStream) => void, onFailed: (reason: string) => void) => void;
+/**
+ * Opens one connection and calls exactly one of the two callbacks, once. With TLS, the connection has negotiated h2 by then. It may pass a
+ * function to `onStarted`, with which the client cancels the attempt.
+ */
+export type Connect = (
+  onConnected: (stream: ByteStream) => void,
+  onFailed: (reason: string) => void,
+  onStarted?: (cancel: () => void) => void,
+) => void;
 
 /** Is notified of the state of a client's connection. */
 export interface ConnectionObserver {

@@ -24,7 +24,7 @@ const noOptions: CallOptions = {};
 /** The state of the client's connection. */
 type ClientState =
   | { readonly name: 'idle' }
-  | { readonly name: 'connecting'; readonly timer: Timer }
+  | { readonly name: 'connecting'; readonly timer: Timer; cancel?: () => void }
   | { readonly name: 'ready'; readonly connection: ClientConnection }
   /** The last attempt to connect has failed. The next one starts when the timer fires. */
   | { readonly name: 'backoff'; readonly timer: Timer; readonly reason: string }
@@ -125,17 +125,16 @@ export class GrpcClient implements ClientConnectionOwner {
     if (state.name === 'closed') return;
     this.state = { name: 'closed' };
     if (state.name === 'connecting' || state.name === 'backoff') state.timer.cancel();
+    if (state.name === 'connecting') state.cancel?.();
     this.housekeepingTimer?.cancel();
     this.housekeepingTimer = null;
     const connections = [...this.draining];
     if (state.name === 'ready') connections.push(state.connection);
     for (const connection of connections) {
       for (const call of connection.streams.values()) call.abandon(GrpcStatus.cancelled, 'the client was closed');
-      connection.end('the client was closed');
-      if (!connection.isClosed) {
-        const destroy = () => connection.destroy('the client was closed');
-        this.lingering.set(connection, this.deps.clock.setTimer(this.options.limits.lingerMs, destroy));
-      }
+      // A server that has never responded does not close its end either.
+      if (connection.hasServerSettings) connection.end('the client was closed');
+      else connection.destroy('the client was closed');
     }
     this.failWaiting(true, GrpcStatus.cancelled, 'the client was closed');
     this.deadlines.stop();
@@ -175,12 +174,17 @@ export class GrpcClient implements ClientConnectionOwner {
     const timer = this.deps.clock.setTimer(this.options.connectTimeoutMs, () =>
       this.onConnectFailed(attempt, 'timed out'),
     );
-    this.state = { name: 'connecting', timer };
+    const state: ClientState = { name: 'connecting', timer };
+    this.state = state;
     // The attempt starts in a later turn, so that its result never arrives before the caller's own method returns.
     this.deps.clock.defer(() => {
+      if (this.state !== state) return;
       this.deps.connect(
         (stream) => this.onConnected(attempt, stream),
         (reason) => this.onConnectFailed(attempt, reason),
+        (cancel) => {
+          state.cancel = cancel;
+        },
       );
     });
   }
@@ -200,6 +204,7 @@ export class GrpcClient implements ClientConnectionOwner {
   private onConnectFailed(attempt: number, reason: string): void {
     if (this.state.name !== 'connecting' || attempt !== this.attempt) return;
     this.state.timer.cancel();
+    this.state.cancel?.();
     this.backOff(reason);
   }
 
@@ -263,6 +268,10 @@ export class GrpcClient implements ClientConnectionOwner {
 
   onEnded(connection: ClientConnection, reason: string): void {
     this.draining.delete(connection);
+    if (!connection.isClosed && !this.lingering.has(connection)) {
+      const destroy = () => connection.destroy(reason);
+      this.lingering.set(connection, this.deps.clock.setTimer(this.options.limits.lingerMs, destroy));
+    }
     if (this.state.name !== 'ready' || this.state.connection !== connection) return;
     if (connection.hasServerSettings) {
       this.failures = 0;

@@ -1,4 +1,4 @@
-import { createConnection, type Socket } from 'node:net';
+import { createConnection, type LookupFunction, type Socket } from 'node:net';
 import { type ConnectionOptions, connect as connectTls } from 'node:tls';
 import type { Clock, Logger, Random } from '@quorate/base';
 import { type Connect, type ConnectionObserver, GrpcClient, type GrpcClientSettings } from '@quorate/transport';
@@ -18,9 +18,13 @@ export interface GrpcClientNodeSettings extends Partial<Omit<GrpcClientSettings,
   readonly address: string;
   /** Connects over TLS with these options. Without them the connection is plain text. */
   readonly tls?: ConnectionOptions;
+  /** Resolves the name of the host. The default is `dns.lookup`. */
+  readonly lookup?: LookupFunction;
 }
 
-type Target = { readonly path: string } | { readonly host: string; readonly port: number };
+type Target =
+  | { readonly path: string }
+  | { readonly host: string; readonly port: number; readonly lookup?: LookupFunction };
 
 function parseAddress(address: string): Target {
   if (address.startsWith('unix:')) return { path: address.slice(5).replace(/^\/\/(?=\/)/, '') };
@@ -30,9 +34,10 @@ function parseAddress(address: string): Target {
 }
 
 function connector(target: Target, tls: ConnectionOptions | undefined): Connect {
-  return (onConnected, onFailed) => {
+  return (onConnected, onFailed, onStarted) => {
     try {
-      connect(target, tls, onConnected, onFailed);
+      const socket = connect(target, tls, onConnected, onFailed);
+      onStarted?.(() => socket.destroy());
     } catch (error) {
       // Node throws if the port is not a valid number.
       onFailed((error as Error).message);
@@ -45,7 +50,7 @@ function connect(
   tls: ConnectionOptions | undefined,
   onConnected: Parameters<Connect>[0],
   onFailed: Parameters<Connect>[1],
-): void {
+): Socket {
   const onError = (error: Error) => onFailed(error.message || String((error as { code?: string }).code));
   const ready = (socket: Socket) => {
     socket.off('error', onError);
@@ -56,7 +61,7 @@ function connect(
     const socket = createConnection({ ...target, noDelay: true });
     socket.once('connect', () => ready(socket));
     socket.on('error', onError);
-    return;
+    return socket;
   }
   const socket = connectTls({ ...target, ALPNProtocols: ['h2'], ...serverName(target), ...tls });
   socket.once('secureConnect', () => {
@@ -68,6 +73,7 @@ function connect(
     }
   });
   socket.on('error', onError);
+  return socket;
 }
 
 /** Returns the server name to send and to verify. IP addresses have none, since TLS does not allow them as server names. */
@@ -78,8 +84,8 @@ function serverName(target: Target): { servername?: string } {
 
 /** Creates a gRPC client over TCP, TLS or a unix socket. It connects with the first call. */
 export function createGrpcClient(deps: GrpcClientNodeDeps, settings: GrpcClientNodeSettings): GrpcClient {
-  const { address, tls, ...rest } = settings;
-  const target = parseAddress(address);
+  const { address, tls, lookup, ...rest } = settings;
+  const target = { ...parseAddress(address), ...(lookup && { lookup }) };
   return new GrpcClient(
     { ...deps, connect: connector(target, tls) },
     {

@@ -1,7 +1,14 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { etcdserverpb, mvccpb, services } from '@quorate/api';
-import { bytes, CompactedError, type KeyEvent, type KeySelector, type Watch } from '@quorate/client';
+import {
+  bytes,
+  ClusterReplacedError,
+  CompactedError,
+  type KeyEvent,
+  type KeySelector,
+  type Watch,
+} from '@quorate/client';
 import { ExitError, exitCodes, type Invocation, type Program, SilentExit } from '../../command-line/command.ts';
 import type { FlagValues } from '../../command-line/flag.ts';
 import { goQuote } from '../../command-line/go-text.ts';
@@ -107,7 +114,7 @@ class Printer {
       }
     } catch (error) {
       if (error instanceof SilentExit) throw error;
-      const isCompacted = error instanceof CompactedError;
+      const isCompacted = error instanceof CompactedError && error.name !== ClusterReplacedError.name;
       const text = isCompacted ? 'etcdserver: mvcc: required revision has been compacted' : describeFailure(error).text;
       stderr.write(`watch was canceled (${text})\n`);
       if (this.session.format !== 'simple') await this.printEnd(isCompacted ? error.compactRevision : 0);

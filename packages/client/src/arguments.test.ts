@@ -1,0 +1,181 @@
+import assert from 'node:assert/strict';
+import { after, before, test } from 'node:test';
+import { runInNewContext } from 'node:vm';
+import { services } from '@quorate/api';
+import { startTestCluster, type TestCluster } from '@quorate/testing';
+import { bytes, type Client, compare, json, op } from './index.ts';
+
+let cluster: TestCluster;
+let client: Client;
+const invalid = { name: 'InvalidRequestError' };
+
+before(async () => {
+  cluster = await startTestCluster();
+  client = cluster.connect({ onWarning: assert.fail });
+});
+
+after(() => cluster.stop());
+
+test('results have a form in JSON and remain plain objects', async () => {
+  const lease = await client.grantLease(60);
+  await using watch = client.watch('json');
+  await using lock = await client.lock('json');
+  await client.put('json', '1', { lease });
+  const entry = await client.get('json');
+  assert.deepEqual(structuredClone(entry), entry);
+  const parsed = JSON.parse(JSON.stringify(entry));
+  assert.deepEqual(parsed, { ...entry, lease: String(lease.id) });
+  const results = await Promise.all([
+    client.put('json', '2', { lease: parsed.lease, previous: true }),
+    watch.batches().next(),
+    client.cluster.members(),
+    client.maintenance.status(),
+    client.leases.list(),
+    client.leases.timeToLive(lease.id),
+    client.call(services.Maintenance.methods.Status, {}),
+  ]);
+  assert.doesNotThrow(() => JSON.stringify([lease, lock, results]));
+  assert.equal((await client.get('json'))?.lease, lease.id);
+});
+
+test('do and else add operations', async () => {
+  const transaction = client
+    .transaction()
+    .if(compare.missing('do'))
+    .do(op.put('do', '1'))
+    .do(op.get('do'))
+    .else(op.get('do'))
+    .else(op.delete('do'));
+  const [first, second] = [await transaction.commit(), await transaction.commit()];
+  assert.ok(first.succeeded && !second.succeeded);
+  assert.deepEqual([first.results[1]?.value, second.results[1].deleted], ['1', 1]);
+});
+
+test('operators mean what they say', async () => {
+  await client.put('operator', '1');
+  for (const [operator, expected] of Object.entries({ '>=': '110', '<=': '011', '==': '010', '!==': '101' })) {
+    const results = await Promise.all(
+      [0, 1, 2].map((version) =>
+        client
+          .transaction()
+          .if(compare.version('operator', operator as never, version))
+          .commit(),
+      ),
+    );
+    assert.equal(results.map(({ succeeded }) => Number(succeeded)).join(''), expected, operator);
+  }
+});
+
+test('a put in a transaction has a time to live', async () => {
+  await client
+    .transaction()
+    .do(op.put('ttl', '1', { ttlSeconds: 60 }))
+    .commit();
+  assert.equal((await client.leases.timeToLive((await client.get('ttl'))?.lease ?? 0n)).grantedSeconds, 60);
+});
+
+test('the condition of a lock holds in every namespace', async () => {
+  const lock = await client.namespace('locks/').lock('a');
+  const transaction = client.namespace('other/').transaction().if(lock.condition);
+  assert.equal((await transaction.commit()).succeeded, true);
+  await lock.release();
+  assert.equal((await transaction.commit()).succeeded, false);
+});
+
+test('concurrent updates of a missing key lose nothing, and keep its lease', async () => {
+  const numbers = client.withValues(json<number>());
+  await Promise.all([1, 2, 3, 4].map(() => numbers.update('count', (count = 0) => count + 1, { ttlSeconds: 60 })));
+  assert.equal((await numbers.update('count', async (count = 0) => count + 1)).value, 5);
+  assert.notEqual((await numbers.get('count'))?.lease, 0n);
+});
+
+test('the first page of large values is small, too', async () => {
+  await Promise.all(Array.from({ length: 40 }, (_, i) => client.put(`page/${i}`, 'x'.repeat(80_000))));
+  for await (const page of client.range({ prefix: 'page/' }).pages()) assert.ok(page.length <= 14, `${page.length}`);
+});
+
+test('the stack of an error names the caller', async () => {
+  await client.put('stack', '1');
+  await client.compact((await client.put('stack', '2')).revision);
+  await using _held = await client.lock('stack');
+  async function namedCaller(call: () => Promise<unknown>) {
+    await call();
+  }
+  for (const call of [
+    () => client.get('stack', { revision: 1 }),
+    () => client.put('stack', '3', { lease: 1n }),
+    () => client.range('stack', { revision: 1 }).toArray(),
+    () => client.range('stack', { revision: 1 })[Symbol.asyncIterator]().next(),
+    () => client.watch('stack', { fromRevision: 1 }).forEach(() => {}),
+    () => client.lock('stack', { waitMs: 1 }),
+    () => client.auth.deleteUser('nobody'),
+  ])
+    await assert.rejects(namedCaller(call), { stack: /namedCaller/ }, String(call));
+});
+
+test('forEach waits for the promises of another realm', async () => {
+  const watch = client.watch('realm');
+  await client.put('realm', '1');
+  const ended = watch.forEach(() => {
+    void watch.close();
+    return runInNewContext('const failure = Promise.reject(new Error("foreign")); failure.catch(() => {}); failure');
+  });
+  await assert.rejects(ended, /foreign/);
+});
+
+test('arguments that would do harm if ignored are rejected', async () => {
+  const ifRevision = { ifRevision: 1 } as never;
+  await assert.rejects(client.delete('harm', ifRevision), invalid);
+  await assert.rejects(
+    client
+      .transaction()
+      .do(op.put('harm', '1', ifRevision))
+      .commit(),
+    invalid,
+  );
+  await assert.rejects(
+    client
+      .transaction()
+      .do([op.get('harm')] as never)
+      .commit(),
+    invalid,
+  );
+  await assert.rejects(
+    client
+      .transaction()
+      .if(compare.value('harm', '>=', '1'))
+      .commit(),
+    invalid,
+  );
+  await assert.rejects(client.put('harm', '1', { lease: Promise.resolve() as never }), invalid);
+  await assert.rejects(client.auth.grantPermission('role', 'rw' as never, 'harm'), invalid);
+  await assert.rejects(client.withValues(json()).put('harm', Promise.resolve(1)), { name: 'InvalidValueError' });
+  assert.throws(() => client.watch('harm', { only: 'puts' as never }), invalid);
+});
+
+test('a wide typed array is written with all its bytes', async () => {
+  await client.withValues(bytes).put('wide', Uint16Array.of(0x6161) as never);
+  assert.equal((await client.get('wide'))?.value, 'aa');
+});
+
+test('ignored arguments cause one warning each, and the calls work', async () => {
+  const warnings: string[] = [];
+  const other = cluster.connect({ onWarning: (text) => warnings.push(text), ...{ hosts: 'a' } });
+  assert.match(warnings.pop() ?? '', /connect ignores the option hosts/);
+  await using _held = await client.lock('warn');
+  for (const [call, expected] of [
+    [() => other.put('warn', '1', { ttl: 5 } as never), /put ignores the option ttl/],
+    [() => other.put('warn', '1', { ifRevision: undefined }), /unconditionally/],
+    [() => other.watch('warn', (() => {}) as never).close(), /watch ignores a function/],
+    [() => other.range({ prefix: 'warn' }, { limit: -1 }).toArray(), /limit of range/],
+    [() => other.count({ from: 'warn', end: 'x' } as never), /selector ignores the option end/],
+    [() => other.cluster.members({ timeout: 1 } as never), /ignores the option timeout/],
+    [() => other.transaction().do(op.get('warn')), /commit/],
+    [() => assert.rejects(other.lock('warn', { waitMs: -1 }), { name: 'LockTimeoutError' }), /waitMs/],
+  ] as const) {
+    await call();
+    await call();
+    assert.equal(warnings.length, 1, `${call}: ${warnings}`);
+    assert.match(warnings.pop() ?? '', expected);
+  }
+});

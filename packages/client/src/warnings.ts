@@ -1,0 +1,43 @@
+import { isKey, type KeySelector } from './keys/namespace.ts';
+import { type KnownOptions, knownOptions } from './known-options.ts';
+
+/** A client reports no more than this number of different mistakes. */
+const mistakesMax = 100;
+
+/** Tells the program about problems that do not fail a call. */
+export class Warnings {
+  readonly report: (message: string) => void;
+  private readonly mistakes = new Set<string>();
+
+  constructor(report: (message: string) => void = () => {}) {
+    this.report = report;
+  }
+
+  /** Reports a mistake of the program only once, because the call may be in a loop. */
+  once(message: string): void {
+    if (this.mistakes.has(message) || this.mistakes.size >= mistakesMax) return;
+    this.mistakes.add(message);
+    this.report(message);
+  }
+
+  /** Reports unknown options, wrong values, and a callback in the place of the options. */
+  checkOptions(call: string, options: unknown, known: KnownOptions): void {
+    if (options === undefined) return;
+    if (typeof options !== 'object') {
+      this.once(`${call} ignores a ${typeof options} in the place of its options`);
+      return;
+    }
+    for (const name in options) {
+      const value = (options as Record<string, unknown>)[name];
+      if (value === undefined) continue;
+      const type = Object.hasOwn(known, name) ? known[name] : undefined;
+      if (type === undefined) this.once(`${call} ignores the option ${name}; it has ${Object.keys(known).join(', ')}`);
+      else if (!type.accepts(value)) this.once(`the option ${name} of ${call} should be ${type.expected}`);
+    }
+  }
+
+  checkSelector(selector: KeySelector): void {
+    if (typeof selector !== 'object' || selector === null || isKey(selector)) return;
+    this.checkOptions('the selector', selector, 'prefix' in selector ? knownOptions.prefix : knownOptions.interval);
+  }
+}
