@@ -23,10 +23,9 @@ test('results have a form in JSON and remain plain objects', async () => {
   await client.put('json', '1', { lease });
   const entry = await client.get('json');
   assert.deepEqual(structuredClone(entry), entry);
-  const parsed = JSON.parse(JSON.stringify(entry));
-  assert.deepEqual(parsed, { ...entry, lease: String(lease.id) });
+  assert.deepEqual(JSON.parse(JSON.stringify(entry)), { ...entry, lease: String(lease.id) });
   const results = await Promise.all([
-    client.put('json', '2', { lease: parsed.lease, previous: true }),
+    client.put('json', '2', { lease: String(lease.id) as never, previous: true }),
     watch.batches().next(),
     client.cluster.members(),
     client.maintenance.status(),
@@ -116,15 +115,17 @@ test('the stack of an error names the caller', async () => {
 test('forEach waits for the promises of another realm', async () => {
   const watch = client.watch('realm');
   await client.put('realm', '1');
-  const ended = watch.forEach(() => {
+  const onEvent = () => {
     void watch.close();
     return runInNewContext('const failure = Promise.reject(new Error("foreign")); failure.catch(() => {}); failure');
-  });
-  await assert.rejects(ended, /foreign/);
+  };
+  await assert.rejects(watch.forEach(onEvent), /foreign/);
 });
 
 test('arguments that would do harm if ignored are rejected', async () => {
   const ifRevision = { ifRevision: 1 } as never;
+  await assert.rejects(client.delete({ from: 'x', end: 'y' } as never), invalid);
+  await assert.rejects(client.delete({ prefix: 'x', to: 'xa' }), invalid);
   await assert.rejects(client.delete('harm', ifRevision), invalid);
   await assert.rejects(
     client

@@ -179,9 +179,9 @@ export class KeySpace<Value = string> {
 
   /** Deletes a key or a range of keys. */
   async delete(selector: KeySelector, options: CallOptions & DeleteSettings = {}): Promise<DeleteResult<Value>> {
+    const request = deleteRequest(this.reader.namespace, selector, options);
     this.parts.warnings.checkSelector(selector);
     this.parts.warnings.checkOptions('delete', options, knownOptions.delete);
-    const request = deleteRequest(this.reader.namespace, selector, options);
     const response = await this.parts.caller.call(DeleteRange, request, callPolicies.write, options);
     return readDelete(this.reader, response);
   }

@@ -4,7 +4,7 @@ import { choose, leaseIdOf } from '../arguments.ts';
 import { InvalidRequestError } from '../errors.ts';
 import type { ValueCodec } from './codecs.ts';
 import type { KeyValue, KeyValueReader } from './key-value.ts';
-import type { Key, KeySelector, Namespace } from './namespace.ts';
+import { isKey, type Key, type KeySelector, type Namespace } from './namespace.ts';
 
 const { RangeRequest, PutRequest, DeleteRangeRequest, SortOrder, SortTarget } = etcdserverpb;
 
@@ -132,7 +132,18 @@ export function deleteRequest(
   settings: DeleteSettings,
 ): etcdserverpb.DeleteRangeRequest {
   rejectIfRevision('delete', settings);
-  return DeleteRangeRequest.create({ ...namespace.rangeOf(selector), prevKv: settings.previous });
+  const range = namespace.rangeOf(selector);
+  if (hasIgnoredBound(selector))
+    throw new InvalidRequestError('the selector of a delete must be a key, { prefix } or { from, to }');
+  return DeleteRangeRequest.create({ ...range, prevKv: settings.previous });
+}
+
+/** Tells whether a selector covers more keys than it seems to, as `{ from, end }` and `{ prefix, to }` do. */
+function hasIgnoredBound(selector: KeySelector): boolean {
+  if (isKey(selector)) return false;
+  const { prefix, from, to, ...others } = selector as Readonly<Record<string, unknown>>;
+  if (prefix !== undefined) return (from ?? to) !== undefined;
+  return to === undefined && Object.values(others).some((value) => isKey(value as KeySelector));
 }
 
 /** Every response has a header. */
