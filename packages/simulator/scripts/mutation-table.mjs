@@ -4,6 +4,7 @@
 // `edits` replace text in a module of the build. The text must occur exactly once. When it does not, the product has changed and the
 // mutation needs an update.
 import { client } from './mutations/client.mjs';
+import { clientModel } from './mutations/client-model.mjs';
 import { consensus } from './mutations/consensus.mjs';
 import { durability } from './mutations/durability.mjs';
 import { leases } from './mutations/leases.mjs';
@@ -30,4 +31,5 @@ export const mutations = [
   ...membership,
   ...permissions,
   ...client,
+  ...clientModel,
 ];

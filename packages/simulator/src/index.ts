@@ -1,3 +1,4 @@
+export { runClientModel } from './client-model/run-client-model.ts';
 export { SimulatedCluster, type SimulationDeps } from './cluster/simulated-cluster.ts';
 export { drawScenario, type ScenarioLimits } from './faults/draw-scenario.ts';
 export type * from './history/history.ts';

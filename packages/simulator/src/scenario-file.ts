@@ -20,7 +20,7 @@ const columnsMax = 260;
  * Returns the defaults for the fields of a scenario. They are neutral, so that a new feature of the simulator does not change old files.
  * The compiler requires every new field of {@link Scenario} here.
  */
-function defaultScenario(members: number): Omit<Scenario, 'seed' | 'members'> {
+export function defaultScenario(members: number): Omit<Scenario, 'seed' | 'members'> {
   const each = <Value>(value: Value): Value[] => Array.from({ length: members }, () => value);
   return {
     ...{ waitsForLeader: true, hasUsers: false, shortTimeouts: false },

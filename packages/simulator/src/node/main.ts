@@ -7,6 +7,7 @@ import { readScenarioFile } from '../scenario-file.ts';
 import { describeTotals } from '../totals.ts';
 import { type Options, readOptions, usage } from './options.ts';
 import { reportFailure, reportFaults, reportViolations } from './report-failure.ts';
+import { runClientSeeds } from './run-client-seeds.ts';
 import { type FailedRun, runMany } from './run-many.ts';
 import { makeSimulationDeps } from './simulation-deps.ts';
 
@@ -89,6 +90,7 @@ async function runCrashes(drawn: Scenario, stride: number): Promise<boolean> {
 }
 
 function run(): Promise<boolean> {
+  if (options.client) return runClientSeeds(options);
   const { scenario, seed, everyCrash, from, seeds } = options;
   if (scenario !== undefined) return runOne(readScenario(scenario), options.trace);
   if (seed === undefined) {

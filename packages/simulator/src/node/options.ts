@@ -2,6 +2,7 @@ import { parseArgs } from 'node:util';
 import { type ScriptName, scriptNames } from '../faults/named-scripts.ts';
 
 export const usage = `npm run sim -- [options]
+  --client         runs the model test of the client library instead of scenarios
   --seeds N        number of seeds to run (100)
   --from S         first seed (1)
   --minutes M      runs further seeds for M minutes instead of --seeds
@@ -18,6 +19,7 @@ Exit code: 0 without violations, 1 with violations, 2 for invalid options.`;
 
 /** The options of the command line. */
 export interface Options {
+  readonly client: boolean;
   readonly seeds: number;
   readonly from: number;
   readonly minutes: number | undefined;
@@ -34,6 +36,7 @@ export interface Options {
 }
 
 const options = {
+  client: { type: 'boolean', default: false },
   seeds: { type: 'string', default: '100' },
   from: { type: 'string', default: '1' },
   minutes: { type: 'string' },
@@ -54,6 +57,8 @@ export function readOptions(args: readonly string[]): Options {
   const { values } = parseArgs({ args: [...args], options });
   const { seed, minutes, scenario, trace, 'every-crash': everyCrash, ...rest } = values;
   if (seed !== undefined && scenario !== undefined) throw new Error('--seed and --scenario cannot be used together');
+  if (values.client && (scenario ?? everyCrash ?? values.script) !== undefined)
+    throw new Error('--client cannot be used with --scenario, --every-crash or --script');
   if (trace && seed === undefined && scenario === undefined) throw new Error('--trace requires --seed or --scenario');
   if (everyCrash !== undefined && (seed === undefined || trace))
     throw new Error('--every-crash requires --seed, without --trace');
