@@ -1,7 +1,7 @@
 import { type etcdserverpb, type KeyRange, mvccpb, services } from '@quorate/api';
 import { copyBytes, crc32c } from '@quorate/base';
 import { type Caller, callPolicies } from '../connection/caller.ts';
-import { CompactedError } from '../errors.ts';
+import { CompactedError, EtcdError } from '../errors.ts';
 import { revisionOf } from '../keys/operations.ts';
 
 const { Range } = services.KV.methods;
@@ -12,6 +12,10 @@ interface SeenChange {
   /** It is 0 for a delete. */
   readonly version: number;
   readonly checksum: number;
+}
+
+export function isFutureRevision(error: unknown): boolean {
+  return error instanceof EtcdError && error.symbol === 'ErrGRPCFutureRev';
 }
 
 function changeOf({ key, modRevision, version, value }: mvccpb.KeyValue): SeenChange {
@@ -83,10 +87,22 @@ export class SeenHistory {
 
   /** Compares the id, the revision and the last changes. The reads are linearizable, so a member that lags makes no difference. */
   async isInCluster(): Promise<boolean> {
-    const response = await this.read({ key: this.range.key, countOnly: true });
-    if (this.clusterId !== 0n && response?.header?.clusterId !== this.clusterId) return false;
-    if (response !== undefined && revisionOf(response) < this.revision) return false;
-    return (await this.hasChange(this.lastPut)) && (await this.hasChange(this.lastDelete));
+    let response: etcdserverpb.RangeResponse | undefined;
+    try {
+      for (const change of [this.lastPut, this.lastDelete]) {
+        if (change === undefined) continue;
+        response = await this.read({ key: change.key, revision: change.modRevision });
+        if (response !== undefined && !this.isResultOf(change, response.kvs[0])) return false;
+      }
+    } catch (error) {
+      if (isFutureRevision(error)) return false;
+      throw error;
+    }
+    response ??= await this.read({ key: this.range.key, countOnly: true });
+    if (response === undefined) return true;
+    return (
+      (this.clusterId === 0n || response.header?.clusterId === this.clusterId) && revisionOf(response) >= this.revision
+    );
   }
 
   /** Compares the number of keys at a revision, and looks for unknown puts. The server reads the whole range for this. */
@@ -97,12 +113,7 @@ export class SeenHistory {
     return response === undefined || (response.count === this.keys && response.kvs.length === 0);
   }
 
-  private async hasChange(change: SeenChange | undefined): Promise<boolean> {
-    if (change === undefined) return true;
-    const { key, modRevision, version, checksum } = change;
-    const response = await this.read({ key, revision: modRevision });
-    if (response === undefined) return true;
-    const [kv] = response.kvs;
+  private isResultOf({ modRevision, version, checksum }: SeenChange, kv: mvccpb.KeyValue | undefined): boolean {
     // One transaction can put a key and delete a range that contains it.
     const isAmbiguous = this.lastPut?.modRevision === this.lastDelete?.modRevision;
     if (kv === undefined) return version === 0 || isAmbiguous;

@@ -41,6 +41,8 @@ interface Attachment {
 
 /** The number of unconfirmed creations, if the server accepts the ids of the client. */
 const creationsMax = 1_000;
+/** The number of watches that check their history at once. More reads would delay the other calls after a failover. */
+const checksMax = 250;
 const reopenMsMin = 50;
 const reopenMsMax = 1_000;
 /** A watch fails if the servers reject this number of tokens. */
@@ -58,6 +60,8 @@ export class WatchMultiplexer {
   private readonly clock: Clock;
   private readonly attachments = new Map<MultiplexedWatch, Attachment>();
   private readonly byId = new Map<number, Attachment>();
+  private readonly unchecked = new Fifo<Attachment>();
+  private activeChecks = 0;
   private readonly unsent = new Set<Attachment>();
   /** The creations that the server has not confirmed, in the order of the requests. */
   private readonly creations = new Fifo<Attachment>();
@@ -134,6 +138,7 @@ export class WatchMultiplexer {
     this.byId.clear();
     this.creations.clear();
     this.unsent.clear();
+    this.unchecked.clear();
   }
 
   private open(): void {
@@ -144,7 +149,8 @@ export class WatchMultiplexer {
       onOpen: () => {
         this.isOpen = true;
         this.progress.start((request) => this.stream?.write(request));
-        for (const attachment of [...this.attachments.values()]) this.admit(attachment);
+        for (const attachment of this.attachments.values()) this.unchecked.push(attachment);
+        this.admitWaiting();
       },
       onMessage: (bytes) => this.onResponse(WatchResponse.decode(bytes), bytes.length),
       onEnd: (code, message) => this.onEnd(code, message),
@@ -168,6 +174,14 @@ export class WatchMultiplexer {
     this.outage = undefined;
   }
 
+  private admitWaiting(): void {
+    while (this.activeChecks < checksMax) {
+      const attachment = this.unchecked.shift();
+      if (attachment === undefined) return;
+      if (attachment.state === 'unsent') this.admit(attachment);
+    }
+  }
+
   /** Creates a watch after the check of its history. The result is valid only for the stream that was open during the whole check. */
   private admit(attachment: Attachment): void {
     const { stream } = this;
@@ -184,8 +198,15 @@ export class WatchMultiplexer {
       else if (isCurrent()) this.clock.setTimer(reopenMsMin, () => isCurrent() && this.admit(attachment));
     };
     const check = attachment.watch.checkHistory();
-    if (check === undefined) onChecked(true);
-    else check.then(onChecked, onError);
+    if (check === undefined) {
+      onChecked(true);
+      return;
+    }
+    this.activeChecks++;
+    void check.then(onChecked, onError).finally(() => {
+      this.activeChecks--;
+      this.admitWaiting();
+    });
   }
 
   private sendCreations(): void {

@@ -13,7 +13,7 @@ import type { KeySelector } from '../keys/namespace.ts';
 import { RangeQuery } from '../keys/range-query.ts';
 import { withJson } from '../with-json.ts';
 import { filterTypes, type KeyEvent, readEvent } from './key-event.ts';
-import { SeenHistory } from './seen-history.ts';
+import { isFutureRevision, SeenHistory } from './seen-history.ts';
 import type { MultiplexedWatch } from './watch-multiplexer.ts';
 import { WatchPosition } from './watch-position.ts';
 
@@ -425,8 +425,7 @@ export class Watch<Event> implements AsyncIterable<Event>, AsyncDisposable, Mult
         // Only the first listing fails without a cluster, because the endpoints may be wrong. Later ones wait, as the watch does.
         const canWait = isOutage(error) && this.position.revision > 0;
         // A restore between two pages may remove the revision of the listing.
-        const isGone =
-          error instanceof CompactedError || (error instanceof EtcdError && error.symbol === 'ErrGRPCFutureRev');
+        const isGone = error instanceof CompactedError || isFutureRevision(error);
         if (this.end !== undefined || !(canWait || isGone)) this.finish(error);
         else this.parts.clock.setTimer(listAgainMs, () => this.list());
       },
