@@ -1,5 +1,6 @@
 import type { etcdserverpb } from '@quorate/api';
 import { humanBytes } from '@quorate/base';
+import { printable } from '@quorate/infrastructure';
 import type { Answer } from './endpoints.ts';
 
 type Status = Answer<etcdserverpb.StatusResponse>;
@@ -12,18 +13,62 @@ const quotaShareMin = 0.8;
 const unusedBytesMin = 100 * 1024 * 1024;
 const unusedShareMin = 0.5;
 
-/** Tells a person in a few sentences who leads, and what needs attention. @param failed the endpoints without a status */
-export function verdict(answers: readonly Status[], failed: readonly string[] = []): string[] {
+export interface Membership {
+  readonly members: readonly Pick<etcdserverpb.Member, 'id' | 'name' | 'isLearner'>[];
+  /** The members that one of the endpoints is connected to, if its metrics were read. */
+  readonly connected?: ReadonlySet<bigint> | undefined;
+}
+
+export const leaderOf = (answers: readonly Status[]): Status | undefined =>
+  answers.find(({ response }) => response.leader !== 0n && response.leader === response.header?.memberId);
+
+/**
+ * Tells a person in a few sentences how many failures the cluster tolerates, who leads, and what needs attention.
+ * @param failed the endpoints without a status
+ */
+export function verdict(answers: readonly Status[], failed: readonly string[] = [], membership?: Membership): string[] {
   const [first] = answers;
   if (first === undefined) return ['No endpoint has answered.'];
-  const leader = answers.find(
-    ({ response }) => response.leader !== 0n && response.leader === response.header?.memberId,
-  );
-  const problems = answers.flatMap((answer) => problemsOf(answer, leader));
+  const leader = leaderOf(answers);
+  const health = healthOf(answers, membership);
+  const problems = [...health.problems, ...answers.flatMap((answer) => problemsOf(answer, leader))];
   for (const endpoint of failed)
     problems.push(`${endpoint} has sent no status: check that its member runs and can be reached.`);
   const isWell = problems.length === 0 && first.response.leader !== 0n;
-  return [leadership(first, leader), ...(isWell ? ['Nothing needs attention.'] : problems)];
+  return [...health.summary, leadership(first, leader), ...(isWell ? ['Nothing needs attention.'] : problems)];
+}
+
+function healthOf(
+  answers: readonly Status[],
+  membership: Membership | undefined,
+): { summary: string[]; problems: string[] } {
+  if (membership === undefined)
+    return { summary: [], problems: ['The member list cannot be read, so the state of other members is unknown.'] };
+  const problems: string[] = [];
+  const voters: (boolean | undefined)[] = [];
+  for (const { id, name, isLearner } of membership.members) {
+    const status = answers.find(({ response }) => response.header?.memberId === id)?.response;
+    const isConnected = status === undefined ? membership.connected?.has(id) : status.leader !== 0n;
+    if (!isLearner) voters.push(isConnected);
+    if (status !== undefined || isConnected) continue;
+    const member = printable(name) || id.toString(16);
+    problems.push(
+      isConnected === undefined
+        ? `The state of member ${member} is unknown: --cluster asks all members.`
+        : `Member ${member} is not connected: check that it runs and that its peers can reach it.`,
+    );
+  }
+  if (voters.includes(undefined) || answers.every(({ response }) => response.leader === 0n))
+    return { summary: [], problems };
+  return { summary: [tolerance(voters.filter(Boolean).length, voters.length)], problems };
+}
+
+function tolerance(connected: number, voters: number): string {
+  const spare = connected - (Math.floor(voters / 2) + 1);
+  const count = `Connected voting members: ${connected} of ${voters}.`;
+  if (spare < 0) return `${count} That is no quorum.`;
+  if (spare === 0) return `${count} The next failure stops the cluster.`;
+  return `${count} The cluster tolerates ${spare} ${spare === 1 ? 'failure' : 'failures'}.`;
 }
 
 function leadership({ response }: Status, leader: Status | undefined): string {

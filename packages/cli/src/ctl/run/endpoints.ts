@@ -5,6 +5,7 @@ import { formatDuration, printable } from '@quorate/infrastructure';
 import { ExitError, exitCodes, type Invocation, SilentExit } from '../../command-line/command.ts';
 import { Progress } from '../../command-line/progress.ts';
 import { describeFailure } from '../call-failure.ts';
+import { connectedMembers } from '../connected-members.ts';
 import {
   type Answer,
   type EndpointHealth,
@@ -12,7 +13,7 @@ import {
   healthRendering,
   statusRendering,
 } from '../output/endpoints.ts';
-import { verdict } from '../output/verdict.ts';
+import { leaderOf, type Membership, verdict } from '../output/verdict.ts';
 import { type Session, withSession } from '../session.ts';
 
 const { Status, HashKV, Alarm } = services.Maintenance.methods;
@@ -112,13 +113,33 @@ async function askAll<Response>(
   return { answers, failed, error };
 }
 
+/** Asks one of the endpoints about the other members. It connects to no address that the user has not chosen. */
+async function readMembership(
+  session: Session,
+  answers: readonly Answer<etcdserverpb.StatusResponse>[],
+): Promise<Membership | undefined> {
+  const observer = leaderOf(answers) ?? answers.find(({ response }) => response.leader !== 0n) ?? answers[0];
+  if (observer === undefined) return undefined;
+  const client = session.connect([observer.endpoint]);
+  const list = await session
+    .tryCall(client, MemberList, { linearizable: false }, { isExpected: () => true })
+    .catch(() => undefined);
+  if (list === undefined) return undefined;
+  const { members } = list;
+  if (members.every(({ id }) => answers.some(({ response }) => response.header?.memberId === id))) return { members };
+  return {
+    members,
+    connected: await connectedMembers(observer.endpoint, session.settings.options.tls, Math.ceil(session.timeoutMs)),
+  };
+}
+
 export async function status(invocation: Invocation): Promise<void> {
   await withSession(invocation, async (session) => {
     const { answers, failed, error } = await askAll(session, 'status', (client) => session.tryCall(client, Status, {}));
     session.print(statusRendering(answers, session.isHex));
     const { stdout } = session.program;
     if (stdout.isTTY === true && !session.flags.isSet('write-out')) {
-      stdout.write(`\n${verdict(answers, failed).join('\n')}\n`);
+      stdout.write(`\n${verdict(answers, failed, await readMembership(session, answers)).join('\n')}\n`);
     }
     if (error !== undefined) throw new SilentExit(exitCodes.failure);
   });

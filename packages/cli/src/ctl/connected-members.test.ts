@@ -1,0 +1,26 @@
+import assert from 'node:assert/strict';
+import { once } from 'node:events';
+import { createServer } from 'node:http';
+import type { AddressInfo } from 'node:net';
+import { test } from 'node:test';
+import { connectedMembers } from './connected-members.ts';
+
+test('the metrics name the connected members, and other responses name none', async (t) => {
+  const metrics = [
+    'etcd_network_active_peers{Local="a",Remote="b"} 1',
+    'etcd_network_active_peers{Local="a",Remote="c"} 0',
+    'etcd_server_id{server_id="a"} 1\n',
+  ].join('\n');
+  const bodies = [metrics, 'not found', metrics.padEnd(17 * 1024 * 1024)];
+  const server = createServer((_, response) =>
+    bodies.length > 0 ? response.end(bodies.shift()) : response.write(metrics),
+  );
+  t.after(() => server.close());
+  await once(server.listen(0, '127.0.0.1'), 'listening');
+  const read = (timeoutMs = 20_000) =>
+    connectedMembers(`127.0.0.1:${(server.address() as AddressInfo).port}`, undefined, timeoutMs);
+  assert.deepEqual(await read(), new Set([0xan, 0xbn]));
+  assert.equal(await read(), undefined, 'no metrics');
+  assert.equal(await read(), undefined, 'too long');
+  assert.equal(await read(50), undefined, 'unfinished');
+});

@@ -1,0 +1,49 @@
+import { once } from 'node:events';
+import { readFileSync } from 'node:fs';
+import type { IncomingMessage } from 'node:http';
+import type { TlsOptions } from '@quorate/client';
+import { endpointAddress } from '@quorate/infrastructure';
+
+const metricsCharactersMax = 16 * 1024 * 1024;
+
+/** The flags give paths, and the system gives the bytes of its authorities. */
+const contentOf = (pem: TlsOptions['ca']): Buffer | undefined =>
+  typeof pem === 'string' ? readFileSync(pem) : pem && Buffer.from(pem as Uint8Array);
+
+async function readMetrics(endpoint: string, tls: TlsOptions | undefined, timeoutMs: number): Promise<string> {
+  const address = endpointAddress(endpoint);
+  if (address === undefined || /^unixs?:/i.test(endpoint)) return '';
+  const isSecure = tls !== undefined && !/^http:/i.test(endpoint);
+  const { get } = isSecure ? await import('node:https') : await import('node:http');
+  const options = {
+    agent: false,
+    signal: AbortSignal.timeout(timeoutMs),
+    ca: contentOf(tls?.ca),
+    cert: contentOf(tls?.cert),
+    key: contentOf(tls?.key),
+    servername: tls?.serverName,
+    rejectUnauthorized: tls?.skipVerification !== true,
+  };
+  // An error after the headers also ends the response, which reports it.
+  const request = get(`${isSecure ? 'https' : 'http'}://${address}/metrics`, options).on('error', () => {});
+  const [response] = (await once(request, 'response')) as [IncomingMessage];
+  let text = '';
+  for await (const chunk of response) {
+    text += chunk;
+    if (text.length > metricsCharactersMax) return '';
+  }
+  return text;
+}
+
+/** Returns the ids of a member and of the peers that it is connected to, or undefined if its metrics cannot be read. */
+export async function connectedMembers(
+  endpoint: string,
+  tls: TlsOptions | undefined,
+  timeoutMs: number,
+): Promise<ReadonlySet<bigint> | undefined> {
+  const text = await readMetrics(endpoint, tls, timeoutMs).catch(() => '');
+  const samples = [
+    ...text.matchAll(/^etcd_(?:server_id\{server_id|network_active_peers\{.*Remote)="([0-9a-f]+)"\} [1-9]/gm),
+  ];
+  return samples.length === 0 ? undefined : new Set(samples.map(([, id]) => BigInt(`0x${id}`)));
+}
