@@ -14,7 +14,7 @@ async function listen(t: TestContext, listener: RequestListener): Promise<URL> {
 
 /** Returns a server that forwards to these endpoints. */
 function front(t: TestContext, ...endpoints: URL[]): Promise<URL> {
-  const forwarder = new Forwarder(endpoints, {}, 500);
+  const forwarder = new Forwarder(endpoints, {}, () => {}, 500);
   return listen(t, (request, response) => void forwarder.forward(request, response));
 }
 

@@ -1,5 +1,6 @@
 import { type ClientRequest, type IncomingMessage, request as requestHttp, type ServerResponse } from 'node:http';
 import { type RequestOptions, request as requestHttps } from 'node:https';
+import { connectionProblem, isHandshakeFailure } from './connection-problem.ts';
 
 /** The paths of a member that the page needs. */
 const forwarded = /^\/(?:v3\/|(?:metrics|health|version|livez|readyz)(?:$|[/?]))/;
@@ -25,11 +26,15 @@ export class Forwarder {
   private readonly endpoints: readonly URL[];
   private readonly tls: RequestOptions;
   private readonly silentMs: number;
+  private readonly log: (line: string) => void;
+  /** The last problem of each endpoint that fails. The page repeats its requests, so only a new problem is logged. */
+  private readonly logged = new Map<URL, string>();
   /** The endpoint that gets the next request. */
   private current = 0;
 
   /** @param silentMs an endpoint gets a probe if a request has waited for this time, and has twice the time to respond to it */
-  constructor(endpoints: readonly URL[], tls: RequestOptions, silentMs = 1_500) {
+  constructor(endpoints: readonly URL[], tls: RequestOptions, log: (line: string) => void, silentMs = 1_500) {
+    this.log = log;
     this.silentMs = silentMs;
     this.endpoints = endpoints;
     this.tls = tls;
@@ -45,24 +50,33 @@ export class Forwarder {
     const attempts = chosen === undefined ? this.endpoints.length : 1;
     const first = this.current;
     const isRepeatable = request.method === 'GET' || reading.test(request.url ?? '');
-    let problem = '';
+    const problems: string[] = [];
     for (let i = 0; i < attempts && !response.destroyed; i++) {
       const index = (chosen === undefined ? first + i : Number(chosen)) % this.endpoints.length;
+      const endpoint = this.endpoints[index] as URL;
       try {
-        await this.send(this.endpoints[index] as URL, request, body, response);
+        await this.send(endpoint, request, body, response);
+        this.logged.delete(endpoint);
         return;
       } catch (error) {
-        problem = (error as Error).message;
         if (response.headersSent || response.destroyed) {
           response.destroy();
           return;
         }
+        problems.push(this.report(endpoint, error as Error));
         if (index === this.current) this.current = (index + 1) % this.endpoints.length;
         // Another endpoint must not repeat a request that this one may have processed.
         if (!isRepeatable && !isUnsent(error)) break;
       }
     }
-    respond(response, 502, `no endpoint can be reached: ${problem}`);
+    respond(response, 502, `no endpoint can be reached: ${problems.join(' ')}`);
+  }
+
+  private report(endpoint: URL, error: Error): string {
+    const problem = connectionProblem(endpoint, error);
+    if (this.logged.get(endpoint) !== problem) this.log(problem);
+    this.logged.set(endpoint, problem);
+    return problem;
   }
 
   /** Rejects if the endpoint does not respond. */
@@ -109,6 +123,7 @@ function open(url: URL, options: RequestOptions, onResponse: (answer: IncomingMe
 }
 
 const isUnsent = (error: unknown): boolean =>
+  isHandshakeFailure(error as Error) ||
   ['ECONNREFUSED', 'ENOTFOUND', 'EHOSTUNREACH', 'ENETUNREACH', 'EAI_AGAIN'].includes(
     (error as NodeJS.ErrnoException).code ?? '',
   );

@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';
-import { endpointAddress, endpointProblem } from '@quorate/infrastructure';
+import { endpointAddress, endpointProblem, printable } from '@quorate/infrastructure';
 import { type Dashboard, dashboardRedirect, isDashboardPath, loadDashboard } from 'quorate/parts';
 import { type CommandTree, ExitError, exitCodes, type Invocation, type Program } from '../command-line/command.ts';
 import type { FlagValues } from '../command-line/flag.ts';
@@ -39,7 +39,7 @@ async function serve({ program, flags }: Invocation): Promise<void> {
   if (dashboard === undefined) throw new ExitError(exitCodes.failure, 'this program does not contain the dashboard');
   const scheme = flags.isSet('cacert') || flags.isSet('cert') ? 'https' : 'http';
   const endpoints = flags.list('endpoints').map((endpoint) => urlOf(endpoint, scheme));
-  const forwarder = new Forwarder(endpoints, tlsOf(flags));
+  const forwarder = new Forwarder(endpoints, tlsOf(flags), (line) => program.stderr.write(`${printable(line)}\n`));
   const [, host = '', port = ''] = /^(.*):(\d+)$/.exec(flags.text('listen-addr')) ?? [];
   if (port === '') throw new ExitError(exitCodes.badArguments, '--listen-addr must have the form host:port');
   const server = createServer((request, response) => handle(dashboard, forwarder, request, response));
