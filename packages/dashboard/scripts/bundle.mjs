@@ -9,8 +9,8 @@ const folder = dirname(dirname(fileURLToPath(import.meta.url)));
 const root = dirname(dirname(folder));
 
 /**
- * Returns the files by the names under which the page loads them: `index.html`, `app.js`, `app.css`, the icon, and the licences of the bundled
- * packages.
+ * Returns the files by the names under which the page loads them: `index.html`, `app.js`, `app.css`, the scripts that are loaded on demand, the icon, and the
+ * licences of the bundled packages.
  * @returns {Promise<Map<string, Buffer>>}
  */
 export async function bundleDashboard() {
@@ -19,6 +19,7 @@ export async function bundleDashboard() {
     entryPoints: { app: join(folder, 'src/app/main.tsx'), style: join(folder, 'src/app/app.css') },
     outdir: folder,
     bundle: true,
+    splitting: true,
     minify: true,
     write: false,
     metafile: true,

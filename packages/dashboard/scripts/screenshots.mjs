@@ -14,8 +14,8 @@ import { put, writeSampleKeys, writeSampleLeases, writeSampleUsers } from '../di
 /** @param {Page} page @param {string} name */
 const button = (page, name) => page.getByRole('button', { name, exact: true });
 
-/** Fills the plots of an hour with made-up metrics, while the clock of the page runs faster. @param {Page} page */
-async function measure(page) {
+/** Fills the plots with made-up metrics, while the clock of the page runs faster. @param {Page} page */
+async function measure(page, minutes = 60) {
   let text = await (await page.request.get(new URL('../metrics', page.url()).href)).text();
   const add = (/** @type {RegExp} */ pattern, /** @type {number} */ count) => {
     text = text.replace(pattern, (_, name, value) => `${name} ${Number(value) + Math.round(count)}`);
@@ -38,7 +38,7 @@ async function measure(page) {
     '\\+Inf',
   ];
   await page.route('**/metrics', (route) => route.fulfill({ body: text }));
-  for (let minute = 0; minute < 60; minute++) {
+  for (let minute = 0; minute < minutes; minute++) {
     const load = 3_000 + 1_500 * Math.sin(minute / 7) + 600 * Math.random();
     for (const [index, bound] of bounds.entries()) {
       const share = 1 - Math.exp(-(index + 1) * (1.6 + 0.5 * Math.cos(minute / 5) + 0.4 * Math.random()));
@@ -70,6 +70,16 @@ const views = {
       await button(page, 'Review the change').click();
     },
   },
+  editor: {
+    path: 'keys?prefix=/config/&key=/config/shop/settings.yaml',
+    ready: 'recommendations',
+    act: async (page) => {
+      await button(page, 'Edit').click();
+      await page.getByRole('textbox', { name: 'Value' }).press('Control+End');
+      await page.keyboard.type('regions: ["eu-west", "us-east"');
+      await page.getByText('This is not valid YAML').waitFor();
+    },
+  },
   search: {
     path: 'keys',
     ready: 'sessions',
@@ -89,7 +99,7 @@ const views = {
       await page.getByText('/sessions/new').waitFor();
     },
   },
-  cluster: { path: 'cluster', ready: 'member-3', act: measure },
+  cluster: { path: 'cluster', ready: 'member-3', act: (page) => measure(page) },
   remove: { path: 'cluster', ready: 'member-3', act: (page) => button(page, 'Remove member-3').click() },
   leases: { path: 'leases', ready: '/locks/backup' },
   access: {
@@ -97,9 +107,19 @@ const views = {
     ready: 'config-editor',
     act: (page) => page.getByRole('textbox', { name: 'Key' }).fill('/config/shop/banner'),
   },
+  degraded: {
+    path: 'cluster',
+    ready: 'member-3',
+    act: async (page, endpoint) => {
+      await follower?.kill();
+      await page.goto(`${endpoint}/dashboard/#/cluster`);
+      await page.getByText('Unreachable').waitFor();
+      await measure(page, 6);
+    },
+  },
 };
 
-const documented = ['keys', 'search', 'history', 'live', 'cluster', 'leases', 'access'];
+const documented = ['keys', 'editor', 'degraded', 'search', 'history', 'live', 'cluster', 'leases', 'access'];
 const docsFolder = fileURLToPath(new URL('../../../docs/images', import.meta.url));
 
 const isForDocs = process.argv.length === 2;
@@ -112,6 +132,7 @@ if (executable === undefined) {
 mkdirSync(folder, { recursive: true });
 const cluster = await startTestCluster({ members: 3, flags: { 'election-timeout': 2_000 } });
 const { endpoint } = await cluster.leader();
+const follower = cluster.members.findLast((member) => member.endpoint !== endpoint);
 await writeSampleKeys(endpoint);
 await writeSampleLeases(endpoint);
 await writeSampleUsers(endpoint);
@@ -138,6 +159,7 @@ for (const colorScheme of /** @type {const} */ (['light', 'dark'])) {
       const file = isForDocs ? `dashboard-${name}.png` : `${name}-${colorScheme}-${viewport.width}.png`;
       await page.screenshot({ path: join(folder, file) });
       await page.close();
+      if (name === 'degraded') await follower?.start();
     }
     await context.close();
   }

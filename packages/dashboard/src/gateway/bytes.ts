@@ -43,11 +43,18 @@ export function displayName(string: ByteString): string {
   );
 }
 
-/** Returns the start of a value as text. It does not end within a character. */
+/** Returns the bytes of a name that the user has made from the display name of `original`. Escapes count only if that name needed them. */
+export function fromEditedName(name: string, original: ByteString): ByteString {
+  const bytes = fromText(name);
+  if (toText(original) !== undefined) return bytes;
+  return bytes.replace(/\\x([0-9a-f]{2})/g, (_, digits: string) => String.fromCharCode(Number.parseInt(digits, 16)));
+}
+
+/** Returns the start of a value as text, with `…` if more follows. It does not end within a character. */
 export function preview(string: ByteString, bytesMax: number): string {
   let end = Math.min(bytesMax, string.length);
   while (end < string.length && end > 0 && (string.charCodeAt(end) & 0xc0) === 0x80) end--;
-  return displayName(string.slice(0, end));
+  return displayName(string.slice(0, end)) + (end < string.length ? '…' : '');
 }
 
 /** Returns the first key after all keys with this prefix. For an empty prefix it is `\0`, which means the end of all keys. */

@@ -63,7 +63,25 @@ const sentences: Readonly<Partial<Record<FailureKind, string>>> = {
 /** Returns a sentence for people. */
 export function explain(error: unknown): string {
   if (!(error instanceof GatewayError)) return error instanceof Error ? error.message : String(error);
+  const cause = connectionProblem(error);
+  if (cause !== undefined) return `The server cannot be reached. ${cause}`;
   return sentences[error.kind] ?? `The server answered: ${error.message}`;
+}
+
+/** Returns the reason that `quorate dashboard` gives when it cannot connect to a member. */
+export function connectionProblem(error: unknown): string | undefined {
+  return error instanceof GatewayError ? /^no endpoint can be reached: (.+)/s.exec(error.message)?.[1] : undefined;
+}
+
+export const isFailure = (error: unknown, kind: FailureKind): boolean =>
+  error instanceof GatewayError && error.kind === kind;
+
+/** Returns undefined if the user has no permission for the call. */
+export function ifPermitted<Result>(call: Promise<Result>): Promise<Result | undefined> {
+  return call.catch((error: unknown) => {
+    if (!isFailure(error, 'permission')) throw error;
+    return undefined;
+  });
 }
 
 export function isAbort(error: unknown): boolean {

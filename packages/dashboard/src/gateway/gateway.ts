@@ -34,7 +34,7 @@ function errorOf(status: number, body: string): GatewayError {
   try {
     parsed = JSON.parse(body) as ErrorBody;
   } catch {
-    const text = body.trim().slice(0, 200) || `HTTP status ${status}`;
+    const text = body.trim().replace(/^(.{200}).+/s, '$1…') || `HTTP status ${status}`;
     return new GatewayError(text, codes[status] ?? 2);
   }
   const { error } = parsed;
@@ -48,6 +48,7 @@ function errorOf(status: number, body: string): GatewayError {
 export class Gateway {
   private readonly deps: GatewayDeps;
   private token = '';
+  private user = '';
 
   constructor(deps: GatewayDeps) {
     this.deps = deps;
@@ -58,7 +59,13 @@ export class Gateway {
     return this.token;
   }
 
-  setToken(token: string): void {
+  /** The user of the token; empty if it is unknown. */
+  get currentUser(): string {
+    return this.user;
+  }
+
+  setToken(token: string, user = ''): void {
+    this.user = user;
     this.token = token;
   }
 
@@ -117,7 +124,12 @@ export class Gateway {
     try {
       response = await this.deps.fetch(this.deps.baseUrl + path, {
         method: 'POST',
-        headers: { 'Content-Type': 'application/json', ...(token === '' ? {} : { Authorization: token }) },
+        headers: {
+          'Content-Type': 'application/json',
+          ...(token === '' ? {} : { Authorization: token }),
+          // Without this, a watch stays open and silent when its member loses the leader.
+          ...(path === 'watch' ? { 'Grpc-Metadata-Hasleader': 'true' } : {}),
+        },
         body: JSON.stringify(request),
         cache: 'no-store',
         ...(signal === undefined ? {} : { signal }),

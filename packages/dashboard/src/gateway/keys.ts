@@ -69,6 +69,29 @@ export async function saveKey(
   return { saved: false, current: current && keyValueOf(current) };
 }
 
+/** Writes the value and the lease of `source` to a new key, in one transaction that fails if the source has changed or the target exists. */
+export async function copyKey(
+  gateway: Gateway,
+  source: KeyValue,
+  target: ByteString,
+  { deletesSource }: { readonly deletesSource: boolean },
+): Promise<'copied' | 'targetExists' | 'sourceChanged'> {
+  const [from, to] = [btoa(source.key), btoa(target)];
+  const { succeeded, responses } = await gateway.call('kv/txn', {
+    compare: [
+      { target: 'MOD', key: from, mod_revision: source.modRevision },
+      { target: 'MOD', key: to, mod_revision: 0 },
+    ],
+    success: [
+      { request_put: { key: to, value: btoa(source.value), lease: source.lease } },
+      ...(deletesSource ? [{ request_delete_range: { key: from } }] : []),
+    ],
+    failure: [{ request_range: { key: to, count_only: true } }],
+  });
+  if (succeeded) return 'copied';
+  return Number(responses?.[0]?.response_range?.count ?? 0) > 0 ? 'targetExists' : 'sourceChanged';
+}
+
 /** Deletes a key if nobody has changed it since `baseRevision`. Returns whether it did. */
 export async function deleteKey(gateway: Gateway, key: ByteString, baseRevision: number): Promise<boolean> {
   const response = await gateway.call('kv/txn', {

@@ -91,6 +91,8 @@ export interface Calls {
       revision?: number;
       keys_only?: boolean;
       count_only?: boolean;
+      sort_order?: 'ASCEND';
+      sort_target?: 'CREATE';
     },
     response: RangeResponse,
   ];

@@ -1,11 +1,14 @@
 import { type ByteString, prefixRange } from './bytes.ts';
 import type { Gateway } from './gateway.ts';
 import { type KeyValue, keyValueOf } from './keys.ts';
+import { permittedReader } from './readable-ranges.ts';
 
 export interface PageOptions {
   /** The revision to read; 0 for the current state. */
   readonly revision: number;
   readonly keysOnly?: boolean;
+  /** Leaves out the keys that the user may not read, instead of failing. */
+  readonly permittedOnly?: boolean;
   readonly signal: AbortSignal;
 }
 
@@ -23,11 +26,12 @@ const pageBytes = 2 * 1024 * 1024;
 export async function* readPages(
   gateway: Gateway,
   prefix: ByteString,
-  { revision, keysOnly = false, signal }: PageOptions,
+  { revision, keysOnly = false, permittedOnly = false, signal }: PageOptions,
 ): AsyncGenerator<KeyPage, void, undefined> {
   const request = { ...prefixRange(prefix), revision, keys_only: keysOnly, limit: firstPageKeys };
+  const read = permittedOnly ? permittedReader(gateway, signal) : () => gateway.call('kv/range', request, { signal });
   for (;;) {
-    const { kvs = [], more, count = '0', header } = await gateway.call('kv/range', request, { signal });
+    const { kvs = [], more, count = '0', header } = await read(request);
     const entries = kvs.map(keyValueOf);
     yield { entries, remaining: Number(count) - entries.length };
     const last = entries.at(-1);

@@ -1,4 +1,4 @@
-import { type ByteString, prefixRange } from './bytes.ts';
+import { type ByteString, prefixEnd } from './bytes.ts';
 import { GatewayError } from './errors.ts';
 import type { Gateway } from './gateway.ts';
 import { type KeyValue, keyValueOf } from './keys.ts';
@@ -16,6 +16,8 @@ export interface WatchOptions {
   readonly startRevision?: number;
   /** Watches one key and not a prefix. */
   readonly single?: boolean;
+  /** Watches the keys up to this one and not a prefix. */
+  readonly end?: ByteString;
   readonly withPrevious?: boolean;
   readonly onChanges: (changes: readonly KeyChange[]) => void;
   /** The watch is active, also after each interruption. */
@@ -64,12 +66,20 @@ export async function watch(gateway: Gateway, key: ByteString, options: WatchOpt
 async function watchOnce(
   gateway: Gateway,
   key: ByteString,
-  { single = false, withPrevious = false, onChanges, onOpen = () => {}, onCompacted = () => {}, signal }: WatchOptions,
+  {
+    single = false,
+    end = prefixEnd(key),
+    withPrevious = false,
+    onChanges,
+    onOpen = () => {},
+    onCompacted = () => {},
+    signal,
+  }: WatchOptions,
   position: { next: number },
   onSuccess: () => void,
 ): Promise<boolean> {
   const create_request = {
-    ...(single ? { key: btoa(key) } : prefixRange(key)),
+    ...(single ? { key: btoa(key) } : { key: btoa(key || '\0'), range_end: btoa(end) }),
     ...(position.next === 0 ? {} : { start_revision: position.next }),
     prev_kv: withPrevious,
   };

@@ -43,6 +43,8 @@ async function end(child: ChildProcess | undefined, signal: NodeJS.Signals): Pro
 
 export interface DashboardCommand {
   readonly url: string;
+  /** Returns what the command has written to its standard error. */
+  log(): string;
   stop(): Promise<void>;
 }
 
@@ -53,7 +55,11 @@ export async function startDashboardCommand(
 ): Promise<DashboardCommand> {
   const args = ['dashboard', `--endpoints=${endpoints.join(',')}`, '--listen-addr=127.0.0.1:0', ...flags];
   const { child, match } = await startProgram(quorate, args, /is ready on (http:\S+)dashboard\//);
-  return { url: match[1] ?? '', stop: () => end(child, 'SIGTERM') };
+  let log = '';
+  child.stderr?.on('data', (chunk) => {
+    log += chunk;
+  });
+  return { url: match[1] ?? '', log: () => log, stop: () => end(child, 'SIGTERM') };
 }
 
 type Flags = Readonly<Record<string, string | number | boolean>>;

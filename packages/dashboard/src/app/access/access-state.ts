@@ -1,10 +1,12 @@
-import { GatewayError } from '../../gateway/errors.ts';
+import { GatewayError, ifPermitted } from '../../gateway/errors.ts';
 import type { Gateway } from '../../gateway/gateway.ts';
 import { grantOf, type Role, type User } from './permissions.ts';
 
 export interface AccessState {
   /** Undefined if the cluster is too old to tell. */
   readonly isEnabled: boolean | undefined;
+  /** The user is no administrator, so the lists have only this user and its roles. */
+  readonly isRestricted: boolean;
   readonly users: readonly User[];
   readonly roles: readonly Role[];
 }
@@ -20,20 +22,20 @@ async function readEnabled(gateway: Gateway, signal: AbortSignal): Promise<boole
 }
 
 export async function readAccess(gateway: Gateway, signal: AbortSignal): Promise<AccessState> {
-  const isEnabled = await readEnabled(gateway, signal);
-  const [{ users: userNames = [] }, { roles: roleNames = [] }] = await Promise.all([
-    gateway.call('auth/user/list', {}, { signal }),
-    gateway.call('auth/role/list', {}, { signal }),
-  ]);
+  const isEnabled = await ifPermitted(readEnabled(gateway, signal));
+  const listing = gateway.call('auth/user/list', {}, { signal });
+  const isRestricted = (await ifPermitted(listing)) === undefined && gateway.currentUser !== '';
+  const userNames = isRestricted ? [gateway.currentUser] : ((await listing).users ?? []);
   const users: User[] = [];
   for (const name of userNames) {
     const { roles = [] } = await gateway.call('auth/user/get', { name }, { signal });
     users.push({ name, roles });
   }
+  const roleNames = (isRestricted ? users[0] : await gateway.call('auth/role/list', {}, { signal }))?.roles ?? [];
   const roles: Role[] = [];
   for (const name of roleNames) {
     const { perm = [] } = await gateway.call('auth/role/get', { role: name }, { signal });
     roles.push({ name, grants: perm.map(grantOf) });
   }
-  return { isEnabled, users, roles };
+  return { isEnabled, isRestricted, users, roles };
 }

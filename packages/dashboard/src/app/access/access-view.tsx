@@ -1,12 +1,13 @@
 import { useState } from 'preact/hooks';
-import { prefixEnd } from '../../gateway/bytes.ts';
+import { rootRole } from '../../gateway/readable-ranges.ts';
 import { useDashboard } from '../shell/context.ts';
 import { Loaded, useLoad } from '../shell/load.tsx';
-import { KeyName, Line } from '../shell/text.tsx';
+import { Line } from '../shell/text.tsx';
 import { AccessCheck } from './access-check.tsx';
 import { AddRoleDialog, AddUserDialog, DeleteNamedDialog, GrantDialog, UserRolesDialog } from './access-dialogs.tsx';
 import { type AccessState, readAccess } from './access-state.ts';
-import { type Grant, type Role, rootRole, type User } from './permissions.ts';
+import type { Grant, Role, User } from './permissions.ts';
+import { RangeName } from './range-name.tsx';
 
 type OpenDialog =
   | { readonly kind: 'addUser' | 'addRole' }
@@ -73,23 +74,6 @@ function verbOf({ canRead, canWrite }: Grant): string {
   return canRead ? 'Read' : 'Write';
 }
 
-function Range({ grant: { key, end } }: { readonly grant: Grant }) {
-  if (end === '') return <KeyName value={key} />;
-  if (end === '\0' && (key === '\0' || key === '')) return <>all keys</>;
-  if (end === prefixEnd(key))
-    return (
-      <>
-        keys with the prefix <KeyName value={key} />
-      </>
-    );
-  return (
-    <>
-      keys from <KeyName value={key} /> {end !== '\0' && 'to '}
-      {end !== '\0' && <KeyName value={end} />}
-    </>
-  );
-}
-
 function Roles({ state: { roles }, onOpen }: ListProps) {
   return (
     <section aria-labelledby="roles-title">
@@ -112,7 +96,7 @@ function Roles({ state: { roles }, onOpen }: ListProps) {
               {role.name === rootRole && <li>Everything</li>}
               {(role.name === rootRole ? [] : role.grants).map((grant) => (
                 <li key={`${grant.key} ${grant.end}`}>
-                  {verbOf(grant)} <Range grant={grant} />{' '}
+                  {verbOf(grant)} <RangeName range={grant} />{' '}
                   <button type="button" class="link" onClick={() => onOpen({ kind: 'revoke', role, grant })}>
                     Remove…
                   </button>
@@ -168,7 +152,7 @@ function AccessDialog({ dialog, state, ...props }: AccessDialogProps) {
       return (
         <DeleteNamedDialog {...props} title="Delete a permission" name={role.name} run={run}>
           <p>
-            {verbOf(grant)} <Range grant={grant} />: all users of this role lose that at once.
+            {verbOf(grant)} <RangeName range={grant} />: all users of this role lose that at once.
           </p>
         </DeleteNamedDialog>
       );
@@ -211,6 +195,11 @@ export function AccessView() {
               <p class="message warning">
                 Authentication is off: everybody who reaches the cluster may do everything. Users and roles count after{' '}
                 <code>quorate ctl auth enable</code>.
+              </p>
+            )}
+            {state.isRestricted && (
+              <p class="message warning">
+                These are your own user and roles. Only an administrator sees all and can change them.
               </p>
             )}
             <AccessCheck {...state} />

@@ -1,5 +1,6 @@
 import type { ByteString } from '../../gateway/bytes.ts';
 import type { Permission } from '../../gateway/messages.ts';
+import { rootRole } from '../../gateway/readable-ranges.ts';
 
 /** A permission for one key, or for the keys from `key` to `end`. */
 export interface Grant {
@@ -19,9 +20,6 @@ export interface User {
   readonly name: string;
   readonly roles: readonly string[];
 }
-
-/** This role may do everything, whatever its permissions are. */
-export const rootRole = 'root';
 
 export function grantOf({ permType, key = '', range_end = '' }: Permission): Grant {
   return { canRead: permType !== 'WRITE', canWrite: permType !== undefined, key: atob(key), end: atob(range_end) };

@@ -1,9 +1,14 @@
+import { connectionProblem, ifPermitted } from '../../gateway/errors.ts';
 import type { Gateway } from '../../gateway/gateway.ts';
 import type { Alarm, Member, StatusResponse } from '../../gateway/messages.ts';
+import { formatId } from '../shell/format.ts';
+import { connectedMembers, fetchMetrics } from './metrics.ts';
+import { type Condition, type Quorum, quorumOf } from './quorum.ts';
 
 export interface MemberState {
   readonly member: Member;
   readonly role: 'Leader' | 'Follower' | 'Learner' | 'Unknown';
+  readonly condition: Condition;
   /** What the member has said about itself; undefined if no endpoint of this page leads to it. */
   readonly status: StatusResponse | undefined;
   /** The endpoint that leads to the member. */
@@ -16,8 +21,9 @@ export interface ClusterState {
   readonly members: readonly MemberState[];
   readonly alarms: readonly Alarm[];
   readonly revision: number;
-  /** An endpoint has sent no status. */
-  readonly hasFailedEndpoint: boolean;
+  /** The reasons why endpoints have sent no status. */
+  readonly endpointProblems: readonly string[];
+  readonly quorum: Quorum;
   readonly leader: MemberState | undefined;
 }
 
@@ -27,7 +33,7 @@ interface Answer {
 }
 
 /** Asks each endpoint for its status. The page of a member has one endpoint, which answers each time. */
-async function readStatuses(gateway: Gateway, count: number, signal: AbortSignal): Promise<readonly Answer[]> {
+async function readStatuses(gateway: Gateway, count: number, signal: AbortSignal) {
   const endpoints = Array.from({ length: count }, (_, endpoint) => endpoint);
   const results = await Promise.allSettled(
     endpoints.map(async (endpoint) => ({
@@ -38,24 +44,56 @@ async function readStatuses(gateway: Gateway, count: number, signal: AbortSignal
   const answers = results.flatMap((result) => (result.status === 'fulfilled' ? [result.value] : []));
   const [first] = results;
   if (answers.length === 0 && first?.status === 'rejected') throw first.reason;
-  return answers;
+  const problems = results.flatMap((result) =>
+    result.status === 'rejected' ? (connectionProblem(result.reason) ?? []) : [],
+  );
+  return { answers, endpointProblems: [...new Set(problems)] };
 }
 
 export async function readCluster(gateway: Gateway, signal: AbortSignal): Promise<ClusterState> {
   const { members = [] } = await gateway.call('cluster/member/list', {}, { signal });
-  const answers = await readStatuses(gateway, members.length, signal);
-  const hasLeader = answers.some(({ status }) => (status.leader ?? '0') !== '0');
-  // The cluster reads its alarms with a proposal, which would only time out without a leader.
-  const { alarms = [] } = hasLeader ? await gateway.call('maintenance/alarm', { action: 'GET' }, { signal }) : {};
-  return combine(members, answers, alarms);
+  const { answers, endpointProblems } = await readStatuses(gateway, members.length, signal);
+  const state = combine(members, answers, await readConnected(members, answers, signal));
+  // The cluster reads its alarms with a proposal, which would only time out without a quorum.
+  const canPropose = state.leader !== undefined && state.quorum.spare + state.quorum.unknown >= 0;
+  const endpoint = observerOf(answers)?.endpoint;
+  const response = canPropose
+    ? await ifPermitted(gateway.call('maintenance/alarm', { action: 'GET' }, { signal, endpoint }))
+    : undefined;
+  return { ...state, endpointProblems, alarms: response?.alarms ?? [] };
 }
 
-export function combine(
+const hasLeader = ({ status }: Answer): boolean => (status.leader ?? '0') !== '0';
+
+/** Returns the member whose view of the cluster counts most: the leader, or one that follows it. */
+function observerOf(answers: readonly Answer[]): Answer | undefined {
+  return (
+    answers.find(({ status }) => status.leader === status.header?.member_id) ?? answers.find(hasLeader) ?? answers[0]
+  );
+}
+
+/** Reads the connections of one member, unless all members have sent their own status. */
+async function readConnected(members: readonly Member[], answers: readonly Answer[], signal: AbortSignal) {
+  if (members.every(({ ID }) => answers.some(({ status }) => status.header?.member_id === ID))) return undefined;
+  return fetchMetrics(observerOf(answers)?.endpoint, signal).then(connectedMembers, () => undefined);
+}
+
+function conditionOf(
+  member: Member,
+  answer: Answer | undefined,
+  connected: ReadonlySet<string> | undefined,
+): Condition {
+  if (answer !== undefined) return hasLeader(answer) ? 'connected' : 'leaderless';
+  if (connected === undefined) return 'unknown';
+  return connected.has(formatId(member.ID)) ? 'connected' : 'unreachable';
+}
+
+function combine(
   members: readonly Member[],
   answers: readonly Answer[],
-  alarms: readonly Alarm[],
-): ClusterState {
-  const leaderId = answers.map(({ status }) => status.leader ?? '0').find((id) => id !== '0');
+  connected: ReadonlySet<string> | undefined,
+): Omit<ClusterState, 'alarms' | 'endpointProblems'> {
+  const leaderId = observerOf(answers.filter(hasLeader))?.status.leader;
   const answerOf = (id: string | undefined) => answers.find(({ status }) => status.header?.member_id === id);
   const leaderIndex = Number(answerOf(leaderId)?.status.raftIndex ?? Number.NaN);
   const states = members.map((member): MemberState => {
@@ -65,6 +103,7 @@ export function combine(
     return {
       member,
       role: leaderId === undefined ? 'Unknown' : role,
+      condition: conditionOf(member, answer, connected),
       status: answer?.status,
       endpoint: answer?.endpoint,
       lag: Number.isNaN(lag) ? undefined : Math.max(0, lag),
@@ -72,9 +111,8 @@ export function combine(
   });
   return {
     members: states.sort((a, b) => (a.member.name ?? '').localeCompare(b.member.name ?? '')),
-    alarms,
-    hasFailedEndpoint: answers.length < members.length,
+    quorum: quorumOf(states.filter(({ member }) => !member.isLearner).map(({ condition }) => condition)),
     revision: Math.max(0, ...answers.map(({ status }) => Number(status.header?.revision ?? 0))),
-    leader: states.find(({ role }) => role === 'Leader'),
+    leader: states.find(({ role, condition }) => role === 'Leader' && condition !== 'unreachable'),
   };
 }

@@ -5,7 +5,7 @@ import { freePorts, waitUntil } from '@quorate/testing/network';
 import type { Page, Route } from 'playwright-core';
 import { etcd, startCluster } from '../../testing/cluster.ts';
 import { assertAccessible, dashboardSuite } from '../../testing/dashboard-suite.ts';
-import { quorate, startProcessCluster } from '../../testing/processes.ts';
+import { quorate, startDashboardCommand, startProcessCluster } from '../../testing/processes.ts';
 import { post, put, writeSampleKeys } from '../../testing/sample-content.ts';
 
 const member = (page: Page, name: string) =>
@@ -67,6 +67,48 @@ dashboardSuite('a cluster of three members', {
       await page.clock.runFor(12_000);
       await requests[0]?.continue();
       await leader(page).waitFor();
+    });
+
+    testPage('a plot fills its width with the time that it has', async ({ page, open }) => {
+      await page.clock.install();
+      await open('cluster');
+      const plot = page.getByRole('figure').filter({ hasText: 'Requests' });
+      await waitUntil('two measurements', 20_000, async () => {
+        await Promise.all([page.waitForResponse('**/metrics'), page.clock.fastForward(10_000)]);
+        return plot.getByText(/ s ago/).isVisible();
+      });
+      assert.match((await plot.locator('.curve').getAttribute('d')) ?? '', /^M0\.0 .*L600\.0 /);
+    });
+
+    testPage('the page of one member shows a dead peer and a lost quorum', async ({ page, cluster, endpoint }) => {
+      const [, second, third] = cluster.members;
+      assert.ok(second && third);
+      const command = etcd === undefined ? undefined : await startDashboardCommand([endpoint]);
+      const refreshUntil = (text: string) =>
+        waitUntil(text, 40_000, async () => {
+          await page.clock.fastForward(5_000);
+          return page.getByText(text).isVisible();
+        });
+      try {
+        await page.clock.install();
+        await page.goto(`${command?.url ?? `${endpoint}/`}dashboard/#/cluster`);
+        await refreshUntil('healthy. 3 of 3 voting members are connected. It tolerates the failure of 1 member.');
+        await third.kill();
+        await refreshUntil('degraded. 2 of 3 voting members are connected. The next failure stops the cluster.');
+        await member(page, third.name).getByText('Unreachable').waitFor();
+        await member(page, second.name).getByText('This member is connected').waitFor();
+        await assertAccessible(page);
+        await page.route('**/metrics*', (route) => route.fulfill({ status: 404 }));
+        await refreshUntil('The health of the cluster is unknown.');
+        await page.getByRole('link', { name: 'Live' }).click();
+        await page.getByText('Watching').waitFor();
+        await second.kill();
+        await page.getByText('No quorum').waitFor();
+        await Promise.all([second.start(), third.start()]);
+        await refreshUntil('Watching');
+      } finally {
+        await command?.stop();
+      }
     });
 
     testPage('a cluster without a leader and a lost server are explained', async ({ page, open, cluster, front }) => {

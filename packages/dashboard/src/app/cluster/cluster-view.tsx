@@ -3,6 +3,7 @@ import { formatId, formatMilliseconds } from '../shell/format.ts';
 import { Loaded, useLoad } from '../shell/load.tsx';
 import { Alarms } from './alarms.tsx';
 import { type ClusterState, readCluster } from './cluster-state.ts';
+import { Health } from './health.tsx';
 import { Maintenance } from './maintenance.tsx';
 import { nameOf } from './member-actions.tsx';
 import { Members } from './members.tsx';
@@ -21,11 +22,11 @@ function Plots({ cluster }: { readonly cluster: ClusterState }) {
     measurements.map((measurement) => ({ timeMs: measurement.timeMs, value: value(measurement) }));
   return (
     <section aria-labelledby="plots-title">
-      <h2 id="plots-title">The last hour{member && ` of ${nameOf(member)}`}</h2>
+      <h2 id="plots-title">Load{member && ` of ${nameOf(member)}`}</h2>
       <p class="quiet">
         {isUnavailable
           ? 'The metrics cannot be read now. The member may serve them on another port.'
-          : 'The page measures while it is open.'}
+          : 'The page measures while it is open, and keeps the last hour.'}
       </p>
       <div class="plots">
         <Plot title="Log sync, 99 %" points={points(({ logSyncMs }) => logSyncMs)} format={formatMilliseconds} />
@@ -47,11 +48,7 @@ export function ClusterView() {
       <Loaded loading={loading}>
         {(cluster) => (
           <>
-            {cluster.leader === undefined && (
-              <p class="message error" role="alert">
-                The cluster has no leader. It answers again as soon as a majority of the members is running.
-              </p>
-            )}
+            <Health cluster={cluster} isOutdated={'problem' in loading.state} />
             <Alarms cluster={cluster} onDone={loading.reload} />
             <Maintenance revision={cluster.revision} onDone={loading.reload} />
             <Members cluster={cluster} onDone={loading.reload} />

@@ -33,7 +33,7 @@ function useActions({ state, leaderEndpoint }: MemberActionsProps): readonly Act
       done: 'The member is promoted',
       run: () => gateway.call('cluster/member/promote', { ID: member.ID }),
     });
-  if (role === 'Follower')
+  if (role === 'Follower' && state.condition !== 'unreachable')
     actions.push({
       label: 'Make leader',
       explanation: 'This moves the leadership to this member. Requests may wait for a moment.',

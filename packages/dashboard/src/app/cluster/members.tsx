@@ -27,11 +27,19 @@ function DatabaseSize({ state }: { readonly state: MemberState }) {
   );
 }
 
-function OwnDashboard({ urls, hasFailed }: { readonly urls: readonly string[]; readonly hasFailed: boolean }) {
-  const url = urls.find((one) => /^https?:\/\//.test(one));
+function MissingStatus({ state: { member, condition } }: { readonly state: MemberState }) {
+  if (condition === 'unreachable')
+    return (
+      <p class="problem">
+        {member.name
+          ? 'No response from this member. Check that it runs and that its peers can reach it.'
+          : 'This member has not started yet.'}
+      </p>
+    );
+  const url = member.clientURLs?.find((one) => /^https?:\/\//.test(one));
   return (
-    <p class={hasFailed ? 'problem' : 'quiet'}>
-      {hasFailed ? 'No response from this member.' : 'This page has no connection to this member.'}{' '}
+    <p class="quiet">
+      {condition === 'connected' ? 'This member is connected to the cluster.' : 'The state of this member is unknown.'}{' '}
       {url !== undefined && (
         <a href={`${url.replace(/\/$/, '')}/dashboard/#/cluster`} rel="noreferrer">
           Open the dashboard of this one
@@ -50,19 +58,23 @@ function MemberCard({
   readonly cluster: ClusterState;
   readonly onDone: () => void;
 }) {
-  const { member, role, status, lag } = state;
+  const { member, role, condition, status, lag } = state;
   const name = nameOf(state);
   return (
-    <li class="member">
+    <li class={`member ${condition}`}>
       <div class="member-title">
         <h2>
           <Line text={name} />
         </h2>
-        <span class={`badge ${role.toLowerCase()}`}>{role}</span>
+        {(role === 'Learner' || condition === 'connected' || condition === 'unknown') && (
+          <span class={`badge ${role.toLowerCase()}`}>{role}</span>
+        )}
+        {condition === 'unreachable' && <span class="badge failed">Unreachable</span>}
+        {condition === 'leaderless' && <span class="badge failed">Without leader</span>}
         <span class="quiet mono">{formatId(member.ID)}</span>
       </div>
       {status === undefined ? (
-        <OwnDashboard urls={member.clientURLs ?? []} hasFailed={cluster.hasFailedEndpoint} />
+        <MissingStatus state={state} />
       ) : (
         <dl class="facts">
           <div>

@@ -1,5 +1,5 @@
 import { type Signal, signal } from '@preact/signals';
-import { type Buckets, bucketsOf, parseMetrics, quantileBetween, type Sample } from './metrics.ts';
+import { type Buckets, bucketsOf, fetchMetrics, parseMetrics, quantileBetween, type Sample } from './metrics.ts';
 
 /** What happened between two readings. Undefined means that nothing was measured. */
 export interface Measurement {
@@ -27,7 +27,7 @@ interface Reading {
   readonly errors: number;
 }
 
-export const historyMs = 60 * 60 * 1_000;
+const historyMs = 60 * 60 * 1_000;
 const intervalMs = 10_000;
 
 const metricNames = {
@@ -95,9 +95,7 @@ export class MetricsHistory {
   start(): void {
     const read = async () => {
       try {
-        const response = await fetch('../metrics', { cache: 'no-store' });
-        if (!response.ok) throw new Error(`HTTP status ${response.status}`);
-        this.add(await response.text(), Date.now());
+        this.add(await fetchMetrics(), Date.now());
       } catch {
         this.state.value = { ...this.state.value, isUnavailable: true };
       }

@@ -1,5 +1,5 @@
 import { useState } from 'preact/hooks';
-import { historyMs } from './metrics-history.ts';
+import { formatSeconds } from '../shell/format.ts';
 
 export interface Point {
   readonly timeMs: number;
@@ -23,7 +23,7 @@ function niceMaximum(value: number): number {
 }
 
 /** Returns the lines between the measured points. A gap in the measurements is a gap in the line. */
-function pathOf(points: readonly Point[], endMs: number, maximum: number): string {
+function pathOf(points: readonly Point[], xOf: (timeMs: number) => number, maximum: number): string {
   let isGap = true;
   return points
     .map(({ timeMs, value }) => {
@@ -31,16 +31,16 @@ function pathOf(points: readonly Point[], endMs: number, maximum: number): strin
         isGap = true;
         return '';
       }
-      const x = width * (1 - (endMs - timeMs) / historyMs);
-      const y = height * (1 - value / maximum);
-      const command = isGap ? 'M' : 'L';
+      const position = `${xOf(timeMs).toFixed(1)} ${(height * (1 - value / maximum)).toFixed(1)}`;
+      // A line without length draws a dot, so that a single measurement is visible.
+      const command = isGap ? `M${position}h0` : `L${position}`;
       isGap = false;
-      return `${command}${x.toFixed(1)} ${y.toFixed(1)}`;
+      return command;
     })
     .join('');
 }
 
-/** Plots a value over the last hour. The pointer shows older values. */
+/** Plots a value over the measured time. The pointer shows older values. */
 export function Plot({ title, points, format }: PlotProps) {
   const [pointed, setPointed] = useState<Point>();
   const measured = points.filter((point): point is Point & { value: number } => point.value !== undefined);
@@ -48,10 +48,13 @@ export function Plot({ title, points, format }: PlotProps) {
   const highest = Math.max(0, ...measured.map(({ value }) => value));
   const maximum = niceMaximum(highest);
   const endMs = points.at(-1)?.timeMs ?? 0;
+  const spanMs = endMs - (points[0]?.timeMs ?? 0);
+  const xOf = (timeMs: number) => width * (1 - (endMs - timeMs) / (spanMs || 1));
+  const start = spanMs === 0 ? '' : `${formatSeconds(Math.round(spanMs / 1_000))} ago`;
   const shown = pointed?.value === undefined ? last : pointed;
   const point = (event: PointerEvent & { readonly currentTarget: Element }) => {
     const { left, width: shownWidth } = event.currentTarget.getBoundingClientRect();
-    const timeMs = endMs - historyMs * (1 - (event.clientX - left) / shownWidth);
+    const timeMs = endMs - spanMs * (1 - (event.clientX - left) / shownWidth);
     const distance = (one: Point) => Math.abs(one.timeMs - timeMs);
     setPointed(measured.reduce<Point | undefined>((a, b) => (a && distance(a) <= distance(b) ? a : b), undefined));
   };
@@ -74,11 +77,11 @@ export function Plot({ title, points, format }: PlotProps) {
         onPointerLeave={() => setPointed(undefined)}
       >
         <path class="grid" d={`M0 0H${width}M0 ${height / 2}H${width}M0 ${height}H${width}`} />
-        <path class="curve" d={pathOf(points, endMs, maximum)} />
-        {pointed && <path class="pointer" d={`M${width * (1 - (endMs - pointed.timeMs) / historyMs)} 0V${height}`} />}
+        <path class="curve" d={pathOf(points, xOf, maximum)} />
+        {pointed && <path class="pointer" d={`M${xOf(pointed.timeMs)} 0V${height}`} />}
       </svg>
       <div class="axis quiet" aria-hidden="true">
-        <span>{pointed ? new Date(pointed.timeMs).toLocaleTimeString('en-GB') : '1 hour ago'}</span>
+        <span>{pointed ? new Date(pointed.timeMs).toLocaleTimeString('en-GB') : start}</span>
         <span>now</span>
       </div>
     </figure>

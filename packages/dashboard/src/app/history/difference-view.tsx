@@ -1,43 +1,71 @@
-import { useMemo } from 'preact/hooks';
+import { useMemo, useState } from 'preact/hooks';
 import type { ByteString } from '../../gateway/bytes.ts';
-import { formatCount } from '../shell/format.ts';
+import { formatCount, formatNumber } from '../shell/format.ts';
 import { Line, ScrollArea } from '../shell/text.tsx';
-import { comparableText } from '../value/content.ts';
-import { compareLines, withContext } from './difference.ts';
+import { comparableTexts } from '../value/content.ts';
+import { compareLines, type DifferenceLine, editsMax, withContext } from './difference.ts';
 
 const signs = { same: ' ', added: '+', removed: '−' } as const;
 const labels = { same: undefined, added: 'added', removed: 'removed' } as const;
-const linesMax = 5_000;
+const pageRows = 2_000;
+
+type Row = DifferenceLine | { readonly kind: 'skipped'; readonly count: number };
+
+const countChanged = (rows: readonly Row[]): number =>
+  rows.filter(({ kind }) => kind === 'added' || kind === 'removed').length;
+
+function DifferenceRow({ row }: { readonly row: Row }) {
+  if (row.kind === 'skipped') return <div class="skipped">{formatCount(row.count, 'equal line')}</div>;
+  const { kind, text } = row;
+  return (
+    <div class={kind}>
+      <span class="sign" aria-hidden="true">
+        {signs[kind]}
+      </span>
+      {labels[kind] && <span class="hidden">{labels[kind]}: </span>}
+      <Line text={text} />
+    </div>
+  );
+}
 
 /** Shows the lines that differ between two values, with some lines around them. */
 export function DifferenceView({ before, after }: { readonly before: ByteString; readonly after: ByteString }) {
-  const parts = useMemo(() => {
-    const lines = compareLines(comparableText(before), comparableText(after));
-    return lines.some(({ kind }) => kind !== 'same') ? withContext(lines.slice(0, linesMax)) : undefined;
-  }, [before, after]);
-  if (parts === undefined)
-    return <p class="message quiet">{before === after ? 'Nothing differs.' : 'Only the white space differs.'}</p>;
+  const [shown, setShown] = useState(pageRows);
+  const rows = useMemo(
+    () =>
+      withContext(compareLines(...comparableTexts(before, after))).flatMap<Row>((part) =>
+        part.kind === 'lines' ? part.lines : part,
+      ),
+    [before, after],
+  );
+  if (before === after) return <p class="message quiet">Nothing differs.</p>;
+  const changed = countChanged(rows);
+  const hidden = countChanged(rows.slice(shown));
   return (
-    <ScrollArea label="Differences">
-      <div class="difference">
-        {parts.map((part, index) =>
-          part.kind === 'skipped' ? (
-            <div key={index} class="skipped">
-              {formatCount(part.count, 'equal line')}
-            </div>
-          ) : (
-            part.lines.map(({ kind, text }, line) => (
-              <div key={`${index} ${line}`} class={kind}>
-                <span class="sign" aria-hidden="true">
-                  {signs[kind]}
-                </span>
-                {labels[kind] && <span class="hidden">{labels[kind]}: </span>}
-                <Line text={text} />
-              </div>
-            ))
-          ),
-        )}
-      </div>
-    </ScrollArea>
+    <>
+      {changed > editsMax && (
+        <p class="quiet difference-note">
+          More than {formatNumber(editsMax)} lines differ, so all lines from the first change to the last count as
+          changed.
+        </p>
+      )}
+      <ScrollArea label="Differences">
+        <div class="difference">
+          {(hidden > 0 ? rows.slice(0, shown) : rows).map((row, index) => (
+            <DifferenceRow key={index} row={row} />
+          ))}
+        </div>
+      </ScrollArea>
+      {hidden > 0 && (
+        <div class="message warning difference-note">
+          <p>
+            Not shown yet: {formatNumber(hidden)} of {formatCount(changed, 'changed line')}.
+          </p>
+          <button type="button" onClick={() => setShown(2 * shown)}>
+            Show more changes
+          </button>
+        </div>
+      )}
+    </>
   );
 }

@@ -1,12 +1,14 @@
+import { diffArrays } from 'diff';
+
 export interface DifferenceLine {
   readonly kind: 'same' | 'added' | 'removed';
   readonly text: string;
 }
 
 /** Texts with more differences than this are shown as one removed and one added block. */
-const editsMax = 1_000;
+export const editsMax = 1_000;
 
-/** Compares two texts line by line, with the algorithm of Myers. */
+/** Compares two texts line by line. The equal lines at both ends stay out of the blocks. */
 export function compareLines(before: string, after: string): readonly DifferenceLine[] {
   const a = before === '' ? [] : before.split('\n');
   const b = after === '' ? [] : after.split('\n');
@@ -25,52 +27,10 @@ export function compareLines(before: string, after: string): readonly Difference
 const lines = (kind: DifferenceLine['kind'], texts: readonly string[]): DifferenceLine[] =>
   texts.map((text) => ({ kind, text }));
 
-function compareMiddle(a: readonly string[], b: readonly string[]): DifferenceLine[] {
-  const rounds = searchEdits(a, b);
-  if (rounds === undefined) return [...lines('removed', a), ...lines('added', b)];
-  const found: DifferenceLine[] = [];
-  let x = a.length;
-  let y = b.length;
-  for (let edits = rounds.length - 1; edits >= 0; edits--) {
-    const furthest = rounds[edits] as ReadonlyMap<number, number>;
-    const diagonal = x - y;
-    const isAdded =
-      diagonal === -edits ||
-      (diagonal !== edits && (furthest.get(diagonal - 1) ?? 0) < (furthest.get(diagonal + 1) ?? 0));
-    const previousDiagonal = isAdded ? diagonal + 1 : diagonal - 1;
-    const previousX = edits === 0 ? 0 : (furthest.get(previousDiagonal) ?? 0);
-    const previousY = edits === 0 ? 0 : previousX - previousDiagonal;
-    while (x > previousX && y > previousY) {
-      x--;
-      y--;
-      found.push({ kind: 'same', text: a[x] as string });
-    }
-    if (edits === 0) break;
-    if (isAdded) found.push({ kind: 'added', text: b[--y] as string });
-    else found.push({ kind: 'removed', text: a[--x] as string });
-  }
-  return found.reverse();
-}
-
-/**
- * Returns, for each number of edits, how far the texts were equal on each diagonal before that edit. The last entry is that of the solution.
- * Returns undefined if there are too many edits.
- */
-function searchEdits(a: readonly string[], b: readonly string[]): readonly ReadonlyMap<number, number>[] | undefined {
-  const rounds: ReadonlyMap<number, number>[] = [];
-  const furthest = new Map<number, number>([[1, 0]]);
-  for (let edits = 0; edits <= Math.min(editsMax, a.length + b.length); edits++) {
-    rounds.push(new Map(furthest));
-    for (let diagonal = -edits; diagonal <= edits; diagonal += 2) {
-      const below = furthest.get(diagonal + 1) ?? 0;
-      const right = (furthest.get(diagonal - 1) ?? 0) + 1;
-      let x = diagonal === -edits || (diagonal !== edits && right - 1 < below) ? below : right;
-      while (x < a.length && x - diagonal < b.length && a[x] === b[x - diagonal]) x++;
-      furthest.set(diagonal, x);
-      if (x >= a.length && x - diagonal >= b.length) return rounds;
-    }
-  }
-  return undefined;
+function compareMiddle(a: string[], b: string[]): DifferenceLine[] {
+  const changes = diffArrays(a, b, { maxEditLength: editsMax });
+  if (changes === undefined) return [...lines('removed', a), ...lines('added', b)];
+  return changes.flatMap(({ added, removed, value }) => lines(added ? 'added' : removed ? 'removed' : 'same', value));
 }
 
 export type DifferencePart =

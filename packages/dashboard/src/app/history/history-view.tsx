@@ -1,9 +1,12 @@
 import { useEffect, useMemo, useState } from 'preact/hooks';
 import type { ByteString } from '../../gateway/bytes.ts';
+import { explain } from '../../gateway/errors.ts';
+import { type KeyValue, readKey } from '../../gateway/keys.ts';
 import { useDashboard } from '../shell/context.ts';
 import { formatNumber } from '../shell/format.ts';
 import { ErrorMessage } from '../shell/load.tsx';
 import { ContentView } from '../value/content-view.tsx';
+import { ReviewDialog } from '../value/review-dialog.tsx';
 import { DifferenceView } from './difference-view.tsx';
 import { KeyHistory, type Version } from './key-history.ts';
 
@@ -13,7 +16,13 @@ function verb({ type, previous }: Version, isOldest: boolean): string {
   return isOldest ? 'Oldest version' : 'Created';
 }
 
-function VersionDetails({ version }: { readonly version: Version }) {
+function VersionDetails({
+  version,
+  onRestore,
+}: {
+  readonly version: Version;
+  readonly onRestore: (() => void) | undefined;
+}) {
   const { type, revision, value, previous } = version;
   const { router } = useDashboard();
   return (
@@ -22,6 +31,11 @@ function VersionDetails({ version }: { readonly version: Version }) {
         <button type="button" onClick={() => router.change({ at: String(revision), show: undefined })}>
           Show all keys as of this revision
         </button>
+        {type === 'put' && onRestore && (
+          <button type="button" onClick={onRestore}>
+            Restore this version…
+          </button>
+        )}
       </div>
       {previous !== undefined && <DifferenceView before={previous} after={value} />}
       {type === 'put' && <ContentView key={revision} value={value} />}
@@ -30,10 +44,22 @@ function VersionDetails({ version }: { readonly version: Version }) {
 }
 
 /** Shows the versions of a key since the last compaction, each with its difference from the one before. */
-export function HistoryView({ selected }: { readonly selected: ByteString }) {
-  const { gateway } = useDashboard();
+export function HistoryView({
+  selected,
+  onRestored,
+}: {
+  readonly selected: ByteString;
+  readonly onRestored: () => void;
+}) {
+  const { gateway, notices } = useDashboard();
   const history = useMemo(() => new KeyHistory(gateway, selected), [gateway, selected]);
   const [chosen, setChosen] = useState<number>();
+  const [restoring, setRestoring] = useState<{ readonly version: Version; readonly current: KeyValue | undefined }>();
+  const restore = (version: Version) =>
+    readKey(gateway, selected).then(
+      ({ keyValue }) => setRestoring({ version, current: keyValue }),
+      (problem: unknown) => notices.show(explain(problem)),
+    );
   useEffect(() => {
     const controller = new AbortController();
     history.run(controller.signal);
@@ -68,7 +94,20 @@ export function HistoryView({ selected }: { readonly selected: ByteString }) {
           </li>
         ))}
       </ol>
-      {shown && <VersionDetails version={shown} />}
+      {shown && <VersionDetails version={shown} onRestore={shown === versions[0] ? undefined : () => restore(shown)} />}
+      {restoring && (
+        <ReviewDialog
+          purpose="restore"
+          change={{ ...restoring.version, key: selected }}
+          original={restoring.current}
+          baseRevision={restoring.current?.modRevision ?? 0}
+          onSaved={() => {
+            setChosen(undefined);
+            onRestored();
+          }}
+          onClose={() => setRestoring(undefined)}
+        />
+      )}
     </div>
   );
 }

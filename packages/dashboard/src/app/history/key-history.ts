@@ -10,6 +10,7 @@ export interface Version {
   readonly type: KeyChange['type'];
   readonly revision: number;
   readonly value: ByteString;
+  readonly lease: string;
   /** Undefined if the key did not exist, or if that value is compacted. */
   readonly previous: ByteString | undefined;
 }
@@ -71,7 +72,13 @@ export class KeyHistory {
       if (keyValue.modRevision <= (versions[0]?.revision ?? 0)) continue;
       const before = versions[0];
       const previous = before?.type === 'put' ? before.value : undefined;
-      versions.unshift({ type, revision: keyValue.modRevision, value: keyValue.value, previous });
+      versions.unshift({
+        type,
+        revision: keyValue.modRevision,
+        value: keyValue.value,
+        lease: keyValue.lease,
+        previous,
+      });
     }
     const kept = keepNewest(versions, ({ value }) => value.length);
     if (kept.length < versions.length) this.update({ isTruncated: true });
@@ -86,6 +93,6 @@ export class KeyHistory {
   }
 }
 
-function versionOf({ modRevision, value }: KeyValue): Version {
-  return { type: 'put', revision: modRevision, value, previous: undefined };
+function versionOf({ modRevision, value, lease }: KeyValue): Version {
+  return { type: 'put', revision: modRevision, value, lease, previous: undefined };
 }

@@ -1,9 +1,11 @@
 import { useState } from 'preact/hooks';
-import { type ByteString, displayName, fromText } from '../../gateway/bytes.ts';
+import { type ByteString, displayName, fromEditedName, fromText } from '../../gateway/bytes.ts';
 import { saveKey } from '../../gateway/keys.ts';
 import { useDashboard } from '../shell/context.ts';
 import { ActionDialog } from '../shell/dialog.tsx';
 import { TextField } from '../shell/fields.tsx';
+import { CodeField } from '../value/code-field.tsx';
+import { useLanguage } from '../value/syntax.tsx';
 
 interface CreateDialogProps {
   /** The key starts with it, as a suggestion. */
@@ -17,8 +19,9 @@ export function CreateDialog({ prefix, onClose, onCreated }: CreateDialogProps) 
   const [name, setName] = useState(displayName(prefix));
   const [value, setValue] = useState('');
   const [seconds, setSeconds] = useState('');
+  const [language, setLanguage] = useLanguage(name, '', value);
   const create = async () => {
-    const key = fromText(name);
+    const key = fromEditedName(name, prefix);
     const ttl = Number(seconds);
     const lease = ttl > 0 ? (await gateway.call('lease/grant', { TTL: ttl })).ID : undefined;
     const result = await saveKey(gateway, key, fromText(value), { baseRevision: 0, lease });
@@ -32,10 +35,7 @@ export function CreateDialog({ prefix, onClose, onCreated }: CreateDialogProps) 
   return (
     <ActionDialog title="Create a key" action="Create" wide onAction={create} onClose={onClose}>
       <TextField label="Key" code value={name} onInput={setName} required />
-      <label class="field">
-        <span>Value</span>
-        <textarea value={value} onInput={(event) => setValue(event.currentTarget.value)} spellcheck={false} />
-      </label>
+      <CodeField label="Value" text={value} onInput={setValue} language={language} onLanguage={setLanguage} />
       <TextField
         label="Expires after seconds (optional)"
         type="number"

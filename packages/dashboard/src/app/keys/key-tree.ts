@@ -38,12 +38,15 @@ const pageSize = 100;
 /** The folders and keys that the user has opened. It reads a folder when it is opened, one page at a time. */
 export class KeyTree {
   readonly options: KeyTreeOptions;
+  /** The folder that the user has clicked last, or that of the selected key. Actions on many keys use it. */
+  readonly chosenFolder: Signal<ByteString>;
   private readonly gateway: Gateway;
   private readonly folders: Signal<ReadonlyMap<ByteString, Folder>> = signal(new Map());
 
   constructor(gateway: Gateway, options: KeyTreeOptions) {
     this.gateway = gateway;
     this.options = options;
+    this.chosenFolder = signal(options.prefix);
   }
 
   get loadedFolders(): ReadonlySignal<ReadonlyMap<ByteString, Folder>> {
@@ -63,13 +66,27 @@ export class KeyTree {
     if (only?.kind === 'folder' && others.length === 0) await this.open(only.prefix);
   }
 
+  /** Returns the folders that lead to a key, from the root of the tree on. */
+  private pathTo(key: ByteString): readonly ByteString[] {
+    const { prefix, separator } = this.options;
+    if (!key.startsWith(prefix)) return [prefix];
+    const path: ByteString[] = [];
+    for (let folder: ByteString | undefined = prefix; folder !== undefined; folder = folderOf(key, folder, separator))
+      path.push(folder);
+    return path;
+  }
+
   /** Opens the folders that lead to a key. */
   async reveal(key: ByteString): Promise<void> {
-    const { prefix, separator } = this.options;
-    await this.open(prefix);
-    if (!key.startsWith(prefix)) return;
-    for (let folder = folderOf(key, prefix, separator); folder !== undefined; folder = folderOf(key, folder, separator))
-      await this.open(folder);
+    for (const folder of this.pathTo(key)) await this.open(folder);
+  }
+
+  choose(folder: ByteString = this.options.prefix): void {
+    this.chosenFolder.value = folder;
+  }
+
+  chooseFolderOf(key: ByteString): void {
+    this.choose(this.pathTo(key).at(-1));
   }
 
   close(prefix: ByteString): void {

@@ -1,8 +1,10 @@
 import { useEffect, useMemo, useState } from 'preact/hooks';
 import { type ByteString, displayName, fromText } from '../../gateway/bytes.ts';
+import { OwnRanges } from '../access/own-ranges.tsx';
 import { useDashboard } from '../shell/context.ts';
 import { SelectField, TextField } from '../shell/fields.tsx';
 import { formatNumber } from '../shell/format.ts';
+import { KeyName } from '../shell/text.tsx';
 import { ValuePane } from '../value/value-pane.tsx';
 import { CreateDialog } from './create-dialog.tsx';
 import { DeleteFolderDialog } from './delete-folder-dialog.tsx';
@@ -86,6 +88,21 @@ function EmptyTree({ prefix, onCreate }: { readonly prefix: ByteString; readonly
   );
 }
 
+function ChosenFolder({ tree }: { readonly tree: KeyTree }) {
+  const folder = tree.chosenFolder.value;
+  if (folder === tree.options.prefix) return null;
+  return (
+    <div class="toolbar">
+      <p class="grow">
+        <span class="quiet">Create and delete in</span> <KeyName value={folder} />
+      </p>
+      <button type="button" class="link" onClick={() => tree.choose()}>
+        Whole tree
+      </button>
+    </div>
+  );
+}
+
 /** Shows the keys as a tree, and the selected key beside it. */
 export function KeysView() {
   const { gateway, router } = useDashboard();
@@ -104,6 +121,10 @@ export function KeysView() {
     if (selected === undefined) tree.open(prefix);
     else tree.reveal(selected);
   }, [tree]);
+  useEffect(() => {
+    if (selected !== undefined) tree.chooseFolderOf(selected);
+  }, [tree, selected]);
+  const folder = tree.chosenFolder.value;
   const rows = tree.rows();
   const select = (key: ByteString) => router.change({ key, show: undefined });
   const close = () => setDialog(undefined);
@@ -125,6 +146,7 @@ export function KeysView() {
           onText={setText}
           onRefresh={refresh}
         />
+        <OwnRanges view="keys" />
         {revision > 0 && (
           <div class="message past">
             <p>These are the keys as of revision {formatNumber(revision)}.</p>
@@ -140,6 +162,7 @@ export function KeysView() {
         ) : (
           <EmptyTree prefix={prefix} onCreate={() => setDialog('create')} />
         )}
+        {text === '' && <ChosenFolder tree={tree} />}
         <div class="toolbar bottom">
           <button type="button" class="primary" onClick={() => setDialog('create')}>
             Create…
@@ -147,11 +170,11 @@ export function KeysView() {
           <button type="button" onClick={() => setDialog('import')}>
             Import…
           </button>
-          {/* These act on the whole prefix, and not on the results of a search. */}
+          {/* These act on a whole prefix, and not on the results of a search. */}
           <button type="button" disabled={text !== ''} onClick={() => setDialog('export')}>
             Export…
           </button>
-          <button type="button" disabled={text !== ''} onClick={() => setDialog('delete')}>
+          <button type="button" disabled={text !== '' || revision > 0} onClick={() => setDialog('delete')}>
             Delete all…
           </button>
         </div>
@@ -159,11 +182,11 @@ export function KeysView() {
       {selected === undefined ? (
         <p class="value-pane message quiet">Select a key to see its value and its history.</p>
       ) : (
-        <ValuePane key={selected} selected={selected} revision={revision} onChanged={refresh} />
+        <ValuePane key={selected} selected={selected} revision={revision} refreshes={refreshes} onChanged={refresh} />
       )}
       {dialog === 'create' && (
         <CreateDialog
-          prefix={prefix}
+          prefix={folder}
           onClose={close}
           onCreated={(key) => {
             refresh();
@@ -171,7 +194,7 @@ export function KeysView() {
           }}
         />
       )}
-      {dialog === 'delete' && <DeleteFolderDialog prefix={prefix} onClose={close} onDeleted={refresh} />}
+      {dialog === 'delete' && <DeleteFolderDialog prefix={folder} onClose={close} onDeleted={refresh} />}
       {dialog === 'export' && <ExportDialog prefix={prefix} revision={revision} onClose={close} />}
       {dialog === 'import' && <ImportDialog onClose={close} onImported={refresh} />}
     </div>

@@ -1,6 +1,7 @@
 import { type ByteString, prefixEnd } from '../../gateway/bytes.ts';
 import type { Gateway } from '../../gateway/gateway.ts';
 import type { RangeResponse } from '../../gateway/messages.ts';
+import { permittedReader } from '../../gateway/readable-ranges.ts';
 
 export type Child =
   | { readonly kind: 'key'; readonly key: ByteString }
@@ -64,6 +65,7 @@ export async function readChildren(
   { separator, revision, limit, from = prefix, onFound = () => {}, signal }: ReadChildrenOptions,
 ): Promise<ChildPage> {
   const end = prefixEnd(prefix);
+  const read = permittedReader(gateway, signal);
   const children: Child[] = [];
   // All requests read the same revision, otherwise the numbers would not fit together.
   let readRevision = revision;
@@ -74,9 +76,7 @@ export async function readChildren(
   for (;;) {
     const request = { key: btoa(cursor), range_end: btoa(end), limit: keysPerRequest, keys_only: true };
     const isPast = cursor === '' || (end !== '\0' && cursor >= end);
-    const response: RangeResponse = isPast
-      ? {}
-      : await gateway.call('kv/range', { ...request, revision: readRevision }, { signal });
+    const response: RangeResponse = isPast ? {} : await read({ ...request, revision: readRevision });
     if (readRevision === 0) readRevision = Number(response.header?.revision ?? 0);
     const keys = (response.kvs ?? []).map(({ key = '' }) => atob(key));
     const total = Number(response.count ?? 0);

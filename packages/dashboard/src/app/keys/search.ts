@@ -27,7 +27,7 @@ export async function* searchKeys(
     ((/[\x80-\xff]/.test(bytes) && toText(bytes)) || bytes).toLowerCase().includes(wanted);
   let matches: readonly ByteString[] = [];
   let searched = 0;
-  for await (const { entries, remaining } of readPages(gateway, prefix, options)) {
+  for await (const { entries, remaining } of readPages(gateway, prefix, { ...options, permittedOnly: true })) {
     const found = entries.filter(({ key, value }) => contains(key) || contains(value));
     matches = [...matches, ...found.map(({ key }) => key)].slice(0, matchesMax);
     searched += entries.length;

@@ -40,10 +40,13 @@ function RowContent({ row }: { readonly row: Row }) {
 export function TreeView({ tree, rows, selected, onSelect }: TreeViewProps) {
   const element = useRef<HTMLDivElement>(null);
   const activate = (row: Row) => {
-    if (row.kind === 'key') onSelect(row.key);
-    else if (row.kind === 'more') tree.showMore(row.prefix);
+    if (row.kind === 'key') {
+      tree.chooseFolderOf(row.key);
+      onSelect(row.key);
+    } else if (row.kind === 'more') tree.showMore(row.prefix);
     else if (row.kind === 'failed') tree.open(row.prefix);
     else if (row.kind === 'folder') {
+      tree.choose(row.prefix);
       if (row.isOpen) tree.close(row.prefix);
       else tree.open(row.prefix);
     }
@@ -56,8 +59,7 @@ export function TreeView({ tree, rows, selected, onSelect }: TreeViewProps) {
     const next = nextIndex(event.key, rows, row, index);
     if (next !== undefined) focus(next);
     else if (event.key === 'Enter' || event.key === ' ') activate(row);
-    else if (event.key === 'ArrowRight' && row.kind === 'folder') tree.open(row.prefix);
-    else if (event.key === 'ArrowLeft' && row.kind === 'folder') tree.close(row.prefix);
+    else if (row.kind === 'folder' && event.key === (row.isOpen ? 'ArrowLeft' : 'ArrowRight')) activate(row);
     else return;
     event.preventDefault();
   };
@@ -70,6 +72,7 @@ export function TreeView({ tree, rows, selected, onSelect }: TreeViewProps) {
           role="treeitem"
           class={`row ${row.kind}`}
           tabIndex={index === Math.max(0, selectedIndex) ? 0 : -1}
+          aria-current={row.kind === 'folder' && row.prefix === tree.chosenFolder.value ? 'location' : undefined}
           aria-level={row.depth}
           aria-selected={index === selectedIndex}
           aria-expanded={row.kind === 'folder' ? row.isOpen : undefined}

@@ -25,7 +25,7 @@ function Contests({ contests }: { readonly contests: readonly Contest[] }) {
         </tr>
       </thead>
       <tbody>
-        {contests.map(({ name, holder, waiting }) => (
+        {contests.map(({ name, holder, waiting, isTruncated }) => (
           <tr key={name}>
             <th scope="row">
               <a href={formatRoute('keys', { prefix: `${name}/`, key: holder.key })}>
@@ -37,7 +37,10 @@ function Contests({ contests }: { readonly contests: readonly Contest[] }) {
             </td>
             <td data-label="Value">{holder.value === '' ? '–' : <Line text={preview(holder.value, 100)} />}</td>
             <td data-label="Since revision">{formatNumber(holder.createRevision)}</td>
-            <td data-label="Waiting">{waiting.length}</td>
+            <td data-label="Waiting">
+              {isTruncated && 'at least '}
+              {waiting.length}
+            </td>
           </tr>
         ))}
       </tbody>
@@ -46,7 +49,8 @@ function Contests({ contests }: { readonly contests: readonly Contest[] }) {
 }
 
 function Leases({ state, onRevoke }: { readonly state: LeasesState; readonly onRevoke: (lease: LeaseState) => void }) {
-  if (state.leases.length === 0) return <p class="message quiet">The cluster has no leases.</p>;
+  if (state.leases.length === 0)
+    return <p class="message quiet">{state.isRestricted ? 'You may read none.' : 'The cluster has no leases.'}</p>;
   return (
     <table>
       <thead>
@@ -106,8 +110,18 @@ export function LeasesView() {
       <Loaded loading={loading}>
         {(state) => (
           <>
+            {state.isRestricted && (
+              <p class="message warning">
+                You see only the leases whose keys your roles allow you to read.
+                {state.keysSearched !== undefined &&
+                  ` The page has searched the first ${formatCount(state.keysSearched, 'key')} for them.`}
+              </p>
+            )}
             <section aria-labelledby="contests-title">
               <h2 id="contests-title">Locks and elections</h2>
+              {state.total > leasesReadMax && (
+                <p class="quiet">These belong to the first {leasesReadMax} leases. Others may exist.</p>
+              )}
               <Contests contests={state.contests} />
             </section>
             <section aria-labelledby="leases-title">

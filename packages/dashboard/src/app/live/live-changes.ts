@@ -1,6 +1,9 @@
 import { type Signal, signal } from '@preact/signals';
-import type { ByteString } from '../../gateway/bytes.ts';
+import { type ByteString, prefixEnd } from '../../gateway/bytes.ts';
+import { ifPermitted, isFailure } from '../../gateway/errors.ts';
 import type { Gateway } from '../../gateway/gateway.ts';
+import { countKeys } from '../../gateway/keys.ts';
+import { type KeyRange, rangesWithin, readableRanges } from '../../gateway/readable-ranges.ts';
 import { type KeyChange, watch } from '../../gateway/watch.ts';
 import { keepNewest } from '../shell/newest.ts';
 
@@ -10,8 +13,11 @@ export interface TimedChange extends KeyChange {
 }
 
 export type WatchState =
-  | { readonly status: 'connecting' | 'watching' | 'interrupted' }
-  | { readonly status: 'failed'; readonly error: unknown };
+  | { readonly status: 'connecting' | 'watching' | 'noLeader' }
+  | { readonly status: 'interrupted' | 'failed'; readonly error: unknown };
+
+/** Each watch occupies one of the six HTTP/1 connections that a browser opens to a server. */
+export const watchesMax = 4;
 
 const bytesOf = ({ current, previous }: KeyChange): number =>
   current.key.length + current.value.length + (previous?.value.length ?? 0);
@@ -25,8 +31,13 @@ export class LiveChanges {
   readonly isPaused: Signal<boolean> = signal(false);
   /** Whether older changes were dropped. */
   readonly isTruncated: Signal<boolean> = signal(false);
+  /** The number of ranges below the prefix that a restricted user may read. */
+  readonly rangeCount: Signal<number> = signal(1);
+  /** Changes before this revision were compacted while the watch was interrupted; 0 if none were. */
+  readonly gapRevision: Signal<number> = signal(0);
   private readonly gateway: Gateway;
   private readonly prefix: ByteString;
+  private readonly watched = new Set<KeyRange>();
   private lastId = 0;
 
   constructor(gateway: Gateway, prefix: ByteString) {
@@ -35,17 +46,44 @@ export class LiveChanges {
   }
 
   async run(signal: AbortSignal): Promise<void> {
+    const whole = { key: this.prefix, end: prefixEnd(this.prefix) };
+    const failure = new AbortController();
+    signal.addEventListener('abort', () => failure.abort());
     try {
-      await watch(this.gateway, this.prefix, {
-        withPrevious: true,
-        signal,
-        onOpen: () => this.setState({ status: 'watching' }),
-        onInterrupted: () => this.setState({ status: 'interrupted' }),
-        onChanges: (changes) => this.add(changes),
+      await this.watchRange(whole, signal).catch(async (error: unknown) => {
+        if (!isFailure(error, 'permission')) throw error;
+        // etcd 3.4 denies a watch without asking for a login. A read asks for one.
+        const isAllowed = (await ifPermitted(countKeys(this.gateway, this.prefix))) !== undefined;
+        const readable = isAllowed ? [whole] : await readableRanges(this.gateway, signal);
+        const ranges = rangesWithin(readable ?? [], whole);
+        if (ranges.length === 0) throw error;
+        this.rangeCount.value = ranges.length;
+        await Promise.all(ranges.slice(0, watchesMax).map((range) => this.watchRange(range, failure.signal)));
       });
     } catch (error) {
+      failure.abort();
       if (!signal.aborted) this.setState({ status: 'failed', error });
     }
+  }
+
+  private watchRange(range: KeyRange, signal: AbortSignal): Promise<void> {
+    return watch(this.gateway, range.key, {
+      end: range.end,
+      withPrevious: true,
+      signal,
+      onOpen: () => {
+        this.watched.add(range);
+        if (this.watched.size >= Math.min(watchesMax, this.rangeCount.value)) this.setState({ status: 'watching' });
+      },
+      onInterrupted: (error) => {
+        this.watched.delete(range);
+        this.setState(isFailure(error, 'noLeader') ? { status: 'noLeader' } : { status: 'interrupted', error });
+      },
+      onCompacted: (revision) => {
+        this.gapRevision.value = revision;
+      },
+      onChanges: (changes) => this.add(changes),
+    });
   }
 
   setPaused(isPaused: boolean): void {
@@ -57,6 +95,7 @@ export class LiveChanges {
 
   clear(): void {
     this.isTruncated.value = false;
+    this.gapRevision.value = 0;
     this.changes.value = [];
     this.waiting.value = [];
   }

@@ -1,5 +1,7 @@
 import { useEffect, useMemo, useState } from 'preact/hooks';
 import { displayName, fromText, preview } from '../../gateway/bytes.ts';
+import { connectionProblem } from '../../gateway/errors.ts';
+import { OwnRanges } from '../access/own-ranges.tsx';
 import { DifferenceView } from '../history/difference-view.tsx';
 import { useDashboard } from '../shell/context.ts';
 import { SelectField, TextField } from '../shell/fields.tsx';
@@ -7,7 +9,7 @@ import { formatCount } from '../shell/format.ts';
 import { ErrorMessage } from '../shell/load.tsx';
 import { formatRoute } from '../shell/router.ts';
 import { KeyName, Line } from '../shell/text.tsx';
-import { LiveChanges, type TimedChange, type WatchState } from './live-changes.ts';
+import { LiveChanges, type TimedChange, type WatchState, watchesMax } from './live-changes.ts';
 
 type TypeFilter = 'all' | 'put' | 'delete';
 
@@ -16,7 +18,9 @@ const previewBytesMax = 200;
 const stateTexts: Readonly<Record<WatchState['status'], string>> = {
   connecting: 'Connecting…',
   watching: 'Watching',
-  interrupted: 'Connection lost. Trying again; no change will be missing.',
+  interrupted: 'Connection lost. Trying again from the last change.',
+  noLeader:
+    'No quorum: the member has no leader, so it applies no changes. The list continues when it reaches a majority again.',
   failed: 'Stopped',
 };
 
@@ -80,6 +84,28 @@ function PrefixForm() {
   );
 }
 
+/** Tells why changes are missing from the list. */
+function Problems({ live }: { readonly live: LiveChanges }) {
+  const state = live.state.value;
+  return (
+    <>
+      {state.status === 'failed' && <ErrorMessage error={state.error} />}
+      {state.status === 'interrupted' && connectionProblem(state.error) && <ErrorMessage error={state.error} />}
+      {live.rangeCount.value > watchesMax && (
+        <p class="message warning">
+          The list has only the first {watchesMax} of {live.rangeCount.value} ranges. Choose a prefix for the others.
+        </p>
+      )}
+      {live.gapRevision.value > 0 && (
+        <p class="message warning">
+          Changes before revision {live.gapRevision.value} may be missing: the cluster compacted them before the page
+          received them.
+        </p>
+      )}
+    </>
+  );
+}
+
 /** Shows changes under a prefix as they happen. */
 export function LiveView() {
   const { gateway, router } = useDashboard();
@@ -115,11 +141,12 @@ export function LiveView() {
           </button>
         </div>
       </div>
-      <p class="quiet" role="status">
+      <OwnRanges view="live" />
+      <p class={state.status === 'noLeader' ? 'message error' : 'quiet'} role="status">
         {stateTexts[state.status]}
         {isPaused && `, paused with ${formatCount(live.waiting.value.length, 'new change')}`}
       </p>
-      {state.status === 'failed' && <ErrorMessage error={state.error} />}
+      <Problems live={live} />
       {shown.length === 0 ? (
         <p class="message quiet">
           {live.changes.value.length === 0 ? 'Changes appear here as they happen.' : 'No change fits the filters.'}
@@ -131,8 +158,12 @@ export function LiveView() {
           ))}
         </ol>
       )}
-      {live.isTruncated.value && !isPaused && (
-        <p class="quiet">These are the last {formatCount(live.changes.value.length, 'change')}.</p>
+      {live.isTruncated.value && (
+        <p class="quiet">
+          {isPaused
+            ? 'Older changes were dropped.'
+            : `These are the last ${formatCount(live.changes.value.length, 'change')}.`}
+        </p>
       )}
     </div>
   );

@@ -18,7 +18,7 @@ export function LoginDialog() {
       cancelLabel="Not now"
       onClose={() => session.decline()}
       onAction={async () => {
-        if (withToken) session.useToken(gateway, 'token', token.trim());
+        if (withToken) session.useToken(gateway, token.trim());
         else await session.authenticate(gateway, name, password);
       }}
     >

@@ -3,7 +3,14 @@ import type { Page } from 'playwright-core';
 import { etcd, startCluster } from '../../testing/cluster.ts';
 import { assertAccessible, dashboardSuite } from '../../testing/dashboard-suite.ts';
 import { quorate, startProcessCluster } from '../../testing/processes.ts';
-import { post, samplePassword, writeSampleKeys, writeSampleUsers } from '../../testing/sample-content.ts';
+import {
+  grantLease,
+  post,
+  put,
+  samplePassword,
+  writeSampleKeys,
+  writeSampleUsers,
+} from '../../testing/sample-content.ts';
 
 async function signIn(page: Page, user: string, password = samplePassword): Promise<void> {
   const dialog = page.getByRole('dialog', { name: 'Sign in' });
@@ -22,6 +29,8 @@ dashboardSuite('the login', {
     const [endpoint = ''] = cluster.endpoints;
     await writeSampleKeys(endpoint);
     await writeSampleUsers(endpoint);
+    for (const key of ['/config/shop/leased', '/secret']) await put(endpoint, key, '', await grantLease(endpoint, 600));
+    await post(endpoint, 'auth/role/grant', { name: 'service-reader', perm: { key: btoa('/files/logo.bin') } });
     await post(endpoint, 'auth/enable', {});
     return cluster;
   },
@@ -58,8 +67,35 @@ dashboardSuite('the login', {
       await page.getByRole('treeitem', { name: '/config/' }).waitFor();
     });
 
-    testPage('a missing permission is explained', async ({ page, open }) => {
+    testPage('the views of a restricted user start from the ranges of the roles', async ({ page, open, endpoint }) => {
+      await open('live');
+      await signIn(page, 'alice');
+      await page.getByText('Watching').waitFor();
+      const token = await tokenOf(endpoint, 'root');
+      for (const key of ['/config/shop/news', '/private/news', '/services/news'])
+        await post(endpoint, 'kv/put', { key: btoa(key) }, token);
+      for (const name of ['/config/shop/news', '/services/news']) await page.getByRole('link', { name }).waitFor();
       await open('keys');
+      await page.getByRole('treeitem', { name: '/services/' }).waitFor();
+      assert.match(
+        (await page.getByRole('treeitem').allTextContents()).join(' '),
+        /^\/config\/5 \/files\/1 \/services\/\d+$/,
+      );
+      await page.getByRole('searchbox', { name: 'Find' }).fill('news');
+      await page.getByText(/^Found in 2 of/).waitFor();
+      await page.getByRole('link', { name: 'keys with the prefix /config/' }).click();
+      await page.getByText('Found in 1 of 5 keys.').waitFor();
+      await assertAccessible(page);
+      await open('leases');
+      await page.getByRole('link', { name: '/config/shop/leased' }).waitFor();
+      await open('access');
+      await page.getByRole('heading', { name: 'config-editor' }).waitFor();
+      await open('cluster');
+      await page.getByText('The cluster is healthy.').waitFor();
+    });
+
+    testPage('a missing permission is explained', async ({ page, open }) => {
+      await open('keys?prefix=/sessions/');
       await signIn(page, 'alice');
       await page.getByText('Your user has no permission for this.').first().waitFor();
       await open('keys?prefix=/config/');

@@ -1,4 +1,5 @@
 import { type Signal, signal } from '@preact/signals';
+import { toText } from '../../gateway/bytes.ts';
 import { GatewayError } from '../../gateway/errors.ts';
 import type { Gateway } from '../../gateway/gateway.ts';
 
@@ -9,6 +10,17 @@ interface OpenRequest {
   readonly promise: Promise<void>;
   readonly resolve: () => void;
   readonly reject: (error: unknown) => void;
+}
+
+/** Returns the user that a JWT names. The result is empty for other tokens. */
+function userOfToken(token: string): string {
+  try {
+    const claims = atob((token.split('.')[1] ?? '').replaceAll('-', '+').replaceAll('_', '/'));
+    const { username } = JSON.parse(toText(claims) ?? '') as { readonly username?: unknown };
+    return typeof username === 'string' ? username : '';
+  } catch {
+    return '';
+  }
 }
 
 /** The login of the user. Calls that need one wait here, so that no input is lost. */
@@ -37,13 +49,13 @@ export class Session {
 
   async authenticate(gateway: Gateway, name: string, password: string): Promise<void> {
     const { token = '' } = await gateway.callWithoutLogin('auth/authenticate', { name, password });
-    this.useToken(gateway, name, token);
+    this.useToken(gateway, token, name);
   }
 
   /** Uses a token that the user has got elsewhere, for example a JWT. */
-  useToken(gateway: Gateway, name: string, token: string): void {
-    gateway.setToken(token);
-    this.user.value = name;
+  useToken(gateway: Gateway, token: string, name: string = userOfToken(token)): void {
+    gateway.setToken(token, name);
+    this.user.value = name || 'token';
     this.finish(({ resolve }) => resolve());
   }
 

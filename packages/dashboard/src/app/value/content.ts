@@ -22,7 +22,7 @@ export const contentNames: Readonly<Record<Content['kind'], string>> = {
 const yamlLine = /^\s*(?:- )*(?:[\w."'/ -]+:(?:\s|$)|- |---$|\.\.\.$)/;
 const yamlLinesChecked = 50;
 
-function isYaml(text: string): boolean {
+export function isYaml(text: string): boolean {
   const lines = text
     .slice(0, 10_000)
     .split('\n')
@@ -57,14 +57,26 @@ export function comparableText(value: ByteString): string {
     case 'json':
       return formatJson(content.node);
     case 'kubernetes':
-      return formatJson(content.object.content);
+      return `${content.object.apiVersion} ${content.object.kind}\n${formatJson(content.object.content)}`;
     case 'bytes':
-      return hexLines(value, 0, value.length)
-        .map(({ digits }) => digits)
-        .join('\n');
+      return hexText(value);
     default:
       return content satisfies never;
   }
+}
+
+const hexText = (value: ByteString): string =>
+  hexLines(value, 0, value.length)
+    .map(({ digits }) => digits)
+    .join('\n');
+
+/** Returns both values in the most readable form that shows a difference. Formatting hides some, such as those in white space. */
+export function comparableTexts(before: ByteString, after: ByteString): readonly [string, string] {
+  for (const convert of [comparableText, toText]) {
+    const [a, b] = [convert(before), convert(after)];
+    if (a !== undefined && b !== undefined && a !== b) return [a, b];
+  }
+  return [hexText(before), hexText(after)];
 }
 
 export interface HexLine {

@@ -1,10 +1,11 @@
 import type { ByteString } from '../../gateway/bytes.ts';
+import type { KeyValue } from '../../gateway/keys.ts';
 
 /** An edited value that is not saved yet. */
 export interface Draft {
   readonly text: string;
-  /** The revision of the value that the user started from. */
-  readonly baseRevision: number;
+  /** The version that the user started from. */
+  readonly base: KeyValue;
 }
 
 /** Keeps unsaved values by key while the user looks at other keys and views. */

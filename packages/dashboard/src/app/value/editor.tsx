@@ -1,32 +1,37 @@
-import { useId, useMemo, useState } from 'preact/hooks';
+import { useMemo, useState } from 'preact/hooks';
 import type { ByteString } from '../../gateway/bytes.ts';
 import { explain } from '../../gateway/errors.ts';
 import type { KeyValue } from '../../gateway/keys.ts';
 import { useDashboard } from '../shell/context.ts';
+import { CodeField } from './code-field.tsx';
 import { encodingOf, fromEditableText, toEditableText } from './editable.ts';
 import { ReviewDialog } from './review-dialog.tsx';
+import { SyntaxWarning, useLanguage } from './syntax.tsx';
 
 interface EditorProps {
-  readonly keyValue: KeyValue;
+  /** The version that the user started from. */
+  readonly base: KeyValue;
+  /** The newest version; undefined if the key is deleted. */
+  readonly current: KeyValue | undefined;
   /** The user has saved or discarded the change. */
   readonly onDone: (isSaved: boolean) => void;
 }
 
 /** Edits a value. What is typed is kept as a draft until it is saved or discarded. */
-export function Editor({ keyValue, onDone }: EditorProps) {
+export function Editor({ base, current, onDone }: EditorProps) {
   const { drafts } = useDashboard();
-  const { key, value, modRevision } = keyValue;
+  const { key, value, modRevision } = base;
   const encoding = useMemo(() => encodingOf(value), [value]);
   const original = useMemo(() => toEditableText(value, encoding), [value, encoding]);
   const [text, setText] = useState(drafts.get(key)?.text ?? original);
   const [reviewed, setReviewed] = useState<ByteString>();
   const [problem, setProblem] = useState('');
-  const fieldId = useId();
-  const baseRevision = drafts.get(key)?.baseRevision ?? modRevision;
+  const [language, setLanguage] = useLanguage(key, original, text);
+  const isText = encoding !== 'base64';
   const change = (next: string) => {
     setText(next);
-    if (next === original && baseRevision === modRevision) drafts.remove(key);
-    else drafts.set(key, { text: next, baseRevision });
+    if (next === original) drafts.remove(key);
+    else drafts.set(key, { text: next, base });
   };
   const review = () => {
     try {
@@ -42,18 +47,19 @@ export function Editor({ keyValue, onDone }: EditorProps) {
   };
   return (
     <div class="editor">
-      <label for={fieldId}>Value{encoding === 'base64' && ' as base64'}</label>
-      {baseRevision !== modRevision && (
-        <p class="message warning">
-          The key has changed since you began to edit, in revision {modRevision}. The review shows the difference.
+      {current?.modRevision !== modRevision && (
+        <p class="message warning" role="status">
+          {current === undefined
+            ? 'The key was deleted since you began to edit.'
+            : `The key has changed since you began to edit, in revision ${current.modRevision}. The review shows the difference.`}
         </p>
       )}
-      <textarea
-        id={fieldId}
-        value={text}
-        onInput={(event) => change(event.currentTarget.value)}
-        spellcheck={false}
-        autocomplete="off"
+      <CodeField
+        label={isText ? 'Value' : 'Value as base64'}
+        text={text}
+        onInput={change}
+        language={isText ? language : 'text'}
+        onLanguage={isText ? setLanguage : undefined}
       />
       {problem !== '' && (
         <p class="message error" role="alert">
@@ -70,12 +76,15 @@ export function Editor({ keyValue, onDone }: EditorProps) {
       </div>
       {reviewed !== undefined && (
         <ReviewDialog
-          original={keyValue}
-          value={reviewed}
-          baseRevision={baseRevision}
+          purpose="edit"
+          change={{ ...base, value: reviewed }}
+          original={current}
+          baseRevision={modRevision}
           onSaved={() => finish(true)}
           onClose={() => setReviewed(undefined)}
-        />
+        >
+          {isText && <SyntaxWarning text={text} language={language} />}
+        </ReviewDialog>
       )}
     </div>
   );

@@ -1,20 +1,24 @@
-import { useState } from 'preact/hooks';
+import { useEffect, useRef, useState } from 'preact/hooks';
 import type { ByteString } from '../../gateway/bytes.ts';
-import { deleteKey, type KeyValue, readKey } from '../../gateway/keys.ts';
+import { deleteKey, type KeyValue } from '../../gateway/keys.ts';
 import { HistoryView } from '../history/history-view.tsx';
 import { useDashboard } from '../shell/context.ts';
 import { ActionDialog } from '../shell/dialog.tsx';
 import { formatNumber } from '../shell/format.ts';
-import { Loaded, useLoad } from '../shell/load.tsx';
+import { Loaded } from '../shell/load.tsx';
 import { KeyName } from '../shell/text.tsx';
 import { ContentView } from './content-view.tsx';
+import { CopyDialog } from './copy-dialog.tsx';
 import { Editor } from './editor.tsx';
+import { useFollowedKey } from './followed-key.ts';
 import { LeaseInfo } from './lease-info.tsx';
 
 interface ValuePaneProps {
   readonly selected: ByteString;
   /** The revision to show; 0 for the current state. */
   readonly revision: number;
+  /** The key is read again when this number changes. */
+  readonly refreshes: number;
   /** The user has saved or deleted the key. */
   readonly onChanged: () => void;
 }
@@ -76,48 +80,83 @@ function DeleteDialog({
   );
 }
 
+const actions = ['Copy', 'Rename', 'Delete'] as const;
+
 function CurrentValue({
   keyValue,
+  selected,
   revision,
   onChanged,
-}: { readonly keyValue: KeyValue } & Omit<ValuePaneProps, 'selected'>) {
+}: ValuePaneProps & { readonly keyValue: KeyValue | undefined }) {
   const { drafts } = useDashboard();
-  const [isEditing, setEditing] = useState(revision === 0 && drafts.get(keyValue.key) !== undefined);
-  const [isDeleting, setDeleting] = useState(false);
+  // The editor and the dialogs keep the version that the user saw, so that they notice the changes of others.
+  const [edited, setEdited] = useState(revision === 0 ? drafts.get(selected)?.base : undefined);
+  const [dialog, setDialog] = useState<{ readonly action: (typeof actions)[number]; readonly source: KeyValue }>();
+  const close = () => setDialog(undefined);
   return (
     <>
-      <Facts keyValue={keyValue} />
-      {isEditing ? (
+      {keyValue && <Facts keyValue={keyValue} />}
+      {edited !== undefined ? (
         <Editor
-          keyValue={keyValue}
+          base={edited}
+          current={keyValue}
           onDone={(isSaved) => {
-            setEditing(false);
+            setEdited(undefined);
             if (isSaved) onChanged();
           }}
         />
+      ) : keyValue === undefined ? (
+        <p class="message quiet">
+          {revision === 0 ? 'This key does not exist.' : `This key did not exist in revision ${revision}.`} Its history
+          may show more.
+        </p>
       ) : (
         <ContentView value={keyValue.value}>
           {revision === 0 && (
             <>
-              <button type="button" onClick={() => setEditing(true)}>
+              <button type="button" onClick={() => setEdited(keyValue)}>
                 Edit
               </button>
-              <button type="button" onClick={() => setDeleting(true)}>
-                Delete…
-              </button>
+              {actions.map((action) => (
+                <button key={action} type="button" onClick={() => setDialog({ action, source: keyValue })}>
+                  {action}…
+                </button>
+              ))}
             </>
           )}
         </ContentView>
       )}
-      {isDeleting && <DeleteDialog keyValue={keyValue} onClose={() => setDeleting(false)} onDeleted={onChanged} />}
+      {dialog?.action === 'Delete' ? (
+        <DeleteDialog keyValue={dialog.source} onClose={close} onDeleted={onChanged} />
+      ) : (
+        dialog && <CopyDialog action={dialog.action} source={dialog.source} onClose={close} onDone={onChanged} />
+      )}
+    </>
+  );
+}
+
+function FollowedValue(props: ValuePaneProps) {
+  const loading = useFollowedKey(props.selected, props.revision);
+  const firstRefreshes = useRef(props.refreshes);
+  useEffect(() => {
+    if (props.refreshes !== firstRefreshes.current) loading.reload();
+  }, [props.refreshes]);
+  return (
+    <>
+      {loading.isStale && (
+        <p class="message warning" role="status">
+          The page receives no changes now, so this value may be out of date.
+        </p>
+      )}
+      <Loaded loading={loading}>{({ keyValue }) => <CurrentValue {...props} keyValue={keyValue} />}</Loaded>
     </>
   );
 }
 
 /** Shows one key: its value, which can be edited, and its history. */
-export function ValuePane({ selected, revision, onChanged }: ValuePaneProps) {
-  const { gateway, router } = useDashboard();
-  const loading = useLoad((signal) => readKey(gateway, selected, revision, signal), [selected, revision]);
+export function ValuePane(props: ValuePaneProps) {
+  const { selected, revision, onChanged } = props;
+  const { router } = useDashboard();
   const isHistory = router.route.value.parameters.show === 'history';
   const tab = (label: string, show: string | undefined, isCurrent: boolean) => (
     <button type="button" aria-pressed={isCurrent} onClick={() => router.change({ show })}>
@@ -138,28 +177,9 @@ export function ValuePane({ selected, revision, onChanged }: ValuePaneProps) {
         {tab('History', 'history', isHistory)}
       </fieldset>
       {isHistory ? (
-        <HistoryView selected={selected} />
+        <HistoryView selected={selected} onRestored={onChanged} />
       ) : (
-        <Loaded loading={loading}>
-          {({ keyValue }) =>
-            keyValue === undefined ? (
-              <p class="message quiet">
-                {revision === 0 ? 'This key does not exist.' : `This key did not exist in revision ${revision}.`} Its
-                history may show more.
-              </p>
-            ) : (
-              <CurrentValue
-                key={keyValue.modRevision}
-                keyValue={keyValue}
-                revision={revision}
-                onChanged={() => {
-                  loading.reload();
-                  onChanged();
-                }}
-              />
-            )
-          }
-        </Loaded>
+        <FollowedValue key={revision} {...props} />
       )}
     </section>
   );
