@@ -1,6 +1,7 @@
 import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
-import type { IncomingMessage } from 'node:http';
+import { get as getHttp, type IncomingMessage } from 'node:http';
+import { get as getHttps } from 'node:https';
 import type { TlsOptions } from '@quorate/client';
 import { endpointAddress } from '@quorate/infrastructure';
 
@@ -14,7 +15,7 @@ async function readMetrics(endpoint: string, tls: TlsOptions | undefined, timeou
   const address = endpointAddress(endpoint);
   if (address === undefined || /^unixs?:/i.test(endpoint)) return '';
   const isSecure = tls !== undefined && !/^http:/i.test(endpoint);
-  const { get } = isSecure ? await import('node:https') : await import('node:http');
+  const get = isSecure ? getHttps : getHttp;
   const options = {
     agent: false,
     signal: AbortSignal.timeout(timeoutMs),

@@ -5,7 +5,6 @@ import { formatDuration, printable } from '@quorate/infrastructure';
 import { ExitError, exitCodes, type Invocation, SilentExit } from '../../command-line/command.ts';
 import { Progress } from '../../command-line/progress.ts';
 import { describeFailure } from '../call-failure.ts';
-import { connectedMembers } from '../connected-members.ts';
 import {
   type Answer,
   type EndpointHealth,
@@ -127,6 +126,8 @@ async function readMembership(
   if (list === undefined) return undefined;
   const { members } = list;
   if (members.every(({ id }) => answers.some(({ response }) => response.header?.memberId === id))) return { members };
+  // Other commands start faster without the modules for HTTP.
+  const { connectedMembers } = await import('../connected-members.ts');
   return {
     members,
     connected: await connectedMembers(observer.endpoint, session.settings.options.tls, Math.ceil(session.timeoutMs)),
