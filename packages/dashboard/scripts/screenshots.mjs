@@ -60,7 +60,15 @@ const views = {
   yaml: { path: 'keys?prefix=/config/&key=/config/shop/settings.yaml', ready: 'recommendations' },
   kubernetes: { path: 'keys?key=/registry/configmaps/default/app', ready: 'ConfigMap' },
   bytes: { path: 'keys?key=/files/logo.bin', ready: '00000010' },
-  history: { path: 'keys?prefix=/config/&key=/config/shop/settings.yaml&show=history', ready: 'Created' },
+  history: {
+    path: 'keys?prefix=/config/&key=/config/shop/settings.yaml&show=history',
+    ready: 'Created',
+    act: (page) =>
+      page
+        .getByRole('button', { name: /^Changed/ })
+        .nth(1)
+        .click(),
+  },
   review: {
     path: 'keys?prefix=/config/&key=/config/shop/banner',
     ready: 'Summer',
@@ -139,7 +147,7 @@ await writeSampleUsers(endpoint);
 const server = await startDashboardCommand(cluster.endpoints);
 const browser = await launchChromium(executable);
 const sizes = isForDocs
-  ? [{ width: 1200, height: 700 }]
+  ? [{ width: 1200, height: 780 }]
   : [
       { width: 1440, height: 900 },
       { width: 360, height: 740 },

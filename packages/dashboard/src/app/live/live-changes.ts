@@ -52,7 +52,7 @@ export class LiveChanges {
     try {
       await this.watchRange(whole, signal).catch(async (error: unknown) => {
         if (!isFailure(error, 'permission')) throw error;
-        // etcd 3.4 denies a watch without asking for a login. A read asks for one.
+        // A cluster may deny a watch without asking for a login. A read asks for one.
         const isAllowed = (await ifPermitted(countKeys(this.gateway, this.prefix))) !== undefined;
         const readable = isAllowed ? [whole] : await readableRanges(this.gateway, signal);
         const ranges = rangesWithin(readable ?? [], whole);
