@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
-import { chmodSync, mkdtempSync, readdirSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import { chmodSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
@@ -31,4 +31,9 @@ test('a module runs with the code of an earlier process, and without a place for
   assert.equal(run('first'), 'xmodule.cjs2\n');
   chmodSync(path, 0o400);
   assert.equal(run('third', join(path, 'no folder')), 'xmodule.cjs2\n');
+});
+
+test('the bundled commands use no dynamic import, which fails in a module that is loaded this way', () => {
+  const source = readFileSync(new URL('../bundle/ctl-commands.cjs', import.meta.url), 'utf8');
+  assert.deepEqual(source.match(/\bimport\("[^"]*"\)/g), null);
 });

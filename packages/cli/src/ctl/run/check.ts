@@ -4,6 +4,7 @@ import type { Client } from '@quorate/client';
 import { ExitError, exitCodes, type Invocation, SilentExit } from '../../command-line/command.ts';
 import { Progress } from '../../command-line/progress.ts';
 import { describeFailure } from '../call-failure.ts';
+import { noTimeoutMs } from '../connection-settings.ts';
 import { type Session, withSession } from '../session.ts';
 
 const { Compact, DeleteRange, Put, Range } = services.KV.methods;
@@ -207,34 +208,15 @@ export async function datascale(invocation: Invocation): Promise<void> {
 
 /** Reads the memory of the first member from its metrics. */
 async function residentBytes(session: Session, moment: 'before' | 'after'): Promise<number> {
-  const text = await readMetrics(session).catch((error: Error) => {
-    session.program.stdout.write(`fetch error: ${error.message}\n`);
-    return '';
-  });
+  const { readMetrics } = await import('../metrics.ts');
+  const text = await readMetrics(session.endpoints[0] ?? '', session.settings.options.tls, noTimeoutMs).catch(
+    (error: Error) => {
+      session.program.stdout.write(`fetch error: ${error.message}\n`);
+      return '';
+    },
+  );
   const value = Number(/^process_resident_memory_bytes (\S+)$/m.exec(text)?.[1] ?? 0);
   if (value > 0) return value;
   session.program.stdout.write(`FAIL: Could not read process_resident_memory_bytes ${moment} the put operations.\n`);
   throw new SilentExit(exitCodes.failure);
-}
-
-async function readMetrics({ endpoints, settings }: Session): Promise<string> {
-  const [endpoint = ''] = endpoints;
-  const url = new URL('/metrics', /^https?:/.test(endpoint) ? endpoint : `http://${endpoint}`);
-  if (url.protocol === 'http:') return (await fetch(url)).text();
-  const { get } = await import('node:https');
-  const { readFileSync } = await import('node:fs');
-  const { ca, cert, key, skipVerification } = settings.options.tls ?? {};
-  const read = (pem: unknown): Buffer | undefined =>
-    typeof pem === 'string' ? readFileSync(pem) : pem instanceof Uint8Array ? Buffer.from(pem) : undefined;
-  const options = { ca: read(ca), cert: read(cert), key: read(key), rejectUnauthorized: skipVerification !== true };
-  return new Promise((resolve, reject) => {
-    get(url, options, (response) => {
-      let text = '';
-      response.setEncoding('utf8');
-      response.on('data', (chunk: string) => {
-        text += chunk;
-      });
-      response.on('end', () => resolve(text));
-    }).on('error', reject);
-  });
 }

@@ -127,7 +127,7 @@ async function readMembership(
   const { members } = list;
   if (members.every(({ id }) => answers.some(({ response }) => response.header?.memberId === id))) return { members };
   // Other commands start faster without the modules for HTTP.
-  const { connectedMembers } = await import('../connected-members.ts');
+  const { connectedMembers } = await import('../metrics.ts');
   return {
     members,
     connected: await connectedMembers(observer.endpoint, session.settings.options.tls, Math.ceil(session.timeoutMs)),

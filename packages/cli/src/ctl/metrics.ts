@@ -11,9 +11,10 @@ const metricsCharactersMax = 16 * 1024 * 1024;
 const contentOf = (pem: TlsOptions['ca']): Buffer | undefined =>
   typeof pem === 'string' ? readFileSync(pem) : pem && Buffer.from(pem as Uint8Array);
 
-async function readMetrics(endpoint: string, tls: TlsOptions | undefined, timeoutMs: number): Promise<string> {
+/** Returns the text of `/metrics` of an endpoint. */
+export async function readMetrics(endpoint: string, tls: TlsOptions | undefined, timeoutMs: number): Promise<string> {
   const address = endpointAddress(endpoint);
-  if (address === undefined || /^unixs?:/i.test(endpoint)) return '';
+  if (address === undefined || /^unixs?:/i.test(endpoint)) throw new Error(`${endpoint} is not a TCP address`);
   const isSecure = tls !== undefined && !/^http:/i.test(endpoint);
   const get = isSecure ? getHttps : getHttp;
   const options = {
@@ -31,7 +32,7 @@ async function readMetrics(endpoint: string, tls: TlsOptions | undefined, timeou
   let text = '';
   for await (const chunk of response) {
     text += chunk;
-    if (text.length > metricsCharactersMax) return '';
+    if (text.length > metricsCharactersMax) throw new Error('the metrics are too long');
   }
   return text;
 }

@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { test } from 'node:test';
-import { connectedMembers } from './connected-members.ts';
+import { connectedMembers } from './metrics.ts';
 
 test('the metrics name the connected members, and other responses name none', async (t) => {
   const metrics = [
