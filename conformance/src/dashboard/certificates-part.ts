@@ -25,7 +25,7 @@ async function useDashboard({ browser }: Setting, url: string, options: BrowserC
     await page.getByLabel('Key', { exact: true }).fill('/with/certificate');
     await page.getByRole('textbox', { name: 'Value' }).fill('allowed');
     await page.getByRole('button', { name: 'Create', exact: true }).click();
-    await page.getByText('allowed').waitFor();
+    await page.getByRole('region', { name: 'Value as text' }).getByText('allowed').waitFor();
   } finally {
     await context.close();
   }

@@ -30,7 +30,7 @@ dashboardSuite('TLS', {
         await page.getByLabel('Key', { exact: true }).fill('/secure');
         await page.getByRole('textbox', { name: 'Value' }).fill('encrypted');
         await page.getByRole('button', { name: 'Create', exact: true }).click();
-        await page.getByText('encrypted').waitFor();
+        await page.getByRole('region', { name: 'Value as text' }).getByText('encrypted').waitFor();
         await page.getByRole('button', { name: 'History' }).click();
         await page.getByRole('button', { name: /^Created/ }).waitFor();
       },
