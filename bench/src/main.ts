@@ -8,6 +8,7 @@ import { hasEtcdLoad } from './etcd-load.ts';
 import { formatRow, heading, type Row, rowsBelowGoal, Samples } from './rows.ts';
 import { etcdCommand, findProgram, type ServerKind, startCluster, startServer } from './servers.ts';
 import { compareTools } from './tools.ts';
+import { measureTransfer } from './transfer.ts';
 
 const { values: options } = parseArgs({
   options: {
@@ -15,6 +16,7 @@ const { values: options } = parseArgs({
     rounds: { type: 'string', default: '3' },
     only: { type: 'string' },
     json: { type: 'string' },
+    transfer: { type: 'boolean', default: false },
     tools: { type: 'boolean', default: false },
     client: { type: 'boolean', default: false },
   },
@@ -47,6 +49,10 @@ async function main(): Promise<void> {
     console.log('bench: etcd is not on the PATH, so only Quorate runs (Debian: apt-get install etcd-server)');
   const both: ServerKind[] = etcd === undefined ? ['quorate'] : ['etcd', 'quorate'];
   const kinds = options.only === undefined ? both : both.filter((kind) => kind === options.only);
+  if (options.transfer) {
+    await measureTransfer();
+    return;
+  }
   if (options.tools) {
     await compareTools(Number(options.rounds));
     return;

@@ -18,3 +18,4 @@ export { parentOf } from './parent-of.ts';
 export * from './random.ts';
 export { Slice, SliceScheduler, type SliceSchedulerOptions, type SliceShare } from './slices.ts';
 export { finishSteps, type Steps } from './steps.ts';
+export { encodingOf } from './text-encoding.ts';

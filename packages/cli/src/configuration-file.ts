@@ -1,5 +1,6 @@
 import { isUtf8 } from 'node:buffer';
 import { readFileSync } from 'node:fs';
+import { encodingOf } from '@quorate/base';
 import { type FileSource, type SettingNote, UsageError } from 'quorate/config';
 import {
   type Document,
@@ -13,7 +14,6 @@ import {
   type YAMLError,
 } from 'yaml';
 import { systemErrorText } from './system-error.ts';
-import { encodingOf } from './text-encoding.ts';
 
 /** The file is parsed, but not yet converted to settings. */
 export interface ConfigurationFile {

@@ -28,6 +28,10 @@ export async function bundleDashboard() {
     jsx: 'automatic',
     jsxImportSource: 'preact',
     legalComments: 'none',
+    // `npm start` bundles the page without compiling the packages.
+    alias: Object.fromEntries(
+      ['api', 'base', 'transfer'].map((name) => [`@quorate/${name}`, `./packages/${name}/src/index.ts`]),
+    ),
     logLevel: 'warning',
   });
   /** @type {Map<string, Buffer>} */

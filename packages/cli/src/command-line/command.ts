@@ -9,6 +9,8 @@ export interface Program {
   readonly env: NodeJS.ProcessEnv;
   /** `stdout` is a terminal, even if a program may read it, as with `kubectl exec -it`. It must get no control characters of users. */
   readonly hasTerminal?: boolean;
+  /** Sets the exit code for uncaught errors, such as a failed write to `stdout`. */
+  readonly setCrashCode?: (code: number) => void;
 }
 
 /** The command line, after its flags have been read. */
@@ -65,6 +67,8 @@ export interface Command {
   readonly choices?: readonly string[];
   /** Returns a problem with the number or the values of the arguments, which is shown with the usage. */
   readonly argumentProblem?: (args: readonly string[], path: string) => string | undefined;
+  /** Replaces the exit code 1 of errors, for a command that reports a difference with that code. */
+  readonly failureCode?: number;
   readonly run?: (invocation: Invocation) => void | Promise<void>;
 }
 
@@ -87,6 +91,9 @@ export const exitCodes = {
   interrupted: 5,
   badArguments: 128,
 } as const;
+
+/** Ends a comparison that has found a difference, with the exit code 1. */
+export class DifferenceExit extends Error {}
 
 /** Ends the command with a code, after it has printed all that it has to say. */
 export class SilentExit extends Error {

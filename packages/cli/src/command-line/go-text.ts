@@ -1,4 +1,5 @@
 import { isUtf8 } from 'node:buffer';
+import { latin1FromBytes } from '@quorate/base';
 import { bytesOf } from './words.ts';
 
 const escapes: Readonly<Record<string, string>> = {
@@ -21,6 +22,9 @@ const decoder = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true });
 /** Returns the text of a byte string in double quotes, as Go prints it with `%q`. */
 export function goQuote(value: Uint8Array | string): string {
   if (typeof value === 'string') return `"${quoteText(value)}"`;
+  // Most values need no escapes. This saves `diff` a step for each character (`npm run bench -- --transfer`).
+  const ascii = latin1FromBytes(value);
+  if (!/[^ -~]|["\\]/.test(ascii)) return `"${ascii}"`;
   let quoted = '';
   for (let position = 0; position < value.length; ) {
     const character = decodeCharacter(value, position);
@@ -88,4 +92,10 @@ export function hexEscaped(bytes: Uint8Array): string {
 /** Returns an id as etcd prints leases: 16 hexadecimal digits. A negative id has a sign. */
 export function hexId(id: bigint): string {
   return id < 0n ? `-${(-id).toString(16).padStart(15, '0')}` : id.toString(16).padStart(16, '0');
+}
+
+/** Returns a name as it is, or in quotes if it has other characters than those of names. */
+export function shownName(name: Uint8Array): string {
+  const quoted = goQuote(name);
+  return quoted.includes('\\') ? quoted : quoted.slice(1, -1);
 }

@@ -48,6 +48,11 @@ export function terminalText(output: Uint8Array | string): string {
   return text.replace(/[^\n\t]+/g, printable);
 }
 
+/** Returns JSON that also escapes those control characters that JSON permits and a terminal would obey. */
+export function jsonLine(value: object): string {
+  return JSON.stringify(value).replace(/[\x7f-\x9f]/g, (character) => `\\u00${character.charCodeAt(0).toString(16)}`);
+}
+
 function render(format: Format, rendering: Rendering): Uint8Array | string {
   const missing = () => new ExitError(exitCodes.badFeature, `${format} not supported as output format`);
   switch (format) {

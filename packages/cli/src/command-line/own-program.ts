@@ -24,5 +24,11 @@ export function ownProgram(): Program {
     stderr,
     env,
     hasTerminal,
+    setCrashCode(code) {
+      process.once('uncaughtException', (error) => {
+        stderr.write(`Error: ${error.message}\n`);
+        process.exit(code);
+      });
+    },
   };
 }

@@ -1,4 +1,4 @@
-import { type CommandTree, ExitError, exitCodes, type Program, SilentExit } from './command.ts';
+import { type CommandTree, DifferenceExit, ExitError, exitCodes, type Program, SilentExit } from './command.ts';
 import { type FoundCommand, findCommand, firstWord } from './find-command.ts';
 import type { Flag } from './flag.ts';
 import { helpText, usageText } from './help.ts';
@@ -31,13 +31,17 @@ export async function runCommand(tree: CommandTree, args: readonly string[], pro
     program.stderr.write(`${problem}Run '${tree.program} --help' for usage.\n${end}`);
     return exitCodes.failure;
   }
+  const { failureCode } = found.command;
+  if (failureCode !== undefined) program.setCrashCode?.(failureCode);
+  const ownCode = (code: number): number => (code === exitCodes.failure ? (failureCode ?? code) : code);
   try {
-    return await runFound(tree, found, program);
+    return ownCode(await runFound(tree, found, program));
   } catch (error) {
-    if (error instanceof SilentExit) return error.exitCode;
+    if (error instanceof DifferenceExit) return exitCodes.failure;
+    if (error instanceof SilentExit) return ownCode(error.exitCode);
     if (error instanceof ExitError) {
       program.stderr.write(`Error: ${error.message}\n`);
-      return error.exitCode;
+      return ownCode(error.exitCode);
     }
     throw error;
   }

@@ -91,14 +91,14 @@ test('exported keys are the same after the import, whatever their bytes are', as
   for (const format of ['json', 'yaml']) {
     const file = join(directory, `keys.${format}`);
     await ctl(['export', 'export/', '--leases', '-o', file]);
-    const before = await output(['export', 'export/', '--format', format]);
+    const before = await ctl(['export', 'export/', '--format', format]);
     await output(['del', 'export/', '--prefix']);
     assert.equal(
       await output(['import', file, '--dry-run']),
       'created: 3, changed: 0, unchanged: 0 (nothing was written)\n',
     );
     assert.equal(await output(['import', file]), 'created: 3, changed: 0, unchanged: 0\n');
-    assert.equal(await output(['export', 'export/', '--format', format]), before);
+    assert.deepEqual(await ctl(['export', 'export/', '--format', format]), before);
   }
   assert.match(await output(['lease', 'list']), /^found 3 leases\n/);
 });
@@ -128,12 +128,11 @@ const wrongFiles: readonly (readonly [string, string])[] = [
     '{"key":"a","value":"1"}\n{"key":"a","valeu":"1"}',
     'line 2: "valeu" is none of key, keyBase64, value, valueBase64, lease, ttl',
   ],
-  ['- key: a\n  value: 5', 'entry 1: the value must be text; write "5" with its quotes'],
   ['{"key":"","value":"1"}', 'line 1: the key is empty'],
   ['{"key":"a"}', 'line 1: it needs either value or valueBase64'],
-  ['- key: a\n  value:', 'entry 1: the value must be text; write "" with its quotes'],
-  ['{"key":"a","value":{"b":1}}', 'line 1: the value must be text; write "{\\"b\\":1}" with its quotes'],
-  ['nothing', 'the file must contain a list of keys, or one JSON object in each line and no comments'],
+  ['- key: a\n  value:', 'line 2: the value is missing; put it in quotes, or write "" for an empty one'],
+  ['{"key":"a","value":{"b":1}}', 'line 1: the value must be text; put it in quotes'],
+  ['nothing', 'line 1: the file must contain a list or an object in JSON or YAML, or lines NAME=VALUE'],
 ];
 
 for (const [input, problem] of wrongFiles) {

@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 import type { ReadStream } from 'node:tty';
+import { encodingOf } from '@quorate/base';
 import { ExitError, exitCodes, type Program } from '../command-line/command.ts';
-import { encodingOf } from '../text-encoding.ts';
 
 /** Returns the first line of a file, or an empty text without a file. */
 export function passwordFromFile(path: string): string {

@@ -19,10 +19,6 @@ const destination: Flag = {
 };
 
 type Run = (invocation: Invocation) => Promise<void>;
-const browse =
-  (name: 'ls' | 'top'): Run =>
-  async (invocation) =>
-    (await import('../run/browse.ts'))[name](invocation);
 const compare =
   (name: 'copy' | 'diff'): Run =>
   async (invocation) =>
@@ -36,7 +32,7 @@ export const extraCommands: readonly Command[] = [
     summary: 'Prints keys as a tree with counts',
     group,
     flags: [separator, { name: 'depth', kind: 'int', default: '2', meaning: 'the number of levels' }],
-    run: browse('ls'),
+    run: async (invocation) => (await import('../run/ls.ts')).ls(invocation),
   },
   {
     name: 'history',
@@ -54,7 +50,7 @@ export const extraCommands: readonly Command[] = [
       separator,
       { name: 'seconds', kind: 'int', default: '2', meaning: 'the time for which changes are counted' },
     ],
-    run: browse('top'),
+    run: async (invocation) => (await import('../run/top.ts')).top(invocation),
   },
   {
     name: 'export',
@@ -65,6 +61,7 @@ export const extraCommands: readonly Command[] = [
       { name: 'output', short: 'o', kind: 'string', meaning: 'the file to write; without it, the keys are printed' },
       { name: 'format', kind: 'string', choices: ['json', 'yaml'], meaning: 'json (one object a line) or yaml' },
       { name: 'leases', kind: 'bool', meaning: 'also writes with which lease a key expires' },
+      { name: 'allow-empty', kind: 'bool', meaning: 'replaces the file even if there are no keys' },
       revision,
     ],
     run: async (invocation) => (await import('../run/transfer.ts')).exportKeys(invocation),
@@ -72,9 +69,18 @@ export const extraCommands: readonly Command[] = [
   {
     name: 'import',
     usage: '[file]',
-    summary: 'Writes the keys of an exported file',
+    summary: 'Writes the keys of a file: an export, also of etcdctl or Consul, JSON, YAML or .env',
     group,
-    flags: [dryRun],
+    flags: [
+      dryRun,
+      { name: 'prefix', kind: 'string', meaning: 'is put before each key, for example config/' },
+      {
+        name: 'kind',
+        kind: 'string',
+        choices: ['export', 'etcdctl', 'consul', 'tree', 'env'],
+        meaning: 'export, etcdctl, consul, tree or env; by default the content tells it',
+      },
+    ],
     run: async (invocation) => (await import('../run/transfer.ts')).importKeys(invocation),
   },
   {
@@ -82,7 +88,13 @@ export const extraCommands: readonly Command[] = [
     usage: '<prefix> [destination prefix]',
     summary: 'Copies keys to another prefix or another cluster',
     group,
-    flags: [dryRun, revision, destination, ...destinationFlags],
+    flags: [
+      dryRun,
+      { name: 'leases', kind: 'bool', meaning: 'gives the copies new leases with the TTL of the source' },
+      revision,
+      destination,
+      ...destinationFlags,
+    ],
     run: compare('copy'),
   },
   {
@@ -90,7 +102,8 @@ export const extraCommands: readonly Command[] = [
     usage: '<prefix> [other prefix]',
     summary: 'Compares keys with those at another revision, prefix or cluster',
     description: `Compares the keys with a prefix, at --rev or now, with those at the other side: at --dest-rev, below another prefix or in
-another cluster. The exit code is 1 if there is a difference.`,
+another cluster. The exit code is 1 if a value or an expiry differs, and 2 or more after an error.`,
+    failureCode: 2,
     group,
     flags: [
       revision,

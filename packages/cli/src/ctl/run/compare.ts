@@ -1,30 +1,25 @@
-import { bytes, type Client, type KeyValue } from '@quorate/client';
-import { exitCodes, type Invocation, SilentExit } from '../../command-line/command.ts';
+import { type KeyRecord, type LeaseTtls, recordOf, type StoredKey } from '@quorate/transfer';
+import { DifferenceExit, type Invocation } from '../../command-line/command.ts';
 import { goQuote } from '../../command-line/go-text.ts';
-import { keyCount, Progress } from '../../command-line/progress.ts';
+import { LineWriter } from '../../command-line/line-writer.ts';
 import { badArguments } from '../arguments.ts';
 import { connectDestination } from '../destination.ts';
+import { changedLines } from '../output/changed-lines.ts';
 import { type Session, withSession } from '../session.ts';
-import { BatchWriter, summary } from '../transfer/batch-writer.ts';
+import { type KeySource, leaseTtlsOf, pagesOf } from '../transfer/cluster.ts';
+import { warn, writeKeys } from '../transfer/write-keys.ts';
 
-/** One side of a comparison: the keys of a cluster with a prefix, at a revision. */
-interface Side {
-  readonly client: Client;
-  readonly prefix: Buffer;
-  readonly revision: number | undefined;
+/** Yields the keys without their prefix. */
+async function* relativeKeys(source: KeySource): AsyncGenerator<StoredKey, undefined> {
+  for await (const page of pagesOf(source)) {
+    for (const { key, value, lease } of page) yield { key: key.subarray(source.prefix.length), value, lease };
+  }
 }
-
-type Entry = KeyValue<Uint8Array>;
-
-const nameOf = ({ key, keyBytes }: Entry): Buffer => Buffer.from(keyBytes ?? key);
-
-const entriesOf = ({ client, prefix, revision }: Side): AsyncIterator<Entry> =>
-  client.withValues(bytes).range({ prefix }, { revision })[Symbol.asyncIterator]();
 
 /** Opens both sides. The second one differs from the first one by its cluster, its prefix or its revision. */
 async function withSides(
   invocation: Invocation,
-  run: (session: Session, from: Side, to: Side) => Promise<void>,
+  run: (session: Session, from: KeySource, to: KeySource) => Promise<void>,
 ): Promise<void> {
   const { args, flags } = invocation;
   const [prefix = '', otherPrefix = prefix] = args;
@@ -36,7 +31,7 @@ async function withSides(
     try {
       await run(session, from, to);
     } catch (error) {
-      throw error instanceof SilentExit ? error : session.failure(error);
+      throw session.failure(error);
     } finally {
       await destination?.close();
     }
@@ -46,71 +41,87 @@ async function withSides(
 /** Prints which keys differ. It ends with code 1 if there is a difference, as `diff` does. */
 export async function diff(invocation: Invocation): Promise<void> {
   if (invocation.args.length > 2) throw badArguments('diff takes a prefix and an optional prefix at the other side');
-  const toRevision = invocation.flags.integer('dest-rev') || undefined;
+  const revision = invocation.flags.integer('dest-rev') || undefined;
+  let differs = false;
   await withSides(invocation, async (session, from, to) => {
-    const { stdout } = session.program;
-    let count = 0;
-    for await (const [before, after] of pairs(from, { ...to, revision: toRevision })) {
-      if (before !== undefined && after !== undefined && Buffer.compare(before.value, after.value) === 0) continue;
-      count++;
-      const name = goQuote(nameOf((before ?? after) as Entry).subarray((before ? from : to).prefix.length));
-      if (before !== undefined) stdout.write(`- ${name} ${goQuote(before.value)}\n`);
-      if (after !== undefined) stdout.write(`+ ${name} ${goQuote(after.value)}\n`);
-    }
-    if (count > 0) throw new SilentExit(exitCodes.failure);
+    if (from.prefix.equals(to.prefix) && from.revision === revision && haveSameEndpoint(from, to))
+      warn(session.program, 'the keys are compared with themselves; name another prefix, --rev or --dest-endpoints');
+    differs = await printDifferences(session, from, { ...to, revision });
   });
+  if (differs) throw new DifferenceExit();
 }
 
-/** Walks through both sides in the order of the keys behind the prefixes. */
-async function* pairs(from: Side, to: Side): AsyncGenerator<[Entry | undefined, Entry | undefined]> {
-  const [left, right] = [entriesOf(from), entriesOf(to)];
-  const next = async (entries: AsyncIterator<Entry>): Promise<Entry | undefined> => {
-    const result = await entries.next();
-    return result.done === true ? undefined : result.value;
-  };
-  let [before, after] = [await next(left), await next(right)];
-  while (before !== undefined || after !== undefined) {
-    const order = orderOf(before, after, from, to);
-    yield [order <= 0 ? before : undefined, order >= 0 ? after : undefined];
-    if (order <= 0) before = await next(left);
-    if (order >= 0) after = await next(right);
+function haveSameEndpoint(from: KeySource, to: KeySource): boolean {
+  const addresses = ({ client }: KeySource): string[] =>
+    client.endpoints.map((endpoint) => endpoint.replace(/^\w+:\/\/|\/$/g, '').replace(/^localhost:/, '127.0.0.1:'));
+  return addresses(from).some((address) => addresses(to).includes(address));
+}
+
+/** Returns true if there is a difference. */
+async function printDifferences(session: Session, from: KeySource, to: KeySource): Promise<boolean> {
+  const { stdout } = session.program;
+  const out = new LineWriter(stdout);
+  const [fromTtls, toTtls] = [leaseTtlsOf(session, from.client), leaseTtlsOf(session, to.client)];
+  let [hasKeys, differs] = [false, false];
+  for await (const [before, after] of pairs(from, to)) {
+    const lines = valueLines(before, after, stdout.isTTY === true);
+    if (before !== undefined && after !== undefined && (before.lease !== after.lease || from.client !== to.client)) {
+      const [first, second] = [await expiryOf(before, fromTtls), await expiryOf(after, toTtls)];
+      if (first !== second) lines.push(`~ ${goQuote(before.key)} ${first} -> ${second}`);
+    }
+    hasKeys = true;
+    differs ||= lines.length > 0;
+    for (const line of lines) out.line(line);
+    if (out.isFull || stdout.isTTY === true) await out.flush();
   }
+  await out.flush();
+  if (!hasKeys) warn(session.program, 'neither side has a key with its prefix');
+  return differs;
 }
 
-function orderOf(before: Entry | undefined, after: Entry | undefined, from: Side, to: Side): number {
-  if (before === undefined) return 1;
-  if (after === undefined) return -1;
-  return Buffer.compare(nameOf(before).subarray(from.prefix.length), nameOf(after).subarray(to.prefix.length));
+function valueLines(before: StoredKey | undefined, after: StoredKey | undefined, isForPerson: boolean): string[] {
+  if (before !== undefined && after !== undefined) {
+    if (Buffer.compare(before.value, after.value) === 0) return [];
+    const lines = isForPerson ? changedLines(before.value, after.value) : undefined;
+    if (lines !== undefined) return [`~ ${goQuote(before.key)} changed lines:`, ...lines];
+  }
+  const line = (sign: string, side?: StoredKey) =>
+    side ? [`${sign} ${goQuote(side.key)} ${goQuote(side.value)}`] : [];
+  return [...line('-', before), ...line('+', after)];
+}
+
+async function expiryOf({ lease }: StoredKey, ttls: LeaseTtls): Promise<string> {
+  if (lease === 0n) return 'no expiry';
+  const seconds = await ttls.secondsOf(lease);
+  return seconds === undefined ? 'ended lease' : `lease of ${seconds} s`;
+}
+
+/** Walks through both sides in the order of their keys. */
+async function* pairs(from: KeySource, to: KeySource): AsyncGenerator<[StoredKey | undefined, StoredKey | undefined]> {
+  const [left, right] = [relativeKeys(from), relativeKeys(to)];
+  let [before, after] = [(await left.next()).value, (await right.next()).value];
+  while (before !== undefined || after !== undefined) {
+    const order = before === undefined ? 1 : after === undefined ? -1 : Buffer.compare(before.key, after.key);
+    yield [order <= 0 ? before : undefined, order >= 0 ? after : undefined];
+    if (order <= 0) before = (await left.next()).value;
+    if (order >= 0) after = (await right.next()).value;
+  }
 }
 
 /** Copies keys to another prefix or another cluster. */
 export async function copy(invocation: Invocation): Promise<void> {
-  const { args, flags, program } = invocation;
+  const { args, flags } = invocation;
   if (args.length === 0 || args.length > 2)
     throw badArguments('copy takes a prefix and an optional destination prefix');
   if (args.length === 1 && flags.text('dest-endpoints') === '') {
     throw badArguments('copy needs a destination prefix or --dest-endpoints');
   }
-  const isDryRun = flags.isOn('dry-run');
   await withSides(invocation, async (session, from, to) => {
-    const writer = new BatchWriter(session, to.client, isDryRun);
-    const progress = new Progress(program.stderr, 'copy', keyCount);
-    let count = 0;
-    try {
-      for await (const entry of from.client
-        .withValues(bytes)
-        .range({ prefix: from.prefix }, { revision: from.revision })) {
-        const key = Buffer.concat([to.prefix, nameOf(entry).subarray(from.prefix.length)]);
-        await writer.add({ key, value: entry.value, lease: undefined });
-        progress.report(++count);
-      }
-      await writer.flush();
-    } catch (error) {
-      progress.end();
-      writer.reportInterruption();
-      throw error;
+    const ttls = flags.isOn('leases') ? leaseTtlsOf(session, from.client) : undefined;
+    async function* records(): AsyncGenerator<KeyRecord> {
+      for await (const { key, value, lease } of relativeKeys(from))
+        yield await recordOf({ key: Buffer.concat([to.prefix, key]), value, lease }, ttls);
     }
-    progress.end();
-    program.stdout.write(summary(writer.counts, isDryRun));
+    await writeKeys(session, to.client, 'copy', records);
   });
 }

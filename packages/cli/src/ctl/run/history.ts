@@ -1,8 +1,11 @@
 import { services } from '@quorate/api';
 import { bytes, CompactedError, type KeyValue } from '@quorate/client';
+import { textField } from '@quorate/transfer';
 import { exitCodes, type Invocation, SilentExit } from '../../command-line/command.ts';
 import { goQuote, hexId } from '../../command-line/go-text.ts';
+import { jsonLine } from '../../command-line/output.ts';
 import { badArguments } from '../arguments.ts';
+import { changedLines } from '../output/changed-lines.ts';
 import { type Session, withSession } from '../session.ts';
 
 const { Range } = services.KV.methods;
@@ -30,6 +33,7 @@ class HistoryPrinter {
   private readonly key: string;
   private readonly lastRevision: number;
   private readonly exists: boolean;
+  private previousValue: Uint8Array | undefined;
 
   /** @param lastRevision the last change of a key that exists, or else the revision of the cluster */
   constructor(session: Session, key: string, lastRevision: number, exists: boolean) {
@@ -86,8 +90,25 @@ class HistoryPrinter {
   private print(revision: number, current: KeyValue<Uint8Array> | undefined): void {
     if (revision <= this.printedRevision || revision > this.lastRevision) return;
     this.printedRevision = revision;
-    const lease = current?.lease ? `, lease ${hexId(current.lease)}` : '';
-    const text = current === undefined ? 'deleted' : `version ${current.version}${lease}, ${goQuote(current.value)}`;
-    this.session.program.stdout.write(`revision ${revision}: ${text}\n`);
+    const line =
+      this.session.format === 'json' ? this.json(revision, current) : `revision ${revision}: ${this.text(current)}`;
+    this.session.program.stdout.write(`${line}\n`);
+    this.previousValue = current?.value;
+  }
+
+  private json(revision: number, current: KeyValue<Uint8Array> | undefined): string {
+    if (current === undefined) return jsonLine({ revision, type: 'DELETE', key: this.key });
+    const { version, value } = current;
+    const lease = current.lease ? hexId(current.lease) : undefined;
+    return jsonLine({ revision, type: 'PUT', key: this.key, ...textField('value', value), version, lease });
+  }
+
+  private text(current: KeyValue<Uint8Array> | undefined): string {
+    if (current === undefined) return 'deleted';
+    const version = `version ${current.version}${current.lease ? `, lease ${hexId(current.lease)}` : ''}`;
+    const previous = this.session.program.stdout.isTTY === true ? this.previousValue : undefined;
+    const lines = previous && changedLines(previous, current.value);
+    if (lines === undefined) return `${version}, ${goQuote(current.value)}`;
+    return lines.length === 0 ? `${version}, the same value` : `${version}, changed lines:\n${lines.join('\n')}`;
   }
 }

@@ -6,7 +6,7 @@ import { NodeClock, NodeDisk } from '@quorate/base/node';
 import { hasDigest } from '@quorate/storage';
 import { ExitError, exitCodes, type Invocation } from '../../command-line/command.ts';
 import { Progress } from '../../command-line/progress.ts';
-import { endingSignals } from '../../end-on-signals.ts';
+import { cleanUpOnSignal } from '../../end-on-signals.ts';
 import { openVerifiedSnapshot } from '../../utl/verify-snapshot.ts';
 import { badArguments } from '../arguments.ts';
 import { Keepalive } from '../keepalive.ts';
@@ -33,7 +33,9 @@ export async function save(invocation: Invocation): Promise<void> {
       );
     };
     const lock = await lockPart(partPath).catch(cannotOpen);
-    const stopListening = removeOnSignal(partPath, lock.path);
+    const stopListening = cleanUpOnSignal(() => {
+      for (const temporary of [partPath, lock.path]) rmSync(temporary, { force: true });
+    });
     let file: FileHandle | undefined;
     try {
       file = await open(partPath, 'w', 0o600).catch(cannotOpen);
@@ -65,22 +67,6 @@ export async function save(invocation: Invocation): Promise<void> {
 function lockPart(partPath: string): Promise<DiskFile> {
   const onLocked = () => Promise.reject(new Error('another snapshot is being saved to this file'));
   return openLocked(new NodeDisk(), `${partPath}.lock`, { kind: 'exclusive', write: true, create: true, onLocked });
-}
-
-/** Removes files if a signal ends the process. Returns a function that cancels this. */
-function removeOnSignal(...paths: string[]): () => void {
-  const stopListening = () => {
-    for (const signal of endingSignals) process.off(signal, onSignal);
-  };
-  const onSignal = (signal: NodeJS.Signals) => {
-    for (const path of paths) rmSync(path, { force: true });
-    stopListening();
-    process.kill(process.pid, signal);
-    // Process 1 of a container survives a signal without a handler.
-    process.exit(exitCodes.interrupted);
-  };
-  for (const signal of endingSignals) process.prependListener(signal, onSignal);
-  return stopListening;
 }
 
 /** Reads the file back. The checksum alone is not enough, because a member computes it over a damaged database too. */

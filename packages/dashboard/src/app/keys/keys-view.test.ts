@@ -179,11 +179,46 @@ dashboardSuite('the keys', {
       );
     });
 
+    testPage('an import shows mistakes and a preview first, and keeps leases', async ({ page, open, endpoint }) => {
+      const { ID } = await post<{ ID: string }>(endpoint, 'lease/grant', { TTL: 600 });
+      for (const name of ['same', 'other']) await put(endpoint, `/preview/${name}`, '1', ID);
+      const choose = (text: string) =>
+        page.getByLabel('File').setInputFiles({ name: 'a.yaml', mimeType: 'text/plain', buffer: Buffer.from(text) });
+      await open('keys');
+      await button(page, 'Import…').click();
+      await choose('new: 1\nother: !vault');
+      await page.getByText('line 2: !vault is a YAML tag').waitFor();
+      assert.ok(await button(page, 'Import').isDisabled());
+      await choose('new: 007\nother: 2\nsame: 1');
+      await page.getByLabel('Put before each key').fill('/preview/');
+      await page.getByText(/removes the lease of 1 key.*preview\/other/).waitFor();
+      assert.deepEqual(await page.locator('dialog details').allTextContents(), [
+        '1 key will be created/preview/new',
+        '1 key will be changed/preview/other',
+        '1 key will be unchanged/preview/same',
+      ]);
+      assert.equal(await storedValue(endpoint, '/preview/new'), undefined);
+      await assertAccessible(page);
+      await button(page, 'Import').click();
+      await page.getByText('2 keys imported, 1 unchanged').waitFor();
+      assert.equal(await storedValue(endpoint, '/preview/new'), '007');
+      await open('keys?prefix=/preview/same');
+      await button(page, 'Export…').click();
+      await page.getByRole('combobox', { name: 'Format' }).selectOption('yaml');
+      await page.getByRole('combobox', { name: 'Leases' }).selectOption('with');
+      const [download] = await Promise.all([page.waitForEvent('download'), button(page, 'Export').click()]);
+      assert.match(
+        await readFile(await download.path(), 'utf8'),
+        new RegExp(`lease: "?${BigInt(ID).toString(16)}"?\n  ttl: 600\n$`),
+      );
+    });
+
     testPage('Cancel ends an import', async ({ page, open }) => {
       await open('keys');
       await button(page, 'Import…').click();
       const buffer = Buffer.from('{"key":"/cancelled","value":""}');
       await page.getByLabel('File').setInputFiles({ name: 'keys.jsonl', mimeType: 'text/plain', buffer });
+      await page.getByText('1 key will be created').waitFor();
       // The transaction gets no response.
       await page.route('**/kv/txn', () => {});
       const [sent] = await Promise.all([page.waitForRequest('**/kv/txn'), button(page, 'Import').click()]);
@@ -192,6 +227,7 @@ dashboardSuite('the keys', {
         button(page, 'Cancel').click(),
       ]);
       assert.equal(sent.failure()?.errorText, 'net::ERR_ABORTED');
+      await page.getByText('The import has stopped: 0 keys written').waitFor();
     });
 
     testPage('text of keys and values stays text', async ({ page, open, endpoint }) => {

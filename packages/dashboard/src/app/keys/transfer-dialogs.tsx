@@ -1,12 +1,33 @@
+import type { ExportFormat, FileKind } from '@quorate/transfer';
 import { useState } from 'preact/hooks';
-import type { ByteString } from '../../gateway/bytes.ts';
+import { type ByteString, fromText } from '../../gateway/bytes.ts';
 import { useDashboard } from '../shell/context.ts';
-import { ActionDialog, useCloseSignal } from '../shell/dialog.tsx';
-import { formatCount } from '../shell/format.ts';
+import { ActionDialog, stayOpen, useCloseSignal } from '../shell/dialog.tsx';
+import { SelectField, TextField } from '../shell/fields.tsx';
+import { formatCount, formatNumber } from '../shell/format.ts';
+import { ErrorMessage, useLoad } from '../shell/load.tsx';
 import { saveFile } from '../shell/save-file.ts';
-import { KeyName } from '../shell/text.tsx';
-import { decodeFile, parseRecords } from './records.ts';
-import { exportKeys, importKeys } from './transfer.ts';
+import { KeyName, Line } from '../shell/text.tsx';
+import type { ImportSource, Preview } from './transfer.ts';
+
+const formats = { json: 'JSON Lines', yaml: 'YAML' };
+const leaseChoices = { without: 'Leave out', with: 'Include with their TTL' };
+const kinds: Readonly<Record<FileKind | '', string>> = {
+  '': 'Detect from the content',
+  export: 'export: entries with key and value',
+  etcdctl: 'etcdctl: output of get -w json',
+  consul: 'consul: output of kv export',
+  tree: 'tree: nested or flat JSON or YAML',
+  env: 'env: lines NAME=VALUE',
+};
+
+function WarningList({ warnings }: { readonly warnings: readonly string[] }) {
+  return warnings.map((warning) => (
+    <p key={warning} class="message warning" role="alert">
+      <Line text={`Warning: ${warning}`} />
+    </p>
+  ));
+}
 
 interface ExportDialogProps {
   readonly prefix: ByteString;
@@ -16,58 +37,149 @@ interface ExportDialogProps {
 
 export function ExportDialog({ prefix, revision, onClose }: ExportDialogProps) {
   const { gateway } = useDashboard();
+  const [format, setFormat] = useState<ExportFormat>('json');
+  const [leases, setLeases] = useState<keyof typeof leaseChoices>('without');
   const [count, setCount] = useState<number>();
+  const [warnings, setWarnings] = useState<readonly string[]>([]);
   const signal = useCloseSignal();
+  const save = async () => {
+    const { exportKeys } = await import('./transfer.ts');
+    const options = { revision, format, hasLeases: leases === 'with', signal, onProgress: setCount };
+    const result = await exportKeys(gateway, prefix, options);
+    if (result.file.size === 0) throw new Error('There are no keys to export.');
+    saveFile(format === 'json' ? 'keys.jsonl' : 'keys.yaml', result.file);
+    setWarnings(result.warnings);
+    return result.warnings.length > 0 ? stayOpen : undefined;
+  };
   return (
     <ActionDialog
       title="Export keys"
       action="Export"
+      cancelLabel={warnings.length > 0 ? 'Close' : 'Cancel'}
       onClose={onClose}
-      onAction={async () => {
-        saveFile('keys.jsonl', await exportKeys(gateway, prefix, { revision, signal, onProgress: setCount }));
-      }}
+      onAction={save}
     >
       <p>
         This writes {prefix === '' ? 'all keys' : 'the keys with the prefix '}
         {prefix !== '' && <KeyName value={prefix} />}
-        {revision > 0 && ` as of revision ${revision}`} to a file with one JSON object in each line.
+        {revision > 0 && ` as of revision ${revision}`} to a file.
       </p>
+      <SelectField<ExportFormat> label="Format" value={format} onChange={setFormat} options={formats} />
+      <SelectField<typeof leases> label="Leases" value={leases} onChange={setLeases} options={leaseChoices} />
       {count !== undefined && <p role="status">{formatCount(count, 'key')} read</p>}
+      <WarningList warnings={warnings} />
     </ActionDialog>
   );
 }
 
-export function ImportDialog({
-  onClose,
-  onImported,
-}: {
+function PreviewLists({ counts, keys, warnings }: Preview) {
+  return (
+    <>
+      <WarningList warnings={warnings} />
+      <section class="import-preview" aria-label="Preview">
+        {(['created', 'changed', 'unchanged'] as const).map((effect) => (
+          <details key={effect} open={effect === 'changed' || (effect === 'created' && counts.created <= 10)}>
+            <summary>
+              {formatCount(counts[effect], 'key')} will be {effect}
+            </summary>
+            <ul>
+              {keys[effect].map((key, index) => (
+                <li key={index}>
+                  <KeyName value={key} />
+                </li>
+              ))}
+              {counts[effect] > keys[effect].length && (
+                <li class="quiet">and {formatNumber(counts[effect] - keys[effect].length)} more</li>
+              )}
+            </ul>
+          </details>
+        ))}
+      </section>
+    </>
+  );
+}
+
+/** Has the inputs of the import. `edits` counts their changes, so that a preview belongs to exactly one state. */
+interface ImportInputs {
+  readonly file: File | undefined;
+  readonly kind: FileKind | '';
+  readonly prefix: string;
+  readonly edits: number;
+}
+
+function usePreview({ file, kind, prefix, edits }: ImportInputs) {
+  const { gateway } = useDashboard();
+  const [checked, setChecked] = useState(0);
+  const { state } = useLoad(
+    async (signal) => {
+      if (file === undefined) return undefined;
+      setChecked(0);
+      const source: ImportSource = { file, kind: kind || undefined, prefix: fromText(prefix) };
+      const { previewImport } = await import('./transfer.ts');
+      return { edits, source, preview: await previewImport(gateway, source, { signal, onProgress: setChecked }) };
+    },
+    [edits],
+  );
+  return { state, checked, plan: state.status === 'ready' && state.value?.edits === edits ? state.value : undefined };
+}
+
+interface ImportDialogProps {
   readonly onClose: () => void;
   readonly onImported: () => void;
-}) {
+}
+
+export function ImportDialog({ onClose, onImported }: ImportDialogProps) {
   const { gateway, notices } = useDashboard();
-  const [file, setFile] = useState<File>();
+  const [inputs, setInputs] = useState<ImportInputs>({ file: undefined, kind: '', prefix: '', edits: 0 });
+  const edit = (change: Partial<ImportInputs>) => setInputs((last) => ({ ...last, ...change, edits: last.edits + 1 }));
+  const { state, checked, plan } = usePreview(inputs);
   const [written, setWritten] = useState<number>();
   const signal = useCloseSignal();
+  const write = async () => {
+    if (plan === undefined) return stayOpen;
+    const { startImport } = await import('./transfer.ts');
+    const { importer, done } = startImport(gateway, plan.source, { signal, onProgress: setWritten });
+    await done.finally(onImported).catch((error: unknown) => {
+      const { writtenKeys, unconfirmedKeys } = importer;
+      const unknown = unconfirmedKeys > 0 ? `, and possibly ${formatNumber(unconfirmedKeys)} more` : '';
+      setWritten(writtenKeys);
+      notices.show(`The import has stopped: ${formatCount(writtenKeys, 'key')} written${unknown}`);
+      throw error;
+    });
+    // The keys may have changed since the preview.
+    const news = importer.warnings.messages().filter((warning) => !plan.preview.warnings.includes(warning));
+    const summary = `${formatCount(importer.writtenKeys, 'key')} imported, ${formatNumber(importer.counts.unchanged)} unchanged`;
+    notices.show([summary, ...news].join('. Warning: '));
+    return undefined;
+  };
   return (
     <ActionDialog
       title="Import keys"
       action="Import"
+      wide
+      disabled={plan === undefined}
       onClose={onClose}
-      onAction={async () => {
-        if (file === undefined) throw new Error('Choose a file first.');
-        const records = parseRecords(decodeFile(new Uint8Array(await file.arrayBuffer())));
-        await importKeys(gateway, records, setWritten, signal).finally(onImported);
-        notices.show(`${formatCount(records.length, 'key')} imported`);
-      }}
+      onAction={write}
     >
       <p>
-        The file has one JSON object with <code>key</code> and <code>value</code> in each line, as the export writes it.
-        Keys that exist get the value of the file.
+        Choose an export of Quorate, etcdctl or Consul, JSON, YAML or <code>.env</code>. A preview appears before
+        anything is written.
       </p>
       <label class="field">
         <span>File</span>
-        <input type="file" onChange={(event) => setFile(event.currentTarget.files?.[0])} />
+        <input type="file" onChange={(event) => edit({ file: event.currentTarget.files?.[0] })} />
       </label>
+      <TextField
+        label="Put before each key"
+        code
+        placeholder="/config/"
+        value={inputs.prefix}
+        onInput={(prefix) => edit({ prefix })}
+      />
+      <SelectField label="Kind" value={inputs.kind} onChange={(kind) => edit({ kind })} options={kinds} />
+      {state.status === 'loading' && inputs.file && <p role="status">{formatCount(checked, 'key')} checked</p>}
+      {state.status === 'failed' && <ErrorMessage error={state.error} onRetry={() => edit({})} />}
+      {plan !== undefined && <PreviewLists {...plan.preview} />}
       {written !== undefined && <p role="status">{formatCount(written, 'key')} written</p>}
     </ActionDialog>
   );

@@ -1,72 +1,129 @@
-import type { ByteString } from '../../gateway/bytes.ts';
+// Connects the package `transfer` to the JSON gateway. The page loads this file on demand.
+import {
+  type Destination,
+  type Effect,
+  Exporter,
+  type ExportFormat,
+  type FileKind,
+  Importer,
+  LeaseTtls,
+  readRecords,
+  type StoredKey,
+} from '@quorate/transfer';
+import { type ByteString, fromBytes, toBytes } from '../../gateway/bytes.ts';
+import { GatewayError } from '../../gateway/errors.ts';
 import type { Gateway } from '../../gateway/gateway.ts';
+import { type KeyValue, keyValueOf } from '../../gateway/keys.ts';
 import { readPages } from '../../gateway/pages.ts';
-import { formatRecord, type KeyRecord } from './records.ts';
 
-/** etcd accepts at most 128 operations in a transaction and 1.5 MiB in a request. */
-const operationsMax = 100;
-const transactionBytesMax = 1_000_000;
+const chunkBytes = 256 * 1024;
+const previewKeysMax = 100;
 
-export interface ExportOptions {
-  /** The revision to export; 0 for the current state. */
-  readonly revision: number;
+interface TaskOptions {
   readonly onProgress: (count: number) => void;
   readonly signal: AbortSignal;
 }
 
-/** Reads all keys with a prefix at one revision. Returns the file. */
+interface ExportOptions extends TaskOptions {
+  /** The revision to export; 0 for the current state. */
+  readonly revision: number;
+  readonly format: ExportFormat;
+  readonly hasLeases: boolean;
+}
+
+export interface ImportSource {
+  readonly file: Blob;
+  readonly kind: FileKind | undefined;
+  readonly prefix: ByteString;
+}
+
+export interface Preview {
+  readonly counts: Readonly<Record<Effect, number>>;
+  /** Has the first keys of each effect. */
+  readonly keys: Readonly<Record<Effect, ByteString[]>>;
+  readonly warnings: readonly string[];
+}
+
+const storedKey = ({ key, value, lease }: KeyValue): StoredKey => ({
+  key: toBytes(key),
+  value: toBytes(value),
+  lease: BigInt(lease),
+});
+const base64 = (bytes: Uint8Array): string => btoa(fromBytes(bytes));
+
+function clusterOf(gateway: Gateway, signal: AbortSignal): Destination {
+  const commit = (success: readonly object[]) => gateway.call('kv/txn', { success }, { signal });
+  return {
+    ttls: new LeaseTtls(async (id) =>
+      Number((await gateway.call('lease/timetolive', { ID: String(id) }, { signal })).grantedTTL ?? 0),
+    ),
+    async read(keys) {
+      const { responses = [] } = await commit(keys.map((key) => ({ request_range: { key: base64(key) } })));
+      return responses.map(({ response_range }) => response_range?.kvs?.map(keyValueOf).map(storedKey)[0]);
+    },
+    async write(keys) {
+      await commit(
+        keys.map(({ key, value, lease }) => ({
+          request_put: { key: base64(key), value: base64(value), lease: String(lease) },
+        })),
+      );
+    },
+    grant: async (TTL) => BigInt((await gateway.call('lease/grant', { TTL }, { signal })).ID ?? 0),
+    isTooLarge: (error) =>
+      error instanceof GatewayError && /too many operations|too large|larger than max/i.test(error.message),
+  };
+}
+
+/** Reads all keys with a prefix at one revision. */
 export async function exportKeys(
   gateway: Gateway,
   prefix: ByteString,
-  { revision, onProgress, signal }: ExportOptions,
-): Promise<Blob> {
+  { revision, format, hasLeases, onProgress, signal }: ExportOptions,
+): Promise<{ readonly file: Blob; readonly warnings: readonly string[] }> {
+  const exporter = new Exporter(hasLeases ? clusterOf(gateway, signal).ttls : undefined, format);
   const parts: Blob[] = [];
-  let count = 0;
   for await (const { entries } of readPages(gateway, prefix, { revision, signal })) {
     // A blob keeps the text outside the memory of the page's scripts.
-    parts.push(new Blob(entries.map((entry) => `${formatRecord(entry)}\n`)));
-    count += entries.length;
-    onProgress(count);
+    for await (const text of exporter.texts(entries.map(storedKey))) parts.push(new Blob([text]));
+    onProgress(exporter.count);
   }
-  return new Blob(parts, { type: 'application/jsonl' });
+  const type = format === 'json' ? 'application/jsonl' : 'application/yaml';
+  return { file: new Blob(parts, { type }), warnings: exporter.warnings.messages() };
 }
 
-/** Writes keys, many in one transaction. Keys that exist get the new value. */
-export async function importKeys(
-  gateway: Gateway,
-  records: readonly KeyRecord[],
-  onProgress: (count: number) => void,
-  signal: AbortSignal,
-): Promise<void> {
-  const leases = new Map<string, string>();
-  for (let start = 0; start < records.length; ) {
-    const operations: object[] = [];
-    const names = new Set<ByteString>();
-    let bytes = 0;
-    while (start < records.length && operations.length < operationsMax) {
-      const { key, value, lease } = records[start] as KeyRecord;
-      bytes += key.length + value.length;
-      // A transaction cannot write a key twice.
-      if (names.has(key) || (operations.length > 0 && bytes > transactionBytesMax)) break;
-      names.add(key);
-      const leaseFields = lease === undefined ? {} : { lease: await leaseFor(gateway, lease, leases) };
-      operations.push({ request_put: { key: btoa(key), value: btoa(value), ...leaseFields } });
-      start++;
-    }
-    await gateway.call('kv/txn', { success: operations }, { signal });
-    onProgress(start);
-  }
+async function* chunksOf(file: Blob): AsyncGenerator<Uint8Array> {
+  for (let start = 0; start < file.size; start += chunkBytes)
+    yield new Uint8Array(await file.slice(start, start + chunkBytes).arrayBuffer());
 }
 
-async function leaseFor(
+function run(importer: Importer, { file, kind, prefix }: ImportSource): Promise<void> {
+  return importer.run(readRecords(chunksOf(file), importer.warnings, { kind, prefix: toBytes(prefix) }));
+}
+
+/** Checks a whole file and compares it with the cluster. */
+export async function previewImport(
   gateway: Gateway,
-  { id, ttlSeconds }: NonNullable<KeyRecord['lease']>,
-  leases: Map<string, string>,
-): Promise<string> {
-  const name = id === '' ? `${leases.size} of its own` : id;
-  const known = leases.get(name);
-  if (known !== undefined) return known;
-  const { ID = '0' } = await gateway.call('lease/grant', { TTL: ttlSeconds });
-  leases.set(name, ID);
-  return ID;
+  source: ImportSource,
+  { onProgress, signal }: TaskOptions,
+): Promise<Preview> {
+  const keys: Preview['keys'] = { created: [], changed: [], unchanged: [] };
+  let count = 0;
+  const onKey = (key: Uint8Array, effect: Effect): void => {
+    if (keys[effect].length < previewKeysMax) keys[effect].push(fromBytes(key));
+    onProgress(++count);
+  };
+  const importer = new Importer(clusterOf(gateway, signal), { isDryRun: true, onKey });
+  await run(importer, source);
+  return { counts: importer.counts, keys, warnings: importer.warnings.messages() };
+}
+
+/** Starts to write the keys of a file. The importer tells what was written, also if `done` rejects. */
+export function startImport(
+  gateway: Gateway,
+  source: ImportSource,
+  { onProgress, signal }: TaskOptions,
+): { readonly importer: Importer; readonly done: Promise<void> } {
+  const onKey = (): void => onProgress(importer.writtenKeys);
+  const importer = new Importer(clusterOf(gateway, signal), { isDryRun: false, onKey });
+  return { importer, done: run(importer, source) };
 }

@@ -53,6 +53,7 @@ interface ActionDialogProps extends DialogProps {
   readonly dangerous?: boolean;
   /** The user must type this text before the action is possible, or `yes` if no keyboard has its characters. */
   readonly confirmation?: string | undefined;
+  readonly disabled?: boolean;
   readonly cancelLabel?: string;
   /** Runs the action. The dialog closes after it, unless it returns `stayOpen` or throws an error, which the dialog shows. */
   readonly onAction: () => Promise<unknown>;
@@ -105,7 +106,7 @@ export function ActionDialog(props: ActionDialogProps) {
           <button
             type="submit"
             class={dangerous ? 'danger' : 'primary'}
-            disabled={busy || (confirmation !== undefined && typed !== confirmation)}
+            disabled={busy || props.disabled || (confirmation !== undefined && typed !== confirmation)}
           >
             {busy ? 'Please wait…' : action}
           </button>

@@ -1,0 +1,68 @@
+import { etcdserverpb, GrpcStatus, prefixRangeEnd, services } from '@quorate/api';
+import { type Client, callPolicies, EtcdError } from '@quorate/client';
+import { type Destination, LeaseTtls, type StoredKey } from '@quorate/transfer';
+import type { Session } from '../session.ts';
+
+const { Range, Txn } = services.KV.methods;
+const { LeaseGrant, LeaseTimeToLive } = services.Lease.methods;
+const { PutRequest, RangeRequest, RequestOp } = etcdserverpb;
+
+/** The keys of a cluster with a prefix, at a revision. */
+export interface KeySource {
+  readonly client: Client;
+  readonly prefix: Buffer;
+  readonly revision: number | undefined;
+}
+
+const firstPageKeys = 16;
+const pageKeysMax = 5_000;
+const pageBytes = 1024 * 1024;
+
+/** Reads the keys at one revision. The client's `range` needs more memory: it begins with 500 values of any size, and converts each key. */
+export async function* pagesOf({ client, prefix, revision = 0 }: KeySource): AsyncGenerator<readonly StoredKey[]> {
+  const key = prefix.length === 0 ? Buffer.of(0) : prefix;
+  const request = RangeRequest.create({ key, rangeEnd: prefixRangeEnd(prefix), revision, limit: firstPageKeys });
+  for (;;) {
+    const response = await client.call(Range, request, { policy: callPolicies.read });
+    yield response.kvs;
+    const last = response.kvs.at(-1);
+    if (!response.more || last === undefined) return;
+    const growth = Math.min(4, pageBytes / Range.response.byteLength(response));
+    request.limit = Math.min(pageKeysMax, Math.ceil(request.limit * growth));
+    request.key = Buffer.concat([last.key, Buffer.of(0)]);
+    request.revision ||= response.header?.revision ?? 0;
+  }
+}
+
+export function leaseTtlsOf(session: Session, client: Client): LeaseTtls {
+  return new LeaseTtls(async (id) => (await session.tryCall(client, LeaseTimeToLive, { id, keys: false })).grantedTtl);
+}
+
+export function destinationOf(session: Session, client: Client): Destination {
+  const commit = (success: etcdserverpb.RequestOp[]) =>
+    session.tryCall(client, Txn, Txn.request.create({ success }), {
+      isExpected: (error) => success.length > 1 && isTooLarge(error),
+    });
+  return {
+    ttls: leaseTtlsOf(session, client),
+    async read(keys) {
+      const { responses } = await commit(
+        keys.map((key) => RequestOp.create({ requestRange: RangeRequest.create({ key }) })),
+      );
+      return responses.map(({ responseRange }) => responseRange?.kvs[0]);
+    },
+    async write(keys) {
+      await commit(keys.map((key) => RequestOp.create({ requestPut: PutRequest.create(key) })));
+    },
+    grant: async (ttl) => (await session.tryCall(client, LeaseGrant, LeaseGrant.request.create({ ttl }))).id,
+    isTooLarge,
+  };
+}
+
+function isTooLarge(error: unknown): boolean {
+  if (!(error instanceof EtcdError)) return false;
+  const { code, symbol } = error;
+  // The limit of gRPC has no name in etcd.
+  if (symbol === undefined) return code === GrpcStatus.ResourceExhausted;
+  return symbol === 'ErrGRPCTooManyOps' || symbol === 'ErrGRPCRequestTooLarge';
+}

@@ -1,0 +1,33 @@
+import type { LeaseTtls } from './lease-ttls.ts';
+
+export const fileKinds = ['export', 'etcdctl', 'consul', 'tree', 'env'] as const;
+
+/** Tells how the content of a file maps to keys. In a `tree`, the names of nested or flat objects are the keys. */
+export type FileKind = (typeof fileKinds)[number];
+
+/** A key in a cluster. Its lease is 0 if it has none. */
+export interface StoredKey {
+  readonly key: Uint8Array;
+  readonly value: Uint8Array;
+  readonly lease: bigint;
+}
+
+/** A key from a file or from the source of a copy. */
+export interface KeyRecord {
+  readonly key: Uint8Array;
+  readonly value: Uint8Array;
+  readonly lease: SourceLease | undefined;
+}
+
+export interface SourceLease {
+  /** Keys with the same id and TTL expire together. An export writes it in hexadecimal digits. */
+  readonly id: string;
+  /** Is undefined if the source does not tell it. */
+  readonly ttlSeconds: number | undefined;
+}
+
+/** @param ttls is undefined if leases are not transferred */
+export async function recordOf({ key, value, lease }: StoredKey, ttls: LeaseTtls | undefined): Promise<KeyRecord> {
+  if (lease === 0n) return { key, value, lease: undefined };
+  return { key, value, lease: { id: lease.toString(16), ttlSeconds: await ttls?.secondsOf(lease) } };
+}

@@ -1,0 +1,39 @@
+import { utf8FromBytes } from '@quorate/base';
+import { quoted } from './file-error.ts';
+
+/** Each function gets a number of keys, such as `2 keys`. */
+const sentences = {
+  leaseRemoved: (keys) => `the new value removes the lease of ${keys}, which will never expire`,
+  leaseReplaced: (keys) => `the new value moves ${keys} to a new lease, which nobody renews`,
+  leaseAdded: (keys) => `the source adds an expiry to ${keys} that had none`,
+  leaseNotCopied: (keys) => `${keys} with a lease at the source will never expire at the destination`,
+  leaseNotExported: (keys) => `the file has no expiry for ${keys} with a lease`,
+  ttlDiffers: (keys) => `the lease of ${keys} with an unchanged value is kept, although the source has another TTL`,
+  flags: (keys) => `the Consul flags of ${keys} are not stored`,
+  variable: (keys) => `variables in the value of ${keys} are stored as typed, not expanded`,
+  partial: () => 'the file has only a part of the range, because it was read with a limit',
+} satisfies Record<string, (keys: string) => string>;
+
+type Cause = keyof typeof sentences;
+
+const namesMax = 5;
+
+/** Collects what a transfer cannot preserve. It counts the keys for each cause and names the first ones. */
+export class Warnings {
+  private readonly causes = new Map<Cause, { count: number; readonly names: string[] }>();
+
+  add(cause: Cause, key?: Uint8Array | string): void {
+    const keys = this.causes.get(cause) ?? { count: 0, names: [] };
+    this.causes.set(cause, keys);
+    if (key !== undefined && ++keys.count <= namesMax)
+      keys.names.push(quoted(typeof key === 'string' ? key : utf8FromBytes(key)));
+  }
+
+  messages(): string[] {
+    return [...this.causes].map(([cause, { count, names }]) => {
+      const sentence = sentences[cause](count === 1 ? '1 key' : `${count} keys`);
+      const others = count > namesMax ? ` and ${count - namesMax} more` : '';
+      return count === 0 ? sentence : `${sentence}: ${names.join(', ')}${others}`;
+    });
+  }
+}
