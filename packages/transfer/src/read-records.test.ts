@@ -58,6 +58,7 @@ const wrongFiles: readonly (readonly [string | Uint8Array, RegExp])[] = [
   ['{"a/b":1,\n"a":{"b":2}}', /line 2: "a\/b" is already set in line 1/],
   [`{"items":[${consul}]}`, /line 1: this may be a list of keys/],
   ['a: 1\nb: !vault x', /line 2: !vault is a YAML tag.*quotes/],
+  ['\n// note\n{}', /line 2: .*such a comment/],
   ['a: *.example', /line 1: the alias/],
   ['a: 1\ncolor: #fff', /line 2: the value is missing/],
   ['a: {{ name }}', /line 1: a name must be text/],

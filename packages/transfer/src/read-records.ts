@@ -1,5 +1,6 @@
 import { concatBytes } from '@quorate/base';
 import { assignment, envParts } from './env-parts.ts';
+import { FileError } from './file-error.ts';
 import { jsonParts } from './json-parts.ts';
 import { documentMebibytesMax } from './limits.ts';
 import type { FileKind, KeyRecord } from './record.ts';
@@ -51,6 +52,10 @@ async function partsOf(buffer: TextBuffer, warnings: Warnings, kind?: FileKind):
   const content = buffer.text.slice(offset);
   if (kind === 'env' || (kind === undefined && assignment.test(content))) return envParts(buffer, warnings);
   if (/^\s*[[{]/.test(buffer.text)) return jsonParts(buffer, kind !== 'tree');
+  if (/^\s*(?:\/\/\s|\/\*|```)/.test(content)) {
+    buffer.take(offset);
+    throw new FileError(buffer.line, 'neither JSON nor YAML has such a comment or Markdown fence; remove it');
+  }
   const indent = kind === 'tree' ? undefined : /^( *)-[ \t\n]/.exec(content)?.[1];
   // Only YAML needs the large library.
   const { yamlParts } = await import('./yaml-parts.ts');
