@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict';
+import { getEventListeners } from 'node:events';
 import { after, before, test } from 'node:test';
 import { runInNewContext } from 'node:vm';
 import { services } from '@quorate/api';
@@ -179,4 +180,28 @@ test('ignored arguments cause one warning each, and the calls work', async () =>
     assert.equal(warnings.length, 1, `${call}: ${warnings}`);
     assert.match(warnings.pop() ?? '', expected);
   }
+});
+
+test('a commit warns when the program has dropped the result of if, do or else', async () => {
+  const warnings: string[] = [];
+  const transaction = cluster.connect({ onWarning: (text) => void warnings.push(text) }).transaction();
+  transaction.do(op.put('dropped', ''));
+  await transaction.commit();
+  assert.match(warnings.join(), /return a new transaction/);
+});
+
+test('a revision that is not a number is rejected', async () => {
+  await assert.rejects(client.put('nan', '', { ifRevision: Number.NaN }), invalid);
+});
+
+test('a task may release its lock early', async () => {
+  assert.equal(await client.withLock('early', (lock) => lock.release().then(() => 1)), 1);
+});
+
+test('calls that share a signal add one listener to it, and remove it', async () => {
+  const { signal } = new AbortController();
+  const calls = Array.from({ length: 30 }, () => client.get('shared', { signal }));
+  assert.equal(getEventListeners(signal, 'abort').length, 1);
+  await Promise.all(calls);
+  assert.equal(getEventListeners(signal, 'abort').length, 0);
 });

@@ -24,6 +24,14 @@ export class SignalSource {
   }
 }
 
+/** All callbacks of a signal share one listener, because Node.js warns of a leak above ten. */
+const subscriptions = new WeakMap<CancelSignal, Subscription>();
+
+interface Subscription {
+  readonly callbacks: Set<() => void>;
+  readonly listener: () => void;
+}
+
 /** Calls `onAbort` when the signal is aborted, at once if it already is. @returns a function that removes the callback */
 export function whenAborted(signal: CancelSignal | undefined, onAbort: (reason: unknown) => void): () => void {
   if (signal === undefined) return () => {};
@@ -31,7 +39,21 @@ export function whenAborted(signal: CancelSignal | undefined, onAbort: (reason: 
     onAbort(signal.reason);
     return () => {};
   }
-  const listener = () => onAbort(signal.reason);
-  signal.addEventListener('abort', listener);
-  return () => signal.removeEventListener('abort', listener);
+  const { callbacks, listener } = subscriptions.get(signal) ?? subscribe(signal);
+  const callback = () => onAbort(signal.reason);
+  if (callbacks.size === 0) signal.addEventListener('abort', listener);
+  callbacks.add(callback);
+  return () => {
+    if (callbacks.delete(callback) && callbacks.size === 0) signal.removeEventListener('abort', listener);
+  };
+}
+
+function subscribe(signal: CancelSignal): Subscription {
+  const callbacks = new Set<() => void>();
+  const listener = () => {
+    for (const callback of callbacks) callback();
+  };
+  const subscription = { callbacks, listener };
+  subscriptions.set(signal, subscription);
+  return subscription;
 }

@@ -10,6 +10,7 @@ import { Balancer, type BalancerOptions } from './connection/balancer.ts';
 import { Caller, type CallOptions, type CallPolicy, callPolicies } from './connection/caller.ts';
 import type { ClientDeps } from './connection/channel.ts';
 import { type ResponseStreamOptions, responseStream } from './connection/response-stream.ts';
+import { TokenMonitor } from './connection/token-monitor.ts';
 import { type FetchToken, TokenSource } from './connection/token-source.ts';
 import { ClosedError, UnavailableError } from './errors.ts';
 import { text } from './keys/codecs.ts';
@@ -76,7 +77,12 @@ export class Client extends KeySpace implements AsyncDisposable {
     const disconnecting = new Closing();
     const common = { clock, random, warnings, beginnings, defaultTimeoutMs: timeoutMs };
     const withoutUser = new Caller({ ...common, balancer, tokens: new TokenSource(undefined) });
-    const tokens = new TokenSource(options.credentials && fetcherOf(options.credentials, withoutUser, disconnecting));
+    const monitor = new TokenMonitor(clock);
+    disconnecting.add(() => monitor.close());
+    const tokens = new TokenSource(
+      options.credentials && fetcherOf(options.credentials, withoutUser, disconnecting),
+      monitor,
+    );
     const caller = new Caller({ ...common, balancer, tokens });
     const leases = new Leases(clock, random, caller);
     const watches = new WatchMultiplexer(clock, caller);
@@ -132,6 +138,7 @@ export class Client extends KeySpace implements AsyncDisposable {
    * @param options with `physical`, the call waits until the member has removed it from the database
    */
   async compact(revision: number, options: CallOptions & { readonly physical?: boolean } = {}): Promise<void> {
+    if (revision === undefined) this.parts.warnings.once('compact does nothing without a revision');
     const { Compact } = services.KV.methods;
     const request = Compact.request.create({ revision, physical: options.physical });
     await this.parts.caller.checkedCall(Compact, request, callPolicies.write, options, knownOptions.compact);

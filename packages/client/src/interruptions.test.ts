@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import { services } from '@quorate/api';
 import { startTestCluster } from '@quorate/testing';
-import { waitUntil } from '@quorate/testing/network';
+import { reusablePorts, waitUntil } from '@quorate/testing/network';
 import { startQuorate } from 'quorate';
 import { type Client, type ConnectOptions, connect, op } from './index.ts';
 
@@ -138,4 +138,24 @@ test('a grant during close fails', limit, async (t) => {
   const { client } = await start(t);
   await client.grantLease(3);
   await Promise.all([assert.rejects(client.grantLease(3), { name: 'ClosedError' }), client.close()]);
+});
+
+test('a client logs in again when its token is from a cluster with a longer log', limit, async (t) => {
+  const clientUrls = (await reusablePorts(1)).map((port) => `http://127.0.0.1:${port}`);
+  const startWithRoot = async (puts: number) => {
+    const member = await startQuorate({ inMemory: true, clientUrls, flags: { 'bcrypt-cost': '4' } });
+    t.after(() => member.stop());
+    const admin = member.client();
+    await putMany(admin, puts);
+    await admin.auth.addUser('root', 'secret');
+    await admin.auth.grantRole('root', 'root');
+    await admin.auth.enable();
+    return member;
+  };
+  const first = await startWithRoot(100);
+  await using client = connect(clientUrls, { credentials: { user: 'root', password: 'secret' } });
+  assert.equal((await client.get('k1'))?.value, '');
+  await first.stop();
+  await startWithRoot(0);
+  assert.equal(await client.get('k1'), undefined);
 });

@@ -1,5 +1,7 @@
 import assert from 'node:assert/strict';
+import { syncBuiltinESMExports } from 'node:module';
 import { type TestContext, test } from 'node:test';
+import nodeTimers from 'node:timers';
 import { NodeClock } from './node-clock.ts';
 
 const dayMs = 86_400_000;
@@ -9,15 +11,16 @@ function replaceTimers(t: TestContext): { readonly passedMs: () => number; reado
   let next: (() => void) | undefined;
   let passedMs = 0;
   let delay = 0;
-  t.mock.method(globalThis, 'setTimeout', (callback: () => void, delayMs: number) => {
+  t.mock.method(nodeTimers, 'setTimeout', (callback: () => void, delayMs: number) => {
     assert.ok(delayMs < 2 ** 31, `Node.js takes no delay of ${delayMs} ms`);
     next = callback;
     delay = delayMs;
     return {};
   });
-  t.mock.method(globalThis, 'clearTimeout', () => {
+  t.mock.method(nodeTimers, 'clearTimeout', () => {
     next = undefined;
   });
+  syncBuiltinESMExports();
   const runNext = () => {
     const callback = next;
     next = undefined;

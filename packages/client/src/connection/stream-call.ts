@@ -53,6 +53,7 @@ export class StreamCall implements Waiter, Movable {
     const metadata = tokens.current(this.handlers.needsLeader);
     if (metadata !== undefined) {
       this.metadata = metadata;
+      tokens.sent(current);
       this.open(current, current.channel.stream(this.path, { metadata }));
       return;
     }

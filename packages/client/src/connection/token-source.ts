@@ -1,4 +1,6 @@
 import type { RequestMetadata } from '@quorate/transport';
+import type { EndpointConnection } from './endpoint-connection.ts';
+import type { TokenMonitor } from './token-monitor.ts';
 
 /** Fetches a token; an empty one means that the cluster wants none. */
 export type FetchToken = () => Promise<string>;
@@ -17,9 +19,13 @@ export class TokenSource {
   private pending: Promise<void> | undefined;
   /** The metadata with the token; undefined before there is one. */
   private metadata: Metadata | undefined;
+  private readonly monitor: TokenMonitor | undefined;
+  /** Tells whether a call has used the token, if that is a simple one. */
+  private simpleToken: 'new' | 'used' | undefined;
 
   /** @param fetchToken undefined for a client without a user */
-  constructor(fetchToken: FetchToken | undefined) {
+  constructor(fetchToken: FetchToken | undefined, monitor?: TokenMonitor) {
+    this.monitor = monitor;
     this.fetchToken = fetchToken;
     if (fetchToken === undefined) this.metadata = withoutToken;
   }
@@ -31,6 +37,23 @@ export class TokenSource {
   /** Returns the metadata for a call, or undefined if the caller must wait for {@link renewed}. */
   current(needsLeader: boolean): RequestMetadata | undefined {
     return needsLeader ? this.metadata?.leader : this.metadata?.any;
+  }
+
+  /** A call or stream sends the current token on this connection. */
+  sent(connection: EndpointConnection): void {
+    if (this.simpleToken === undefined) return;
+    this.monitor?.sent(connection, this.simpleToken === 'new' ? undefined : this.renewInBackground);
+    this.simpleToken = 'used';
+  }
+
+  private readonly renewInBackground = async (): Promise<void> => {
+    await this.renewed();
+    if (this.simpleToken === 'new') this.simpleToken = 'used';
+  };
+
+  /** A member has accepted or rejected a token on this connection. */
+  responded(connection: EndpointConnection): void {
+    if (this.simpleToken !== undefined) this.monitor?.responded(connection);
   }
 
   /** Forgets the token, unless it has changed since the call with this metadata. */
@@ -48,6 +71,7 @@ export class TokenSource {
 
   private async renew(): Promise<void> {
     const token = (await this.fetchToken?.()) ?? '';
+    this.simpleToken = /^[a-z]+\.\d+$/i.test(token) ? 'new' : undefined;
     if (token === '') {
       this.metadata = { leader: [...withoutToken.leader], any: [] };
       return;

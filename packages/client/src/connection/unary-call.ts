@@ -154,10 +154,12 @@ export class UnaryCall implements Waiter, Movable {
     const { path, request, policy } = this.request;
     const number = ++this.attempts;
     connection.pendingCalls++;
+    this.parts.tokens.sent(connection);
     if (policy.isRepeatable) connection.movables.add(this);
     const call = connection.channel.unaryCallback(path, request, { timeoutMs, metadata }, (code, message, response) => {
       if (policy.isRepeatable) connection.movables.delete(this);
       connection.callEnded();
+      if (response !== null || code === GrpcStatus.Unauthenticated) this.parts.tokens.responded(connection);
       // The call may have moved to another connection, or have failed.
       if (this.isFinished || number !== this.attempts) return;
       this.attempt = noAttempt;

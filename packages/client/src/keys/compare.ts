@@ -91,6 +91,9 @@ function compareRequest<Value>(
   const { field, operator } = condition;
   const result = results[operator];
   if (result === undefined) throw new InvalidRequestError(`the field ${field} has no operator ${operator}`);
+  if (field !== 'value' && typeof condition.operand === 'number' && !Number.isFinite(condition.operand)) {
+    throw new InvalidRequestError(`the field ${field} cannot be compared with ${condition.operand}`);
+  }
   const common = { ...range, result };
   switch (condition.field) {
     case 'value':

@@ -268,7 +268,7 @@ export class KeySpace<Value = string> {
     const lock = await this.lock(name, options);
     try {
       const result = await task(lock);
-      if (!lock.isHeld)
+      if (!lock.isHeld && !lock.isReleased)
         throw new LeaseLostError(`the lock ${JSON.stringify(name)} was lost while the task was running`);
       return result;
     } finally {

@@ -106,6 +106,7 @@ export class Transaction<
   private readonly conditions: readonly Condition<Value>[];
   private readonly thenOperations: Then;
   private readonly elseOperations: Else;
+  private isExtended = false;
 
   constructor(
     parts: ClientParts,
@@ -124,6 +125,7 @@ export class Transaction<
   /** Adds conditions. */
   if(...conditions: readonly Condition<Value>[]): Transaction<Value, Then, Else> {
     const all = [...this.conditions, ...conditions];
+    this.isExtended = true;
     return new Transaction(this.parts, this.reader, all, this.thenOperations, this.elseOperations);
   }
 
@@ -131,6 +133,7 @@ export class Transaction<
   do<const Operations extends readonly Operation<Value>[]>(
     ...operations: Operations
   ): Transaction<Value, readonly [...Then, ...Operations], Else> {
+    this.isExtended = true;
     return new Transaction(
       this.parts,
       this.reader,
@@ -144,6 +147,7 @@ export class Transaction<
   else<const Operations extends readonly Operation<Value>[]>(
     ...operations: Operations
   ): Transaction<Value, Then, readonly [...Else, ...Operations]> {
+    this.isExtended = true;
     return new Transaction(this.parts, this.reader, this.conditions, this.thenOperations, [
       ...this.elseOperations,
       ...operations,
@@ -160,6 +164,8 @@ export class Transaction<
   /** Executes the transaction. */
   async commit(options: CommitOptions = {}): Promise<TransactionResult<Value, Then, Else>> {
     this.parts.warnings.checkOptions('commit', options, knownOptions.commit);
+    if (this.isExtended)
+      this.parts.warnings.once('if, do and else return a new transaction; this commit lacks what they have added');
     const { namespace, codec } = this.reader;
     const request = TxnRequest.create({
       compare: compareRequests(namespace, codec, this.conditions),

@@ -7,6 +7,8 @@ import type { OwnedKey } from './owner-queue.ts';
 /** A lock that this client holds. */
 export class Lock implements AsyncDisposable {
   protected readonly owned: OwnedKey;
+  /** The program has released the lock while it held it. @internal */
+  isReleased = false;
 
   constructor(owned: OwnedKey) {
     this.owned = owned;
@@ -46,6 +48,7 @@ export class Lock implements AsyncDisposable {
 
   /** Releases the lock. The next client in the queue gets it. */
   release(options?: CallOptions): Promise<void> {
+    this.isReleased ||= this.isHeld;
     return this.owned.lease.revoke(options);
   }
 

@@ -5,6 +5,19 @@ import { ExitError, exitCodes } from '../../command-line/command.ts';
 /** These links stand for a file that the shell has opened. */
 const descriptorPath = /^\/(dev\/(stdout$|stderr$|fd\/)|proc\/)/;
 
+/** Creates the partial file. Another export may be writing one with the same name. */
+function createPart(path: string): string {
+  for (let number = 0; ; number++) {
+    const partPath = `${path}.part${number || ''}`;
+    try {
+      closeSync(openSync(partPath, 'wx', 0o600));
+      return partPath;
+    } catch (error) {
+      if ((error as NodeJS.ErrnoException).code !== 'EEXIST') throw error;
+    }
+  }
+}
+
 /**
  * Writes a file that only its owner can read. It replaces an earlier file only when it is complete, so that a failed backup leaves the last one.
  * Devices and pipes are written directly.
@@ -24,8 +37,7 @@ export class OutputFile {
     const path = descriptorPath.test(name) ? name : await realpath(name).catch(() => name);
     const existing = await lstat(path).catch(() => undefined);
     if (existing === undefined || existing.isFile()) {
-      closeSync(openSync(`${path}.part`, 'w', 0o600));
-      this.partPath = `${path}.part`;
+      this.partPath = createPart(path);
     }
     const file = await (this.partPath === undefined ? open(path, 'w', 0o600) : open(this.partPath, 'r+'));
     try {
