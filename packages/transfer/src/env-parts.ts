@@ -19,7 +19,7 @@ export async function* envParts(buffer: TextBuffer, warnings: Warnings): AsyncGe
     const { line } = buffer;
     const name = takeMatch(buffer, assignment)?.[1];
     if (name === undefined) throw new FileError(line, 'a line of a .env file must be NAME=VALUE or a comment');
-    const text = takeValue(buffer);
+    const text = takeValue(buffer, () => warnings.add('escapes', name));
     if (/\$[{A-Z_]/.test(text)) warnings.add('variable', name);
     addField(node, name, { type: 'scalar', line, text });
     if (node.fields.size > valuesMax) throw limitError(line, valuesMax, 'values');
@@ -27,7 +27,7 @@ export async function* envParts(buffer: TextBuffer, warnings: Warnings): AsyncGe
   yield { role: 'variables', node };
 }
 
-function takeValue(buffer: TextBuffer): string {
+function takeValue(buffer: TextBuffer, onEscapes: () => void): string {
   const quote = takeMatch(buffer, /^[ \t]*(["'])/)?.[1];
   if (quote === undefined)
     return buffer.take(buffer.text.search(/[ \t]#|\n|$/)).replace(/^[ \t]+|(?<![ \t])[ \t]+$/g, '');
@@ -36,6 +36,8 @@ function takeValue(buffer: TextBuffer): string {
   if (text === undefined) throw new FileError(line, 'the value has no closing quote');
   if (takeMatch(buffer, restOfLine) === null) throw new FileError(line, 'text follows the closing quote of the value');
   if (quote === "'") return text;
+  // A path of Windows, such as C:\new, can consist of valid escapes.
+  if (/\\[nrt\\]/.test(text)) onEscapes();
   return text.replace(/\\(.)/gs, (sequence, letter: string) => {
     const character = escapes[letter];
     if (character !== undefined) return character;

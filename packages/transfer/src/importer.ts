@@ -18,11 +18,12 @@ export type Effect = 'created' | 'changed' | 'unchanged';
 export interface ImportOptions {
   readonly isDryRun: boolean;
   /** Is called for each key before it is written. */
-  readonly onKey?: (key: Uint8Array, effect: Effect) => void;
+  readonly onKey?: (key: Uint8Array, effect: Effect, current: StoredKey | undefined) => void;
 }
 
 /** Members accept this by default: `--max-txn-ops` and `--max-request-bytes`, which also covers the names of the keys. */
 const operationsMax = 128;
+const requestBytesMax = 1.5 * 1024 * 1024;
 const batchBytesMax = 1_000_000;
 /** A dry run remembers its first writes, so that it counts a repeated key as the import does. */
 const plannedKeysMax = 10_000;
@@ -55,6 +56,7 @@ export class Importer {
     for await (const record of records) {
       const size = record.key.length + record.value.length;
       const name = latin1FromBytes(record.key);
+      if (size > requestBytesMax) this.warnings.add('large', record.key);
       // A transaction must not write a key twice.
       if (batch.size >= operationsMax || bytes + size > batchBytesMax || batch.has(name)) {
         await this.importBatch([...batch.values()]);
@@ -65,6 +67,7 @@ export class Importer {
       batch.set(name, record);
       bytes += size;
     }
+    if (batch.size === 0) this.warnings.add('empty');
     await this.importBatch([...batch.values()]);
   }
 
@@ -84,7 +87,7 @@ export class Importer {
       const current = this.planned.get(latin1FromBytes(record.key)) ?? stored[i];
       const effect = effectOf(record, current);
       this.counts[effect]++;
-      this.options.onKey?.(record.key, effect);
+      this.options.onKey?.(record.key, effect, current);
       if (effect === 'unchanged') await this.compareExpiry(record, current?.lease ?? 0n);
       else writes.push({ key: record.key, value: record.value, lease: await this.leaseFor(record, current) });
     }

@@ -11,6 +11,9 @@ const sentences = {
   ttlDiffers: (keys) => `the lease of ${keys} with an unchanged value is kept, although the source has another TTL`,
   flags: (keys) => `the Consul flags of ${keys} are not stored`,
   variable: (keys) => `variables in the value of ${keys} are stored as typed, not expanded`,
+  escapes: (keys) => `backslashes in the value of ${keys} are read as escapes; single quotes keep them`,
+  large: (keys) => `the value of ${keys} is larger than a member accepts by default (--max-request-bytes)`,
+  empty: () => 'the source has no keys',
   partial: () => 'the file has only a part of the range, because it was read with a limit',
 } satisfies Record<string, (keys: string) => string>;
 

@@ -7,8 +7,10 @@ const brokenPipeCode = 141;
 /** Returns this process for a command. Its outputs count as terminals only if a person reads them. */
 export function ownProgram(): Program {
   process.stdout.on('error', (error: NodeJS.ErrnoException) => {
-    if (error.code !== 'EPIPE') throw error;
-    process.exit(brokenPipeCode);
+    if (error.code === 'EPIPE') process.exit(brokenPipeCode);
+    process.stderr.write(`Error: cannot write the output: ${error.message}\n`);
+    // Code 1 is the result of `diff` for a difference.
+    process.exit(2);
   });
   const hasTerminal = process.stdout.isTTY === true;
   for (const stream of [process.stdout, process.stderr]) {

@@ -39,6 +39,13 @@ async function endOf(child: ChildProcess): Promise<string> {
   return `${code ?? signal} ${errors?.join('')}`;
 }
 
+test('an empty source, escapes in .env and a value above the default limit cause warnings', async () => {
+  assert.match((await ctl('copy nothing/ to/ --dest-endpoints=')).stderr, /is empty.*the source has no keys/s);
+  assert.match((await ctl('import --dry-run', { input: 'A="C:\\new"' })).stderr, /read as escapes.*"A"/);
+  const input = entries('large', 1, 'x'.repeat(2_000_000));
+  assert.match((await ctl('import --dry-run', { input })).stderr, /--max-request-bytes.*"large0"/);
+});
+
 test('a key keeps its lease through an export and an import, and a changed expiry is reported', async () => {
   await ctl('import', { input: '{"key":"lock/a","value":"1","ttl":600}' });
   const lease = await leaseOf('lock/a');

@@ -24,6 +24,8 @@ async function withSides(
   const { args, flags } = invocation;
   const [prefix = '', otherPrefix = prefix] = args;
   const endpoints = flags.text('dest-endpoints');
+  if (endpoints === '' && flags.isSet('dest-endpoints'))
+    warn(invocation.program, '--dest-endpoints is empty, so the destination is in the same cluster');
   const destination = endpoints === '' ? undefined : await connectDestination(invocation, endpoints);
   await withSession(invocation, async (session) => {
     const from = { client: session.client, prefix: Buffer.from(prefix), revision: flags.integer('rev') || undefined };

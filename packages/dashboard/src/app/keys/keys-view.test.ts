@@ -199,6 +199,11 @@ dashboardSuite('the keys', {
       ]);
       assert.equal(await storedValue(endpoint, '/preview/new'), undefined);
       await assertAccessible(page);
+      await put(endpoint, '/preview/new', 'of another client');
+      await button(page, 'Import').click();
+      await page.getByText('Keys have changed since the preview').waitFor();
+      await page.getByText('2 keys will be changed').waitFor();
+      assert.equal(await storedValue(endpoint, '/preview/new'), 'of another client');
       await button(page, 'Import').click();
       await page.getByText('2 keys imported, 1 unchanged').waitFor();
       assert.equal(await storedValue(endpoint, '/preview/new'), '007');

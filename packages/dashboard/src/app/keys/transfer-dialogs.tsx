@@ -137,7 +137,11 @@ export function ImportDialog({ onClose, onImported }: ImportDialogProps) {
   const signal = useCloseSignal();
   const write = async () => {
     if (plan === undefined) return stayOpen;
-    const { startImport } = await import('./transfer.ts');
+    const { previewImport, startImport } = await import('./transfer.ts');
+    if ((await previewImport(gateway, plan.source, { signal, onProgress() {} })).checksum !== plan.preview.checksum) {
+      edit({});
+      throw new Error('Keys have changed since the preview, so nothing was written. Check the new preview.');
+    }
     const { importer, done } = startImport(gateway, plan.source, { signal, onProgress: setWritten });
     await done.finally(onImported).catch((error: unknown) => {
       const { writtenKeys, unconfirmedKeys } = importer;
@@ -146,7 +150,7 @@ export function ImportDialog({ onClose, onImported }: ImportDialogProps) {
       notices.show(`The import has stopped: ${formatCount(writtenKeys, 'key')} written${unknown}`);
       throw error;
     });
-    // The keys may have changed since the preview.
+    // The keys may have changed during the import.
     const news = importer.warnings.messages().filter((warning) => !plan.preview.warnings.includes(warning));
     const summary = `${formatCount(importer.writtenKeys, 'key')} imported, ${formatNumber(importer.counts.unchanged)} unchanged`;
     notices.show([summary, ...news].join('. Warning: '));

@@ -38,6 +38,8 @@ export interface ImportSource {
 }
 
 export interface Preview {
+  /** Changes when one of the keys gets another value or lease in the cluster. */
+  readonly checksum: number;
   readonly counts: Readonly<Record<Effect, number>>;
   /** Has the first keys of each effect. */
   readonly keys: Readonly<Record<Effect, ByteString[]>>;
@@ -108,13 +110,17 @@ export async function previewImport(
 ): Promise<Preview> {
   const keys: Preview['keys'] = { created: [], changed: [], unchanged: [] };
   let count = 0;
-  const onKey = (key: Uint8Array, effect: Effect): void => {
+  let checksum = 0;
+  const onKey = (key: Uint8Array, effect: Effect, current: StoredKey | undefined): void => {
+    // This is FNV-1a.
+    for (const bytes of [current?.value ?? [], toBytes(`${current?.lease},`)])
+      for (const byte of bytes) checksum = Math.imul(checksum ^ byte, 0x0100_0193);
     if (keys[effect].length < previewKeysMax) keys[effect].push(fromBytes(key));
     onProgress(++count);
   };
   const importer = new Importer(clusterOf(gateway, signal), { isDryRun: true, onKey });
   await run(importer, source);
-  return { counts: importer.counts, keys, warnings: importer.warnings.messages() };
+  return { checksum, counts: importer.counts, keys, warnings: importer.warnings.messages() };
 }
 
 /** Starts to write the keys of a file. The importer tells what was written, also if `done` rejects. */
