@@ -67,7 +67,8 @@ function rewriteImports(source, path, imported, onImport) {
     // A program without `@types/node` compiles too. These types are `any` there.
     return isForeign || globalTypes.test(line) ? ['// @ts-ignore', rewritten] : [rewritten];
   });
-  return lines.join('\n');
+  // Spaces would be a tenth of the size.
+  return lines.join('\n').replace(/^(?: {4})+/gm, (indent) => '\t'.repeat(indent.length / 4));
 }
 
 /**

@@ -3,6 +3,7 @@ import { fork } from 'node:child_process';
 import { once } from 'node:events';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
+import { NodeClock } from '@quorate/base/node';
 import { type Client, LeaseLostError, type Lock, op } from '@quorate/client';
 import { waitUntil } from '@quorate/testing/network';
 import type { HolderReport } from './lock-holder.ts';
@@ -93,16 +94,17 @@ async function lockOfSuspendedProcess(cluster: ScenarioCluster): Promise<void> {
 async function lockThroughClockJumps(cluster: ScenarioCluster): Promise<void> {
   const client = cluster.connect();
   const lock = await client.lock('clock');
-  const { now } = Date;
+  const clock = NodeClock.prototype;
+  const { wallMs } = clock;
   const hourMs = 3_600_000;
   try {
-    Date.now = () => now() + hourMs;
+    clock.wallMs = () => Date.now() + hourMs;
     assert.equal(lock.isHeld, false, 'the machine may have slept');
     while (!lock.isHeld && !lock.signal.aborted) await client.get(lock.key);
-    Date.now = () => now() - hourMs;
+    clock.wallMs = () => Date.now() - hourMs;
     assert.deepEqual([lock.isHeld, await writeFenced(client, lock, 'after the jumps')], [true, true]);
   } finally {
-    Date.now = now;
+    clock.wallMs = wallMs;
   }
   await lock.release();
 }

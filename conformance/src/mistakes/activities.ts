@@ -83,7 +83,10 @@ export const activities: readonly Activity[] = [
 ];
 
 /** Waits until the process is in the middle of its work. @returns false when that was over before it was seen */
-export async function untilAtWork({ openFile }: Pick<Activity, 'openFile'>, { child, done }: RunningActivity): Promise<boolean> {
+export async function untilAtWork(
+  { openFile }: Pick<Activity, 'openFile'>,
+  { child, done }: RunningActivity,
+): Promise<boolean> {
   const ended = done.then(() => true);
   while (!hasOpen(child, openFile)) if (await Promise.race([ended, sleep(1)])) return false;
   return true;

@@ -1,6 +1,6 @@
 import { createHash } from 'node:crypto';
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import { getHeapStatistics } from 'node:v8';
+import { getHeapSpaceStatistics, getHeapStatistics } from 'node:v8';
 import { nextBelow, type Random, SeededRandom } from '@quorate/base';
 import { Coverage } from './coverage.ts';
 import { minimize } from './minimize.ts';
@@ -165,12 +165,19 @@ export async function runTarget(target: Target, input: Uint8Array, watchdog?: Wa
     const outcome = await target.run(input);
     const usedBytes = memoryBytes() - before;
     const maxBytes = target.memoryBytesMax ?? defaultMemoryBytesMax;
-    return usedBytes > maxBytes ? new VerificationError(`more than ${maxBytes} bytes of memory`) : outcome;
+    return usedBytes > maxBytes && usedBytes - youngBytes() > maxBytes
+      ? new VerificationError(`more than ${maxBytes} bytes of memory`)
+      : outcome;
   } catch (error) {
     return error instanceof Error ? error : new Error(`thrown: ${String(error)}`);
   } finally {
     watchdog?.end();
   }
+}
+
+/** The young generation is mostly garbage, and from Node.js 24 on it is larger than the limit. */
+function youngBytes(): number {
+  return getHeapSpaceStatistics().find(({ space_name: name }) => name === 'new_space')?.space_used_size ?? 0;
 }
 
 function memoryBytes(): number {

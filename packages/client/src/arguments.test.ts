@@ -191,7 +191,7 @@ test('a commit warns when the program has dropped the result of if, do or else',
 });
 
 test('a revision that is not a number is rejected', async () => {
-  await assert.rejects(client.put('nan', '', { ifRevision: Number.NaN }), invalid);
+  await assert.rejects(cluster.connect({ onWarning() {} }).put('nan', '', { ifRevision: Number.NaN }), invalid);
 });
 
 test('a task may release its lock early', async () => {

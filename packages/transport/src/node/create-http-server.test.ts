@@ -70,7 +70,8 @@ describe('an HTTP/1 server', () => {
     seen.length = 0;
     assert.equal(statuses(await exchange(`GET /a HTTP/1.1\r\nExpect: cake\r\n${end}`)), '417');
     assert.equal(statuses(await exchange(`GET /a HTTP/1.1\r\nHost: b\r\n${end}`)), '400');
-    assert.equal(statuses(await exchange(`GET /a HTTP/1.1\r\nX: ${'x'.repeat(1_200_000)}\r\n${end}`)), '431');
+    // The head ends at the limit, because unread bytes would reset the connection.
+    assert.equal(statuses(await exchange(`GET /a HTTP/1.1\r\nX: ${'x'.repeat(1024 * 1024 + 4096)}`)), '431');
     assert.equal(statuses(await exchange('CONNECT h:1 HTTP/1.1\r\nHost: h\r\n\r\n')), '405');
     assert.deepEqual(seen, []);
   });
