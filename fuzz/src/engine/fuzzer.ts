@@ -165,9 +165,7 @@ export async function runTarget(target: Target, input: Uint8Array, watchdog?: Wa
     const outcome = await target.run(input);
     const usedBytes = memoryBytes() - before;
     const maxBytes = target.memoryBytesMax ?? defaultMemoryBytesMax;
-    return usedBytes > maxBytes && usedBytes - youngBytes() > maxBytes
-      ? new VerificationError(`more than ${maxBytes} bytes of memory`)
-      : outcome;
+    return usedBytes > maxBytes ? new VerificationError(`more than ${maxBytes} bytes of memory`) : outcome;
   } catch (error) {
     return error instanceof Error ? error : new Error(`thrown: ${String(error)}`);
   } finally {
@@ -182,7 +180,7 @@ function youngBytes(): number {
 
 function memoryBytes(): number {
   const { external_memory: external, used_heap_size: heap } = getHeapStatistics();
-  return external + heap;
+  return external + heap - youngBytes();
 }
 
 /** Returns equal signatures for equal bugs: the error message without its numbers, and the location. */

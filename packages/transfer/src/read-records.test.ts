@@ -37,7 +37,7 @@ for (const [name, file, keys, kind] of files) {
     for (const bytes of [file, windows, Buffer.from(windows).swap16()]) {
       const { records, warnings } = await readAll(bytes, { kind, chunkBytes: 1 });
       assert.equal(records.map(({ key, value }) => `${Buffer.from(key)}=${Buffer.from(value)}`).join('|'), keys);
-      assert.deepEqual(warnings, []);
+      assert.match(warnings.join(), name === '.env' ? /^backslashes .*: "B"$/ : /^$/);
     }
   });
 }

@@ -224,9 +224,10 @@ dashboardSuite('the keys', {
       const buffer = Buffer.from('{"key":"/cancelled","value":""}');
       await page.getByLabel('File').setInputFiles({ name: 'keys.jsonl', mimeType: 'text/plain', buffer });
       await page.getByText('1 key will be created').waitFor();
-      // The transaction gets no response.
-      await page.route('**/kv/txn', () => {});
-      const [sent] = await Promise.all([page.waitForRequest('**/kv/txn'), button(page, 'Import').click()]);
+      // The write gets no response.
+      const isWrite = (request: { postData(): string | null }) => request.postData()?.includes('request_put') === true;
+      await page.route('**/kv/txn', (route) => (isWrite(route.request()) ? undefined : route.continue()));
+      const [sent] = await Promise.all([page.waitForRequest(isWrite), button(page, 'Import').click()]);
       await Promise.all([
         page.waitForEvent('requestfailed', (request) => request === sent),
         button(page, 'Cancel').click(),
