@@ -6,14 +6,16 @@ export class Elections {
   readonly violations: Violation[] = [];
   private readonly votes = new Map<string, bigint>();
   private readonly leaders = new Map<string, bigint>();
+  private readonly wipedIds = new Set<bigint>();
 
-  sent({ type, from, to, term, reject }: Message): void {
+  sent({ type, from, to, term, logTerm, reject }: Message): void {
     switch (type) {
       case MessageType.MsgVoteResp:
         if (!reject) this.vote(from, term, to);
         return;
       case MessageType.MsgVote:
-        this.vote(from, term, from);
+        // Without pre-votes, a wiped member that reaches nobody campaigns like a new one. No member with entries of a leader votes for it.
+        if (logTerm > 1 || !this.wipedIds.has(from)) this.vote(from, term, from);
         return;
       case MessageType.MsgApp:
       case MessageType.MsgHeartbeat:
@@ -26,6 +28,7 @@ export class Elections {
 
   /** The votes of a member for itself end with its disk. Those for others still count. */
   forgetCandidacies(id: bigint): void {
+    this.wipedIds.add(id);
     for (const [subject, candidate] of this.votes) {
       if (candidate === id && subject.startsWith(`${id.toString(16)} `)) this.votes.delete(subject);
     }

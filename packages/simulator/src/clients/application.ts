@@ -98,7 +98,8 @@ export class Application {
   /** When the cluster is healthy again, the copy must reach its current revision. */
   private async checkEnd(mirror: Mirror<Uint8Array>): Promise<void> {
     const { name, report } = this.deps;
-    const range = this.client.range({ from: keyPrefix, to: keyPrefixEnd }, { keysOnly: true });
+    // Members with an initial corruption check wait for each other for several seconds after they have all crashed.
+    const range = this.client.range({ from: keyPrefix, to: keyPrefixEnd }, { keysOnly: true, timeoutMs: endMs });
     try {
       await range.toArray();
       await mirror.waitFor(range.revision, { timeoutMs: endMs });
