@@ -109,14 +109,13 @@ export class Application {
   }
 
   private async useLock(): Promise<void> {
-    const { random, network, holders, report, name } = this.deps;
+    const { random, network, holders, name } = this.deps;
     const lock = await this.client.lock('y/lock', { ttlSeconds, waitMs });
     network.trace.add(name, `has the lock with token ${lock.token}`);
     holders.add(lock);
     try {
       for (let left = 1 + nextBelow(random, 4); left > 0; left--) {
-        const held = [...holders].filter(({ isHeld }) => isHeld);
-        if (held.length > 1) report(`${held.length} applications have the lock: ${held.map(({ token }) => token)}`);
+        this.checkHolders();
         if (chance(random, suspensionRate)) this.clientProcess.suspend(exponential(random, suspensionMs));
         await this.writeGuarded(lock);
         await this.clientProcess.delay(exponential(random, 2 * pauseMs));
@@ -125,6 +124,17 @@ export class Application {
       holders.delete(lock);
       if (chance(random, 0.8)) await lock.release();
     }
+  }
+
+  /** The client assumes that the clocks run equally fast. A member with a fast clock ends a lease earlier, by up to its lead. */
+  private checkHolders(): void {
+    const { holders, nodes, network, report } = this.deps;
+    const [oldest, ...others] = [...holders].filter(({ isHeld }) => isHeld).sort((a, b) => a.token - b.token);
+    if (oldest === undefined || others.length === 0) return;
+    const leadMs = ttlSeconds * 1_000 * Math.max(0, ...nodes.map(({ skew }) => skew.rate - 1));
+    network.scheduler.after(leadMs, () => {
+      if (oldest.isHeld) report(`several applications have the lock: ${[oldest, ...others].map(({ token }) => token)}`);
+    });
   }
 
   private async writeGuarded(lock: Lock): Promise<void> {
