@@ -49,7 +49,7 @@ for (const [name, first, second] of [
     holder.child.kill('SIGKILL');
     await once(holder.child, 'close');
     assert.equal((await startHolder(t, file, second, hasContainers)).hasLock, true);
-    assert.equal(fs.readdirSync(path.dirname(file)).length, 2, 'the socket of the crashed process is removed');
+    assert.equal(fs.readdirSync(path.dirname(file)).length, 2, 'nothing is left of the crashed process');
   });
 }
 
@@ -59,6 +59,12 @@ test('a suspended process keeps its lock, also when its queue of connections is 
   const file = await new NodeDisk(withoutFlock).open(target);
   for (let i = 0; i < 600; i++) assert.equal(await file.tryLock('shared'), false);
   await file.close();
+});
+
+test('with flock a locked directory has only ordinary files, which every program can copy', { skip }, async (t) => {
+  const target = lockPath(t);
+  await startHolder(t, target, withFlock, false);
+  assert.ok(fs.readdirSync(path.dirname(target), { withFileTypes: true }).every((entry) => entry.isFile()));
 });
 
 test('of many simultaneous contenders exactly one gets the lock', async (t) => {

@@ -1,6 +1,7 @@
 import { spawn } from 'node:child_process';
 import fs from 'node:fs';
 import type { LockScope } from '@quorate/base';
+import { hasFlockMarker, markFlock } from './flock-marker.ts';
 import type { LockAttempt, LockTarget } from './lock-target.ts';
 import { diskError } from './node-disk-error.ts';
 import { hasOpenFlagLocks, lockByOpenFlag } from './open-flag-lock.ts';
@@ -39,16 +40,19 @@ export async function acquireLock(
   }
   const pid = await runFlock(options.flockProgram, exclusive ? '-x' : '-s', target.fd);
   if (pid === 'locked') return undefined;
-  if (pid === 'unsupported') return lockWithoutFlock(target, exclusive, options);
+  if (pid === 'unsupported') {
+    const lock = await lockWithoutFlock(target, exclusive, options);
+    if (lock === undefined || !(await hasFlockMarker(target, exclusive))) return lock;
+    lock.release();
+    return undefined;
+  }
   // flock(2) ignores the locks of fcntl(2). These protect segments of etcd's log, which are never empty. The list takes up to 50 ms.
   const listed = fs.fstatSync(target.fd).size === 0 ? [] : await listedLocks(target, options);
-  let attempt: LockAttempt = 'locked';
   if (!listed.some((lock) => lock.kind !== 'FLOCK' && (exclusive || lock.exclusive))) {
-    if (options.isLockFile) attempt = await lockBySocket(target, exclusive);
-    else if (!(await isLockedBySocket(target, exclusive))) attempt = 'unsupported';
+    const release = options.isLockFile ? await markFlock(target, exclusive) : () => {};
+    if (!(await isLockedBySocket(target, exclusive))) return { exclusive, scope: 'all', pid, release };
+    release();
   }
-  const lock = lockOf(attempt, exclusive, 'all');
-  if (lock !== undefined) return { ...lock, pid };
   await runFlock(options.flockProgram, '-u', target.fd);
   return undefined;
 }
