@@ -36,7 +36,7 @@ export class JsonError extends Error {
 }
 
 /** Limits the nesting of arrays and objects. */
-const depthMax = 500;
+const requestDepthMax = 500;
 
 const space = /[ \t\r\n]*/y;
 // A number at the end of the text may be incomplete. The caller knows this from the returned position.
@@ -62,19 +62,39 @@ const escapes: Readonly<Record<string, string>> = {
  * @throws JsonError
  */
 export function parseJson(text: string, start = 0): { readonly value: JsonValue; readonly end: number } | undefined {
-  const parser = new Parser(text, start);
+  const parser = new Parser(text, start, { depthMax: requestDepthMax, allowsLoneSurrogates: false });
   parser.skipSpace();
   if (parser.position === text.length) return undefined;
   const value = parser.readValue(0);
   return { value, end: parser.position };
 }
 
+/**
+ * Reads a text that holds exactly one value. It accepts the same texts as `JSON.parse`, up to `depthMax` levels of nesting.
+ * @throws JsonError
+ */
+export function parseJsonDocument(text: string, depthMax: number): JsonValue {
+  const parser = new Parser(text, 0, { depthMax, allowsLoneSurrogates: true });
+  parser.skipSpace();
+  const value = parser.readValue(0);
+  parser.skipSpace();
+  if (parser.position < text.length) throw parser.unexpected();
+  return value;
+}
+
+interface ParserOptions {
+  readonly depthMax: number;
+  readonly allowsLoneSurrogates: boolean;
+}
+
 class Parser {
   private readonly text: string;
+  private readonly options: ParserOptions;
   position: number;
 
-  constructor(text: string, position: number) {
+  constructor(text: string, position: number, options: ParserOptions) {
     this.text = text;
+    this.options = options;
     this.position = position;
   }
 
@@ -83,6 +103,7 @@ class Parser {
   }
 
   readValue(depth: number): JsonValue {
+    const { depthMax } = this.options;
     if (depth > depthMax) throw new JsonError(`nested deeper than ${depthMax}`);
     const first = this.text[this.position];
     switch (first) {
@@ -119,7 +140,7 @@ class Parser {
     return matched;
   }
 
-  private unexpected(): JsonError {
+  unexpected(): JsonError {
     if (this.position >= this.text.length) return new JsonError('unexpected end of JSON input', true);
     const before = this.text.slice(0, this.position).split('\n');
     const place = `line ${before.length}, column ${(before.at(-1)?.length ?? 0) + 1}`;
@@ -189,7 +210,8 @@ class Parser {
     }
     if (this.text[this.position] !== '"') throw this.unexpected();
     this.position++;
-    if (/\p{Surrogate}/u.test(result)) throw new JsonError('a lone surrogate in a JSON string');
+    if (!this.options.allowsLoneSurrogates && /\p{Surrogate}/u.test(result))
+      throw new JsonError('a lone surrogate in a JSON string');
     return result;
   }
 

@@ -60,6 +60,10 @@ export const decodeUtf8Lossy: (bytes: Uint8Array, start: number, end: number) =>
   ? (bytes, start, end) => native.prototype.utf8Slice.call(bytes, start, end)
   : (bytes, start, end) => lossyDecoder.decode(bytes.subarray(start, end));
 
+export function encodeUtf8(text: string): Uint8Array {
+  return encoder.encode(text);
+}
+
 /** Returns the length of `text` in UTF-8. A lone surrogate is written as U+FFFD and counts as such. */
 export function utf8Length(text: string): number {
   if (text.length > shortWrite && native) return native.byteLength(text);

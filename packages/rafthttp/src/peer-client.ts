@@ -1,4 +1,4 @@
-import type { MemberInfo } from '@quorate/state-machine';
+import type { MemberInfo } from '@quorate/api';
 
 /** The response of another member to GET /version. */
 export interface PeerVersion {

@@ -1,5 +1,5 @@
+import type { MemberInfo } from '@quorate/api';
 import type { Message } from '@quorate/raft';
-import type { MemberInfo } from '@quorate/state-machine';
 import type { PeerHash, PeerLease, PeerPromotion } from './peer-client.ts';
 
 /**

@@ -1,5 +1,5 @@
-import { type Clock, CodedError, hasCode, utf8FromBytes, utf8ToBytes } from '@quorate/base';
-import { decodeMembers } from '@quorate/state-machine';
+import { decodeMembers, JsonError } from '@quorate/api';
+import { type Clock, CodedError, utf8FromBytes, utf8ToBytes } from '@quorate/base';
 import type { PeerClient, PeerHash, PeerLease, PeerLeaseResult, PeerPromotion, PeerVersion } from '../peer-client.ts';
 import type { PeerDialer, PeerRequest, PeerResponse } from '../peer-http.ts';
 import { badResponse, hashRequestJson, parseHashJson, parseVersionJson } from '../protocol/documents.ts';
@@ -49,7 +49,7 @@ class HttpPeerClient implements PeerClient {
     try {
       return { clusterId, members: decodeMembers(reply.body) };
     } catch (cause) {
-      throw hasCode(cause, 'membership/bad-json') ? badResponse((cause as Error).message, cause) : cause;
+      throw cause instanceof JsonError ? badResponse(cause.message, cause) : cause;
     }
   }
 

@@ -1,6 +1,5 @@
 import assert from 'node:assert/strict';
 import { type ChildProcess, spawn } from 'node:child_process';
-import { createHash } from 'node:crypto';
 import { once } from 'node:events';
 import { existsSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -13,9 +12,9 @@ import { NodeClock, NodeRandom } from '@quorate/base/node';
 import { TlsMaterial } from '@quorate/infrastructure/node';
 import { Authority, CertificateFolder, freePorts, tlsSettings } from '@quorate/infrastructure/testing';
 import { type Entry, MessageType } from '@quorate/raft';
-import { type Bootstrap, makeBootstrap } from '@quorate/state-machine';
 import { makePeerClient } from '../client/http-peer-client.ts';
 import type { PeerDialer } from '../peer-http.ts';
+import { type Bootstrap, makeBootstrap } from '../testing/bootstrap.ts';
 import { RaftMember } from '../testing/raft-member.ts';
 import { type ListeningPeerTransport, makePeerTransport } from '../transport/peer-transport.ts';
 import { NodePeerDialer } from './node-peer-dialer.ts';
@@ -132,11 +131,7 @@ class MixedPair {
     const ports = (await freePorts(3)) as [number, number, number];
     const urls = peerUrls(ports, certificates);
     const listener = await listenPeers([urls.b], { logger: silentLogger, ...secured(certificates) });
-    const initial = [
-      { name: 'a', peerUrls: [urls.a] },
-      { name: 'b', peerUrls: [urls.b] },
-    ];
-    const bootstrap = makeBootstrap((bytes) => createHash('sha1').update(bytes).digest(), initial, 'tok');
+    const bootstrap = makeBootstrap({ a: urls.a, b: urls.b }, 'tok');
     return new MixedPair({ version, bootstrap, listener, ports, dialerOf, certificates });
   }
 

@@ -12,8 +12,8 @@ import type { TlsSettings } from '@quorate/infrastructure';
 import { selfSignedFiles, TlsMaterial } from '@quorate/infrastructure/node';
 import { Authority, CertificateFolder, tlsSettings } from '@quorate/infrastructure/testing';
 import { createEntry, createMessage, type Message, MessageType } from '@quorate/raft';
-import { makeBootstrap } from '@quorate/state-machine';
 import type { PeerLimits } from '../peer-limits.ts';
+import { makeBootstrap } from '../testing/bootstrap.ts';
 import { RaftMember } from '../testing/raft-member.ts';
 import { countedSnapshot, RecordingSource } from '../testing/recording-source.ts';
 import { type ListeningPeerTransport, makePeerTransport } from '../transport/peer-transport.ts';
@@ -242,14 +242,7 @@ describe('over loopback', { timeout: 60_000 }, () => {
   });
 
   test('two raft nodes elect a leader and apply the same entries', async () => {
-    const bootstrap = makeBootstrap(
-      (bytes) => createHash('sha1').update(bytes).digest(),
-      [
-        { name: 'a', peerUrls: ['http://a:1'] },
-        { name: 'b', peerUrls: ['http://b:1'] },
-      ],
-      'tok',
-    );
+    const bootstrap = makeBootstrap({ a: 'http://a:1', b: 'http://b:1' }, 'tok');
     const members = bootstrap.members.map(
       ({ id }, i) => new RaftMember({ memberId: id, bootstrap, clock, random: new SeededRandom(i) }),
     ) as [RaftMember, RaftMember];

@@ -1,5 +1,5 @@
+import { membersJson } from '@quorate/api';
 import { CodedError, hasCode } from '@quorate/base';
-import { membersJson } from '@quorate/state-machine';
 import type { HandlerResponse, IncomingPeerRequest } from '../peer-http.ts';
 import type { MemberPeerSource } from '../peer-source.ts';
 import { hashJson, parseHashRequest, versionJson } from '../protocol/documents.ts';

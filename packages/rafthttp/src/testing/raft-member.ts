@@ -1,3 +1,4 @@
+import { encodeMember } from '@quorate/api';
 import type { Clock, Timer } from '@quorate/base';
 import {
   confChangeOfEntry,
@@ -10,8 +11,8 @@ import {
   type Ready,
   StateType,
 } from '@quorate/raft';
-import type { Bootstrap } from '@quorate/state-machine';
 import type { PeerTransport } from '../peer-source.ts';
+import type { Bootstrap } from './bootstrap.ts';
 import { RecordingSource } from './recording-source.ts';
 
 const tickMs = 20;
@@ -51,7 +52,7 @@ export class RaftMember extends RecordingSource {
       checkQuorum: true,
       preVote: true,
     });
-    this.node.bootstrap(bootstrap.changes.map(({ nodeId, context }) => ({ id: nodeId, context })));
+    this.node.bootstrap(bootstrap.members.map((member) => ({ id: member.id, context: encodeMember(member) })));
   }
 
   start(transport: PeerTransport): void {

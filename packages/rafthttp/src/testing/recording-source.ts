@@ -1,6 +1,6 @@
+import type { MemberInfo } from '@quorate/api';
 import { CodedError } from '@quorate/base';
 import type { Message } from '@quorate/raft';
-import type { MemberInfo } from '@quorate/state-machine';
 import type { PeerHash, PeerLease, PeerPromotion } from '../peer-client.ts';
 import type { OutgoingSnapshot, PeerSource } from '../peer-source.ts';
 

@@ -1,6 +1,6 @@
+import { checkPeerUrls } from '@quorate/api';
 import type { Clock, Logger, Metrics } from '@quorate/base';
 import { type Message, MessageType, messageTypeName } from '@quorate/raft';
-import { checkPeerUrls } from '@quorate/state-machine';
 import type { PeerDialer, PeerHandler, PeerSink, PeerSinkEvents } from '../peer-http.ts';
 import { defaultPeerLimits, type PeerLimits } from '../peer-limits.ts';
 import { isMisdirected, type MemberPeerSource, type PeerTransport, type RaftPeerSource } from '../peer-source.ts';

@@ -1,9 +1,8 @@
-import type { ErrorSymbol, etcdserverpb } from '@quorate/api';
+import type { ErrorSymbol, etcdserverpb, MemberInfo } from '@quorate/api';
 import type { Steps } from '@quorate/base';
 import type { AuthResult } from '../auth/index.ts';
 import type { GrantResult } from '../lease/index.ts';
 import type { ChangeOutcome } from '../membership/cluster.ts';
-import type { MemberInfo } from '../membership/member.ts';
 
 /** Describes a committed normal entry. */
 export interface CommittedEntry {

@@ -1,6 +1,6 @@
+import { compareIds, encodeMember, type MemberInfo, sortedUrls } from '@quorate/api';
 import { CodedError } from '@quorate/base';
-import { compareIds, type MemberInfo, makeClusterId, makeMemberId, type Sha1, sortedUrls } from './member.ts';
-import { encodeMember } from './member-json.ts';
+import { makeClusterId, makeMemberId, type Sha1 } from './member.ts';
 
 export interface InitialMember {
   readonly name: string;

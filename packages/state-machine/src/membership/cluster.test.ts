@@ -1,12 +1,12 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { encodeMember, encodePromotion, type MemberInfo } from '@quorate/api';
 import { latin1FromBytes, utf8FromBytes, utf8ToBytes } from '@quorate/base';
 import { ManualClock } from '@quorate/base/testing';
 import { BucketId, createMemoryBackend } from '@quorate/storage';
 import type { MembershipStateMachine } from '../apply/types.ts';
 import { Cluster, ConfChangeKind, type MembershipChange } from './cluster.ts';
-import { type MemberInfo, memberMessage } from './member.ts';
-import { encodeMember, encodePromotion } from './member-json.ts';
+import { memberMessage } from './member.ts';
 
 const big = 14138984027333314880n;
 

@@ -1,5 +1,16 @@
 import {
+  compareIds,
+  encodeMember,
+  type GoJsonValue,
+  jsonField,
+  jsonString,
+  type MemberInfo,
+  memberIdText,
+  parseGoJson,
+} from '@quorate/api';
+import {
   assert,
+  CodedError,
   type Logger,
   latin1FromBytes,
   latin1ToBytes,
@@ -8,9 +19,8 @@ import {
   utf8ToBytes,
 } from '@quorate/base';
 import { type Backend, BucketId } from '@quorate/storage';
-import { jsonField, jsonString, parseJson } from './json.ts';
-import { compareIds, type MemberInfo, memberIdFromText, memberIdText } from './member.ts';
-import { decodeMember, decodeMemberContext, encodeMember } from './member-json.ts';
+import { memberIdFromText } from './member.ts';
+import { decodeMember, decodeMemberContext } from './member-json.ts';
 
 export type MembershipBackend = Pick<Backend, 'put' | 'delete' | 'get' | 'range'>;
 
@@ -284,7 +294,12 @@ function contextOf(change: MembershipChange): { readonly member: MemberInfo; rea
 }
 
 function downgradeFrom(text: string): DowngradeInfo {
-  const value = parseJson(text);
+  let value: GoJsonValue;
+  try {
+    value = parseGoJson(text);
+  } catch (cause) {
+    throw new CodedError('json/malformed', `stored downgrade is malformed: ${text}`, { cause });
+  }
   if (!(value instanceof Map)) return noDowngrade;
   const targetVersion = jsonField(value, 'target-version');
   const isEnabled = jsonField(value, 'enabled') === true;

@@ -1,6 +1,6 @@
+import { type GoJsonObject, type GoJsonValue, jsonField, parseGoJson } from '@quorate/api';
 import { CodedError, utf8FromBytes, utf8ToBytes } from '@quorate/base';
 import type { ConfState } from '@quorate/storage';
-import { type JsonObject, type JsonValue, jsonField, parseJson } from './json.ts';
 
 /*
  * Bucket `meta` stores raft's configuration in this form under `confState`. Empty lists are omitted. etcd 3.7 also omits auto_leave when it
@@ -27,7 +27,7 @@ export type ConfStateJsonError = CodedError<'membership/bad-conf-state'>;
 export function decodeConfStateJson(bytes: Uint8Array): ConfState {
   const text = utf8FromBytes(bytes);
   try {
-    const value = parseJson(text);
+    const value = parseGoJson(text);
     if (value instanceof Map) {
       return {
         voters: idsOf(value, 'voters'),
@@ -43,8 +43,8 @@ export function decodeConfStateJson(bytes: Uint8Array): ConfState {
   throw new CodedError('membership/bad-conf-state', `stored configuration is malformed: ${text}`);
 }
 
-function idsOf(object: JsonObject, name: string): bigint[] {
-  const ids: JsonValue = jsonField(object, name) ?? [];
+function idsOf(object: GoJsonObject, name: string): bigint[] {
+  const ids: GoJsonValue = jsonField(object, name) ?? [];
   if (!Array.isArray(ids)) throw new TypeError(`${name} is no array`);
   return ids.map((id) => {
     if (typeof id !== 'bigint') throw new TypeError(`${name} holds something else than ids`);

@@ -1,3 +1,14 @@
+export {
+  checkPeerUrls,
+  compareIds,
+  encodeMember,
+  encodePromotion,
+  type MemberInfo,
+  memberIdText,
+  memberJson,
+  membersJson,
+  sortedUrls,
+} from '@quorate/api';
 export { type Bootstrap, type BootstrapError, type InitialMember, makeBootstrap } from './bootstrap.ts';
 export {
   type ChangeOutcome,
@@ -13,28 +24,8 @@ export {
   membershipRefusals,
 } from './cluster.ts';
 export { type ConfStateJsonError, decodeConfStateJson, encodeConfStateJson } from './conf-state.ts';
-export {
-  compareIds,
-  isStarted,
-  type MemberInfo,
-  makeClusterId,
-  makeMemberId,
-  memberIdFromText,
-  memberIdText,
-  memberMessage,
-  type Sha1,
-  sortedUrls,
-} from './member.ts';
-export {
-  decodeMember,
-  decodeMembers,
-  encodeMember,
-  encodePromotion,
-  type MemberJsonError,
-  memberJson,
-  membersJson,
-} from './member-json.ts';
-export { checkPeerUrls } from './member-urls.ts';
+export { isStarted, makeClusterId, makeMemberId, memberIdFromText, memberMessage, type Sha1 } from './member.ts';
+export { decodeMember, decodeMembers, type MemberJsonError } from './member-json.ts';
 export * from './reconfiguration.ts';
 export { encodeV2Attributes, encodeV2Version } from './v2-request.ts';
 export { decodeV2Store, encodeV2Store, type V2StoreError } from './v2-store.ts';

@@ -1,12 +1,11 @@
 import assert from 'node:assert/strict';
 import { createHash } from 'node:crypto';
 import { test } from 'node:test';
+import { checkPeerUrls, encodePromotion, type MemberInfo, membersJson } from '@quorate/api';
 import { hexFromBytes, utf8FromBytes, utf8ToBytes } from '@quorate/base';
 import { makeBootstrap } from './bootstrap.ts';
-import { parseJson } from './json.ts';
-import { type MemberInfo, makeClusterId, makeMemberId } from './member.ts';
-import { decodeMembers, encodePromotion, membersJson } from './member-json.ts';
-import { checkPeerUrls } from './member-urls.ts';
+import { makeClusterId, makeMemberId } from './member.ts';
+import { decodeMembers } from './member-json.ts';
 import {
   isHealthyForAdd,
   isHealthyForRemove,
@@ -86,43 +85,6 @@ for (const bad of [
 ]) {
   test(`a malformed member list is rejected: ${bad}`, () => {
     assert.throws(() => decodeMembers(utf8ToBytes(bad)), { code: 'membership/bad-json' });
-  });
-}
-
-// parseJson accepts and rejects the same texts as JSON.parse, but keeps integers exact.
-for (const text of [
-  '[1,-2,0.5,1e3,"a\\n\\u0041\\"",true,false,null,{},[],{"a":{"b":[{}]}}]',
-  ' [ 1 , { "a" : 2 } ] ',
-]) {
-  test(`parseJson accepts ${text}`, () => {
-    const plain = (value: unknown): unknown =>
-      typeof value === 'bigint'
-        ? Number(value)
-        : Array.isArray(value)
-          ? value.map(plain)
-          : value instanceof Map
-            ? Object.fromEntries([...value].map(([name, inner]) => [name, plain(inner)]))
-            : value;
-    assert.deepEqual(plain(parseJson(text)), JSON.parse(text));
-  });
-}
-for (const text of [
-  '01',
-  '1.',
-  '+1',
-  '[1,]',
-  '{"a":1,}',
-  '"a',
-  '"\n"',
-  'nul',
-  '[',
-  '{"a"}',
-  '1 2',
-  '{1:2}',
-  '['.repeat(99),
-]) {
-  test(`parseJson rejects ${JSON.stringify(text.slice(0, 20))}`, () => {
-    assert.throws(() => parseJson(text), { code: 'json/malformed' });
   });
 }
 

@@ -1,15 +1,5 @@
-import { etcdserverpb } from '@quorate/api';
-import { compareBytes, utf8ToBytes, writeUint32BE } from '@quorate/base';
-
-/** Describes a member of the cluster. The object is immutable. */
-export interface MemberInfo {
-  readonly id: bigint;
-  /** The name is empty until the member has been started for the first time. */
-  readonly name: string;
-  readonly peerUrls: readonly string[];
-  readonly clientUrls: readonly string[];
-  readonly isLearner: boolean;
-}
+import { compareIds, etcdserverpb, type MemberInfo, sortedUrls } from '@quorate/api';
+import { utf8ToBytes, writeUint32BE } from '@quorate/base';
 
 /** Converts the member to the message of the Cluster service. */
 export function memberMessage(member: MemberInfo): etcdserverpb.Member {
@@ -28,11 +18,6 @@ export type Sha1 = (bytes: Uint8Array) => Uint8Array;
 /** Returns whether the member has ever been started, because it then publishes its name. */
 export function isStarted(member: MemberInfo): boolean {
   return member.name !== '';
-}
-
-/** Formats the id for bucket keys, paths and logs: lower-case hexadecimal without padding. */
-export function memberIdText(id: bigint): string {
-  return id.toString(16);
 }
 
 /** Parses such an id. Returns undefined when the text is not an id. */
@@ -65,13 +50,4 @@ export function makeClusterId(sha1: Sha1, memberIds: readonly bigint[]): bigint 
     writeUint32BE(Number(id & 0xffff_ffffn), bytes, 8 * i + 4);
   });
   return firstUint64(sha1(bytes));
-}
-
-export function compareIds(a: bigint, b: bigint): number {
-  return a < b ? -1 : a > b ? 1 : 0;
-}
-
-/** Sorts the URLs in byte order, like Go. */
-export function sortedUrls(urls: readonly string[]): string[] {
-  return [...urls].sort((a, b) => compareBytes(utf8ToBytes(a), utf8ToBytes(b)));
 }

@@ -1,4 +1,5 @@
-import { isStarted, type MemberInfo } from './member.ts';
+import type { MemberInfo } from '@quorate/api';
+import { isStarted } from './member.ts';
 
 /*
  * These are the checks of `strict-reconfig-check` before a configuration change is proposed: enough members must have been started, and

@@ -1,5 +1,4 @@
-import { etcdserverpb } from '@quorate/api';
-import { memberIdText } from './member.ts';
+import { etcdserverpb, memberIdText } from '@quorate/api';
 import { attributesJson } from './member-json.ts';
 
 const versionPath = '/0/version';

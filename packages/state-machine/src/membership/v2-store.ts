@@ -1,7 +1,15 @@
+import {
+  compareIds,
+  type GoJsonObject,
+  type GoJsonValue,
+  jsonString,
+  type MemberInfo,
+  memberIdText,
+  parseGoJson,
+} from '@quorate/api';
 import { CodedError, utf8FromBytes, utf8ToBytes } from '@quorate/base';
 import type { MembershipState } from './cluster.ts';
-import { type JsonObject, type JsonValue, jsonString, parseJson } from './json.ts';
-import { compareIds, type MemberInfo, memberIdFromText, memberIdText } from './member.ts';
+import { memberIdFromText } from './member.ts';
 import { attributesJson, parseAttributes, parseRaftAttributes, raftAttributesJson } from './member-json.ts';
 
 /*
@@ -77,20 +85,20 @@ export function decodeV2Store(data: Uint8Array): MembershipState {
   };
 }
 
-function rootOf(data: Uint8Array): JsonObject {
-  let value: JsonValue;
+function rootOf(data: Uint8Array): GoJsonObject {
+  let value: GoJsonValue;
   try {
-    value = parseJson(utf8FromBytes(data));
+    value = parseGoJson(utf8FromBytes(data));
   } catch (cause) {
     throw malformed('not JSON', cause);
   }
   return objectOf(value, 'store');
 }
 
-function memberOf(idText: string, node: JsonValue): MemberInfo {
+function memberOf(idText: string, node: GoJsonValue): MemberInfo {
   const leaves = childrenOf(objectOf(node, idText), idText);
-  let raft: { readonly peerUrls: string[]; readonly isLearner: boolean } | undefined;
-  let attributes: { readonly name: string; readonly clientUrls: string[] } = { name: '', clientUrls: [] };
+  let raft: Pick<MemberInfo, 'peerUrls' | 'isLearner'> | undefined;
+  let attributes: Pick<MemberInfo, 'name' | 'clientUrls'> = { name: '', clientUrls: [] };
   for (const [name, leaf] of leaves) {
     try {
       if (name === 'raftAttributes') raft = parseRaftAttributes(textOf(leaf));
@@ -110,30 +118,30 @@ function idOf(text: string): bigint {
   return id;
 }
 
-function objectOf(value: JsonValue | undefined, what: string): JsonObject {
+function objectOf(value: GoJsonValue | undefined, what: string): GoJsonObject {
   if (!(value instanceof Map)) throw malformed(`${what} is no object`);
   return value;
 }
 
-function childrenOf(node: JsonObject, what: string): JsonObject {
+function childrenOf(node: GoJsonObject, what: string): GoJsonObject {
   const children = node.get('Children');
   return children === null || children === undefined ? new Map() : objectOf(children, `Children of ${what}`);
 }
 
 /** Returns the children of a directory, or an empty map when it does not exist. */
-function directory(parent: JsonObject, name: string): JsonObject {
+function directory(parent: GoJsonObject, name: string): GoJsonObject {
   const node = parent.get(name);
   return node === undefined ? new Map() : childrenOf(objectOf(node, name), name);
 }
 
-function textOf(node: JsonValue): string {
+function textOf(node: GoJsonValue): string {
   const value = objectOf(node, 'leaf').get('Value');
   if (typeof value !== 'string') throw malformed('a leaf has no value');
   return value;
 }
 
 /** Returns whether there is any leaf below the node. Old versions leave empty directories. */
-function hasContent(node: JsonValue | undefined): boolean {
+function hasContent(node: GoJsonValue | undefined): boolean {
   const object = objectOf(node, 'node');
   if (object.get('Children') === null) return true;
   for (const child of childrenOf(object, 'node').values()) if (hasContent(child)) return true;

@@ -1,4 +1,16 @@
-import { sortedUrls } from './member.ts';
+import { encodeUtf8 } from './utf8.ts';
+
+/** Sorts the URLs in byte order, like Go. */
+export function sortedUrls(urls: readonly string[]): string[] {
+  return [...urls].sort(compareUtf8);
+}
+
+function compareUtf8(a: string, b: string): number {
+  const left = encodeUtf8(a);
+  const right = encodeUtf8(b);
+  const at = left.findIndex((byte, i) => byte !== right[i]);
+  return at < 0 ? left.length - right.length : (left[at] as number) - (right[at] ?? -1);
+}
 
 /**
  * Checks the peer URLs of a MemberAdd request like etcd. There must be at least one. `http` and `https` URLs need a host and a port and
