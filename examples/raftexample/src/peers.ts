@@ -6,7 +6,6 @@ import {
   type RaftPeerSource,
 } from '@quorate/rafthttp';
 import { listenPeers, NodePeerDialer, type PeerListener } from '@quorate/rafthttp/node';
-import { etcdVersion } from 'quorate';
 import type { NodeDeps } from './durable-log.ts';
 import type { Members } from './members.ts';
 
@@ -40,7 +39,7 @@ export class Peers implements RaftPeerSource {
     this.memberId = id;
     this.deps = deps;
     this.listener = listener;
-    const options = { serverVersion: etcdVersion, peerUrls: listener.urls };
+    const options = { peerUrls: listener.urls };
     this.transport = makePeerTransport({ ...deps, dialer: this.dialer }, options, this);
   }
 

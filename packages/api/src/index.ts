@@ -4,6 +4,7 @@ export * from './codec.ts';
 export * from './decode-error.ts';
 export { decodeRequest } from './decode-request.ts';
 export * from './errors.ts';
+export { etcdVersion } from './etcd-version.ts';
 export * as authpb from './generated/authpb.ts';
 export * as etcdserverpb from './generated/etcdserverpb.ts';
 export * as healthpb from './generated/healthpb.ts';

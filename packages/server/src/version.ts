@@ -1,5 +1,4 @@
-/** The server has the behaviour of this etcd release, and reports this version to clients and other members. */
-export const etcdVersion = '3.7.4';
+export { etcdVersion } from '@quorate/api';
 
 /** This release supports cluster versions up to this one. The patch level is always 0. */
 export const clusterVersion = '3.7.0';

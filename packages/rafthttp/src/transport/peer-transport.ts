@@ -1,4 +1,4 @@
-import { checkPeerUrls } from '@quorate/api';
+import { checkPeerUrls, etcdVersion } from '@quorate/api';
 import type { Clock, Logger, Metrics } from '@quorate/base';
 import { type Message, MessageType, messageTypeName } from '@quorate/raft';
 import type { PeerDialer, PeerHandler, PeerSink, PeerSinkEvents } from '../peer-http.ts';
@@ -21,8 +21,8 @@ export interface PeerTransportDeps {
 }
 
 export interface PeerTransportOptions {
-  /** The version that this member reports to others, such as `3.7.1`. It must not be below the version of the cluster. */
-  readonly serverVersion: string;
+  /** The version that this member reports to others, by default `etcdVersion`. It must not be below the version of the cluster. */
+  readonly serverVersion?: string;
   /** The URLs at which other members reach this one. */
   readonly peerUrls: readonly string[];
   /** Replaces etcd's limits, for tests. */
@@ -73,7 +73,7 @@ class RaftHttp implements ListeningPeerTransport, PeerRegistry {
       limits: { ...defaultPeerLimits, ...options.limits },
       source,
       reports: new Reports(deps.clock, source),
-      local: { memberId, clusterId, serverVersion: options.serverVersion, peerUrls: options.peerUrls },
+      local: { memberId, clusterId, serverVersion: options.serverVersion ?? etcdVersion, peerUrls: options.peerUrls },
       onRemoved: () => this.onRemoved(),
     };
     this.context.metrics.known(memberId).set(1);
