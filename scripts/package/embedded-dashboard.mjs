@@ -2,7 +2,7 @@ import { bundleDashboard } from '../../packages/dashboard/scripts/bundle.mjs';
 
 const loader = `import { promisify } from 'node:util';
 import { gzip } from 'node:zlib';
-import { Dashboard } from '../gateway/dashboard.ts';
+import { Dashboard } from '@quorate/gateway';
 export async function loadDashboard() {
   const { files } = await import('dashboard-texts');
   return Dashboard.create(new Map(files.map(([name, text]) => [name, Buffer.from(text)])), (bytes) => promisify(gzip)(bytes));

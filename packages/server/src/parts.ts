@@ -3,6 +3,7 @@
  * the network, like the simulator. Programs use `startMember` and `startQuorate`.
  */
 
+export { type Dashboard, dashboardRedirect, isDashboardPath } from '@quorate/gateway';
 export { MetricsRegistry } from '@quorate/infrastructure';
 export type {
   PeerClient,
@@ -20,7 +21,6 @@ export { SimpleTokens } from './auth/simple-tokens.ts';
 export { type MemberConfig, makeConfig, parseInitialCluster } from './config/config.ts';
 export { parseArguments } from './config/parse.ts';
 export type { HostResolver } from './config/url-match.ts';
-export { type Dashboard, dashboardRedirect, isDashboardPath } from './gateway/dashboard.ts';
 export { Member } from './member/member.ts';
 export type { MemberDeps } from './member/member-deps.ts';
 export { describeNewCluster } from './membership/bootstrap/first-start.ts';

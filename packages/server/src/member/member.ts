@@ -1,12 +1,11 @@
 import { CleanupStack, type Clock, type Logger, SliceScheduler } from '@quorate/base';
+import type { HealthSource, VersionSource } from '@quorate/gateway';
 import { type ConfState, statusToJson } from '@quorate/raft';
 import type { Cluster, MvccStore } from '@quorate/state-machine';
 import type { Backend } from '@quorate/storage';
 import { type CallObserver, type GrpcServer, GrpcStatus } from '@quorate/transport';
 import type { MemberConfig } from '../config/config.ts';
 import { requestTimeoutMs } from '../config/request-timeout.ts';
-import type { HealthSource } from '../gateway/health.ts';
-import type { VersionSource } from '../gateway/http-router.ts';
 import type { SlowRequests } from '../maintenance/slow-requests.ts';
 import { type MemberStorage, openMemberStorage } from '../membership/bootstrap/open-storage.ts';
 import { storageVersionOf } from '../membership/versions/storage-version.ts';

@@ -2,6 +2,7 @@ import { rmSync } from 'node:fs';
 import type { Server } from 'node:net';
 import type { Server as TlsServer } from 'node:tls';
 import { type Clock, CodedError, type Logger } from '@quorate/base';
+import type { HttpHandler } from '@quorate/gateway';
 import { isSecure, type MemberUrl } from '@quorate/infrastructure';
 import { guardServer, type TlsMaterial } from '@quorate/infrastructure/node';
 import { createGrpcServer, type GrpcServer } from '@quorate/transport';
@@ -13,7 +14,6 @@ import {
   splitTls,
 } from '@quorate/transport/node';
 import type { MemberConfig } from '../config/config.ts';
-import type { HttpHandler } from '../gateway/http-types.ts';
 import { createHttp1Server, type Http1Server } from './http/http1-server.ts';
 import { http2Handler } from './http/http2-handler.ts';
 import { PendingListener } from './pending-listener.ts';

@@ -2,7 +2,7 @@ import { readdir, readFile } from 'node:fs/promises';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { gzip } from 'node:zlib';
-import { Dashboard } from '../gateway/dashboard.ts';
+import { Dashboard } from '@quorate/gateway';
 
 /** The folder is beside the bundled program. The modules of the checkout use that of the bundled command. */
 const folders = ['./dashboard/', '../../../cli/dist/bundle/dashboard/'];

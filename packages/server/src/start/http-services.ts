@@ -1,17 +1,20 @@
 import { promisify } from 'node:util';
 import { gzip } from 'node:zlib';
 import type { Clock, Logger } from '@quorate/base';
+import {
+  type Dashboard,
+  DebugPages,
+  Health,
+  type HttpHandler,
+  HttpRouter,
+  JsonGateway,
+  MetricsPage,
+  makeMetricsHandler,
+  type RecentCalls,
+} from '@quorate/gateway';
 import { encodeFamilies, type MetricsRegistry } from '@quorate/infrastructure';
 import type { GrpcServer } from '@quorate/transport';
 import type { MemberConfig } from '../config/config.ts';
-import type { Dashboard } from '../gateway/dashboard.ts';
-import { DebugPages } from '../gateway/debug-pages.ts';
-import { Health } from '../gateway/health.ts';
-import { HttpRouter, makeMetricsHandler } from '../gateway/http-router.ts';
-import type { HttpHandler } from '../gateway/http-types.ts';
-import { JsonGateway } from '../gateway/json/json-gateway.ts';
-import { MetricsPage } from '../gateway/metrics-page.ts';
-import type { RecentCalls } from '../gateway/recent-calls.ts';
 import type { Member } from '../member/member.ts';
 import { loadDashboard } from './dashboard-files.ts';
 import { processVariables, profileCpu, profileHeap } from './process-debug.ts';

@@ -1,6 +1,5 @@
 import type { IncomingMessage, ServerResponse } from 'node:http';
-import { DebugPages } from '../gateway/debug-pages.ts';
-import { splitTarget } from '../gateway/http-types.ts';
+import { DebugPages, splitTarget } from '@quorate/gateway';
 import { requestOf, responseOf } from './http/http1-server.ts';
 import { processVariables, profileCpu, profileHeap } from './process-debug.ts';
 

@@ -1,6 +1,7 @@
 import { createHash } from 'node:crypto';
 import { CleanupStack, type Clock, CodedError, type Disk, type Logger, MemoryDisk } from '@quorate/base';
 import { NodeClock, NodeDisk, NodeRandom } from '@quorate/base/node';
+import { RecentCalls } from '@quorate/gateway';
 import { type MemberUrl, MetricsRegistry } from '@quorate/infrastructure';
 import { createGrpcServer, defaultHttp2Limits, type GrpcServer, type HandlerWrapper } from '@quorate/transport';
 import { gunzip, gzip } from '@quorate/transport/node';
@@ -10,7 +11,6 @@ import { Passwords } from '../auth/passwords.ts';
 import type { MemberConfig } from '../config/config.ts';
 import { requestTimeoutMs } from '../config/request-timeout.ts';
 import type { TracingConfig } from '../config/tracing-config.ts';
-import { RecentCalls } from '../gateway/recent-calls.ts';
 import { Member } from '../member/member.ts';
 import { registerAbsentParts } from '../metrics/absent-parts.ts';
 import { callObserver, clientRequests } from '../metrics/call-metrics.ts';

@@ -3,13 +3,15 @@ import type { Clock } from '@quorate/base';
 import { formatTime } from '@quorate/infrastructure';
 import {
   type Call,
+  type CallEnd,
   grpcStatusNames,
   type HandlerWrapper,
   localPeer,
+  ObservedStreamCall,
+  ObservedUnaryCall,
   type StreamHandler,
   type UnaryHandler,
 } from '@quorate/transport';
-import { type CallEnd, ObservedStreamCall, ObservedUnaryCall } from '../observed-call.ts';
 import { keysOf, type ShownRange, shownRangesMax } from './request-keys.ts';
 
 export interface AuditDeps {

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { type AddressInfo, connect, createServer, type Socket } from 'node:net';
 import { after, before, describe, test } from 'node:test';
-import type { HttpResponse } from '../../gateway/http-types.ts';
+import type { HttpResponse } from '@quorate/gateway';
 import { createHttp1Server, type Http1Server } from './http1-server.ts';
 
 describe('an HTTP/1 server that finishes', () => {

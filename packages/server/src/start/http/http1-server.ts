@@ -1,8 +1,14 @@
 import type { IncomingMessage, Server, ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
+import {
+  type HeaderList,
+  type HttpHandler,
+  type HttpRequest,
+  type HttpResponse,
+  type RequestHeaders,
+  sendWithBackpressure,
+} from '@quorate/gateway';
 import { createHttpServer, peerOfSocket } from '@quorate/transport/node';
-import type { HeaderList, HttpHandler, HttpRequest, HttpResponse, RequestHeaders } from '../../gateway/http-types.ts';
-import { sendWithBackpressure } from '../../gateway/send-with-backpressure.ts';
 import { Pipeline } from './pipeline.ts';
 import { isWebSocketRequest, webSocketUpgrade } from './web-socket.ts';
 

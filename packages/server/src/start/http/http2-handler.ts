@@ -1,6 +1,5 @@
+import { type HeaderList, type HttpHandler, type HttpResponse, sendWithBackpressure } from '@quorate/gateway';
 import { type HttpResponse as Http2Response, type HttpFallback, originTarget } from '@quorate/transport';
-import type { HeaderList, HttpHandler, HttpResponse } from '../../gateway/http-types.ts';
-import { sendWithBackpressure } from '../../gateway/send-with-backpressure.ts';
 
 /** Serves HTTP/2 requests that are not gRPC. */
 export function http2Handler(handler: HttpHandler): HttpFallback {

@@ -1,9 +1,9 @@
 import type { IncomingMessage, Server } from 'node:http';
 import type { Socket } from 'node:net';
+import type { HttpHandler, HttpRequest, HttpResponse, RequestHeaders } from '@quorate/gateway';
 import { originTarget } from '@quorate/transport';
 import { peerOfSocket } from '@quorate/transport/node';
 import { type WebSocket, WebSocketServer } from 'ws';
-import type { HttpHandler, HttpRequest, HttpResponse, RequestHeaders } from '../../gateway/http-types.ts';
 
 /** A writer waits while more bytes than this are buffered for the client. */
 const highWaterBytes = 256 * 1024;

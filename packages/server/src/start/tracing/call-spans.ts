@@ -11,16 +11,18 @@ import {
 import { W3CTraceContextPropagator } from '@opentelemetry/core';
 import { GrpcStatus, grpcStatusName } from '@quorate/api';
 import type { Clock } from '@quorate/base';
-import type {
-  Call,
-  HandlerWrapper,
-  Metadata,
-  StreamCall,
-  StreamHandler,
-  UnaryCall,
-  UnaryHandler,
+import {
+  type Call,
+  type CallEnd,
+  type HandlerWrapper,
+  type Metadata,
+  ObservedStreamCall,
+  ObservedUnaryCall,
+  type StreamCall,
+  type StreamHandler,
+  type UnaryCall,
+  type UnaryHandler,
 } from '@quorate/transport';
-import { type CallEnd, ObservedStreamCall, ObservedUnaryCall } from '../../services/observed-call.ts';
 import type { RequestSpan, RequestSpans, SpanAttributes } from '../../services/request-spans.ts';
 import { toAttributes } from './attributes.ts';
 

@@ -1,5 +1,5 @@
+import { etcdVersion } from '@quorate/api';
 import type { Logger } from '@quorate/base';
-import { etcdVersion } from '../version.ts';
 import { Cors, HostCheck, rejectedHostText } from './access.ts';
 import { cleanPath } from './clean-path.ts';
 import { type Dashboard, dashboardRedirect, isDashboardPath } from './dashboard.ts';

@@ -1,4 +1,5 @@
-import { type Call, type CallBudget, type StreamCall, type UnaryCall, whenAvailable } from '@quorate/transport';
+import { type CallBudget, whenAvailable } from './call-budget.ts';
+import type { Call, StreamCall, UnaryCall } from './calls.ts';
 
 export interface CallEnd {
   readonly code: number;

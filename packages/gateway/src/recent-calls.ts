@@ -2,12 +2,14 @@ import type { Clock } from '@quorate/base';
 import { formatTime } from '@quorate/infrastructure';
 import {
   type Call,
+  type CallEnd,
   grpcStatusNames,
   type HandlerWrapper,
+  ObservedStreamCall,
+  ObservedUnaryCall,
   type StreamHandler,
   type UnaryHandler,
 } from '@quorate/transport';
-import { type CallEnd, ObservedStreamCall, ObservedUnaryCall } from '../services/observed-call.ts';
 
 /** The call is active until it has an `end`. */
 interface RecordedCall {

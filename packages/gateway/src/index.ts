@@ -1,0 +1,16 @@
+export { Dashboard, dashboardRedirect, isDashboardPath } from './dashboard.ts';
+export { DebugPages } from './debug-pages.ts';
+export { Health, type HealthSource } from './health.ts';
+export { HttpRouter, makeMetricsHandler, type VersionSource } from './http-router.ts';
+export {
+  type HeaderList,
+  type HttpHandler,
+  type HttpRequest,
+  type HttpResponse,
+  type RequestHeaders,
+  splitTarget,
+} from './http-types.ts';
+export { JsonGateway } from './json/json-gateway.ts';
+export { MetricsPage } from './metrics-page.ts';
+export { RecentCalls } from './recent-calls.ts';
+export { sendWithBackpressure } from './send-with-backpressure.ts';
