@@ -1,3 +1,4 @@
+import { GrpcStatus } from '@quorate/api';
 import { noMetrics, readUint32BE, silentLogger } from '@quorate/base';
 import { ManualClock } from '@quorate/base/testing';
 import { createGrpcServer, type HttpRequest, type HttpResponse } from '@quorate/transport';
@@ -46,7 +47,7 @@ export function runConversation(bytes: Uint8Array, { chunkBytes, reads }: Conver
     },
   );
   server.registerUnary('/t.T/Echo', (call, message) => call.reply(message, 0, message.length));
-  server.registerUnary('/t.T/Fail', (call) => call.fail(5, 'not there'));
+  server.registerUnary('/t.T/Fail', (call) => call.fail(GrpcStatus.NotFound, 'not there'));
   server.registerStream('/t.T/Stream', (call) => {
     call.onMessage((message) => call.write(message));
     call.onEnd(() => call.end());

@@ -1,8 +1,11 @@
+import { DecodeError } from './decode-error.ts';
 import {
   cursor,
+  emptyBytes,
   readBool,
   readBytes,
   readTag,
+  readUint,
   readUint64,
   varintLength,
   varintLength64,
@@ -13,7 +16,7 @@ import {
 } from './wire.ts';
 
 /**
- * Encodes the messages of `raftpb` that both the log and the requests between members contain, and decodes the configuration in them. The encoding is that of etcd 3.4 to 3.6:
+ * Encodes the messages of `raftpb` that both the log and the requests between members contain, and decodes entries and configurations. The encoding is that of etcd 3.4 to 3.6:
  * every scalar is present, even if it is zero. The parameters are structural types, which those of the raft library match.
  *
  *     Entry      08 type   10 term   18 index   22 length data (unless empty)
@@ -131,11 +134,42 @@ export function writeSnapshot({ data, metadata }: Snapshot, target: Uint8Array, 
   return writeVarint(metadata.term, target, position + 1);
 }
 
-/** Reads a configuration. `skip` skips or rejects the value of any other field, and leaves the position after it in `cursor`. */
-export function readConfState(
+/** Skips or rejects the value of a field that a decoder does not know, and leaves the position after it in `cursor`. */
+type SkipValue = (bytes: Uint8Array, position: number, end: number, tag: number) => void;
+
+/**
+ * Reads an entry. A missing field is zero, and the data is a view of `bytes`.
+ * @throws DecodeError
+ */
+export function readEntry(
   bytes: Uint8Array,
-  skip: (bytes: Uint8Array, position: number, end: number, tag: number) => void,
-): ConfState {
+  start: number,
+  end: number,
+  skip: SkipValue,
+): Entry & { readonly type: 0 | 1 | 2 } {
+  let term = 0;
+  let index = 0;
+  let type = 0;
+  let data = emptyBytes;
+  for (let position = start; position < end; position = cursor.position) {
+    let tag = bytes[position++] as number;
+    if (tag >= 0x80) {
+      tag = readTag(bytes, position - 1, end);
+      position = cursor.position;
+    }
+    if (tag === 0x08) type = readUint(bytes, position, end);
+    else if (tag === 0x10) term = readUint(bytes, position, end);
+    else if (tag === 0x18) index = readUint(bytes, position, end);
+    else if (tag === 0x22) data = readBytes(bytes, position, end);
+    else skip(bytes, position, end, tag);
+  }
+  if (type !== 0 && type !== 1 && type !== 2) throw new DecodeError('out-of-range', start);
+  // The order of the fields is that of raft's `createEntry`, so that all entries have the same hidden class.
+  return { term, index, type, data };
+}
+
+/** Reads a configuration. */
+export function readConfState(bytes: Uint8Array, skip: SkipValue): ConfState {
   const lists: [bigint[], bigint[], bigint[], bigint[]] = [[], [], [], []];
   let autoLeave = false;
   for (let position = 0; position < bytes.length; position = cursor.position) {

@@ -289,16 +289,17 @@ export function writeVarint(value: number, target: Uint8Array, position: number)
     target[at] = remaining;
     return at + 1;
   }
-  return writeHalves(value >>> 0, Math.floor(value / twoTo32) >>> 0, target, position);
+  return writeVarintHalves(value >>> 0, Math.floor(value / twoTo32) >>> 0, target, position);
 }
 
 /** Writes a bigint between -2^63 and 2^64-1. */
 export function writeVarint64(value: bigint, target: Uint8Array, position: number): number {
   cellUnsigned[0] = value;
-  return writeHalves(cell32[lowCell] as number, cell32[highCell] as number, target, position);
+  return writeVarintHalves(cell32[lowCell] as number, cell32[highCell] as number, target, position);
 }
 
-function writeHalves(lowHalf: number, highHalf: number, target: Uint8Array, position: number): number {
+/** Writes a 64-bit integer that is given as two unsigned 32-bit halves. */
+export function writeVarintHalves(lowHalf: number, highHalf: number, target: Uint8Array, position: number): number {
   let low = lowHalf;
   let high = highHalf;
   let at = position;
@@ -343,4 +344,10 @@ export function writeRaw(bytes: Uint8Array, target: Uint8Array, position: number
 /** Writes length and bytes, for a field of type bytes or an encoded sub-message. The caller writes the tag. */
 export function writeDelimited(bytes: Uint8Array, target: Uint8Array, position: number): number {
   return writeRaw(bytes, target, writeVarint(bytes.length, target, position));
+}
+
+/** Writes a length-delimited field with a one-byte tag, and returns the position after it. */
+export function writeField(tag: number, bytes: Uint8Array, target: Uint8Array, position: number): number {
+  target[position] = tag;
+  return writeDelimited(bytes, target, position + 1);
 }

@@ -158,13 +158,13 @@ class ErrorReporter {
   async report(error: unknown): Promise<number> {
     if (!(error instanceof UsageError)) throw error;
     const data = error.data as UsageErrorData;
-    this.print(error.message, data);
+    this.print(error, data);
     await this.logger.flush();
     return data.exitCode;
   }
 
-  private print(message: string, { telling, fields = {} }: UsageErrorData): void {
-    switch (telling) {
+  private print({ message, format }: UsageError, { fields = {} }: UsageErrorData): void {
+    switch (format) {
       case 'help':
         process.stderr.write(usageText);
         process.stdout.write(helpText());
@@ -184,7 +184,7 @@ class ErrorReporter {
         if (message === advertiseMissing) this.logger.warn('advertise client URLs are not set', { error: message });
         return;
       default:
-        telling satisfies never;
+        format satisfies never;
     }
   }
 }

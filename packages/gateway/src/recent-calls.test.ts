@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { GrpcStatus } from '@quorate/api';
 import { silentLogger } from '@quorate/base';
 import { ManualClock } from '@quorate/base/testing';
 import { createGrpcServer, type UnaryCall } from '@quorate/transport';
@@ -46,7 +47,7 @@ test('failed calls have a list of their own with escaped texts, which keeps only
   const { call, list } = setUp();
   for (let index = 0; index < 12; index++) {
     const { pending, response } = await call();
-    pending.fail(3, `<${index}>`);
+    pending.fail(GrpcStatus.InvalidArgument, `<${index}>`);
     await response;
   }
   const lines = list(8).trim().split('\n').slice(0, -1);

@@ -1,3 +1,4 @@
+import { GrpcStatus } from '@quorate/api';
 import type { Clock } from '@quorate/base';
 import { formatTime } from '@quorate/infrastructure';
 import {
@@ -83,7 +84,7 @@ export class RecentCalls implements HandlerWrapper {
     return (end) => {
       const tookMs = clock.nowMs() - record.startedMs;
       record.end = { ...end, tookMs };
-      service.finish(record, tookMs, end.code !== 0);
+      service.finish(record, tookMs, end.code !== GrpcStatus.OK);
     };
   }
 

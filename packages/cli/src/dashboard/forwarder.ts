@@ -1,5 +1,6 @@
 import { type ClientRequest, type IncomingMessage, request as requestHttp, type ServerResponse } from 'node:http';
 import { type RequestOptions, request as requestHttps } from 'node:https';
+import { GrpcStatus } from '@quorate/api';
 import { connectionProblem, isHandshakeFailure } from './connection-problem.ts';
 
 /** The paths of a member that the page needs. */
@@ -143,5 +144,5 @@ async function readBody(request: IncomingMessage): Promise<Buffer | undefined> {
 export function respond(response: ServerResponse, status: number, message: string): void {
   if (response.headersSent || response.destroyed) return;
   response.writeHead(status, { 'Content-Type': 'application/json' });
-  response.end(JSON.stringify({ code: 14, message }));
+  response.end(JSON.stringify({ code: GrpcStatus.Unavailable, message }));
 }

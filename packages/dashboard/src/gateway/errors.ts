@@ -1,3 +1,5 @@
+import { GrpcStatus } from '@quorate/api';
+
 /** The kinds of failures that the page treats or explains differently. */
 export type FailureKind =
   | 'unreachable'
@@ -40,9 +42,9 @@ const kinds: readonly [pattern: RegExp, kind: FailureKind][] = [
 function kindOf(code: number, message: string): FailureKind {
   const found = kinds.find(([pattern]) => pattern.test(message));
   if (found !== undefined) return found[1];
-  if (code === 16) return 'login';
-  if (code === 7) return 'permission';
-  return code === 14 ? 'unreachable' : 'other';
+  if (code === GrpcStatus.Unauthenticated) return 'login';
+  if (code === GrpcStatus.PermissionDenied) return 'permission';
+  return code === GrpcStatus.Unavailable ? 'unreachable' : 'other';
 }
 
 const sentences: Readonly<Partial<Record<FailureKind, string>>> = {

@@ -1,3 +1,4 @@
+import { GrpcStatus } from '@quorate/api';
 import { GatewayError } from './errors.ts';
 import { jsonLines } from './lines.ts';
 import type { CallPath, Calls } from './messages.ts';
@@ -40,7 +41,7 @@ function errorOf(status: number, body: string): GatewayError {
   const { error } = parsed;
   const detail = typeof error === 'object' ? error : parsed;
   // etcd 3.4 names the code of a stream's error `grpc_code`.
-  const code = (typeof error === 'object' ? error.grpc_code : undefined) ?? detail.code ?? 2;
+  const code = (typeof error === 'object' ? error.grpc_code : undefined) ?? detail.code ?? GrpcStatus.Unknown;
   return new GatewayError(detail.message ?? (typeof error === 'string' ? error : `HTTP status ${status}`), code);
 }
 

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { allMethods, etcdserverpb } from '@quorate/api';
+import { allMethods, etcdserverpb, GrpcStatus } from '@quorate/api';
 import { SliceScheduler, silentLogger } from '@quorate/base';
 import { NodeClock } from '@quorate/base/node';
 import { createGrpcServer, type StreamCall, type UnaryCall } from '@quorate/transport';
@@ -31,7 +31,7 @@ function start() {
     const request = RangeRequest.decode(bytes);
     setup.rangeRequests.push(request);
     if (request.limit === 9) {
-      call.fail(16, 'who <are> you');
+      call.fail(GrpcStatus.Unauthenticated, 'who <are> you');
       return;
     }
     const response = RangeResponse.encode(
@@ -191,7 +191,7 @@ test('a stream receives requests as they arrive and sends responses as lines', a
   exchange.endBody();
   await waitForCalls();
   assert.deepEqual([setup.watchEnded, exchange.ended], [true, false]);
-  setup.watches[0]?.fail(14, 'a < b');
+  setup.watches[0]?.fail(GrpcStatus.Unavailable, 'a < b');
   await exchange.completed;
   assert.equal(exchange.body, '{"result":{"compact_revision":"5"}}\n{"error":{"code":14,"message":"a \\u003c b"}}\n');
 });
@@ -200,7 +200,7 @@ test('a stream that fails before its first message has the HTTP status of the er
   const setup = start();
   const exchange = openWatch(setup);
   await waitForCalls();
-  setup.watches[0]?.fail(14, 'gone');
+  setup.watches[0]?.fail(GrpcStatus.Unavailable, 'gone');
   await exchange.completed;
   assert.deepEqual([exchange.status, exchange.body], [503, '{"error":{"code":14,"message":"gone"}}\n']);
 });

@@ -1,4 +1,4 @@
-import { etcdserverpb, mvccpb, services } from '@quorate/api';
+import { etcdserverpb, GrpcStatus, mvccpb, services } from '@quorate/api';
 import { compareBytes, copyBytes, SeededRandom, silentLogger } from '@quorate/base';
 import { NodeClock } from '@quorate/base/node';
 import { createGrpcServer, type GrpcServer, type StreamCall } from '@quorate/transport';
@@ -66,7 +66,7 @@ export class FakeEtcd {
 
   /** Ends all watch streams, like a server that stops. */
   failWatches(): void {
-    for (const { call } of this.watchers) call.fail(14, 'etcdserver: server stopped');
+    for (const { call } of this.watchers) call.fail(GrpcStatus.Unavailable, 'etcdserver: server stopped');
     this.watchers.clear();
   }
 

@@ -1,5 +1,5 @@
-import { cursor, readBytes, readEnum, readTag, readUint, skipField } from '@quorate/api';
-import { createEntry, type Entry, EntryType, emptyBytes } from '@quorate/raft';
+import { cursor, readEntry as readEntryFields, skipField } from '@quorate/api';
+import type { Entry } from '@quorate/raft';
 import { badMessage } from './bad-message.ts';
 
 /**
@@ -7,32 +7,11 @@ import { badMessage } from './bad-message.ts';
  * @throws BadMessage, DecodeError
  */
 export function readEntry(bytes: Uint8Array, start: number, end: number): Entry {
-  let type = 0;
-  let term = 0;
-  let index = 0;
-  let data = emptyBytes;
-  for (let position = start; position < end; position = cursor.position) {
-    const tag = readTag(bytes, position, end);
-    switch (tag) {
-      case 0x08:
-        type = readEnum(bytes, cursor.position, end);
-        break;
-      case 0x10:
-        term = readUint(bytes, cursor.position, end);
-        break;
-      case 0x18:
-        index = readUint(bytes, cursor.position, end);
-        break;
-      case 0x22:
-        data = readBytes(bytes, cursor.position, end);
-        break;
-      default:
-        skipUnknown(bytes, cursor.position, end, tag, 4);
-    }
-  }
-  if (type !== EntryType.Normal && type !== EntryType.ConfChange && type !== EntryType.ConfChangeV2)
-    throw badMessage(`entry of type ${type}`);
-  return createEntry(term, index, type, data);
+  return readEntryFields(bytes, start, end, skipInEntry);
+}
+
+function skipInEntry(bytes: Uint8Array, position: number, end: number, tag: number): void {
+  skipUnknown(bytes, position, end, tag, 4);
 }
 
 /**

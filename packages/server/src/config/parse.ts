@@ -39,6 +39,7 @@ export type ReportFormat = 'usage' | 'help' | 'verify' | 'fatal' | 'plain';
 
 export interface UsageErrorData {
   readonly exitCode: number;
+  /** @deprecated Use `format` of the error. */
   readonly telling: ReportFormat;
   /** Fields of the log entry. `hint` tells what to write instead, and is also printed with the usage text. */
   readonly fields?: Readonly<Record<string, unknown>>;
@@ -46,13 +47,11 @@ export interface UsageErrorData {
 
 /** The settings are invalid. */
 export class UsageError extends CodedError<'config/usage', UsageErrorData> {
-  constructor(
-    message: string,
-    exitCode: number,
-    telling: ReportFormat,
-    fields: Readonly<Record<string, unknown>> = {},
-  ) {
-    super('config/usage', message, { data: { exitCode, telling, fields } });
+  readonly format: ReportFormat;
+
+  constructor(message: string, exitCode: number, format: ReportFormat, fields: Readonly<Record<string, unknown>> = {}) {
+    super('config/usage', message, { data: { exitCode, telling: format, fields } });
+    this.format = format;
   }
 }
 

@@ -1,4 +1,4 @@
-import { services } from '@quorate/api';
+import { GrpcStatus, services } from '@quorate/api';
 import type { Counter, Metrics } from '@quorate/base';
 import type { CallObserver, GrpcType, Metadata } from '@quorate/transport';
 import { executionBounds, requestHistogram } from './request-metrics.ts';
@@ -50,9 +50,9 @@ export function rangeObserver(metrics: Metrics): CallObserver {
   let succeeded: ReturnType<typeof make> | undefined;
   let failed: ReturnType<typeof make> | undefined;
   return (tookMs, code) => {
-    if (code === 0) succeeded ??= make('true');
+    if (code === GrpcStatus.OK) succeeded ??= make('true');
     else failed ??= make('false');
-    for (const histogram of (code === 0 ? succeeded : failed) ?? []) histogram.observe(tookMs / 1000);
+    for (const histogram of (code === GrpcStatus.OK ? succeeded : failed) ?? []) histogram.observe(tookMs / 1000);
   };
 }
 

@@ -1,4 +1,4 @@
-import { varintLength, writeVarint } from '@quorate/api';
+import { varintLength } from '@quorate/api';
 import { type HeaderWriter, headerBytesMax, makeHeaderWriter } from '@quorate/state-machine';
 
 /** Writes response headers on hot paths. The ids are encoded once; the revision and the term are written each time. */
@@ -34,12 +34,4 @@ export class HeaderBytes {
 /** Returns the size of a length-delimited field with a one-byte tag. */
 export function fieldLength(length: number): number {
   return 1 + varintLength(length) + length;
-}
-
-/** Writes a length-delimited field with a one-byte tag. @returns the position after it. */
-export function writeField(tag: number, bytes: Uint8Array, target: Uint8Array, position: number): number {
-  target[position] = tag;
-  const at = writeVarint(bytes.length, target, position + 1);
-  target.set(bytes, at);
-  return at + bytes.length;
 }

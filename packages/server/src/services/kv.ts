@@ -1,4 +1,12 @@
-import { type ErrorSymbol, etcdserverpb, services, varintLength, writeVarint } from '@quorate/api';
+import {
+  type ErrorSymbol,
+  etcdserverpb,
+  GrpcStatus,
+  services,
+  varintLength,
+  writeField,
+  writeVarint,
+} from '@quorate/api';
 import { copyBytes, emptyBytes } from '@quorate/base';
 import {
   type ApplyResult,
@@ -16,7 +24,7 @@ import {
 import type { GrpcServer, UnaryCall } from '@quorate/transport';
 import { RequestField } from '../replica/proposals.ts';
 import { CallOutcome } from './call-outcome.ts';
-import { fieldLength, type HeaderBytes, writeField } from './header-bytes.ts';
+import { fieldLength, type HeaderBytes } from './header-bytes.ts';
 import type { MemberContext } from './member-context.ts';
 import { costOfPlainPut } from './plain-put.ts';
 import { refuseCall } from './preconditions.ts';
@@ -174,7 +182,7 @@ function runReadOnlyTxn(
   }
   slices.finishSteps(steps).then(reply, (error: unknown) => {
     logger.error('transaction failed', { error: String(error) });
-    call.fail(2, String(error));
+    call.fail(GrpcStatus.Unknown, String(error));
   });
 }
 
@@ -233,7 +241,7 @@ class CompactOutcome extends CallOutcome<UnaryCall, CompactContext> {
       const response = { header: header.encode(store.currentRevision) };
       replyMessage(this.call, compactionResponse, response);
     };
-    if (physical) result.physical.then(reply, (error: Error) => this.call.fail(2, error.message));
+    if (physical) result.physical.then(reply, (error: Error) => this.call.fail(GrpcStatus.Unknown, error.message));
     else reply();
   }
 }

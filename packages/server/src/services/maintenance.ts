@@ -1,4 +1,4 @@
-import { type ErrorSymbol, etcdserverpb, services } from '@quorate/api';
+import { type ErrorSymbol, etcdserverpb, GrpcStatus, services } from '@quorate/api';
 import { copyBytes } from '@quorate/base';
 import type { ApplyResult, DowngradeInfo } from '@quorate/state-machine';
 import type { Backend } from '@quorate/storage';
@@ -128,7 +128,7 @@ async function serveHashKeys(
 function failUnexpectedly(call: Call, member: MemberContext, error: unknown): void {
   const text = error instanceof Error ? error.message : String(error);
   member.logger.error('request failed', { path: call.path, error: text });
-  call.fail(2, text);
+  call.fail(GrpcStatus.Unknown, text);
 }
 
 function serveStatus(call: UnaryCall, member: MemberContext, source: MaintenanceSource): void {

@@ -1,4 +1,4 @@
-import { etcdserverpb, services } from '@quorate/api';
+import { etcdserverpb, GrpcStatus, services } from '@quorate/api';
 import { copyBytes } from '@quorate/base';
 import {
   checkRangeRequest,
@@ -147,7 +147,7 @@ async function finishLongRange(
 function failRange(call: UnaryCall | StreamCall, member: MemberContext, error: unknown): void {
   const text = error instanceof Error ? error.message : String(error);
   member.logger.error('range failed', { error: text });
-  call.fail(2, text);
+  call.fail(GrpcStatus.Unknown, text);
 }
 
 function serveRangeStream(call: StreamCall, bytes: Uint8Array, member: MemberContext, source: RangeSource): void {

@@ -1,4 +1,4 @@
-import { etcdserverpb, writeVarint } from '@quorate/api';
+import { etcdserverpb, GrpcStatus, writeVarint } from '@quorate/api';
 import { allocateUnsafe, type Clock, copyBytes } from '@quorate/base';
 import type { BackendSnapshot } from '@quorate/storage';
 import type { StreamCall } from '@quorate/transport';
@@ -29,7 +29,6 @@ export const defaultSnapshotLimits: SnapshotLimits = { streamsMax: 32, stallMs: 
 
 /** The number of bytes in one message. The value is the same as in etcd. */
 const chunkBytes = 32 * 1024;
-const deadlineExceeded = 4;
 
 /** Streams a consistent copy of the database to clients. It reads the database only as fast as the client reads the stream. */
 export class SnapshotStreams {
@@ -93,7 +92,7 @@ export class SnapshotStreams {
     const { clock } = this.deps;
     return new Promise((resolve) => {
       const timer = clock.setTimer(this.limits.stallMs, () => {
-        call.fail(deadlineExceeded, 'the reader of the snapshot has stalled');
+        call.fail(GrpcStatus.DeadlineExceeded, 'the reader of the snapshot has stalled');
         resolve(false);
       });
       const resume = () => {

@@ -27,10 +27,10 @@ export function withClients(running: Omit<RunningMember, 'member'>, tls: TlsSett
   return {
     ...running,
     client(options = {}) {
-      const needsTrust = options.tls?.ca === undefined && endpoints.some((url) => /^\w+s:/.test(url));
+      const needsCa = options.tls?.ca === undefined && endpoints.some((url) => /^\w+s:/.test(url));
       const client = connect(
         endpoints,
-        needsTrust ? { ...options, tls: { ...trustOf(tls), ...options.tls } } : options,
+        needsCa ? { ...options, tls: { ...trustedCaOptions(tls), ...options.tls } } : options,
       );
       clients.push(client);
       return client;
@@ -41,6 +41,6 @@ export function withClients(running: Omit<RunningMember, 'member'>, tls: TlsSett
 }
 
 /** Without a file the member has generated its certificate, which no authority has signed. */
-function trustOf({ certFile, trustedCaFile }: TlsSettings): TlsOptions {
+function trustedCaOptions({ certFile, trustedCaFile }: TlsSettings): TlsOptions {
   return certFile === '' ? { skipVerification: true } : { ca: [certFile, trustedCaFile].filter((file) => file !== '') };
 }

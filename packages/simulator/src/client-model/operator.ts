@@ -1,4 +1,4 @@
-import { etcdserverpb, type Method, mvccpb, services } from '@quorate/api';
+import { etcdserverpb, GrpcStatus, type Method, mvccpb, services } from '@quorate/api';
 import { concatBytes, latin1FromBytes, type Random, utf8ToBytes } from '@quorate/base';
 import { ClientProcess } from '../clients/client-process.ts';
 import { ClientStream } from '../clients/client-stream.ts';
@@ -149,7 +149,7 @@ export class Operator {
         });
       });
       // The revision of the snapshot is known only if nothing has changed meanwhile.
-      if (code !== 0 || node.member?.revision() !== revision) continue;
+      if (code !== GrpcStatus.OK || node.member?.revision() !== revision) continue;
       this.backup = { bytes: concatBytes(chunks), revision };
       return;
     }

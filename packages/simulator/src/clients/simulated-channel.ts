@@ -139,7 +139,8 @@ export class SimulatedChannel implements Channel {
         grpc?.local.unary(path, request, { metadata, ...(timer && { timeoutMs }) }).then(
           (response) => answer(GrpcStatus.ok, '', response),
           (error: unknown) => {
-            const { code, details } = error instanceof GrpcStatusError ? error : new GrpcStatusError(2, String(error));
+            const { code, details } =
+              error instanceof GrpcStatusError ? error : new GrpcStatusError(GrpcStatus.unknown, String(error));
             answer(code, details, null);
           },
         );

@@ -1,3 +1,4 @@
+export { writeField } from '@quorate/api';
 export * from './raft-codec.ts';
 export * from './read-wal.ts';
 export * from './segment-name.ts';

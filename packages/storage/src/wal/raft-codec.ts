@@ -5,6 +5,7 @@ import {
   delimitedLength,
   readBytes,
   readConfState,
+  readEntry,
   readTag,
   readUint,
   readUint64,
@@ -13,11 +14,11 @@ import {
   varintLength64,
   WireType,
   writeConfState,
-  writeDelimited,
+  writeField,
   writeVarint,
   writeVarint64,
 } from '@quorate/api';
-import { allocateUnsafe, emptyBytes } from '@quorate/base';
+import { allocateUnsafe } from '@quorate/base';
 import type { ConfState, Entry, HardState, WalMetadata, WalSnapshot } from './types.ts';
 
 /**
@@ -34,20 +35,7 @@ import type { ConfState, Entry, HardState, WalMetadata, WalSnapshot } from './ty
 
 /** Decodes an entry whose data is a view of `bytes`. */
 export function decodeEntry(bytes: Uint8Array, start: number, end: number): Entry {
-  let term = 0;
-  let index = 0;
-  let type = 0;
-  let data = emptyBytes;
-  for (let position = start; position < end; position = cursor.position) {
-    const tag = bytes[position++] as number;
-    if (tag === 0x08) type = readUint(bytes, position, end);
-    else if (tag === 0x10) term = readUint(bytes, position, end);
-    else if (tag === 0x18) index = readUint(bytes, position, end);
-    else if (tag === 0x22) data = readBytes(bytes, position, end);
-    else skipUnknownField(bytes, position - 1, end);
-  }
-  if (type !== 0 && type !== 1 && type !== 2) throw new DecodeError('out-of-range', start);
-  return { term, index, type, data };
+  return readEntry(bytes, start, end, skipValue);
 }
 
 export function decodeHardState(bytes: Uint8Array): HardState {
@@ -145,12 +133,6 @@ export function skipUnknownField(bytes: Uint8Array, start: number, end: number):
 function skipValue(bytes: Uint8Array, position: number, end: number, tag: number): void {
   if ((tag & 7) === WireType.groupStart) throw new DecodeError('invalid-tag', position);
   cursor.position = skipField(bytes, position, end, tag);
-}
-
-/** Writes tag, length and bytes, and returns the position after them. */
-export function writeField(tag: number, field: Uint8Array, target: Uint8Array, position: number): number {
-  target[position] = tag;
-  return writeDelimited(field, target, position + 1);
 }
 
 /** Returns the number of bytes that {@link writeField} writes. */

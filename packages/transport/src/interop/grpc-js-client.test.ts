@@ -5,6 +5,7 @@ import { silentLogger } from '@quorate/base';
 import { NodeClock } from '@quorate/base/node';
 import { createGrpcServer, type GrpcServer, type StreamCall } from '@quorate/transport';
 import { gunzip, gzip, type Listener, listen } from '@quorate/transport/node';
+import { GrpcStatus } from '../grpc/status.ts';
 
 let server: GrpcServer;
 let listener: Listener;
@@ -30,7 +31,7 @@ before(async () => {
     const copy = message.slice();
     setImmediate(() => call.replyChunks([copy, copy]));
   });
-  server.registerUnary('/test.Echo/Fail', (call) => call.fail(5, 'nicht da: größer 100%'));
+  server.registerUnary('/test.Echo/Fail', (call) => call.fail(GrpcStatus.notFound, 'nicht da: größer 100%'));
   server.registerUnary('/test.Echo/Never', (call) => {
     call.onCancel(() => {
       cancelled.push(call.path);

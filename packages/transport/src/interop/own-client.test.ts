@@ -5,6 +5,7 @@ import { SeededRandom, silentLogger } from '@quorate/base';
 import { NodeClock } from '@quorate/base/node';
 import { createGrpcServer, type GrpcClient, type GrpcServer, type StreamStatus } from '@quorate/transport';
 import { createGrpcClient, gunzip, listen } from '@quorate/transport/node';
+import { GrpcStatus } from '../grpc/status.ts';
 
 const clock = new NodeClock();
 
@@ -16,7 +17,7 @@ interface Running {
 async function startOurServer(): Promise<Running> {
   const server: GrpcServer = createGrpcServer({ clock, logger: silentLogger }, { gunzip });
   server.registerUnary('/test.Echo/Echo', (call, message) => call.reply(message, 0, message.length));
-  server.registerUnary('/test.Echo/Fail', (call) => call.fail(9, 'nö: 100%'));
+  server.registerUnary('/test.Echo/Fail', (call) => call.fail(GrpcStatus.failedPrecondition, 'nö: 100%'));
   server.registerUnary('/test.Echo/Never', () => {});
   server.registerUnary('/test.Echo/Token', (call) => {
     const bytes = Buffer.from(call.metadata.get('token') ?? 'none');
@@ -29,7 +30,7 @@ async function startOurServer(): Promise<Running> {
   server.registerStream('/test.Stream/Three', (call) => {
     call.onMessage(() => {
       for (let i = 0; i < 3; i++) call.write(Buffer.from(String(i)));
-      call.fail(11, 'no more');
+      call.fail(GrpcStatus.outOfRange, 'no more');
     });
   });
   const listener = await listen(server, { host: '127.0.0.1' });

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import { type Metrics, noMetrics, silentLogger } from '@quorate/base';
 import { ManualClock } from '@quorate/base/testing';
-import { GrpcStatusError } from '../grpc/status.ts';
+import { GrpcStatus, GrpcStatusError } from '../grpc/status.ts';
 import type { StreamCall, UnaryCall } from '../server/calls.ts';
 import { createGrpcServer, type GrpcServer } from '../server/grpc-server.ts';
 import type { GrpcServerSettings, UnaryStats } from '../server/server-options.ts';
@@ -25,7 +25,7 @@ function start(settings: GrpcServerSettings = {}, metrics: Metrics = noMetrics):
   const fixture: Fixture = { clock, server, pending: [], streams: [] };
   server.registerUnary('/t.T/Echo', (call, message) => call.reply(message, 0, message.length));
   server.registerUnary('/t.T/Chunks', (call) => call.replyChunks([bytes(1, 2), bytes(3)]));
-  server.registerUnary('/t.T/Fail', (call) => call.fail(9, call.metadata.get('why') ?? ''));
+  server.registerUnary('/t.T/Fail', (call) => call.fail(GrpcStatus.failedPrecondition, call.metadata.get('why') ?? ''));
   server.registerUnary('/t.T/Hold', (call) => void fixture.pending.push(call));
   server.registerStream('/t.T/Stream', (call) => void fixture.streams.push(call));
   return fixture;
@@ -127,7 +127,7 @@ describe('unary', () => {
     assert.deepEqual([notified, pending.map((call) => call.cancelled)], [2, [true, true]]);
     // A response after the end does nothing.
     pending[0]?.reply(bytes(1), 0, 1);
-    pending[1]?.fail(5, 'x');
+    pending[1]?.fail(GrpcStatus.notFound, 'x');
   });
 
   test('an expired call never reaches the handler', async () => {
@@ -172,7 +172,7 @@ describe('streams', () => {
         call.writeShared(message, message);
         call.writeChunks([message, message, message]);
       });
-      call.onEnd(() => call.fail(9, call.metadata.get('why') ?? ''));
+      call.onEnd(() => call.fail(GrpcStatus.failedPrecondition, call.metadata.get('why') ?? ''));
     });
     const stream = server.local.stream('/t.T/Twice', { metadata: [['why', 'so']] });
     const received = listen(stream);
@@ -195,7 +195,7 @@ describe('streams', () => {
     assert.deepEqual([call.write(bytes(1, 2, 3)), call.write(bytes(4, 5))], [true, false]);
     clock.settle();
     assert.deepEqual([received.messages, call.queuedBytes, drained], [[], 5, 0]);
-    call.fail(14, 'gone');
+    call.fail(GrpcStatus.unavailable, 'gone');
     clock.settle();
     assert.equal(received.end, null);
     stream.resume();

@@ -52,7 +52,7 @@ export class LocalStreamCall extends LocalCall implements StreamCall {
   }
 
   hasRoom(): boolean {
-    return this.finished || this.responses.hasRoom();
+    return this.finished || this.responses.hasCapacity();
   }
 
   /** A local caller does not get headers. */

@@ -11,7 +11,7 @@ export class MessagePipe {
   private bytes = 0;
   private paused = false;
   private scheduled = false;
-  /** True if `write` or `hasRoom` has returned false, and `onDrain` has to follow. */
+  /** True if `write` or `hasCapacity` has returned false, and `onDrain` has to follow. */
   private needsDrain = false;
   private state: 'open' | 'ending' | 'closed' = 'open';
 
@@ -33,11 +33,11 @@ export class MessagePipe {
     this.messages.push(message);
     this.bytes += message.length;
     this.schedule();
-    return this.hasRoom();
+    return this.hasCapacity();
   }
 
   /** Returns what `write` would return now. If it is false, `onDrain` follows. */
-  hasRoom(): boolean {
+  hasCapacity(): boolean {
     if (this.bytes <= this.highWaterBytes) return true;
     this.needsDrain = true;
     return false;

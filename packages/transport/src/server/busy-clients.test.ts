@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import { concatBytes, emptyBytes, nextBelow, SeededRandom } from '@quorate/base';
+import { GrpcStatus } from '../grpc/status.ts';
 import { FrameFlag, FrameType, Http2Code } from '../http2/constants.ts';
 import { frame, grpcHeaders, headerBlock, headerFrames, message, unaryRequest, word } from '../testing/raw-frames.ts';
 import { ServerHarness } from '../testing/server-harness.ts';
@@ -219,7 +220,7 @@ describe('a busy client may often', () => {
     settings: GrpcServerSettings = {},
   ) {
     const harness = new ServerHarness({ ...settings, limits: { ...limits, ...settings.limits } });
-    harness.server.registerUnary('/t.T/Fail', (call) => call.fail(5, 'not there'));
+    harness.server.registerUnary('/t.T/Fail', (call) => call.fail(GrpcStatus.notFound, 'not there'));
     harness.server.registerUnary('/t.T/Hold', () => {});
     harness.server.registerStream('/t.T/Watch', (call) => call.sendHeaders());
     harness.connect();

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import { concatBytes, emptyBytes } from '@quorate/base';
 import type { Compress } from '../grpc/compression.ts';
+import { GrpcStatus } from '../grpc/status.ts';
 import { FrameFlag, FrameType } from '../http2/constants.ts';
 import { frame, grpcHeaders, message, word } from '../testing/raw-frames.ts';
 import { ServerHarness } from '../testing/server-harness.ts';
@@ -25,7 +26,7 @@ function start(): { harness: ServerHarness; slow: (() => void)[]; calls: StreamC
   const harness = new ServerHarness({ gzip, gunzip: (bytes) => bytes.slice(), limits });
   harness.server.registerUnary('/t.T/Echo', (call, bytes) => {
     call.reply(bytes, 0, bytes.length);
-    call.fail(2, 'an answer is an answer');
+    call.fail(GrpcStatus.unknown, 'an answer is an answer');
   });
   harness.server.registerStream('/t.T/Stream', (call) => {
     calls.push(call);

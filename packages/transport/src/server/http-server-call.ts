@@ -87,7 +87,7 @@ export class HttpServerCall extends WritableServerCall implements HttpRequest, H
   write(chunk: Uint8Array): boolean {
     if (this.finished || this.method === 'HEAD') return true;
     this.connection.sender.sendBody(this, chunk);
-    return this.hasRoom();
+    return this.hasCapacity();
   }
 
   end(): void {

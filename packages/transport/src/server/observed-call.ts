@@ -1,3 +1,4 @@
+import { GrpcStatus } from '../grpc/status.ts';
 import { type CallBudget, whenAvailable } from './call-budget.ts';
 import type { Call, StreamCall, UnaryCall } from './calls.ts';
 
@@ -7,8 +8,6 @@ export interface CallEnd {
   /** The size of all response messages. */
   readonly bytes: number;
 }
-
-const cancelled = 1;
 
 /** Wraps a call and reports its end once. */
 abstract class ObservedCall<C extends Call> implements Call {
@@ -22,7 +21,7 @@ abstract class ObservedCall<C extends Call> implements Call {
     this.inner = inner;
     this.onEnded = onEnded;
     inner.onCancel(() => {
-      this.ended(cancelled, 'the client went away, or its deadline passed');
+      this.ended(GrpcStatus.cancelled, 'the client went away, or its deadline passed');
       this.cancelCallback?.();
     });
   }
@@ -92,13 +91,13 @@ export class ObservedUnaryCall extends ObservedCall<UnaryCall> implements UnaryC
   reply(source: Uint8Array, start: number, end: number): void {
     this.inner.reply(source, start, end);
     this.sent(end - start);
-    this.ended(0, '');
+    this.ended(GrpcStatus.ok, '');
   }
 
   replyChunks(chunks: readonly Uint8Array[], onSent?: () => void): void {
     this.sentAll(chunks);
     this.inner.replyChunks(chunks, onSent);
-    this.ended(0, '');
+    this.ended(GrpcStatus.ok, '');
   }
 }
 
@@ -147,7 +146,7 @@ export class ObservedStreamCall extends ObservedCall<StreamCall> implements Stre
 
   end(): void {
     this.inner.end();
-    this.ended(0, '');
+    this.ended(GrpcStatus.ok, '');
   }
 
   hasRoom(): boolean {

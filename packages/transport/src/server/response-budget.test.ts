@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import { concatBytes } from '@quorate/base';
+import { GrpcStatus } from '../grpc/status.ts';
 import { FrameFlag, FrameType, Http2Code } from '../http2/constants.ts';
 import { frame, grpcHeaders, headerBlock, message, unaryRequest, word } from '../testing/raw-frames.ts';
 import { ServerHarness } from '../testing/server-harness.ts';
@@ -179,7 +180,7 @@ describe('responses that handlers are creating', () => {
     fixture.harness.feed(frame(FrameType.rstStream, 0, 3, word(8)));
     fixture.harness.clock.settle();
     assert.deepEqual(log, ['second, cancelled: true']);
-    first.fail(2, 'no');
+    first.fail(GrpcStatus.unknown, 'no');
     fixture.harness.clock.settle();
     assert.deepEqual(log.slice(1), ['third, cancelled: false']);
   });

@@ -1,5 +1,6 @@
 import { allocateUnsafe } from '@quorate/base';
 import { encodeGrpcMessage } from '../grpc/percent.ts';
+import { GrpcStatus } from '../grpc/status.ts';
 import { writeHpackText, writeLiteralField } from '../hpack/hpack-encoder.ts';
 import { FrameFlag, FrameType, frameHeaderBytes } from '../http2/constants.ts';
 import { sendHeaderBlock, writeFrameHeader } from '../http2/frame-writer.ts';
@@ -108,7 +109,7 @@ export class ResponseHeaders {
   }
 
   sendTrailers(output: Output, streamId: number, code: number, message: string): void {
-    if (code === 0) {
+    if (code === GrpcStatus.ok) {
       this.sendOkTrailers(output, streamId);
       return;
     }

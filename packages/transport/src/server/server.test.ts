@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import { concatBytes, type Metrics, nextBelow, noMetrics, SeededRandom } from '@quorate/base';
+import { GrpcStatus } from '../grpc/status.ts';
 import { FrameFlag, FrameType, Http2Code } from '../http2/constants.ts';
 import {
   clientPreface,
@@ -122,7 +123,7 @@ describe('the server', () => {
     assert.deepEqual(reported, []);
     harness.clock.advance(1);
     calls[1]?.replyChunks([new Uint8Array(3), new Uint8Array(4)]);
-    calls[2]?.fail(5, 'no');
+    calls[2]?.fail(GrpcStatus.notFound, 'no');
     assert.deepEqual(reported, []);
     harness.server.flush();
     const stats = { path: '/t.T/Hold', tookMs: 101, requestBytes: 0 };
@@ -147,7 +148,7 @@ describe('the server', () => {
       concatBytes([unaryRequest(1, '/t.T/Hold'), unaryRequest(3, '/t.T/Hold'), unaryRequest(5, '/t.T/Hold')]),
     );
     calls[0]?.reply(noPayload, 0, 0);
-    calls[0]?.fail(5, 'too late');
+    calls[0]?.fail(GrpcStatus.notFound, 'too late');
     harness.feed(frame(FrameType.rstStream, 0, 3, word(8)));
     assert.equal(cancelled, 1);
     assert.equal(calls[1]?.cancelled, true);
@@ -481,7 +482,7 @@ test('metrics have labels for method, type and code', () => {
   };
   const harness = new ServerHarness({}, metrics);
   harness.server.registerUnary('/t.T/Echo', (call, bytes) => {
-    if (bytes.length === 0) call.fail(5, 'empty');
+    if (bytes.length === 0) call.fail(GrpcStatus.notFound, 'empty');
     else call.reply(bytes, 0, bytes.length);
   });
   harness.server.registerStream('/t.T/Watch', (call) => {

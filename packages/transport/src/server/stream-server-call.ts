@@ -47,6 +47,10 @@ export class StreamServerCall extends WritableServerCall implements StreamCall {
     this.endCallback = callback;
   }
 
+  hasRoom(): boolean {
+    return this.hasCapacity();
+  }
+
   sendHeaders(): void {
     if (this.finished || this.headersSent) return;
     this.headersSent = true;
@@ -58,7 +62,7 @@ export class StreamServerCall extends WritableServerCall implements StreamCall {
     this.beforeMessage(message.length);
     if (this.compressed !== null) this.compressed.write([copyBytes(message)]);
     else this.connection.sender.sendMessage(this, message, 0, message.length, false);
-    return this.hasRoom();
+    return this.hasCapacity();
   }
 
   writeShared(head: Uint8Array, body: Uint8Array): boolean {
@@ -66,7 +70,7 @@ export class StreamServerCall extends WritableServerCall implements StreamCall {
     this.beforeMessage(head.length + body.length);
     if (this.compressed !== null) this.compressed.write([copyBytes(head), body]);
     else this.connection.sender.sendSharedMessage(this, head, body);
-    return this.hasRoom();
+    return this.hasCapacity();
   }
 
   writeChunks(chunks: readonly Uint8Array[]): boolean {
@@ -76,7 +80,7 @@ export class StreamServerCall extends WritableServerCall implements StreamCall {
     this.beforeMessage(length);
     if (this.compressed !== null) this.compressed.write(chunks);
     else this.connection.sender.sendOwnedMessage(this, chunks);
-    return this.hasRoom();
+    return this.hasCapacity();
   }
 
   private beforeMessage(length: number): void {

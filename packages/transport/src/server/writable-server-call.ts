@@ -14,21 +14,22 @@ export abstract class WritableServerCall extends ServerCall {
     this.drainCallback = callback;
   }
 
-  hasRoom(): boolean {
-    if (this.finished || this.hasCapacity(this.queuedBytes, this.connection.options.streamHighWaterBytes)) return true;
+  hasCapacity(): boolean {
+    if (this.finished || this.isWithinLimit(this.queuedBytes, this.connection.options.streamHighWaterBytes))
+      return true;
     this.needsDrain = true;
     return false;
   }
 
   override onDrained(): void {
     if (!this.needsDrain || this.finished) return;
-    if (!this.hasCapacity(this.queuedBytes, this.connection.options.streamHighWaterBytes / 2)) return;
+    if (!this.isWithinLimit(this.queuedBytes, this.connection.options.streamHighWaterBytes / 2)) return;
     this.needsDrain = false;
     this.drainCallback?.();
   }
 
   /** If all streams together have queued too much, only a stream with an empty queue and an open window gets another message. */
-  private hasCapacity(queuedBytes: number, bytesMax: number): boolean {
+  private isWithinLimit(queuedBytes: number, bytesMax: number): boolean {
     return this.connection.isOverStreamLimit ? queuedBytes === 0 && this.sendWindow > 0 : queuedBytes <= bytesMax;
   }
 }

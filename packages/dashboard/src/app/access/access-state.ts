@@ -1,3 +1,4 @@
+import { GrpcStatus } from '@quorate/api';
 import { GatewayError, ifPermitted } from '../../gateway/errors.ts';
 import type { Gateway } from '../../gateway/gateway.ts';
 import { grantOf, type Role, type User } from './permissions.ts';
@@ -16,7 +17,11 @@ async function readEnabled(gateway: Gateway, signal: AbortSignal): Promise<boole
     return (await gateway.call('auth/status', {}, { signal })).enabled === true;
   } catch (error) {
     // etcd 3.4 does not have this call.
-    if (error instanceof GatewayError && (error.code === 5 || error.code === 12)) return undefined;
+    if (
+      error instanceof GatewayError &&
+      (error.code === GrpcStatus.NotFound || error.code === GrpcStatus.Unimplemented)
+    )
+      return undefined;
     throw error;
   }
 }

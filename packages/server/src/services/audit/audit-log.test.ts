@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { AnyIdWatchRequest, etcdserverpb, services } from '@quorate/api';
+import { AnyIdWatchRequest, etcdserverpb, GrpcStatus, services } from '@quorate/api';
 import { silentLogger, utf8ToBytes } from '@quorate/base';
 import { NodeClock } from '@quorate/base/node';
 import { createGrpcServer, type GrpcServer } from '@quorate/transport';
@@ -40,8 +40,8 @@ function setUp(isAuthEnabled = true): { server: GrpcServer; lines: Line[] } {
   });
   const server = createGrpcServer({ clock, logger: silentLogger }, { wrapper });
   server.registerUnary(putPath, (call) => call.reply(new Uint8Array(9), 0, 7));
-  server.registerUnary(txnPath, (call) => call.fail(7, 'etcdserver: permission denied'));
-  server.registerUnary(authenticatePath, (call) => call.fail(3, 'no'));
+  server.registerUnary(txnPath, (call) => call.fail(GrpcStatus.PermissionDenied, 'etcdserver: permission denied'));
+  server.registerUnary(authenticatePath, (call) => call.fail(GrpcStatus.InvalidArgument, 'no'));
   server.registerStream(watchPath, (call) => {
     call.onMessage(() => {
       call.write(new Uint8Array(3));

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { execFile } from 'node:child_process';
 import { test } from 'node:test';
 import { promisify } from 'node:util';
+import { GrpcStatus } from '@quorate/api';
 import { nextTurn, silentLogger } from '@quorate/base';
 import { NodeClock, NodeRandom } from '@quorate/base/node';
 import { ManualClock } from '@quorate/base/testing';
@@ -54,7 +55,7 @@ test('closing sends the recorded spans', async (t) => {
 });
 
 test('rejected spans are dropped with a warning', async (t) => {
-  const collector = await startCollector((call) => call.fail(3, 'not these'));
+  const collector = await startCollector((call) => call.fail(GrpcStatus.InvalidArgument, 'not these'));
   t.after(() => collector.close());
   const lines: string[] = [];
   const tracing = openTracing({ ...deps, logger: loggerInto(lines) }, config(collector.address));
@@ -99,7 +100,7 @@ async function loadedWith(flags: Record<string, string>): Promise<number> {
 
 test('closing drops a batch that waits for a retry', async (t) => {
   const clock = new ManualClock({ turns: 'automatic' });
-  const collector = await startCollector((call) => call.fail(14, 'later'));
+  const collector = await startCollector((call) => call.fail(GrpcStatus.Unavailable, 'later'));
   t.after(() => collector.close());
   const lines: string[] = [];
   let isRefused = (): void => {};

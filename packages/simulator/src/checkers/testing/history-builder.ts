@@ -1,4 +1,4 @@
-import { type ErrorSymbol, errors } from '@quorate/api';
+import { type ErrorSymbol, errors, GrpcStatus } from '@quorate/api';
 import type {
   AppliedEntry,
   History,
@@ -40,7 +40,10 @@ export class HistoryBuilder {
   /** Adds a call with another outcome than that of the model, by default an unknown one. It is in the log when `isApplied` is true. */
   lost(request: KeyValueRequest, isApplied: boolean, outcome?: Outcome): this {
     if (isApplied) this.perform(request);
-    return this.record(request, outcome ?? { kind: 'unknown', code: 14, text: errors.ErrGRPCTimeout.message });
+    return this.record(
+      request,
+      outcome ?? { kind: 'unknown', code: GrpcStatus.Unavailable, text: errors.ErrGRPCTimeout.message },
+    );
   }
 
   /** Returns the history with a changed last response. */

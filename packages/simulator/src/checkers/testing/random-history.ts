@@ -1,4 +1,4 @@
-import { errors, etcdserverpb, type mvccpb } from '@quorate/api';
+import { errors, etcdserverpb, GrpcStatus, type mvccpb } from '@quorate/api';
 import { nextBelow, SeededRandom } from '@quorate/base';
 import type { AppliedEntry, History, KeyValueRequest, Operation, Outcome, WatchRecord } from '../../history/history.ts';
 import { isReadOnly, KeyValueModel } from '../../model/key-value-model.ts';
@@ -154,7 +154,7 @@ class RandomHistory {
   }
 }
 
-const unknownOutcome: Outcome = { kind: 'unknown', code: 14, text: errors.ErrGRPCTimeout.message };
+const unknownOutcome: Outcome = { kind: 'unknown', code: GrpcStatus.Unavailable, text: errors.ErrGRPCTimeout.message };
 
 function outcomeOf(applied: ReturnType<KeyValueModel['readAt']>): Outcome {
   if (applied?.response !== undefined) return { kind: 'ok', response: applied.response };
