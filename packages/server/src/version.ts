@@ -1,4 +1,5 @@
-export { etcdVersion } from '@quorate/api';
+// The main module of the API would make `quorate --version` load all codecs.
+export { etcdVersion } from '@quorate/api/version';
 
 /** This release supports cluster versions up to this one. The patch level is always 0. */
 export const clusterVersion = '3.7.0';
