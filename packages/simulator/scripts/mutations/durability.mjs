@@ -170,14 +170,14 @@ export const durability = [
     seeds: 250,
     edits: [
       edit(
-        'backend/bbolt-backend.js',
-        'const startMs = this.clock.nowMs();\n        await this.commit();',
-        'const startMs = this.clock.nowMs();\n        this.isDefragmenting = true;\n        await this.commit();\n        this.isDefragmenting = false;',
+        'backend/defragmenter.js',
+        'const startMs = this.clock.nowMs();\n        await this.host.commit();',
+        'const startMs = this.clock.nowMs();\n        this.isDefragmenting = true;\n        await this.host.commit();\n        this.isDefragmenting = false;',
       ),
       edit(
         'backend/bbolt-backend.js',
         'batch.consistentIndex = this.consistentIndex;',
-        'batch.consistentIndex = this.isDefragmenting === true ? this.committedIndex : this.consistentIndex;',
+        'batch.consistentIndex = this.defragmenter.isDefragmenting === true ? this.committedIndex : this.consistentIndex;',
       ),
     ],
   },
@@ -187,13 +187,13 @@ export const durability = [
     seeds: 50,
     edits: [
       edit(
-        'backend/bbolt-backend.js',
-        'while (this.frozen !== undefined)\n                await this.frozenCommitted();',
+        'backend/defragmenter.js',
+        'while (this.host.isCommitting())\n                await this.host.whenCommitted();',
         '',
       ),
       edit(
-        'backend/bbolt-backend.js',
-        'const startMs = this.clock.nowMs();\n        await this.commit();',
+        'backend/defragmenter.js',
+        'const startMs = this.clock.nowMs();\n        await this.host.commit();',
         'const startMs = this.clock.nowMs();',
       ),
     ],
@@ -204,8 +204,8 @@ export const durability = [
     seeds: 100,
     edits: [
       edit(
-        'backend/bbolt-backend.js',
-        'while (this.defragmentation !== undefined) {\n            await this.defragmentation;\n            await this.commit();\n        }',
+        'backend/defragmenter.js',
+        'while (this.running !== undefined) {\n            await this.running;\n            await this.host.commit();\n        }',
         '',
       ),
     ],
@@ -214,6 +214,6 @@ export const durability = [
     name: 'writes continue during a defragmentation',
     why: 'Commits between the copy and the replacement go to the file that is deleted.',
     seeds: 50,
-    edits: [edit('backend/bbolt-backend.js', 'this.defragmentation = done.promise;', '')],
+    edits: [edit('backend/defragmenter.js', 'this.running = done.promise;', '')],
   },
 ];

@@ -27,9 +27,9 @@ import { BackendMetrics } from './backend-metrics.ts';
 import { Batch } from './batch.ts';
 import { BucketId, bucketNameBytes, type PlainBucketId } from './bucket-id.ts';
 import { CommittedReader } from './committed-reader.ts';
-import { openCompactCopy, removeCompactCopy } from './compact-copy.ts';
-import { databaseSizeFields } from './database-size-fields.ts';
+import { removeCompactCopy } from './compact-copy.ts';
 import { Deferred } from './deferred.ts';
+import { type DefragmentationHost, Defragmenter } from './defragmenter.ts';
 import { rangeMergedPairs, rangeMergedRevisions } from './merged-reader.ts';
 import { revisionCode } from './revision-run.ts';
 import { writeBatch } from './write-batch.ts';
@@ -79,12 +79,12 @@ export async function openBackend(deps: BackendDeps, path: string, options: Back
 }
 
 class BboltBackend implements Backend {
-  private readonly deps: BackendDeps;
   private readonly clock: Clock;
   private readonly logger: Logger;
   private readonly path: string;
   private readonly options: BackendOptions;
   private readonly metrics: BackendMetrics;
+  private readonly defragmenter: Defragmenter;
   private readonly batchIntervalMs: number;
   private readonly batchLimit: number;
   private readonly pendingBytesMax: number;
@@ -105,10 +105,6 @@ class BboltBackend implements Backend {
   private isRunning = false;
   /** It is true between {@link holdBatch} and {@link releaseBatch}: the current batch contains a part of an entry. */
   private isBatchHeld = false;
-  /** Resolves when the running defragmentation has ended. Nothing is committed until then. */
-  private defragmentation: Promise<void> | undefined;
-  /** It is true after {@link retire}: another database is about to get the name of the file. */
-  private isRetired = false;
   private belowWaiter: Deferred | undefined;
   private state: 'open' | 'failed' | 'closed' = 'open';
   private failure: unknown;
@@ -118,12 +114,16 @@ class BboltBackend implements Backend {
   consistentTerm: number;
 
   constructor(deps: BackendDeps, path: string, options: BackendOptions, database: Database) {
-    this.deps = deps;
     this.clock = deps.clock;
     this.logger = deps.logger ?? silentLogger;
     this.path = path;
     this.options = options;
     this.metrics = new BackendMetrics(deps.metrics ?? noMetrics);
+    this.defragmenter = new Defragmenter(
+      { database: deps, logger: this.logger, metrics: this.metrics, host: this.defragmentationHost() },
+      path,
+      options,
+    );
     this.batchIntervalMs = options.batchIntervalMs ?? batchIntervalMsDefault;
     this.batchLimit = options.batchLimit ?? batchLimitDefault;
     this.pendingBytesMax = options.pendingBytesMax ?? pendingBytesMaxDefault;
@@ -289,7 +289,7 @@ class BboltBackend implements Backend {
 
   /** Tells whether the current batch must be closed now, and may be. */
   private mustCloseBatch(): boolean {
-    return this.isCommitDue && !this.isBatchHeld && this.defragmentation === undefined && this.state === 'open';
+    return this.isCommitDue && !this.isBatchHeld && this.defragmenter.running === undefined && this.state === 'open';
   }
 
   /** Closes the current batch and commits it, and repeats this while another batch is due. */
@@ -337,9 +337,8 @@ class BboltBackend implements Backend {
     previous.close();
   }
 
-  async retire(): Promise<void> {
-    this.isRetired = true;
-    while (this.defragmentation !== undefined) await this.defragmentation;
+  retire(): Promise<void> {
+    return this.defragmenter.retire();
   }
 
   markReplaced(): Promise<void> {
@@ -351,7 +350,7 @@ class BboltBackend implements Backend {
   async isFileLost(): Promise<boolean> {
     const { database } = this;
     if (await database.isAt(this.path)) return false;
-    return database === this.database && this.defragmentation === undefined && !this.isRetired;
+    return database === this.database && this.defragmenter.running === undefined && !this.defragmenter.isRetired;
   }
 
   abandon(): void {
@@ -425,29 +424,28 @@ class BboltBackend implements Backend {
     };
   }
 
-  async defragment(): Promise<void> {
-    const done = new Deferred();
-    const startMs = this.clock.nowMs();
-    await this.commit();
-    // Another defragmentation may have started during the commit. Of two at once, each would lose the commits made to the other's file.
-    while (this.defragmentation !== undefined) {
-      await this.defragmentation;
-      await this.commit();
-    }
-    if (this.isRetired) throw new CodedError<BackendErrorCode>('backend/closed', `${this.path} is being replaced`);
-    this.defragmentation = done.promise;
-    this.metrics.defragmentInflight.set(1);
-    try {
-      while (this.frozen !== undefined) await this.frozenCommitted();
-      if (this.state !== 'open') throw this.stateError();
-      await this.replaceFile();
-      this.metrics.defragmentSeconds.observe((this.clock.nowMs() - startMs) / 1000);
-    } finally {
-      this.metrics.defragmentInflight.set(0);
-      this.defragmentation = undefined;
-      done.resolve();
-      this.startCommit();
-    }
+  defragment(): Promise<void> {
+    return this.defragmenter.run();
+  }
+
+  private defragmentationHost(): DefragmentationHost {
+    return {
+      database: () => this.database,
+      commit: () => this.commit(),
+      isCommitting: () => this.frozen !== undefined,
+      whenCommitted: () => this.frozenCommitted(),
+      resumeCommits: () => this.startCommit(),
+      checkWritable: () => void this.writable(),
+      markReplaced: () => this.markReplaced(),
+      switchTo: (database) => {
+        this.database = database;
+        this.reopenReader();
+      },
+      fail: (error) => {
+        this.fail(error);
+        return this.stateError();
+      },
+    };
   }
 
   /** Resolves as soon as the batch being written is durable. */
@@ -457,47 +455,17 @@ class BboltBackend implements Backend {
     return this.frozenDone.promise;
   }
 
-  private async replaceFile(): Promise<void> {
-    const old = this.database;
-    const startMs = this.clock.nowMs();
-    const before = { bytes: old.sizeBytes, inUseBytes: old.stats().inUseBytes };
-    this.logger.info('defragmenting', { path: this.path, ...databaseSizeFields(before) });
-    const compacted = await openCompactCopy(this.deps, old, this.path, this.options);
-    try {
-      await replaceFile(this.deps.disk, compacted.path, this.path);
-    } catch (error) {
-      // It is unknown which of the two files has the name after a crash.
-      this.fail(error);
-      await compacted.close();
-      throw this.stateError();
-    }
-    await this.markReplaced();
-    this.database = compacted;
-    this.reopenReader();
-    old
-      .closeAfterReads()
-      .catch((error) => this.logger.warn('failed to close the file before defragmentation', { error: String(error) }));
-    const after = { bytes: compacted.sizeBytes, inUseBytes: compacted.stats().inUseBytes };
-    this.logger.info('finished defragmenting directory', {
-      path: this.path,
-      'current-db-size-bytes-diff': after.bytes - before.bytes,
-      'current-db-size-in-use-bytes-diff': after.inUseBytes - before.inUseBytes,
-      ...databaseSizeFields(after),
-      took: `${(this.clock.nowMs() - startMs).toFixed(1)}ms`,
-    });
-  }
-
   async close(): Promise<void> {
     if (this.state === 'closed') return;
     // A part of an entry must not become durable. The batch before it may still be in the middle of its commit.
     if (this.isBatchHeld && this.state === 'open') {
-      while (this.defragmentation !== undefined) await this.defragmentation;
+      while (this.defragmenter.running !== undefined) await this.defragmenter.running;
       await this.frozenCommitted();
       this.abandon();
     }
     try {
       if (this.state === 'failed') return;
-      while (this.defragmentation !== undefined) await this.defragmentation;
+      while (this.defragmenter.running !== undefined) await this.defragmenter.running;
       while (this.frozen !== undefined || !this.isClean()) await this.commit();
     } finally {
       this.state = 'closed';
