@@ -1,5 +1,6 @@
 // Checks the sources against layers.json. It reports imports that the table does not allow, imports of internal files of other packages,
 // and clocks, random numbers, timers, `process` or `node:` imports outside the edge folders. Pure code must not import edge files either.
+// It also reports files that import each other in a circle.
 import assert from 'node:assert/strict';
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { dirname, join, posix, relative, sep } from 'node:path';
@@ -126,6 +127,48 @@ test('every import follows layers.json, and core code is pure', () => {
     }
   }
   assert.deepEqual(found, []);
+});
+
+/**
+ * Returns circles of imports, including imports of types and dynamic imports. Each group of files that depend on each other has at least one.
+ * @param {Map<string, string>} texts the sources by their paths
+ */
+function importCircles(texts) {
+  const circles = new Set();
+  const finished = new Set();
+  const visit = (path, importers) => {
+    if (finished.has(path)) return;
+    const chain = [...importers, path];
+    if (importers.includes(path)) {
+      circles.add(chain.slice(importers.indexOf(path)).join(' -> '));
+      return;
+    }
+    for (const match of (texts.get(path) ?? '').matchAll(importPattern)) {
+      const specifier = match[1] ?? match[2] ?? match[3];
+      if (specifier.startsWith('.')) visit(posix.join(posix.dirname(path), specifier), chain);
+    }
+    finished.add(path);
+  };
+  for (const path of texts.keys()) visit(path, []);
+  return [...circles];
+}
+
+test('no files import each other in a circle', () => {
+  const folders = [...Object.keys(layers).map(folderOf), 'bench', 'conformance', 'fuzz'];
+  const paths = folders.flatMap((folder) => [...sources(join(root, folder, 'src'))]);
+  const texts = new Map(paths.map((path) => [relative(root, path).replaceAll(sep, '/'), readFileSync(path, 'utf8')]));
+  assert.deepEqual(importCircles(texts), []);
+});
+
+test('the check reports a circle through types, exports and dynamic imports', () => {
+  const texts = new Map([
+    ['main.ts', "import './a.ts';\nimport './c.ts';"],
+    ['a.ts', "import type { B } from './inner/b.ts';"],
+    ['inner/b.ts', "export * from '../c.ts';"],
+  ]);
+  assert.deepEqual(importCircles(texts), []);
+  texts.set('c.ts', "await import('./a.ts');");
+  assert.deepEqual(importCircles(texts), ['a.ts -> inner/b.ts -> c.ts -> a.ts']);
 });
 
 test('a package declares only workspace dependencies that its layer allows', () => {

@@ -4,7 +4,7 @@ import type { ClusterMember } from '../support/cluster-member.ts';
 import { verdict } from './checks.ts';
 import { CALL_TIMEOUT_MS, call, callOrThrow } from './mixed-auth-calls.ts';
 import { writeRandomly } from './mixed-auth-random.ts';
-import type { MixedPart } from './mixed-suite.ts';
+import type { MixedPart } from './mixed-part.ts';
 
 /** Checks that users, roles and permissions apply on members of both kinds, also after a leader change. */
 

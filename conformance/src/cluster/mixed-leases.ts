@@ -4,7 +4,7 @@ import type { ClusterMember } from '../support/cluster-member.ts';
 import { errorText, sleep, waitUntil } from '../support/text.ts';
 import { verdict } from './checks.ts';
 import type { LiveCluster } from './live-cluster.ts';
-import type { MixedPart } from './mixed-suite.ts';
+import type { MixedPart } from './mixed-part.ts';
 
 /** Checks leases with leaders of both kinds: time to live, renewals through every member, and expiry after a leader change. */
 

@@ -1,6 +1,6 @@
 import type { ServerKind } from '../support/programs.ts';
 import type { LiveCluster } from './live-cluster.ts';
-import type { MixedPart, MixedRun } from './mixed-suite.ts';
+import type { MixedPart, MixedRun } from './mixed-part.ts';
 
 /** Checks which servers can be in one cluster: mixed from the start, and joining later. */
 

@@ -3,7 +3,7 @@ import type { ServerKind } from '../support/programs.ts';
 import { errorText, waitUntil } from '../support/text.ts';
 import { verdict } from './checks.ts';
 import type { LiveCluster } from './live-cluster.ts';
-import type { MixedPart, MixedRun } from './mixed-suite.ts';
+import type { MixedPart, MixedRun } from './mixed-part.ts';
 
 /** Replaces all members of a cluster with another kind of server, one by one, and back, while clients write and watch. */
 

@@ -4,7 +4,7 @@ import type { ServerKind } from '../support/programs.ts';
 import { waitUntil } from '../support/text.ts';
 import { verdict } from './checks.ts';
 import type { LiveCluster } from './live-cluster.ts';
-import type { MixedPart } from './mixed-suite.ts';
+import type { MixedPart } from './mixed-part.ts';
 
 /** Checks members that lag so far behind that they need a snapshot from a leader of the other kind. */
 

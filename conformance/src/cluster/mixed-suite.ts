@@ -6,29 +6,9 @@ import { LiveCluster } from './live-cluster.ts';
 import { authParts } from './mixed-auth.ts';
 import { leaseParts } from './mixed-leases.ts';
 import { memberParts } from './mixed-members.ts';
+import type { MixedPart } from './mixed-part.ts';
 import { rollingParts } from './mixed-rolling.ts';
 import { snapshotParts } from './mixed-snapshots.ts';
-
-/** The context of one part. */
-export interface MixedRun {
-  /** The kind of etcd in this run. */
-  readonly etcdKind: ServerKind;
-  readonly kindUnderTest: ServerKind;
-  readonly seed: number;
-  /** Starts a cluster under load, runs `body` and stops the cluster. */
-  with(
-    kinds: readonly ServerKind[],
-    body: (live: LiveCluster) => Promise<void>,
-    extraArgs?: (kind: ServerKind) => readonly string[],
-  ): Promise<void>;
-}
-
-export interface MixedPart {
-  readonly name: string;
-  /** Tells whether the quick form includes this part. */
-  readonly quick: boolean;
-  readonly run: (run: MixedRun) => Promise<void>;
-}
 
 const parts: readonly MixedPart[] = [...memberParts, ...leaseParts, ...snapshotParts, ...authParts, ...rollingParts];
 

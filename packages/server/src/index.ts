@@ -70,7 +70,8 @@ export {
   usageText,
 } from './config/index.ts';
 export { makeProfilePages, type ProfilePages } from './start/profile-pages.ts';
+export type { QuorateOptions, QuorateWorkerOptions } from './start/quorate-options.ts';
 export { srvResolver } from './start/srv-resolver.ts';
 export { type RunningMember, type StartOptions, type StopOptions, startMember } from './start/start-member.ts';
-export { type QuorateOptions, type QuorateWorkerOptions, startQuorate } from './start/start-quorate.ts';
+export { startQuorate } from './start/start-quorate.ts';
 export type { EmbeddedMember } from './start/with-clients.ts';

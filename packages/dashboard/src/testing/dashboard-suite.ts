@@ -5,7 +5,8 @@ import { createRequire } from 'node:module';
 import { after, before, describe, test } from 'node:test';
 import type { Browser, BrowserContextOptions, Page } from 'playwright-core';
 import { findChromium, launchChromium } from './browser.ts';
-import { type Cluster, etcd } from './cluster.ts';
+import { etcd } from './cluster.ts';
+import type { Cluster } from './cluster-types.ts';
 import { Front } from './front.ts';
 import { type DashboardCommand, startDashboardCommand } from './processes.ts';
 

@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { freePorts } from '@quorate/testing/network';
-import type { Cluster, Member } from './cluster.ts';
+import type { Cluster, Member } from './cluster-types.ts';
 
 /** The command of this project. */
 export const quorate: string = fileURLToPath(new URL('../../../cli/bin/quorate', import.meta.url));

@@ -12,18 +12,6 @@ export interface JsonGatewayOptions {
   readonly messageBytesMax: number;
 }
 
-/** The gateway makes this gRPC call for a request. */
-export interface GatewayCall {
-  readonly method: AnyMethod;
-  readonly client: LocalClient;
-  readonly slices: SliceScheduler;
-  readonly metadata: readonly (readonly [string, string])[];
-  /** It is Infinity if there is no deadline. */
-  readonly timeoutMs: number;
-  /** The JSON text of one request message may have this size. */
-  readonly jsonBytesMax: number;
-}
-
 /** JSON text may write each character of a message as `\u0041`. */
 const jsonPerMessageByte = 6;
 /** Leaves space for names, numbers and braces around small values. */

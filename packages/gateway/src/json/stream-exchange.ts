@@ -1,7 +1,7 @@
 import { httpStatusOf, JsonError } from '@quorate/api';
 import { GrpcStatus, GrpcStatusError, type LocalStream } from '@quorate/transport';
 import type { HttpRequest, HttpResponse, RequestBody } from '../http-types.ts';
-import type { GatewayCall } from './json-gateway.ts';
+import type { GatewayCall } from './gateway-call.ts';
 import { requestFromJson } from './json-requests.ts';
 import { errorHeaders, errorLine, largeResultLine, messageHeaders, resultLine } from './json-responses.ts';
 import { unslicedBytesMax } from './sliced-json.ts';

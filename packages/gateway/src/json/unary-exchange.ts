@@ -2,7 +2,7 @@ import { JsonError, toJson } from '@quorate/api';
 import { concatBytes } from '@quorate/base';
 import { type CallBudget, Cancellation, GrpcStatus, GrpcStatusError, whenAvailable } from '@quorate/transport';
 import type { HttpRequest, HttpResponse, RequestBody } from '../http-types.ts';
-import type { GatewayCall } from './json-gateway.ts';
+import type { GatewayCall } from './gateway-call.ts';
 import { requestFromJson } from './json-requests.ts';
 import { messageHeaders, sendStatus } from './json-responses.ts';
 import { jsonPieces, unslicedBytesMax } from './sliced-json.ts';

@@ -1,5 +1,6 @@
 export { printable } from '../printable.ts';
-export { createLogger, type LoggerOptions, type LogRotation, type ProgramLogger } from './logging/json-logger.ts';
+export { createLogger, type LoggerOptions, type ProgramLogger } from './logging/json-logger.ts';
+export type { LogRotation } from './logging/log-output.ts';
 export { withSourcePositions } from './logging/source-positions.ts';
 export type { Resolver } from './tls/client-certificate.ts';
 export { guardServer } from './tls/guard-server.ts';

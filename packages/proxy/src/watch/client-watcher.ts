@@ -2,7 +2,17 @@ import { AnyIdWatchResponse, etcdserverpb, type WatchId } from '@quorate/api';
 import { emptyBytes } from '@quorate/base';
 import type { StreamStatus } from '@quorate/transport';
 import { type Receiver, revisionOf, type SharedWatch, type WatchParameters } from './shared-watch.ts';
-import type { WatchSession } from './watch-session.ts';
+
+/** Describes the part of a session that its watchers use. */
+export interface WatcherSession {
+  readonly isBlocked: boolean;
+  send(watchIdField: Uint8Array, body: Uint8Array): void;
+  fail(code: number, message: string): void;
+  findShared(parameters: WatchParameters): SharedWatch | undefined;
+  openPrivate(parameters: WatchParameters, startRevision: number): SharedWatch;
+  pauseAll(): void;
+  remove(watcher: ClientWatcher): void;
+}
 
 const { WatchResponse } = etcdserverpb;
 
@@ -21,11 +31,11 @@ export class ClientWatcher implements Receiver {
   fromRevision: number;
   /** The last response had this header. */
   header: etcdserverpb.ResponseHeader | undefined;
-  private readonly session: WatchSession;
+  private readonly session: WatcherSession;
   private readonly parameters: WatchParameters;
   private readonly watchIdField: Uint8Array;
 
-  constructor(session: WatchSession, id: WatchId, watch: SharedWatch, start: WatcherStart) {
+  constructor(session: WatcherSession, id: WatchId, watch: SharedWatch, start: WatcherStart) {
     this.session = session;
     this.id = id;
     this.watch = watch;

@@ -5,11 +5,11 @@ import { StateType } from '../state.ts';
 import { handleVoteResponse } from './election.ts';
 import { handleAppend, handleHeartbeat } from './follower.ts';
 import { propose } from './propose.ts';
-import type { Raft } from './raft.ts';
+import type { RaftState } from './raft-state.ts';
 import { handleSnapshot } from './snapshot.ts';
 
 /** Handles a message of the current term as a candidate or pre-candidate. */
-export function stepCandidate(raft: Raft, message: Message): RaftError | undefined {
+export function stepCandidate(raft: RaftState, message: Message): RaftError | undefined {
   const isPreCandidate = raft.role.state === StateType.PreCandidate;
   switch (message.type) {
     case MessageType.MsgProp:

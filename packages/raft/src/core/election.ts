@@ -5,7 +5,7 @@ import { draftMessage, type Message, MessageType, messageTypeName, voteResponseT
 import { sortedIds } from '../quorum/joint.ts';
 import { VoteResult } from '../quorum/vote-result.ts';
 import { NONE, StateType } from '../state.ts';
-import type { Raft } from './raft.ts';
+import type { RaftState } from './raft-state.ts';
 import { broadcastAppend } from './replication.ts';
 
 /** `transfer` is an election on request of the leader. It ignores the lease of the followers. */
@@ -21,7 +21,7 @@ export function isCampaignTransfer(context: Uint8Array): boolean {
 }
 
 /** Starts an election if this node may. */
-export function hup(raft: Raft, campaignType: CampaignType): void {
+export function hup(raft: RaftState, campaignType: CampaignType): void {
   const { logger } = raft;
   if (raft.role.state === StateType.Leader) {
     logger.debug?.(`${hex(raft.id)} ignoring MsgHup because already leader`);
@@ -42,7 +42,7 @@ export function hup(raft: Raft, campaignType: CampaignType): void {
   campaign(raft, campaignType);
 }
 
-function hasUnappliedConfChange(raft: Raft): boolean {
+function hasUnappliedConfChange(raft: RaftState): boolean {
   const { log, settings } = raft;
   if (log.applied >= log.committed) return false;
   const isChange = (entry: Entry) => entry.type !== EntryType.Normal;
@@ -51,7 +51,7 @@ function hasUnappliedConfChange(raft: Raft): boolean {
   );
 }
 
-function campaign(raft: Raft, campaignType: CampaignType): void {
+function campaign(raft: RaftState, campaignType: CampaignType): void {
   if (!raft.isPromotable()) {
     // The callers have checked this already. Only a change that was applied since the pre-election can make a difference.
     raft.logger.warn?.(`${hex(raft.id)} is unpromotable; campaign() should have been called`);
@@ -84,7 +84,7 @@ function campaign(raft: Raft, campaignType: CampaignType): void {
 }
 
 /** Handles MsgVote and MsgPreVote whose term is not lower than the current one. */
-export function handleVoteRequest(raft: Raft, message: Message): void {
+export function handleVoteRequest(raft: RaftState, message: Message): void {
   const isPreVote = message.type === MessageType.MsgPreVote;
   const canVote =
     // The node repeats the same vote,
@@ -108,7 +108,7 @@ export function handleVoteRequest(raft: Raft, message: Message): void {
 }
 
 /** Logs `cast MsgVote for`, `rejected MsgVote from` or `ignored MsgVote from` with the last entries of both logs. */
-export function logVote(raft: Raft, message: Message, what: 'cast' | 'rejected' | 'ignored', suffix = ''): void {
+export function logVote(raft: RaftState, message: Message, what: 'cast' | 'rejected' | 'ignored', suffix = ''): void {
   const { info } = raft.logger;
   if (info === undefined) return;
   const last = raft.log.lastEntryId();
@@ -120,7 +120,7 @@ export function logVote(raft: Raft, message: Message, what: 'cast' | 'rejected' 
 }
 
 /** Counts a vote for this candidate or pre-candidate. */
-export function handleVoteResponse(raft: Raft, message: Message): void {
+export function handleVoteResponse(raft: RaftState, message: Message): void {
   const name = messageTypeName(message.type);
   raft.logger.info?.(
     `${hex(raft.id)} received ${name}${message.reject ? ' rejection' : ''} from ${hex(message.from)} at term ${raft.term}`,

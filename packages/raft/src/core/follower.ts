@@ -6,11 +6,11 @@ import { NONE } from '../state.ts';
 import { ReadOnlyOption } from './config.ts';
 import { hup } from './election.ts';
 import { propose } from './propose.ts';
-import type { Raft } from './raft.ts';
+import type { RaftState } from './raft-state.ts';
 import { handleSnapshot } from './snapshot.ts';
 
 /** Handles a message of the current term as a follower. */
-export function stepFollower(raft: Raft, message: Message): RaftError | undefined {
+export function stepFollower(raft: RaftState, message: Message): RaftError | undefined {
   switch (message.type) {
     case MessageType.MsgProp:
       return propose(raft, message.entries, message.from);
@@ -51,12 +51,12 @@ export function stepFollower(raft: Raft, message: Message): RaftError | undefine
   }
 }
 
-function recordLeader(raft: Raft, leader: bigint): void {
+function recordLeader(raft: RaftState, leader: bigint): void {
   raft.electionElapsed = 0;
   raft.lead = leader;
 }
 
-function forward(raft: Raft, message: Message, what: string): void {
+function forward(raft: RaftState, message: Message, what: string): void {
   if (raft.lead === NONE) {
     raft.logger.info?.(`${hex(raft.id)} no leader at term ${raft.term}; dropping ${what}`);
     return;
@@ -68,7 +68,7 @@ function forward(raft: Raft, message: Message, what: string): void {
   raft.send(forwarded);
 }
 
-function forgetLeader(raft: Raft): void {
+function forgetLeader(raft: RaftState): void {
   if (raft.settings.readOnlyOption === ReadOnlyOption.LeaseBased) {
     // After forgetting the leader, the node could vote during the lease on which reads depend.
     raft.logger.error?.('ignoring MsgForgetLeader due to ReadOnlyLeaseBased');
@@ -79,7 +79,7 @@ function forgetLeader(raft: Raft): void {
   raft.lead = NONE;
 }
 
-function handleReadIndexResponse(raft: Raft, message: Message): void {
+function handleReadIndexResponse(raft: RaftState, message: Message): void {
   if (message.entries.length !== 1) {
     raft.logger.error?.(
       `${hex(raft.id)} invalid format of MsgReadIndexResp from ${hex(message.from)}, entries count: ${message.entries.length}`,
@@ -90,7 +90,7 @@ function handleReadIndexResponse(raft: Raft, message: Message): void {
 }
 
 /** Appends entries from the leader (section 5.3). */
-export function handleAppend(raft: Raft, message: Message): void {
+export function handleAppend(raft: RaftState, message: Message): void {
   const { log } = raft;
   const response = draftMessage(MessageType.MsgAppResp, message.from);
   if (message.index < log.committed) {
@@ -119,7 +119,7 @@ export function handleAppend(raft: Raft, message: Message): void {
   raft.send(response);
 }
 
-export function handleHeartbeat(raft: Raft, message: Message): void {
+export function handleHeartbeat(raft: RaftState, message: Message): void {
   raft.log.commitTo(message.commit);
   const response = draftMessage(MessageType.MsgHeartbeatResp, message.from);
   response.context = message.context;

@@ -2,13 +2,13 @@ import { unreachable } from '../assert.ts';
 import { hex } from '../hex.ts';
 import type { Message } from '../message.ts';
 import { type Progress, ProgressState } from '../tracker/progress.ts';
-import type { Raft } from './raft.ts';
+import type { RaftState } from './raft-state.ts';
 import { confirmReads, releasePostponedReads } from './read-index.ts';
 import { broadcastAppend, maybeSendAppend, sendAppend, sendTimeoutNow } from './replication.ts';
 import type { LeaderRole } from './role.ts';
 
 /** Handles the response of a node that has accepted or rejected entries (section 5.3). */
-export function handleAppendResponse(raft: Raft, leader: LeaderRole, from: Progress, message: Message): void {
+export function handleAppendResponse(raft: RaftState, leader: LeaderRole, from: Progress, message: Message): void {
   from.recentActive = true;
   if (message.reject) {
     handleRejection(raft, from, message);
@@ -40,7 +40,7 @@ export function handleAppendResponse(raft: Raft, leader: LeaderRole, from: Progr
  * rejected index. The leader then also skips all its entries with a higher term than the hint. So it needs one round for each term in which
  * the logs differ, and not one for each entry.
  */
-function handleRejection(raft: Raft, from: Progress, message: Message): void {
+function handleRejection(raft: RaftState, from: Progress, message: Message): void {
   raft.logger.debug?.(
     `${hex(raft.id)} received MsgAppResp(rejected, hint: (index ${message.rejectHint}, term ${message.logTerm})) ` +
       `from ${hex(from.id)} for index ${message.index}`,
@@ -53,7 +53,7 @@ function handleRejection(raft: Raft, from: Progress, message: Message): void {
   sendAppend(raft, from);
 }
 
-function advanceState(raft: Raft, from: Progress, index: number): void {
+function advanceState(raft: RaftState, from: Progress, index: number): void {
   switch (from.state) {
     case ProgressState.Probe:
       from.becomeReplicate();
@@ -76,7 +76,7 @@ function advanceState(raft: Raft, from: Progress, index: number): void {
   }
 }
 
-export function handleHeartbeatResponse(raft: Raft, leader: LeaderRole, from: Progress, message: Message): void {
+export function handleHeartbeatResponse(raft: RaftState, leader: LeaderRole, from: Progress, message: Message): void {
   from.recentActive = true;
   from.appendsPaused = false;
   // When the window is full, this message is empty. The response shows whether the messages in the window were lost.
@@ -85,7 +85,7 @@ export function handleHeartbeatResponse(raft: Raft, leader: LeaderRole, from: Pr
 }
 
 /** Handles the application's report about sending a snapshot. */
-export function handleSnapshotStatus(raft: Raft, to: Progress, failed: boolean): void {
+export function handleSnapshotStatus(raft: RaftState, to: Progress, failed: boolean): void {
   if (to.state !== ProgressState.Snapshot) return;
   // Without a pending snapshot, probing starts after the last match again.
   if (failed) to.pendingSnapshot = 0;
@@ -99,7 +99,7 @@ export function handleSnapshotStatus(raft: Raft, to: Progress, failed: boolean):
 }
 
 /** Handles the report that the application could not send to a node: the messages in flight are most likely lost. */
-export function handleUnreachable(raft: Raft, to: Progress): void {
+export function handleUnreachable(raft: RaftState, to: Progress): void {
   if (to.state === ProgressState.Replicate) to.becomeProbe();
   raft.logger.debug?.(`${hex(raft.id)} failed to send message to ${hex(to.id)} because it is unreachable [${to}]`);
 }

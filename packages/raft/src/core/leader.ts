@@ -10,14 +10,14 @@ import {
   handleUnreachable,
 } from './leader-acks.ts';
 import { propose } from './propose.ts';
-import type { Raft } from './raft.ts';
+import type { RaftState } from './raft-state.ts';
 import { handleReadIndex } from './read-index.ts';
 import { broadcastHeartbeat } from './replication.ts';
 import type { LeaderRole } from './role.ts';
 import { handleTransfer } from './transfer.ts';
 
 /** Handles a message of the current term as a leader. */
-export function stepLeader(raft: Raft, leader: LeaderRole, message: Message): RaftError | undefined {
+export function stepLeader(raft: RaftState, leader: LeaderRole, message: Message): RaftError | undefined {
   switch (message.type) {
     case MessageType.MsgProp:
       return propose(raft, message.entries, message.from);
@@ -44,7 +44,7 @@ export function stepLeader(raft: Raft, leader: LeaderRole, message: Message): Ra
   }
 }
 
-function stepFromNode(raft: Raft, leader: LeaderRole, from: Progress, message: Message): void {
+function stepFromNode(raft: RaftState, leader: LeaderRole, from: Progress, message: Message): void {
   switch (message.type) {
     case MessageType.MsgAppResp:
       handleAppendResponse(raft, leader, from, message);

@@ -5,11 +5,11 @@ import { fatal } from '../fatal.ts';
 import { hex } from '../hex.ts';
 import { type ConfState, NONE, StateType } from '../state.ts';
 import { describeConfiguration, isVoter, toConfState } from '../tracker/configuration.ts';
-import type { Raft } from './raft.ts';
+import type { RaftState } from './raft-state.ts';
 import { broadcastAppend, maybeSendAppend } from './replication.ts';
 
 /** Applies a committed change. It was checked before it was proposed, so a change that does not fit stops the node. */
-export function applyConfChange(raft: Raft, change: ConfChangeV2): ConfState {
+export function applyConfChange(raft: RaftState, change: ConfChangeV2): ConfState {
   const { superseded } = raft;
   if (superseded !== undefined) {
     // The application is still applying entries from before a snapshot. The configuration of the snapshot is in force already.
@@ -20,7 +20,7 @@ export function applyConfChange(raft: Raft, change: ConfChangeV2): ConfState {
   return switchToMembership(raft, changeMembership(raft, raft.tracker, change));
 }
 
-function changeMembership(raft: Raft, base: Membership, change: ConfChangeV2): Membership {
+function changeMembership(raft: RaftState, base: Membership, change: ConfChangeV2): Membership {
   const changer = new Changer(base, raft.log.lastIndex(), () => raft.tracker.newInflights());
   try {
     if (isLeaveJoint(change)) return changer.leaveJoint();
@@ -33,7 +33,7 @@ function changeMembership(raft: Raft, base: Membership, change: ConfChangeV2): M
 }
 
 /** Puts a membership in force, with the consequences for a leader. */
-export function switchToMembership(raft: Raft, membership: Membership): ConfState {
+export function switchToMembership(raft: RaftState, membership: Membership): ConfState {
   const { tracker, role } = raft;
   const { config, progress } = membership;
   raft.trace('ApplyConfChange', { newVoters: toConfState(config).voters });

@@ -15,12 +15,12 @@ import { hex } from '../hex.ts';
 import { completeEntries, draftMessage, MessageType } from '../message.ts';
 import { NONE, StateType } from '../state.ts';
 import { describeConfiguration, isJoint } from '../tracker/configuration.ts';
-import type { Raft } from './raft.ts';
+import type { RaftState } from './raft-state.ts';
 import { broadcastAppend } from './replication.ts';
 import type { LeaderRole } from './role.ts';
 
 /** Proposes entries: a leader appends them, and a follower forwards them. Either all or none of them are accepted. */
-export function propose(raft: Raft, entries: readonly EntryInit[], from: bigint): RaftError | undefined {
+export function propose(raft: RaftState, entries: readonly EntryInit[], from: bigint): RaftError | undefined {
   const { role } = raft;
   switch (role.state) {
     case StateType.Leader:
@@ -35,12 +35,12 @@ export function propose(raft: Raft, entries: readonly EntryInit[], from: bigint)
   }
 }
 
-function dropWithoutLeader(raft: Raft): RaftError {
+function dropWithoutLeader(raft: RaftState): RaftError {
   raft.logger.info?.(`${hex(raft.id)} no leader at term ${raft.term}; dropping proposal`);
   return proposalDropped;
 }
 
-function forwardProposal(raft: Raft, entries: readonly EntryInit[], from: bigint): RaftError | undefined {
+function forwardProposal(raft: RaftState, entries: readonly EntryInit[], from: bigint): RaftError | undefined {
   if (raft.lead === NONE) return dropWithoutLeader(raft);
   if (raft.settings.disableProposalForwarding) {
     raft.logger.info?.(
@@ -55,7 +55,7 @@ function forwardProposal(raft: Raft, entries: readonly EntryInit[], from: bigint
   return undefined;
 }
 
-function proposeAsLeader(raft: Raft, leader: LeaderRole, entries: readonly EntryInit[]): RaftError | undefined {
+function proposeAsLeader(raft: RaftState, leader: LeaderRole, entries: readonly EntryInit[]): RaftError | undefined {
   if (entries.length === 0) fatal(raft.logger, `${hex(raft.id)} stepped empty MsgProp`);
   const rejected = rejectProposals(raft, leader);
   if (rejected !== undefined) return rejected;
@@ -70,7 +70,7 @@ function proposeAsLeader(raft: Raft, leader: LeaderRole, entries: readonly Entry
   return undefined;
 }
 
-function rejectProposals(raft: Raft, leader: LeaderRole): RaftError | undefined {
+function rejectProposals(raft: RaftState, leader: LeaderRole): RaftError | undefined {
   // The leader was removed from the configuration. Entries that it appends now might never be committed.
   if (raft.tracker.find(raft.id) === undefined) return proposalDropped;
   if (leader.transferee === NONE) return undefined;
@@ -81,7 +81,7 @@ function rejectProposals(raft: Raft, leader: LeaderRole): RaftError | undefined 
 }
 
 /** Does the same as {@link propose} with normal entries, but a leader creates only the final entries. Most proposals use this path. */
-export function proposePayloads(raft: Raft, payloads: readonly Uint8Array[]): RaftError | undefined {
+export function proposePayloads(raft: RaftState, payloads: readonly Uint8Array[]): RaftError | undefined {
   const { role } = raft;
   if (role.state !== StateType.Leader) {
     return propose(
@@ -108,7 +108,7 @@ export function proposePayloads(raft: Raft, payloads: readonly Uint8Array[]): Ra
 
 /** Replaces configuration changes that are not allowed now with empty normal entries. Other entries stay unchanged. */
 function checkConfChanges(
-  raft: Raft,
+  raft: RaftState,
   leader: LeaderRole,
   entries: readonly EntryInit[],
 ): readonly EntryInit[] | RaftError {
@@ -140,7 +140,7 @@ function checkConfChanges(
   return checked ?? entries;
 }
 
-function traceConfChange(raft: Raft, change: AnyConfChange): void {
+function traceConfChange(raft: RaftState, change: AnyConfChange): void {
   const changes = toConfChangeV2(change).changes.filter(({ type }) => type !== ConfChangeType.UpdateNode);
   if (changes.length > 0) raft.trace('ChangeConf', { changes });
 }
@@ -149,7 +149,7 @@ function traceConfChange(raft: Raft, change: AnyConfChange): void {
  * Returns why a change is not allowed now. Only one change may be pending, and a joint configuration must be left before the next one is
  * entered.
  */
-function reasonToReject(raft: Raft, leader: LeaderRole, change: ConfChangeV2): string | undefined {
+function reasonToReject(raft: RaftState, leader: LeaderRole, change: ConfChangeV2): string | undefined {
   const { applied } = raft.log;
   const wantsLeaveJoint = change.changes.length === 0;
   if (leader.pendingConfIndex > applied) {
@@ -165,7 +165,7 @@ function reasonToReject(raft: Raft, leader: LeaderRole, change: ConfChangeV2): s
 
 /** Adds term and index to the entries and appends them to the log, unless too many bytes are uncommitted. */
 export function appendOwnEntries(
-  raft: Raft,
+  raft: RaftState,
   leader: LeaderRole,
   proposed: readonly EntryInit[],
 ): RaftError | undefined {
@@ -186,7 +186,7 @@ export function appendOwnEntries(
  * Counts proposed bytes and drops proposals above the limit. A proposal that is larger than the limit is accepted when nothing else is
  * pending. Entries without payload are always accepted: a new leader needs its first entry, and a joint configuration must be left.
  */
-function countUncommitted(raft: Raft, leader: LeaderRole, size: number): RaftError | undefined {
+function countUncommitted(raft: RaftState, leader: LeaderRole, size: number): RaftError | undefined {
   const { uncommittedBytes } = leader;
   if (uncommittedBytes > 0 && size > 0 && uncommittedBytes + size > raft.settings.maxUncommittedEntriesSize) {
     raft.logger.warn?.(
@@ -199,7 +199,7 @@ function countUncommitted(raft: Raft, leader: LeaderRole, size: number): RaftErr
 }
 
 /** Appends entries. The leader acknowledges them like any other node, as soon as they are durable. */
-function appendAndAcknowledge(raft: Raft, entries: readonly Entry[]): void {
+function appendAndAcknowledge(raft: RaftState, entries: readonly Entry[]): void {
   const lastIndex = raft.log.append(entries);
   if (raft.settings.tracer !== undefined) {
     for (const { type } of entries) if (type === EntryType.Normal) raft.trace('Replicate');

@@ -27,6 +27,7 @@ import { type RaftConfig, resolveConfig, type Settings } from './config.ts';
 import { hup } from './election.ts';
 import { switchToMembership } from './membership.ts';
 import { appendOwnEntries, propose } from './propose.ts';
+import type { RaftState } from './raft-state.ts';
 import { ReadOnlyQueue } from './read-only-queue.ts';
 import { broadcastHeartbeat } from './replication.ts';
 import { candidate, follower, type LeaderRole, preCandidate, type Role } from './role.ts';
@@ -36,7 +37,7 @@ import { step } from './step.ts';
  * The state of one node and its role changes. The functions in the other files of this folder handle the messages. Applications use
  * `RawNode`.
  */
-export class Raft {
+export class Raft implements RaftState {
   readonly id: bigint;
   readonly settings: Settings;
   readonly logger: RaftLogger;

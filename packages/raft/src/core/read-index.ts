@@ -3,13 +3,13 @@ import { hex } from '../hex.ts';
 import { draftMessage, type Message, MessageType } from '../message.ts';
 import { NONE } from '../state.ts';
 import { ReadOnlyOption } from './config.ts';
-import type { Raft } from './raft.ts';
+import type { RaftState } from './raft-state.ts';
 import { PENDING_READS_MAX } from './read-only-queue.ts';
 import { broadcastHeartbeatWith } from './replication.ts';
 import type { LeaderRole } from './role.ts';
 
 /** Handles a request for the index that a read must wait for (section 6.4 of the thesis). */
-export function handleReadIndex(raft: Raft, leader: LeaderRole, request: Message): void {
+export function handleReadIndex(raft: RaftState, leader: LeaderRole, request: Message): void {
   if (!hasCommittedInTerm(raft)) {
     // Earlier leaders may have committed entries that this leader does not know to be committed yet.
     if (leader.postponedReads.length < PENDING_READS_MAX) leader.postponedReads.push(request);
@@ -18,11 +18,11 @@ export function handleReadIndex(raft: Raft, leader: LeaderRole, request: Message
   startRead(raft, leader, request);
 }
 
-function hasCommittedInTerm(raft: Raft): boolean {
+function hasCommittedInTerm(raft: RaftState): boolean {
   return raft.log.termOrZero(raft.log.committed) === raft.term;
 }
 
-function startRead(raft: Raft, leader: LeaderRole, request: Message): void {
+function startRead(raft: RaftState, leader: LeaderRole, request: Message): void {
   const index = raft.log.committed;
   // A single voter needs no confirmation, and a leader with a lease has one. A removed leader may also see a configuration with one voter,
   // but that voter is another node, which may be the leader by now.
@@ -40,7 +40,7 @@ function startRead(raft: Raft, leader: LeaderRole, request: Message): void {
 }
 
 /** Starts the reads that were postponed until the first entry of the term is committed. */
-export function releasePostponedReads(raft: Raft, leader: LeaderRole): void {
+export function releasePostponedReads(raft: RaftState, leader: LeaderRole): void {
   if (leader.postponedReads.length === 0) return;
   if (!hasCommittedInTerm(raft)) {
     raft.logger.error?.('pending MsgReadIndex should be released only after first commit in current term');
@@ -52,12 +52,12 @@ export function releasePostponedReads(raft: Raft, leader: LeaderRole): void {
 }
 
 /** Handles the response to a heartbeat that was sent to confirm reads. */
-export function confirmReads(raft: Raft, leader: LeaderRole, from: bigint, context: Uint8Array): void {
+export function confirmReads(raft: RaftState, leader: LeaderRole, from: bigint, context: Uint8Array): void {
   const confirmed = leader.reads.acknowledge(from, context, raft.tracker.config);
   for (const { request, index } of confirmed) sendReadIndex(raft, request, index);
 }
 
-function sendReadIndex(raft: Raft, request: Message, index: number): void {
+function sendReadIndex(raft: RaftState, request: Message, index: number): void {
   if (request.from === NONE || request.from === raft.id) {
     raft.readStates.push({ index, requestContext: (request.entries[0] as Entry).data });
     return;

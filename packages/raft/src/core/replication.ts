@@ -5,11 +5,11 @@ import { hex } from '../hex.ts';
 import { draftMessage, MessageType, noEntries } from '../message.ts';
 import { isEmptySnapshot, type Snapshot } from '../state.ts';
 import { type Progress, ProgressState } from '../tracker/progress.ts';
-import type { Raft } from './raft.ts';
+import type { RaftState } from './raft-state.ts';
 import type { LeaderRole } from './role.ts';
 
 /** Sends the missing entries to a node, or at least the commit index. */
-export function sendAppend(raft: Raft, to: Progress): void {
+export function sendAppend(raft: RaftState, to: Progress): void {
   maybeSendAppend(raft, to, true);
 }
 
@@ -18,7 +18,7 @@ export function sendAppend(raft: Raft, to: Progress): void {
  * @param sendIfEmpty sends the message even without entries, as a probe or to update the commit index.
  * @returns whether a message was sent.
  */
-export function maybeSendAppend(raft: Raft, to: Progress, sendIfEmpty: boolean): boolean {
+export function maybeSendAppend(raft: RaftState, to: Progress, sendIfEmpty: boolean): boolean {
   if (to.isPaused()) return false;
   const { log } = raft;
   const previousIndex = to.next - 1;
@@ -40,7 +40,7 @@ export function maybeSendAppend(raft: Raft, to: Progress, sendIfEmpty: boolean):
   return true;
 }
 
-function maybeSendSnapshot(raft: Raft, to: Progress): boolean {
+function maybeSendSnapshot(raft: RaftState, to: Progress): boolean {
   const { log, logger } = raft;
   if (!to.recentActive) {
     logger.debug?.(`ignore sending snapshot to ${hex(to.id)} since it is not recently active`);
@@ -62,7 +62,7 @@ function maybeSendSnapshot(raft: Raft, to: Progress): boolean {
   return true;
 }
 
-function readSnapshot(raft: Raft, to: Progress): Snapshot | undefined {
+function readSnapshot(raft: RaftState, to: Progress): Snapshot | undefined {
   try {
     return raft.log.snapshot();
   } catch (error) {
@@ -72,18 +72,18 @@ function readSnapshot(raft: Raft, to: Progress): Snapshot | undefined {
   }
 }
 
-export function broadcastAppend(raft: Raft): void {
+export function broadcastAppend(raft: RaftState): void {
   for (const progress of raft.tracker.ordered) {
     if (progress.id !== raft.id) sendAppend(raft, progress);
   }
 }
 
 /** Sends a heartbeat to all nodes. It also repeats the request to confirm reads. */
-export function broadcastHeartbeat(raft: Raft, leader: LeaderRole): void {
+export function broadcastHeartbeat(raft: RaftState, leader: LeaderRole): void {
   broadcastHeartbeatWith(raft, leader.reads.lastContext());
 }
 
-export function broadcastHeartbeatWith(raft: Raft, context: Uint8Array = emptyBytes): void {
+export function broadcastHeartbeatWith(raft: RaftState, context: Uint8Array = emptyBytes): void {
   for (const progress of raft.tracker.ordered) {
     if (progress.id === raft.id) continue;
     // The commit index must not exceed the known match: the rest of the node's log may differ.
@@ -97,7 +97,7 @@ export function broadcastHeartbeatWith(raft: Raft, context: Uint8Array = emptyBy
 }
 
 /** Tells a node with the complete log to start an election at once. The node may do so at any later time, or never. */
-export function sendTimeoutNow(raft: Raft, leader: LeaderRole, to: bigint): void {
+export function sendTimeoutNow(raft: RaftState, leader: LeaderRole, to: bigint): void {
   leader.isLeaseVoid = true;
   raft.send(draftMessage(MessageType.MsgTimeoutNow, to));
 }

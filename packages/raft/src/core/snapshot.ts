@@ -1,10 +1,10 @@
 import { hex } from '../hex.ts';
 import { draftMessage, type Message, MessageType } from '../message.ts';
 import { type ConfState, emptySnapshot, NONE, type Snapshot, StateType } from '../state.ts';
-import type { Raft } from './raft.ts';
+import type { RaftState } from './raft-state.ts';
 
 /** Handles a snapshot from the leader. */
-export function handleSnapshot(raft: Raft, message: Message): void {
+export function handleSnapshot(raft: RaftState, message: Message): void {
   const snapshot = message.snapshot ?? emptySnapshot;
   const { index, term } = snapshot.metadata;
   const restored = restore(raft, snapshot);
@@ -19,7 +19,7 @@ export function handleSnapshot(raft: Raft, message: Message): void {
 }
 
 /** Replaces log and configuration with the snapshot. Returns false when that is not needed or not possible. */
-function restore(raft: Raft, snapshot: Snapshot): boolean {
+function restore(raft: RaftState, snapshot: Snapshot): boolean {
   const { log, logger } = raft;
   const { index, term, confState } = snapshot.metadata;
   if (index <= log.committed) return false;

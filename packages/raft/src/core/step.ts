@@ -8,10 +8,10 @@ import { stepCandidate } from './candidate.ts';
 import { handleVoteRequest, hup, isCampaignTransfer, logVote } from './election.ts';
 import { stepFollower } from './follower.ts';
 import { stepLeader } from './leader.ts';
-import type { Raft } from './raft.ts';
+import type { RaftState } from './raft-state.ts';
 
 /** Handles a message: first its term, then the types that all roles handle in the same way, then the others by role. */
-export function step(raft: Raft, message: Message): RaftError | undefined {
+export function step(raft: RaftState, message: Message): RaftError | undefined {
   if (message.term > raft.term) {
     if (!handleHigherTerm(raft, message)) return undefined;
   } else if (message.term < raft.term && message.term !== 0) {
@@ -37,7 +37,7 @@ export function step(raft: Raft, message: Message): RaftError | undefined {
   }
 }
 
-function stepRole(raft: Raft, message: Message): RaftError | undefined {
+function stepRole(raft: RaftState, message: Message): RaftError | undefined {
   const { role } = raft;
   switch (role.state) {
     case StateType.Leader:
@@ -53,7 +53,7 @@ function stepRole(raft: Raft, message: Message): RaftError | undefined {
 }
 
 /** Handles a message with a higher term, which usually makes the node a follower. Returns false when the message must be ignored. */
-function handleHigherTerm(raft: Raft, message: Message): boolean {
+function handleHigherTerm(raft: RaftState, message: Message): boolean {
   const { type } = message;
   const { electionTick, checkQuorum: hasLease } = raft.settings;
   if (type === MessageType.MsgVote || type === MessageType.MsgPreVote) {
@@ -77,7 +77,7 @@ function handleHigherTerm(raft: Raft, message: Message): boolean {
 }
 
 /** Ignores a message with a lower term, or responds with the current term when the sender would not learn it otherwise. */
-function handleLowerTerm(raft: Raft, message: Message): void {
+function handleLowerTerm(raft: RaftState, message: Message): void {
   const { type } = message;
   const { checkQuorum: hasLease, preVote } = raft.settings;
   const fromLeader = type === MessageType.MsgHeartbeat || type === MessageType.MsgApp;
@@ -111,13 +111,13 @@ function handleLowerTerm(raft: Raft, message: Message): void {
 }
 
 /** Handles the report that entries or a snapshot are durable. */
-function handleAppended(raft: Raft, message: Message): void {
+function handleAppended(raft: RaftState, message: Message): void {
   if (message.index !== 0) raft.log.unstable.stableTo(message.index, message.logTerm);
   if (message.snapshot !== undefined) raft.appliedSnapshot(message.snapshot);
 }
 
 /** Handles the report that committed entries are applied. */
-function handleApplied(raft: Raft, message: Message): void {
+function handleApplied(raft: RaftState, message: Message): void {
   const last = message.entries.at(-1);
   if (last === undefined) return;
   const limited = raft.settings.maxCommittedSizePerReady !== Number.POSITIVE_INFINITY;

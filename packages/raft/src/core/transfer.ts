@@ -1,12 +1,12 @@
 import { hex } from '../hex.ts';
 import { NONE } from '../state.ts';
 import type { Progress } from '../tracker/progress.ts';
-import type { Raft } from './raft.ts';
+import type { RaftState } from './raft-state.ts';
 import { sendAppend, sendTimeoutNow } from './replication.ts';
 import type { LeaderRole } from './role.ts';
 
 /** Transfers the leadership to a node: it sends missing entries, then tells the node to start an election (section 3.10 of the thesis). */
-export function handleTransfer(raft: Raft, leader: LeaderRole, to: Progress): void {
+export function handleTransfer(raft: RaftState, leader: LeaderRole, to: Progress): void {
   const { logger } = raft;
   const self = hex(raft.id);
   if (to.isLearner) {

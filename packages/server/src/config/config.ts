@@ -2,18 +2,16 @@ import {
   formatDuration,
   isBindable,
   type MemberUrl,
-  parseDurationMs,
   parseMemberUrl,
-  parseMemberUrls,
   problemWithVersions,
   type TlsSettings,
 } from '@quorate/infrastructure';
 import { type CompactionPolicy, parseCompactionPolicy } from './compaction-policy.ts';
 import { type DiscoveryConfig, readDiscovery } from './discovery-config.ts';
 import { readFeatureGates } from './feature-gates.ts';
-import { flags } from './flag-table.ts';
 import { type RawSettings, UsageError } from './parse.ts';
 import { readClientTls, readPeerTls } from './read-tls.ts';
+import { defaults, SettingReader } from './setting-reader.ts';
 import { problemWithTracing, readTracing, type TracingConfig } from './tracing-config.ts';
 import { translateLegacySettings } from './translate-legacy.ts';
 import { unsupportedFlagProblem } from './unsupported-flags.ts';
@@ -127,53 +125,6 @@ export interface MemberConfig extends HttpSettings {
 /** Throws the error of a contradictory configuration. Like etcd, the program logs it as `failed to verify flags`. */
 function refuse(message: string): never {
   throw new UsageError(message, 1, 'verify');
-}
-
-const defaults = new Map(flags.map((flag) => [flag.name, flag.default]));
-
-/** Returns settings as typed values. A setting that is not set has its default. */
-export class SettingReader {
-  private readonly settings: RawSettings;
-
-  constructor(settings: RawSettings) {
-    this.settings = settings;
-  }
-
-  isSet(name: string): boolean {
-    return this.settings.sources.has(name);
-  }
-
-  source(name: string): 'flag' | 'environment' | 'file' | undefined {
-    return this.settings.sources.get(name);
-  }
-
-  text(name: string): string {
-    return this.settings.values.get(name) ?? defaults.get(name) ?? '';
-  }
-
-  bool(name: string): boolean {
-    return this.text(name) === 'true';
-  }
-
-  /** Returns a number, or `whenZero` if the number is 0. */
-  number(name: string, whenZero = 0): number {
-    return Number(this.text(name)) || whenZero;
-  }
-
-  durationMs(name: string, whenZero = 0): number {
-    return (parseDurationMs(this.text(name)) as number) || whenZero;
-  }
-
-  list(name: string): string[] {
-    return this.text(name)
-      .split(',')
-      .map((part) => part.trim())
-      .filter((part) => part !== '');
-  }
-
-  urls(name: string): MemberUrl[] {
-    return parseMemberUrls(this.text(name));
-  }
 }
 
 /** Reads `name=url,name=url`. @throws CodedError config/url */

@@ -1,4 +1,4 @@
-import type { SettingReader } from './config.ts';
+import type { SettingReader } from './setting-reader.ts';
 
 /** Configures how a member finds the initial cluster. A method whose texts are empty is not used. */
 export interface DiscoveryConfig {

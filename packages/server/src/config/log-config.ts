@@ -1,6 +1,6 @@
 import type { LoggerOptions, LogRotation } from '@quorate/infrastructure/node';
-import { SettingReader } from './config.ts';
 import { type RawSettings, UsageError } from './parse.ts';
+import { SettingReader } from './setting-reader.ts';
 import { translateLegacySettings } from './translate-legacy.ts';
 
 function refuse(message: string): never {

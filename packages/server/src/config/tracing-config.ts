@@ -1,4 +1,4 @@
-import type { SettingReader } from './config.ts';
+import type { SettingReader } from './setting-reader.ts';
 
 /** Configures how many spans the member records, and where it sends them. */
 export interface TracingConfig {

@@ -3,7 +3,8 @@ import { test } from 'node:test';
 import { pathToFileURL } from 'node:url';
 import { silentLogger } from '@quorate/base';
 import { checkOptions } from './check-options.ts';
-import { type QuorateOptions, startQuorate } from './start-quorate.ts';
+import type { QuorateOptions } from './quorate-options.ts';
+import { startQuorate } from './start-quorate.ts';
 
 /** Options of a program without type checks. */
 const untyped = (options: unknown): QuorateOptions => options as QuorateOptions;

@@ -3,7 +3,7 @@ import { CodedError } from '@quorate/base';
 import { noTls } from '@quorate/infrastructure';
 import { flags } from '../config/flag-table.ts';
 import { nearestName } from '../config/name-hints.ts';
-import type { QuorateOptions } from './start-quorate.ts';
+import type { QuorateOptions } from './quorate-options.ts';
 
 /** The options have been checked. They have texts instead of URL objects and other values. */
 export interface CheckedOptions extends Omit<QuorateOptions, 'dataDir' | 'clientUrls' | 'peerUrls' | 'flags'> {

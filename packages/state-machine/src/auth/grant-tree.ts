@@ -1,5 +1,5 @@
 import { compareBytes } from '@quorate/base';
-import type { Interval } from './interval-union.ts';
+import type { Interval } from './interval.ts';
 
 interface Node {
   readonly interval: Interval;

@@ -1,11 +1,6 @@
 import { compareBytes } from '@quorate/base';
 import { GrantTree } from './grant-tree.ts';
-
-export interface Interval {
-  readonly start: Uint8Array;
-  /** The end is exclusive. It is undefined when the interval has no end. */
-  readonly end: Uint8Array | undefined;
-}
+import type { Interval } from './interval.ts';
 
 /**
  * Represents a set of keys, built from intervals in the API's (key, range_end) form. It merges overlapping and adjacent intervals, so that

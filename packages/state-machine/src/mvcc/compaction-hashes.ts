@@ -1,5 +1,3 @@
-import type { KeyHashResult } from './hash.ts';
-
 /** Describes the hash that a finished compaction stores. The current revision is added when the hash is requested. */
 export type CompactionHash = Omit<KeyHashResult, 'currentRevision'>;
 
@@ -28,4 +26,21 @@ export class CompactionHashes {
   find(revision: number): CompactionHash | undefined {
     return this.hashes.find((hash) => hash.hashRevision === revision);
   }
+}
+
+export interface KeyHashResult {
+  readonly hash: number;
+  /** Holds the compacted revision when the hash was computed, or -1 before the first compaction. */
+  readonly compactRevision: number;
+  readonly hashRevision: number;
+  /** Holds the revision of the store when the hash was requested. */
+  readonly currentRevision: number;
+  /**
+   * Holds the hash of a member that has the same data, if only one of the two members has compacted at this revision. It is undefined when
+   * both hashes are equal.
+   *
+   * They differ when no key exists at the revision and a delete made it so: as in etcd, only a compaction counts a tombstone at its own
+   * revision as a remaining record.
+   */
+  readonly otherHash?: number;
 }

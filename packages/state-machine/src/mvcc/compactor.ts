@@ -4,7 +4,7 @@ import type { CompactionHash } from './compaction-hashes.ts';
 import { DroppedList } from './dropped-list.ts';
 import { hashForCompaction } from './hash.ts';
 import { Pins } from './pins.ts';
-import type { MvccStore } from './store.ts';
+import type { StoreState } from './store-state.ts';
 
 export interface CompactorOptions {
   readonly batch: number;
@@ -40,14 +40,14 @@ const blocksPerClockCheck = 64;
  * Apart from the hash it does not read the remaining records. Its cost depends on the deleted revisions and the number of keys.
  */
 export class Compactor {
-  private readonly store: MvccStore;
+  private readonly store: StoreState;
   private readonly options: CompactorOptions;
   readonly pins = new Pins();
   private readonly queue: Job[] = [];
   private running: Promise<void> | undefined;
   private stopped = false;
 
-  constructor(store: MvccStore, options: CompactorOptions) {
+  constructor(store: StoreState, options: CompactorOptions) {
     this.store = store;
     this.options = options;
   }

@@ -1,26 +1,10 @@
 import type { ErrorSymbol } from '@quorate/api';
 import { crc32c, latin1ToBytes } from '@quorate/base';
 import { writeRevisionKey } from '@quorate/storage';
+import type { KeyHashResult } from './compaction-hashes.ts';
 import { firstKey } from './interval.ts';
 import { openEnd } from './key-index/index.ts';
-import type { MvccStore } from './store.ts';
-
-export interface KeyHashResult {
-  readonly hash: number;
-  /** Holds the compacted revision when the hash was computed, or -1 before the first compaction. */
-  readonly compactRevision: number;
-  readonly hashRevision: number;
-  /** Holds the revision of the store when the hash was requested. */
-  readonly currentRevision: number;
-  /**
-   * Holds the hash of a member that has the same data, if only one of the two members has compacted at this revision. It is undefined when
-   * both hashes are equal.
-   *
-   * They differ when no key exists at the revision and a delete made it so: as in etcd, only a compaction counts a tombstone at its own
-   * revision as a remaining record.
-   */
-  readonly otherHash?: number;
-}
+import type { StoreState } from './store-state.ts';
 
 type Hashes = Pick<KeyHashResult, 'hash' | 'otherHash'>;
 
@@ -30,7 +14,7 @@ const recordsPerClockCheck = 64;
  * Computes the response to HashKV. If a compaction has hashed the revision, it returns that hash with the compacted revision before it.
  * Like etcd, it also does so for revision 0 after a compaction at 0. Otherwise see {@link hashAtRevision}.
  */
-export async function hashKeys(store: MvccStore, revision: number): Promise<KeyHashResult | ErrorSymbol> {
+export async function hashKeys(store: StoreState, revision: number): Promise<KeyHashResult | ErrorSymbol> {
   const stored = store.compactionHashes.find(revision);
   if (stored !== undefined) return { ...stored, currentRevision: store.currentRevision };
   return hashAtRevision(store, revision);
@@ -41,7 +25,7 @@ export async function hashKeys(store: MvccStore, revision: number): Promise<KeyH
  * compaction removes anything from the index. Returns undefined when `isStopped` returns true.
  */
 export async function hashForCompaction(
-  store: MvccStore,
+  store: StoreState,
   revision: number,
   compactRevision: number,
   isStopped: () => boolean,
@@ -58,7 +42,7 @@ export async function hashForCompaction(
  *
  * @param revision 0 for the current revision
  */
-async function hashAtRevision(store: MvccStore, revision: number): Promise<KeyHashResult | ErrorSymbol> {
+async function hashAtRevision(store: StoreState, revision: number): Promise<KeyHashResult | ErrorSymbol> {
   const { compactRevision, currentRevision } = store;
   const hashRevision = revision === 0 ? currentRevision : revision;
   if (revision !== 0 && revision < compactRevision) return 'ErrGRPCCompacted';
@@ -77,7 +61,7 @@ async function hashAtRevision(store: MvccStore, revision: number): Promise<KeyHa
 
 /** Computes the hash for a compaction or for a request, and also the other one where the two differ. */
 async function hashInBothModes(
-  store: MvccStore,
+  store: StoreState,
   revision: number,
   compactRevision: number,
   inCompaction: boolean,
@@ -95,7 +79,7 @@ async function hashInBothModes(
 }
 
 async function hashRecords(
-  store: MvccStore,
+  store: StoreState,
   hashRevision: number,
   compactRevision: number,
   keepsAll: boolean,
@@ -132,7 +116,7 @@ async function hashRecords(
   return isCancelled() ? undefined : crc;
 }
 
-function hasTombstoneAt(store: MvccStore, revision: number): boolean {
+function hasTombstoneAt(store: StoreState, revision: number): boolean {
   let found = false;
   store.backend.rangeRevisions(revision, 0, revision + 1, (_main, _sub, tombstone) => {
     found = tombstone;
@@ -141,7 +125,7 @@ function hasTombstoneAt(store: MvccStore, revision: number): boolean {
   return found;
 }
 
-async function hasKeyAt(store: MvccStore, revision: number): Promise<boolean> {
+async function hasKeyAt(store: StoreState, revision: number): Promise<boolean> {
   const { slices, index } = store;
   if (revision === store.currentRevision && !store.isSuspended) return index.liveCount > 0;
   let start: Uint8Array = firstKey;

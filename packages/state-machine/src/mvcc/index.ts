@@ -1,6 +1,6 @@
-export type { CompactionHash } from './compaction-hashes.ts';
+export type { CompactionHash, KeyHashResult } from './compaction-hashes.ts';
 export * from './contract.ts';
-export { hashKeys, type KeyHashResult } from './hash.ts';
+export { hashKeys } from './hash.ts';
 export { intervalEnd } from './interval.ts';
 export * from './key-index/index.ts';
 export { KeyValueEncoder, KeyValueFields } from './key-value.ts';

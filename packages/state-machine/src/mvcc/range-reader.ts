@@ -6,7 +6,7 @@ import type { KeyEnd } from './key-index/index.ts';
 import type { KeyValueFields } from './key-value.ts';
 import { MergeSort } from './merge-sort.ts';
 import type { Pin, Pins } from './pins.ts';
-import type { MvccStore } from './store.ts';
+import type { StoreState } from './store-state.ts';
 
 const { SortOrder, SortTarget } = etcdserverpb;
 
@@ -34,7 +34,7 @@ type Phase = 'scan' | 'sort' | 'fetch' | 'done';
  * order collects only limit + 1 keys even if it has filters.
  */
 export class RangeReader {
-  private readonly store: MvccStore;
+  private readonly store: StoreState;
   private readonly request: etcdserverpb.RangeRequest;
   private readonly pins: Pins;
   private readonly atRevision: number;
@@ -72,7 +72,7 @@ export class RangeReader {
   error: ErrorSymbol | undefined;
   readonly result: RangeResult;
 
-  constructor(store: MvccStore, request: etcdserverpb.RangeRequest, pins: Pins) {
+  constructor(store: StoreState, request: etcdserverpb.RangeRequest, pins: Pins) {
     this.store = store;
     this.fields = store.fields;
     this.request = request;

@@ -34,6 +34,7 @@ import { isPlainGet, RangeReader, type RangeResult } from './range-reader.ts';
 import { RecordCache } from './record-cache.ts';
 import { RecordInterner } from './record-interner.ts';
 import { StoreMetrics } from './store-metrics.ts';
+import type { KeyMetadata, StoreState } from './store-state.ts';
 
 export interface StoreDeps {
   readonly backend: Backend;
@@ -64,12 +65,6 @@ export interface DeleteResult {
   readonly prevKvs: Uint8Array[];
 }
 
-/** Holds the create revision and the version of a key at one of its revisions. */
-export interface KeyMetadata {
-  readonly create: number;
-  readonly version: number;
-}
-
 /** A long transaction can pause after it has visited or changed this many keys, which takes a few tenths of a millisecond. */
 const keysPerStep = 128;
 
@@ -83,7 +78,7 @@ const keysPerStep = 128;
  * A long transaction pauses between {@link suspend} and {@link resume} (docs/decisions/0015), while the event loop handles other work.
  * Readers then see the revision before the transaction.
  */
-export class MvccStore implements History {
+export class MvccStore implements History, StoreState {
   readonly backend: Backend;
   readonly clock: Clock;
   readonly slices: SliceScheduler;

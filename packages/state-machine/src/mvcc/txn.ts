@@ -2,7 +2,8 @@ import { type ErrorSymbol, etcdserverpb, varintLength, writeVarint } from '@quor
 import { assert, compareBytes, emptyBytes, finishSteps, type Steps } from '@quorate/base';
 import { intervalEnd } from './interval.ts';
 import type { KeyEnd } from './key-index/index.ts';
-import type { KeyMetadata, MvccStore } from './store.ts';
+import type { MvccStore } from './store.ts';
+import type { KeyMetadata } from './store-state.ts';
 
 const { CompareResult, CompareTarget } = etcdserverpb;
 

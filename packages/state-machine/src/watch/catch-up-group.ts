@@ -2,9 +2,16 @@ import { concatBytes } from '@quorate/base';
 import type { History, StoreEvent } from '../mvcc/contract.ts';
 import { passesFilters, WatchFlags } from './event-batch.ts';
 import { encodeEvents, type ResponseEncoder } from './response-encoder.ts';
-import type { SharedScan } from './shared-scan.ts';
 import type { ListItem, Subscription } from './subscription-index.ts';
 import type { Watcher } from './watcher.ts';
+
+/** Describes the part of a scan that its groups use. */
+export interface GroupScan {
+  readonly cursor: number;
+  readonly longRevision: 'none' | 'reading' | 'sending';
+  bytes: number;
+  remove(watcher: Watcher, group: CatchUpGroup): void;
+}
 
 /** A part may exceed the requested size by this much, so that no small rest needs a response of its own. */
 const excessBytesMax = 8 * 1024;
@@ -21,7 +28,7 @@ export interface BatchPart {
 
 /** Groups the watchers of one scan that have the same interval, flags and next revision. They share one batch of events. */
 export class CatchUpGroup implements ListItem {
-  readonly scan: SharedScan;
+  readonly scan: GroupScan;
   readonly name: string;
   readonly flags: number;
   readonly watchers: Watcher[] = [];
@@ -39,11 +46,15 @@ export class CatchUpGroup implements ListItem {
   private longBodies: Uint8Array[] = [];
   private longCount = 0;
 
-  constructor(scan: SharedScan, name: string, first: Watcher) {
+  constructor(scan: GroupScan, name: string, first: Watcher) {
     this.scan = scan;
     this.name = name;
     this.flags = first.flags;
     this.fromRevision = first.nextRevision;
+  }
+
+  remove(watcher: Watcher): void {
+    this.scan.remove(watcher, this);
   }
 
   append(revision: number, event: StoreEvent): void {

@@ -90,8 +90,9 @@ export class CatchUp {
     if (this.waiting.delete(watcher)) return;
     const group = watcher.group;
     if (group === undefined) return;
-    group.scan.remove(watcher, group);
-    if (group.scan.groups.size === 0) this.removeScan(group.scan);
+    group.remove(watcher);
+    const scan = this.scans.find((each) => each === group.scan);
+    if (scan?.groups.size === 0) this.removeScan(scan);
   }
 
   /** Cancels the watchers that still need the history below `revision`, which is compacted. */
@@ -349,7 +350,7 @@ export class CatchUp {
       const hasCapacity = watcher.stream.hasCapacity();
       if (hasCapacity) watcher.stream.sendEvents(watcher, this.batch);
       if (!watcher.stream.isFull || (hasCapacity && isLast)) continue;
-      group.scan.remove(watcher, group);
+      group.remove(watcher);
       this.host.becomeBlocked(watcher, hasCapacity ? part.nextRevision : (part.revisions[0] as number));
     }
   }

@@ -15,6 +15,7 @@ import { ResponseEncoder } from './response-encoder.ts';
 import type { HeaderWriter } from './response-header.ts';
 import { SendTimes } from './send-times.ts';
 import { type Subscription, SubscriptionIndex } from './subscription-index.ts';
+import type { WatchHubOptions } from './watch-hub-options.ts';
 import type { WatchOutput } from './watch-output.ts';
 import { type StreamOptions, WatchStream } from './watch-stream.ts';
 import type { Watcher } from './watcher.ts';
@@ -28,24 +29,6 @@ export interface WatchHubDeps {
   readonly metrics?: Metrics;
   /** Divides the event loop among all long work of the member. By default the hub has a scheduler of its own. */
   readonly slices?: SliceScheduler;
-}
-
-export interface WatchHubOptions {
-  /** A response of at least this size is fragmented if the watcher requested fragments. It is max-request-bytes + 512 KiB. */
-  readonly fragmentBytes?: number;
-  /** A stream sends progress notifications at this interval, plus a random part of up to a tenth. */
-  readonly progressIntervalMs?: number;
-  /**
-   * One slice reads and dispatches at most this many changes. The limit ends the slice in a simulation, where the clock does not advance.
-   */
-  readonly changesPerSliceMax?: number;
-  /** One response of catch-up has at most this many revisions. */
-  readonly revisionsPerBatchMax?: number;
-  /**
-   * Limits the key-values, including previous ones, in a response of catch-up that has more than one revision. Each stream may queue one
-   * response even if its client does not read, so this limits the memory of many such streams.
-   */
-  readonly batchBytesMax?: number;
 }
 
 /** A long transaction can pause after it has moved this many watchers to catch-up. */

@@ -5,7 +5,8 @@ import { ManualClock } from '@quorate/base/testing';
 import { makeHeaderWriter } from './response-header.ts';
 import { NaiveStore } from './testing/naive-store.ts';
 import { type DecodedResponse, decodeResponse, nameOf, TestOutput } from './testing/watch-response.ts';
-import { WatchHub, type WatchHubOptions } from './watch-hub.ts';
+import { WatchHub } from './watch-hub.ts';
+import type { WatchHubOptions } from './watch-hub-options.ts';
 import type { StreamOptions, WatchCreate } from './watch-stream.ts';
 
 interface Setup {

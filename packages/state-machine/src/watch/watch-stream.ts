@@ -1,10 +1,27 @@
 import type { WatchId } from '@quorate/api';
-import { latin1FromBytes, openEnd, type Timer } from '@quorate/base';
+import { type Clock, latin1FromBytes, openEnd, type Random, type Timer } from '@quorate/base';
+import type { History } from '../mvcc/contract.ts';
 import { type EventBatch, WatchFlags } from './event-batch.ts';
-import { type ControlFields, splitBody } from './response-encoder.ts';
-import type { WatchHub } from './watch-hub.ts';
+import { type ControlFields, type ResponseEncoder, splitBody } from './response-encoder.ts';
+import type { SendTimes } from './send-times.ts';
+import type { WatchHubOptions } from './watch-hub-options.ts';
 import type { WatchOutput } from './watch-output.ts';
 import { Watcher } from './watcher.ts';
+
+/** Describes the part of the hub that its streams use. */
+export interface StreamHost {
+  readonly clock: Clock;
+  readonly random: Random;
+  readonly encoder: ResponseEncoder;
+  readonly history: History;
+  readonly options: Required<WatchHubOptions>;
+  readonly sendTimes: SendTimes;
+  readonly isMarkingUnsynced: boolean;
+  register(watcher: Watcher): void;
+  unregister(watcher: Watcher): void;
+  unblock(watcher: Watcher): void;
+  removeStream(stream: WatchStream): void;
+}
 
 /** Lists the fields of an etcdserverpb.WatchCreateRequest. */
 export interface WatchCreate {
@@ -76,7 +93,7 @@ export class WatchStream {
   syncedCount = 0;
   /** Holds the watchers in state `blocked`. The hub updates the set. */
   readonly blocked = new Set<Watcher>();
-  private readonly hub: WatchHub;
+  private readonly hub: StreamHost;
   private readonly output: WatchOutput;
   private readonly options: StreamOptions;
   private readonly watchers = new Map<WatchId, Watcher>();
@@ -88,7 +105,7 @@ export class WatchStream {
   private progressTimer: Timer | undefined = undefined;
   private progressIntervalMs = 0;
 
-  constructor(hub: WatchHub, output: WatchOutput, options: StreamOptions) {
+  constructor(hub: StreamHost, output: WatchOutput, options: StreamOptions) {
     this.hub = hub;
     this.output = output;
     this.options = options;

@@ -1,7 +1,16 @@
 import type { WatchId } from '@quorate/api';
-import type { CatchUpGroup } from './catch-up-group.ts';
+import type { EventBatch } from './event-batch.ts';
 import type { ListItem, Subscription } from './subscription-index.ts';
-import type { WatchStream } from './watch-stream.ts';
+
+/** Describes the part of a stream that the hub and its catch-up use to serve a watcher. */
+export interface WatcherStream {
+  readonly blocked: Set<Watcher>;
+  readonly isFull: boolean;
+  syncedCount: number;
+  hasCapacity(): boolean;
+  sendEvents(watcher: Watcher, batch: EventBatch): void;
+  sendCompacted(watcher: Watcher, compactRevision: number): void;
+}
 
 /**
  * A watcher has one of these states:
@@ -14,9 +23,17 @@ import type { WatchStream } from './watch-stream.ts';
  */
 export type WatcherState = 'synced' | 'waiting' | 'scanning' | 'blocked' | 'compacted' | 'closed';
 
+/** Describes the group of a watcher in state `scanning`. */
+interface WatcherGroup {
+  /** Identifies the scan of the group. */
+  readonly scan: object;
+  /** Removes the watcher from the group and its scan. The caller must set its new state. */
+  remove(watcher: Watcher): void;
+}
+
 /** Represents one watch of a stream. Only the hub and its catch-up change the state. */
 export class Watcher implements ListItem {
-  readonly stream: WatchStream;
+  readonly stream: WatcherStream;
   readonly id: WatchId;
   readonly key: string;
   /** It is empty for a single key, and `openEnd` for an interval without an end. */
@@ -32,12 +49,12 @@ export class Watcher implements ListItem {
   nextRevision: number;
   listIndex = -1;
   subscription: Subscription<Watcher> | undefined = undefined;
-  group: CatchUpGroup | undefined = undefined;
+  group: WatcherGroup | undefined = undefined;
   /** It is true when the watcher has received no events since the last progress tick. */
   isIdle = true;
 
   constructor(
-    stream: WatchStream,
+    stream: WatcherStream,
     id: WatchId,
     interval: { readonly key: string; readonly end: string },
     options: {

@@ -5,9 +5,17 @@ import { decodeGrpcMessage } from '../grpc/percent.ts';
 import { GrpcStatus, statusOfHttp, statusOfReset } from '../grpc/status.ts';
 import { FieldKind, type HeaderField } from '../hpack/header-field.ts';
 import { Http2Code } from '../http2/constants.ts';
+import type { Http2Connection } from '../http2/http2-connection.ts';
 import { Http2Stream } from '../http2/http2-stream.ts';
-import type { ClientConnection } from './client-connection.ts';
-import type { CallOptions } from './client-options.ts';
+import type { CallOptions, GrpcClientOptions } from './client-options.ts';
+
+/** Describes the part of `ClientConnection` that its calls use. */
+export interface CallConnection extends Http2Connection<ClientCall> {
+  readonly owner: { onRefused(call: ClientCall): void };
+  readonly options: GrpcClientOptions;
+  readonly endReason: string;
+  onRemoteEnd(call: ClientCall): void;
+}
 
 /** If servers refuse a call more often than this, it fails. */
 const refusalsMax = 3;
@@ -21,7 +29,7 @@ export abstract class ClientCall extends Http2Stream implements DeadlineEntry {
   wheelPrevious: DeadlineEntry | null = null;
   wheelBucket = -1;
   /** It is set when the call becomes a stream. */
-  connection: ClientConnection | null = null;
+  connection: CallConnection | null = null;
   finished = false;
   /** The number of times that a server has refused the call without processing it (REFUSED_STREAM). */
   private refusals = 0;
@@ -40,14 +48,14 @@ export abstract class ClientCall extends Http2Stream implements DeadlineEntry {
   }
 
   /** Makes the call a stream of the connection. */
-  open(connection: ClientConnection, id: number): void {
+  open(connection: CallConnection, id: number): void {
     this.connection = connection;
     this.id = id;
     this.sendWindow = connection.settings.initialWindowBytes;
   }
 
   /** The stream is open and its headers are written. The call now sends the messages that it has. */
-  abstract onOpened(connection: ClientConnection): void;
+  abstract onOpened(connection: CallConnection): void;
   /** Receives a message. If `owned` is false, `message` is a view that is valid only during this method. */
   protected abstract onMessageBytes(message: Uint8Array, owned: boolean): void;
   protected abstract onHeaders(metadata: Metadata): void;
@@ -173,7 +181,7 @@ export abstract class ClientCall extends Http2Stream implements DeadlineEntry {
       this.finishRemote(GrpcStatus.internal, 'server closed the stream without sending trailers', emptyMetadata);
   }
 
-  private readMessages(connection: ClientConnection, source: Uint8Array, start: number, end: number): void {
+  private readMessages(connection: CallConnection, source: Uint8Array, start: number, end: number): void {
     this.reader ??= new MessageReader(connection.limits.messageBytesMax);
     const reader = this.reader;
     let position = start;
@@ -195,7 +203,7 @@ export abstract class ClientCall extends Http2Stream implements DeadlineEntry {
     }
   }
 
-  private processMessage(connection: ClientConnection, reader: MessageReader): void {
+  private processMessage(connection: CallConnection, reader: MessageReader): void {
     if (!reader.compressed) {
       this.onMessageBytes(reader.message, reader.owned);
       return;

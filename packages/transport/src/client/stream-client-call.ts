@@ -1,8 +1,7 @@
 import { copyBytes, Fifo } from '@quorate/base';
 import { emptyMetadata, type Metadata } from '../grpc/metadata.ts';
 import { GrpcStatus } from '../grpc/status.ts';
-import { ClientCall } from './client-call.ts';
-import type { ClientConnection } from './client-connection.ts';
+import { type CallConnection, ClientCall } from './client-call.ts';
 
 /** The status with which a stream has ended. */
 export interface StreamStatus {
@@ -61,7 +60,7 @@ export class StreamClientCall extends ClientCall implements ClientStream {
     this.drainCallback = callback;
   }
 
-  onOpened(connection: ClientConnection): void {
+  onOpened(connection: CallConnection): void {
     const early = this.unsentMessages;
     this.unsentMessages = [];
     for (const message of early) connection.sender.sendMessage(this, message, 0, message.length, false);

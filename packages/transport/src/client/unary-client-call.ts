@@ -1,8 +1,7 @@
 import { copyBytes } from '@quorate/base';
 import type { Metadata } from '../grpc/metadata.ts';
 import { GrpcStatus } from '../grpc/status.ts';
-import { ClientCall } from './client-call.ts';
-import type { ClientConnection } from './client-connection.ts';
+import { type CallConnection, ClientCall } from './client-call.ts';
 import type { CallOptions } from './client-options.ts';
 
 /** Receives the result of a unary call: status 0 with the response, which the callback owns, or another status with its message. */
@@ -26,7 +25,7 @@ export class UnaryClientCall extends ClientCall {
     this.callback = callback;
   }
 
-  onOpened(connection: ClientConnection): void {
+  onOpened(connection: CallConnection): void {
     connection.sender.sendMessage(this, this.request, 0, this.request.length, true);
   }
 

@@ -3,8 +3,8 @@ import { defaultWindowBytes, FrameFlag, FrameType, frameHeaderBytes, Http2Code, 
 import { FloodKind } from './flood-guard.ts';
 import type { FrameReader } from './frame-reader.ts';
 import { sendWindowUpdate } from './frame-writer.ts';
-import type { Http2Connection } from './http2-connection.ts';
 import type { Http2Stream } from './http2-stream.ts';
+import type { StreamConnection } from './stream-connection.ts';
 import { StreamWindows } from './stream-windows.ts';
 
 /** Receives DATA within the flow-control windows of the peer, and extends the windows (RFC 9113 section 5.2). */
@@ -14,13 +14,13 @@ export class StreamReceiver<S extends Http2Stream> {
   /** The time on the clock at which a part of a message last arrived. */
   progressMs = 0;
   readonly windows: StreamWindows<S>;
-  private readonly connection: Http2Connection<S>;
+  private readonly connection: StreamConnection<S>;
   private readonly reader: FrameReader;
   private readonly windowBytes: number;
   /** The bytes received on the whole connection for which the peer got no WINDOW_UPDATE. */
   private uncreditedBytes = 0;
 
-  constructor(connection: Http2Connection<S>, reader: FrameReader) {
+  constructor(connection: StreamConnection<S>, reader: FrameReader) {
     this.connection = connection;
     this.reader = reader;
     this.windowBytes = Math.max(connection.limits.connectionWindowBytes, defaultWindowBytes);

@@ -1,12 +1,12 @@
 import { allocateUnsafe, Fifo } from '@quorate/base';
 import { defaultWindowBytes, FrameFlag, FrameType, frameHeaderBytes, windowBytesMax } from './constants.ts';
 import { writeFrameHeader } from './frame-writer.ts';
-import type { Http2Connection } from './http2-connection.ts';
 import type { Http2Stream } from './http2-stream.ts';
 import { copyBytesMax, copyInto } from './output.ts';
 import { QueueEnd, SendQueue } from './send-queue.ts';
 import { slabBytes } from './slab-pool.ts';
 import type { StreamBytes } from './stream-bytes.ts';
+import type { StreamConnection } from './stream-connection.ts';
 
 /** The length of the prefix of a gRPC message, which consists of the compressed flag and the length. */
 export const messagePrefixBytes = 5;
@@ -44,13 +44,13 @@ export class StreamSender<S extends Http2Stream> {
   progressMs = 0;
   /** The queued bytes of all other streams. */
   streamBytes = 0;
-  private readonly connection: Http2Connection<S>;
+  private readonly connection: StreamConnection<S>;
   /** The queued bytes of all connections together. */
   private readonly allStreamBytes: StreamBytes;
   /** Streams that have queued data and a window of their own, and wait for the connection's window or for the output. They take turns. */
   private readonly waiting = new Fifo<S>();
 
-  constructor(connection: Http2Connection<S>, allStreamBytes: StreamBytes) {
+  constructor(connection: StreamConnection<S>, allStreamBytes: StreamBytes) {
     this.connection = connection;
     this.allStreamBytes = allStreamBytes;
   }

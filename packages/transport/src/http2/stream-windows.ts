@@ -1,9 +1,15 @@
 import { Fifo } from '@quorate/base';
 import { defaultWindowBytes, Http2Code, SettingId } from './constants.ts';
 import { sendSettings, sendWindowUpdate } from './frame-writer.ts';
-import type { Http2Connection } from './http2-connection.ts';
 import type { Http2Stream } from './http2-stream.ts';
-import type { StreamReceiver } from './stream-receiver.ts';
+import type { StreamConnection } from './stream-connection.ts';
+
+/** Describes the part of the receiver that flow control uses. */
+export interface WindowReceiver<S> {
+  unfinishedBytes: number;
+  progressMs: number;
+  creditStream(stream: S): void;
+}
 
 /** If no data has arrived for this time, the waiting messages may be the cause. */
 const stalledMs = 1000;
@@ -29,8 +35,8 @@ export class StreamWindows<S extends Http2Stream> {
    * earlier value.
    */
   enforcedBytes: number;
-  private readonly connection: Http2Connection<S>;
-  private readonly receiver: StreamReceiver<S>;
+  private readonly connection: StreamConnection<S>;
+  private readonly receiver: WindowReceiver<S>;
   /** The value in our last SETTINGS. */
   private windowBytes: number;
   private readonly largestBytes: number;
@@ -40,7 +46,7 @@ export class StreamWindows<S extends Http2Stream> {
   /** The number of streams that have got the window for a whole message and still hold a part of it. */
   private granted = 0;
 
-  constructor(connection: Http2Connection<S>, receiver: StreamReceiver<S>) {
+  constructor(connection: StreamConnection<S>, receiver: WindowReceiver<S>) {
     this.connection = connection;
     this.receiver = receiver;
     this.capacityBytes = connection.limits.receivedBytesMax;

@@ -3,10 +3,10 @@ import type { DeadlineEntry, DeadlineWheel } from '../grpc/deadline-wheel.ts';
 import type { Metadata } from '../grpc/metadata.ts';
 import { GrpcStatus } from '../grpc/status.ts';
 import type { Peer } from '../http2/byte-stream.ts';
+import type { ByteCounters } from '../server/byte-counters.ts';
 import { type CallBudget, whenAvailable } from '../server/call-budget.ts';
 import type { Call } from '../server/calls.ts';
 import type { Route } from '../server/route.ts';
-import type { ByteCounters } from '../server/server-connection.ts';
 import type { GrpcServerOptions } from '../server/server-options.ts';
 
 /** The parts of the server that its local calls use. */

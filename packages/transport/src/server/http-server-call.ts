@@ -2,7 +2,7 @@ import { ByteQueue, copyBytes } from '@quorate/base';
 import { Http2Code } from '../http2/constants.ts';
 import type { HttpRequest, HttpResponse } from './http-fallback.ts';
 import type { RequestHead } from './request-head.ts';
-import type { ServerConnection } from './server-connection.ts';
+import type { CallConnection } from './server-call.ts';
 import { WritableServerCall } from './writable-server-call.ts';
 
 /** A request that is not gRPC, and its response. */
@@ -13,7 +13,7 @@ export class HttpServerCall extends WritableServerCall implements HttpRequest, H
   private readonly pending = new ByteQueue();
   private ended = false;
 
-  constructor(connection: ServerConnection, id: number, head: RequestHead) {
+  constructor(connection: CallConnection, id: number, head: RequestHead) {
     super(connection, id, head, true);
   }
 

@@ -1,6 +1,6 @@
 import { ReadResult } from '../grpc/message-reader.ts';
 import { GrpcStatus } from '../grpc/status.ts';
-import type { ServerConnection } from './server-connection.ts';
+import type { CallConnection } from './server-call.ts';
 
 /** The status with which a call fails. */
 export interface MessageProblem {
@@ -19,7 +19,7 @@ export function prefixProblem(result: number, length: number, messageBytesMax: n
 
 /** Returns the decompressed message, or the status with which the call fails. */
 export function decompressMessage(
-  connection: ServerConnection,
+  connection: CallConnection,
   gzip: boolean,
   message: Uint8Array,
 ): Uint8Array | MessageProblem {

@@ -1,9 +1,14 @@
 import { type Clock, Fifo } from '@quorate/base';
-import type { ServerCall } from './server-call.ts';
+
+/** Holds what the budget records in each call. */
+export interface BudgetedCall {
+  reservedBytes: number;
+  waitingForBudget: WaitingCall | null;
+}
 
 /** A call that waits for the budget. `callback` is null when it no longer waits. */
 export interface WaitingCall {
-  readonly call: ServerCall;
+  readonly call: BudgetedCall;
   callback: (() => void) | null;
 }
 
@@ -39,12 +44,12 @@ export class ResponseBudget {
   }
 
   /** Returns true if the call may start or continue its response. */
-  isAvailableFor(call: ServerCall): boolean {
+  isAvailableFor(call: BudgetedCall): boolean {
     return this.unsent.queuedBytes + this.reservedBytes - call.reservedBytes <= this.bytesMax;
   }
 
   /** Calls `callback` in a later turn, when there is capacity for the call or the call has ended. */
-  wait(call: ServerCall, callback: () => void): void {
+  wait(call: BudgetedCall, callback: () => void): void {
     const waiting = { call, callback };
     call.waitingForBudget = waiting;
     this.waitingCount++;
@@ -53,7 +58,7 @@ export class ResponseBudget {
   }
 
   /** Records that the handler has created `bytes` of the call's response. */
-  reserve(call: ServerCall, bytes: number): void {
+  reserve(call: BudgetedCall, bytes: number): void {
     const more = bytes - call.reservedBytes;
     this.reservedBytes += more;
     call.reservedBytes = bytes;
@@ -61,7 +66,7 @@ export class ResponseBudget {
   }
 
   /** The call has ended, or its response was passed to the sender. */
-  release(call: ServerCall): void {
+  release(call: BudgetedCall): void {
     this.reserve(call, 0);
     if (call.waitingForBudget !== null) this.clock.defer(this.remove(call.waitingForBudget));
   }

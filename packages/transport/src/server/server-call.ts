@@ -1,18 +1,50 @@
 import type { Compress } from '../grpc/compression.ts';
-import type { DeadlineEntry } from '../grpc/deadline-wheel.ts';
+import type { DeadlineEntry, DeadlineWheel } from '../grpc/deadline-wheel.ts';
+import type { MessageBuffers } from '../grpc/message-buffers.ts';
 import type { Metadata } from '../grpc/metadata.ts';
 import { GrpcStatus } from '../grpc/status.ts';
 import type { Peer } from '../http2/byte-stream.ts';
 import { Http2Code } from '../http2/constants.ts';
+import type { Http2Connection } from '../http2/http2-connection.ts';
 import { Http2Stream } from '../http2/http2-stream.ts';
+import type { ByteCounters } from './byte-counters.ts';
 import type { CallBudget, ReleasedBudget } from './call-budget.ts';
+import type { EndedCalls } from './ended-calls.ts';
 import type { RequestHead } from './request-head.ts';
-import type { WaitingCall } from './response-budget.ts';
-import type { ServerConnection } from './server-connection.ts';
+import type { ResponseBudget, WaitingCall } from './response-budget.ts';
+import type { GrpcServerOptions } from './server-options.ts';
+
+/** Describes the part of `ServerConnection` that its calls use. */
+export interface CallConnection extends Http2Connection<ServerCall> {
+  readonly options: GrpcServerOptions;
+  readonly deadlines: DeadlineWheel;
+  readonly counters: ByteCounters;
+  readonly endedCalls: EndedCalls;
+  readonly messageBuffers: MessageBuffers;
+  readonly budget: ResponseBudget;
+  readonly isOverStreamLimit: boolean;
+  canQueueRequest(bytes: number): boolean;
+  replyUnary(call: ServerCall, source: Uint8Array, start: number, end: number): void;
+  replyUnaryChunks(call: ServerCall, chunks: readonly Uint8Array[], isCompressed: boolean, onSent?: () => void): void;
+  sendHeaders(call: ServerCall): void;
+  finishCall(call: ServerCall, headersSent: boolean, code: number, message: string): void;
+  sendHttpHeaders(
+    call: ServerCall,
+    status: number,
+    headers: readonly (readonly [string, string])[],
+    endStream: boolean,
+  ): void;
+  sendHttpResponse(
+    call: ServerCall,
+    status: number,
+    headers: readonly (readonly [string, string])[],
+    body: Uint8Array | null,
+  ): void;
+}
 
 /** A call of a client: a stream with its headers, its deadline and its cancellation. */
 export abstract class ServerCall extends Http2Stream implements DeadlineEntry, CallBudget, ReleasedBudget {
-  readonly connection: ServerConnection;
+  readonly connection: CallConnection;
   readonly head: RequestHead;
   readonly startedMs: number;
   deadlineMs: number = Number.POSITIVE_INFINITY;
@@ -31,7 +63,7 @@ export abstract class ServerCall extends Http2Stream implements DeadlineEntry, C
   /** True if the call has reserved bytes or has waited for the budget. */
   private usesBudget = false;
 
-  constructor(connection: ServerConnection, id: number, head: RequestHead, boundsItself: boolean) {
+  constructor(connection: CallConnection, id: number, head: RequestHead, boundsItself: boolean) {
     super(id, connection.settings.initialWindowBytes, boundsItself);
     this.connection = connection;
     this.head = head;

@@ -1,4 +1,4 @@
-import { type Counter, utf8ToBytes } from '@quorate/base';
+import { utf8ToBytes } from '@quorate/base';
 import type { DeadlineWheel } from '../grpc/deadline-wheel.ts';
 import type { MessageBuffers } from '../grpc/message-buffers.ts';
 import { GrpcStatus } from '../grpc/status.ts';
@@ -10,6 +10,7 @@ import { Http2Connection } from '../http2/http2-connection.ts';
 import { copyInto } from '../http2/output.ts';
 import type { StreamBytes } from '../http2/stream-bytes.ts';
 import { messagePrefixBytes, writeMessagePrefix } from '../http2/stream-sender.ts';
+import type { ByteCounters } from './byte-counters.ts';
 import type { EndedCalls } from './ended-calls.ts';
 import { HeadCache } from './head-cache.ts';
 import type { HttpFallback } from './http-fallback.ts';
@@ -29,12 +30,6 @@ import type { ServerCall } from './server-call.ts';
 import type { GrpcServerOptions } from './server-options.ts';
 import { StreamServerCall } from './stream-server-call.ts';
 import { UnaryServerCall } from './unary-server-call.ts';
-
-/** etcd's counters of message bytes. */
-export interface ByteCounters {
-  readonly received: Counter;
-  readonly sent: Counter;
-}
 
 /** The objects that all connections of a server share. */
 export interface ServerShared extends Http2Deps {

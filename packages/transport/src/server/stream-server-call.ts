@@ -6,7 +6,7 @@ import { CompressedMessages } from './compressed-messages.ts';
 import { decompressMessage, prefixProblem } from './message-problems.ts';
 import type { RequestHead } from './request-head.ts';
 import type { Route } from './route.ts';
-import type { ServerConnection } from './server-connection.ts';
+import type { CallConnection } from './server-call.ts';
 import { WritableServerCall } from './writable-server-call.ts';
 
 /**
@@ -32,7 +32,7 @@ export class StreamServerCall extends WritableServerCall implements StreamCall {
   /** The end of the call waits for messages that are being compressed. */
   private isEnding = false;
 
-  constructor(connection: ServerConnection, id: number, head: RequestHead) {
+  constructor(connection: CallConnection, id: number, head: RequestHead) {
     super(connection, id, head, true);
     this.reader = new MessageReader(connection.limits.messageBytesMax);
     const { compress } = this;

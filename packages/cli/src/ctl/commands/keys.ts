@@ -1,15 +1,7 @@
 import type { Command, Invocation } from '../../command-line/command.ts';
-import type { Flag } from '../../command-line/flag.ts';
+import { delFlags, flag, getFlags, putFlags, watchFlags } from './key-flags.ts';
 
 const group = 'Key-value commands';
-
-const flag = (name: string, kind: Flag['kind'], meaning: string, more: Partial<Flag> = {}): Flag => ({
-  ...{ name, kind, meaning },
-  ...more,
-});
-
-const fromKey = flag('from-key', 'bool', 'selects the key and all keys after it, in the order of their bytes');
-const prevKv = flag('prev-kv', 'bool', 'also prints the keys and values as they were before');
 
 /** Runs a function of a module that is loaded only then. */
 const keys =
@@ -17,35 +9,14 @@ const keys =
   async (invocation: Invocation): Promise<void> =>
     (await import('../run/keys.ts'))[name](invocation);
 
-/** The commands for keys. `txn` and the interactive mode of `watch` also read their flags. */
+/** The commands for keys. */
 export const keyCommands: readonly Command[] = [
   {
     name: 'get',
     usage: '[options] <key> [range_end]',
     summary: 'Prints a key, or the keys of a range',
     group,
-    flags: [
-      flag('consistency', 'string', 'l: the current state; s: that of the connected member, which may be older', {
-        default: 'l',
-        choices: ['l', 's'],
-      }),
-      flag('order', 'string', 'the order of the keys: ASCEND or DESCEND', { choices: ['ASCEND', 'DESCEND'] }),
-      flag('sort-by', 'string', 'what the order follows: CREATE, KEY, MODIFY, VALUE or VERSION', {
-        choices: ['CREATE', 'KEY', 'MODIFY', 'VALUE', 'VERSION'],
-      }),
-      flag('limit', 'int', 'the maximum number of keys'),
-      flag('prefix', 'bool', 'selects all keys that begin with the key'),
-      fromKey,
-      flag('rev', 'int', 'reads the state at this revision'),
-      flag('keys-only', 'bool', 'prints no values'),
-      flag('count-only', 'bool', 'prints only the number of keys, in the format "fields"'),
-      flag('print-value-only', 'bool', 'prints no keys, in the format "simple"'),
-      flag('min-create-rev', 'int', 'the smallest revision that created a key'),
-      flag('max-create-rev', 'int', 'the largest revision that created a key'),
-      flag('min-mod-rev', 'int', 'the smallest revision of the last change'),
-      flag('max-mod-rev', 'int', 'the largest revision of the last change'),
-      flag('stream', 'bool', 'reads the keys as a stream, for very large results'),
-    ],
+    flags: getFlags,
     run: keys('get'),
   },
   {
@@ -60,12 +31,7 @@ A value that begins with "-" needs "--" before it:
 
   put <key> -- <value>`,
     group,
-    flags: [
-      flag('lease', 'string', 'the id of a lease, in hexadecimal digits; the key expires with it', { default: '0' }),
-      prevKv,
-      flag('ignore-value', 'bool', 'keeps the value of the key'),
-      flag('ignore-lease', 'bool', 'keeps the lease of the key'),
-    ],
+    flags: putFlags,
     run: keys('put'),
   },
   {
@@ -73,12 +39,7 @@ A value that begins with "-" needs "--" before it:
     usage: '[options] <key> [range_end]',
     summary: 'Deletes a key, or the keys of a range',
     group,
-    flags: [
-      flag('prefix', 'bool', 'selects all keys that begin with the key'),
-      prevKv,
-      fromKey,
-      flag('range', 'bool', 'deletes a range at once, without two seconds to change your mind'),
-    ],
+    flags: delFlags,
     run: keys('del'),
   },
   {
@@ -115,13 +76,7 @@ Requests are get, put and del with their arguments and flags.`,
     description: `Prints the changes of a key or a range, until it is interrupted. A command after "--" runs once for each change.
 It finds the change in the variables ETCD_WATCH_REVISION, ETCD_WATCH_EVENT_TYPE, ETCD_WATCH_KEY and ETCD_WATCH_VALUE.`,
     group,
-    flags: [
-      flag('interactive', 'bool', 'reads lines such as "watch key" and "progress" from the input', { short: 'i' }),
-      flag('prefix', 'bool', 'selects all keys that begin with the key'),
-      flag('rev', 'int', 'begins with the changes of this revision'),
-      prevKv,
-      flag('progress-notify', 'bool', 'also prints when the server confirms that there are no further changes'),
-    ],
+    flags: watchFlags,
     run: async (invocation) => (await import('../run/watch.ts')).watch(invocation),
   },
   {

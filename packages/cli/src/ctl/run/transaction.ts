@@ -4,7 +4,7 @@ import { findCommand } from '../../command-line/find-command.ts';
 import { goQuote, goUnquote } from '../../command-line/go-text.ts';
 import { FlagError, readFlags } from '../../command-line/read-flags.ts';
 import { badArguments, parseInteger } from '../arguments.ts';
-import { keyCommands } from '../commands/keys.ts';
+import { delFlags, getFlags, putFlags } from '../commands/key-flags.ts';
 import { noTimeoutMs } from '../connection-settings.ts';
 import { transactionRendering } from '../output/key-values.ts';
 import { withSession } from '../session.ts';
@@ -103,7 +103,11 @@ export function readComparison(line: string): Compare {
 const requestCommands = {
   name: '',
   summary: '',
-  commands: keyCommands.filter(({ name }) => ['get', 'put', 'del'].includes(name)),
+  commands: [
+    { name: 'get', summary: '', flags: getFlags },
+    { name: 'put', summary: '', flags: putFlags },
+    { name: 'del', summary: '', flags: delFlags },
+  ],
 };
 
 /** Reads a line such as `put key "value"`, with the flags of the command. */

@@ -16,7 +16,7 @@ import { FlagError, readFlags } from '../../command-line/read-flags.ts';
 import { bytesOf } from '../../command-line/words.ts';
 import { badArguments } from '../arguments.ts';
 import { describeFailure } from '../call-failure.ts';
-import { keyCommands } from '../commands/keys.ts';
+import { watchFlags } from '../commands/key-flags.ts';
 import { watchRendering } from '../output/key-values.ts';
 import { type Session, withSession } from '../session.ts';
 import { InputLines, splitWords } from './input-lines.ts';
@@ -221,9 +221,8 @@ async function readRequests(
 }
 
 function readLine(words: readonly string[]): WatchArguments {
-  const command = keyCommands.find(({ name }) => name === 'watch');
   try {
-    const { values: flags, args, argsBeforeDashes } = readFlags(command?.flags ?? [], words);
+    const { values: flags, args, argsBeforeDashes } = readFlags(watchFlags, words);
     return { args, argsBeforeDashes, flags };
   } catch (error) {
     if (error instanceof FlagError) throw badArguments(error.message);

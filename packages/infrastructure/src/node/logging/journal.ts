@@ -1,7 +1,6 @@
 import { existsSync } from 'node:fs';
 import { connect } from 'node:net';
-import type { LineLevel } from './json-logger.ts';
-import type { LogOutput } from './outputs.ts';
+import type { LineLevel, LogOutput } from './log-output.ts';
 
 const journalSocket = '/run/systemd/journal/stdout';
 /** The datagram socket that etcd uses. It appears in etcd's error text. */

@@ -1,21 +1,10 @@
-import type { LogFields, Logger, LogLevel } from '@quorate/base';
+import type { LogFields, Logger } from '@quorate/base';
 import { consoleLine, jsonLine, type LogLine } from './line-format.ts';
+import type { LineLevel, LogRotation } from './log-output.ts';
 import { openOutput } from './outputs.ts';
 import { LogSampler } from './sampler.ts';
 import { withSourcePositions } from './source-positions.ts';
 import { terminalLine } from './terminal-line.ts';
-
-/** Configures when the logger rotates a log file, and which of the rotated files it keeps. */
-export interface LogRotation {
-  readonly sizeMegabytesMax: number;
-  /** The maximum age of a rotated file; 0 means no limit. */
-  readonly ageDaysMax: number;
-  /** The maximum number of rotated files; 0 means no limit. */
-  readonly backupsMax: number;
-  /** Uses the local time in the names of rotated files. The default is UTC. */
-  readonly inLocalTime: boolean;
-  readonly compresses: boolean;
-}
 
 export interface LoggerOptions {
   readonly level: string;
@@ -34,8 +23,6 @@ export interface ProgramLogger extends Logger {
   /** Resolves when everything that was logged has left this process. */
   flush(): Promise<void>;
 }
-
-export type LineLevel = LogLevel | 'fatal';
 
 const order: Readonly<Record<string, number>> = { debug: 0, info: 1, warn: 2, error: 3, dpanic: 4, panic: 5, fatal: 6 };
 

@@ -1,5 +1,5 @@
 import type { LogFields } from '@quorate/base';
-import type { LineLevel } from './json-logger.ts';
+import type { LineLevel } from './log-output.ts';
 
 export interface LogLine {
   readonly level: LineLevel;

@@ -1,14 +1,7 @@
 import sonicBoom from 'sonic-boom';
 import { openJournal } from './journal.ts';
-import type { LineLevel, LogRotation } from './json-logger.ts';
+import type { LogOutput, LogRotation } from './log-output.ts';
 import { RotatingFile } from './rotating-file.ts';
-
-export interface LogOutput {
-  /** Writes a line, which includes its line break. */
-  write(line: string, level: LineLevel): void;
-  /** Resolves when all lines have left this process. */
-  flush(): Promise<void>;
-}
 
 /** @throws the file system's error if the output cannot be opened */
 export function openOutput(name: string, rotation: LogRotation | undefined): LogOutput {

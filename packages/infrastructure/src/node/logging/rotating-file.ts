@@ -13,8 +13,7 @@ import {
 import { basename, dirname, extname, join } from 'node:path';
 import { pipeline } from 'node:stream/promises';
 import { createGzip } from 'node:zlib';
-import type { LogRotation } from './json-logger.ts';
-import type { LogOutput } from './outputs.ts';
+import type { LogOutput, LogRotation } from './log-output.ts';
 
 const megabyte = 1024 * 1024;
 const dayMs = 24 * 3_600_000;

@@ -1,6 +1,6 @@
 import { printable } from '../../printable.ts';
-import type { LineLevel } from './json-logger.ts';
 import { jsonValue, type LogLine } from './line-format.ts';
+import type { LineLevel } from './log-output.ts';
 
 const colors: Readonly<Record<LineLevel, number>> = { debug: 90, info: 34, warn: 33, error: 31, fatal: 31 };
 const dim = 2;

@@ -3,12 +3,12 @@ import type { Raft } from '../../core/raft.ts';
 import { type Message, MessageType } from '../../message.ts';
 import { StateType } from '../../state.ts';
 import { broken } from './broken.ts';
+import type { CheckedNode } from './checked-node.ts';
 import { checkFigure2, ElectionInvariants } from './election-invariants.ts';
 import { LogInvariants } from './log-invariants.ts';
 import { MembershipInvariants } from './membership-invariants.ts';
 import { type Halves, isQuorum } from './quorums.ts';
 import { isUpToDate } from './simulated-disk.ts';
-import type { SimulatedNode } from './simulated-node.ts';
 
 /** The state of a node after its last step. */
 interface Observed {
@@ -39,7 +39,7 @@ export class Invariants {
   readonly log: LogInvariants;
   readonly elections = new ElectionInvariants();
   readonly membership = new MembershipInvariants();
-  private readonly nodes = new Map<bigint, SimulatedNode>();
+  private readonly nodes = new Map<bigint, CheckedNode>();
   private readonly seen = new Map<bigint, Observed>();
 
   constructor(first: { readonly index: number; readonly term: number }) {
@@ -47,7 +47,7 @@ export class Invariants {
   }
 
   /** Records that a node has started. */
-  started(node: SimulatedNode): void {
+  started(node: CheckedNode): void {
     this.nodes.set(node.id, node);
     const { raft } = node;
     if (raft === undefined) return;
@@ -67,7 +67,7 @@ export class Invariants {
   }
 
   /** Checks a node after each step. @param message the message that it has received in this step, if any */
-  afterStep(node: SimulatedNode, message?: Message): void {
+  afterStep(node: CheckedNode, message?: Message): void {
     const { raft, disk } = node;
     const seen = this.seen.get(node.id);
     if (raft === undefined || seen === undefined) return;
@@ -87,11 +87,11 @@ export class Invariants {
   }
 
   /** Checks a node that has accepted a message. Call it after {@link afterStep}. */
-  received(node: SimulatedNode, message: Message, termBefore: number, voteBefore: bigint): void {
+  received(node: CheckedNode, message: Message, termBefore: number, voteBefore: bigint): void {
     if (node.raft !== undefined) checkFigure2(node.raft, message, termBefore, voteBefore);
   }
 
-  private changedRole(node: SimulatedNode, raft: Raft, seen: Observed): void {
+  private changedRole(node: CheckedNode, raft: Raft, seen: Observed): void {
     const { state } = raft.role;
     const config = halvesOf(raft);
     const begins = state === StateType.Candidate && raft.term > seen.term;
@@ -150,7 +150,7 @@ export class Invariants {
   }
 
   /** Checks a message that is about to be sent: everything that it acknowledges must be on the disk. */
-  beforeSend(node: SimulatedNode, message: Message): void {
+  beforeSend(node: CheckedNode, message: Message): void {
     const { disk } = node;
     if (message.reject) return;
     if (message.type === MessageType.MsgVoteResp) this.elections.beforeSendingVote(message, disk.hard);
@@ -158,7 +158,7 @@ export class Invariants {
     else if (message.type === MessageType.MsgAppResp) this.checkAcknowledgement(node, message);
   }
 
-  private checkAcknowledgement({ id, disk, raft }: SimulatedNode, { term, index }: Message): void {
+  private checkAcknowledgement({ id, disk, raft }: CheckedNode, { term, index }: Message): void {
     if (disk.hard.term < term) broken(`acknowledged but not durable: ${id} has not stored term ${term}`);
     if (disk.hard.term > term) return;
     if (disk.lastIndex() < index) broken(`acknowledged but not durable: ${id} has not stored ${index}`);

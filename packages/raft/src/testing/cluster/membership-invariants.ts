@@ -2,8 +2,8 @@ import { assert } from '../../assert.ts';
 import { describeConfState } from '../../describe.ts';
 import type { ConfState } from '../../state.ts';
 import { equalConfState, toConfState } from '../../tracker/configuration.ts';
+import type { CheckedNode } from './checked-node.ts';
 import { isQuorum, quorumsOverlap } from './quorums.ts';
-import type { SimulatedNode } from './simulated-node.ts';
 
 /** Checks that the quorums of successive configurations overlap, and that all nodes have the same configurations. */
 export class MembershipInvariants {
@@ -17,7 +17,7 @@ export class MembershipInvariants {
   mayBeStuck = false;
 
   /** Checks the change that a node's state machine has applied at this index. The disk still has the previous configuration. */
-  applied(node: SimulatedNode, index: number, after: ConfState): void {
+  applied(node: CheckedNode, index: number, after: ConfState): void {
     const previous = node.disk.confState;
     const known = this.configurations[index];
     assert(

@@ -1,0 +1,56 @@
+// `txn` and the interactive mode of `watch` also read these flags from their input.
+import type { Flag } from '../../command-line/flag.ts';
+
+export const flag = (name: string, kind: Flag['kind'], meaning: string, more: Partial<Flag> = {}): Flag => ({
+  ...{ name, kind, meaning },
+  ...more,
+});
+
+const fromKey = flag('from-key', 'bool', 'selects the key and all keys after it, in the order of their bytes');
+
+const prevKv = flag('prev-kv', 'bool', 'also prints the keys and values as they were before');
+
+export const getFlags: readonly Flag[] = [
+  flag('consistency', 'string', 'l: the current state; s: that of the connected member, which may be older', {
+    default: 'l',
+    choices: ['l', 's'],
+  }),
+  flag('order', 'string', 'the order of the keys: ASCEND or DESCEND', { choices: ['ASCEND', 'DESCEND'] }),
+  flag('sort-by', 'string', 'what the order follows: CREATE, KEY, MODIFY, VALUE or VERSION', {
+    choices: ['CREATE', 'KEY', 'MODIFY', 'VALUE', 'VERSION'],
+  }),
+  flag('limit', 'int', 'the maximum number of keys'),
+  flag('prefix', 'bool', 'selects all keys that begin with the key'),
+  fromKey,
+  flag('rev', 'int', 'reads the state at this revision'),
+  flag('keys-only', 'bool', 'prints no values'),
+  flag('count-only', 'bool', 'prints only the number of keys, in the format "fields"'),
+  flag('print-value-only', 'bool', 'prints no keys, in the format "simple"'),
+  flag('min-create-rev', 'int', 'the smallest revision that created a key'),
+  flag('max-create-rev', 'int', 'the largest revision that created a key'),
+  flag('min-mod-rev', 'int', 'the smallest revision of the last change'),
+  flag('max-mod-rev', 'int', 'the largest revision of the last change'),
+  flag('stream', 'bool', 'reads the keys as a stream, for very large results'),
+];
+
+export const putFlags: readonly Flag[] = [
+  flag('lease', 'string', 'the id of a lease, in hexadecimal digits; the key expires with it', { default: '0' }),
+  prevKv,
+  flag('ignore-value', 'bool', 'keeps the value of the key'),
+  flag('ignore-lease', 'bool', 'keeps the lease of the key'),
+];
+
+export const delFlags: readonly Flag[] = [
+  flag('prefix', 'bool', 'selects all keys that begin with the key'),
+  prevKv,
+  fromKey,
+  flag('range', 'bool', 'deletes a range at once, without two seconds to change your mind'),
+];
+
+export const watchFlags: readonly Flag[] = [
+  flag('interactive', 'bool', 'reads lines such as "watch key" and "progress" from the input', { short: 'i' }),
+  flag('prefix', 'bool', 'selects all keys that begin with the key'),
+  flag('rev', 'int', 'begins with the changes of this revision'),
+  prevKv,
+  flag('progress-notify', 'bool', 'also prints when the server confirms that there are no further changes'),
+];

@@ -1,0 +1,15 @@
+import type { AnyMethod } from '@quorate/api';
+import type { SliceScheduler } from '@quorate/base';
+import type { LocalClient } from '@quorate/transport';
+
+/** The gateway makes this gRPC call for a request. */
+export interface GatewayCall {
+  readonly method: AnyMethod;
+  readonly client: LocalClient;
+  readonly slices: SliceScheduler;
+  readonly metadata: readonly (readonly [string, string])[];
+  /** It is Infinity if there is no deadline. */
+  readonly timeoutMs: number;
+  /** The JSON text of one request message may have this size. */
+  readonly jsonBytesMax: number;
+}

@@ -1,0 +1,22 @@
+import type { LogLevel } from '@quorate/base';
+
+export type LineLevel = LogLevel | 'fatal';
+
+export interface LogOutput {
+  /** Writes a line, which includes its line break. */
+  write(line: string, level: LineLevel): void;
+  /** Resolves when all lines have left this process. */
+  flush(): Promise<void>;
+}
+
+/** Configures when the logger rotates a log file, and which of the rotated files it keeps. */
+export interface LogRotation {
+  readonly sizeMegabytesMax: number;
+  /** The maximum age of a rotated file; 0 means no limit. */
+  readonly ageDaysMax: number;
+  /** The maximum number of rotated files; 0 means no limit. */
+  readonly backupsMax: number;
+  /** Uses the local time in the names of rotated files. The default is UTC. */
+  readonly inLocalTime: boolean;
+  readonly compresses: boolean;
+}
