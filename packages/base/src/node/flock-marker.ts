@@ -2,6 +2,7 @@ import fs from 'node:fs';
 import path from 'node:path';
 import { clearInterval, setInterval } from 'node:timers';
 import { setTimeout } from 'node:timers/promises';
+import { removeLockFile, uniqueLockPrefix } from './lock-files.ts';
 import type { LockTarget } from './lock-target.ts';
 
 /** A marker is named `.INODE-RANDOM-KIND.flock`. The kind is `x` (exclusive) or `s` (shared). */
@@ -17,15 +18,14 @@ const staleMs = 5_000;
  */
 export async function markFlock(target: LockTarget, exclusive: boolean): Promise<() => void> {
   // The caller has the flock, so the owners of these markers have ended.
-  for (const marker of await conflictingMarkers(target, exclusive)) remove(marker);
-  const random = crypto.getRandomValues(new BigUint64Array(1))[0]?.toString(16);
-  const marker = path.join(path.dirname(target.path), `.${target.ino}-${random}-${exclusive ? 'x' : 's'}.flock`);
+  for (const marker of await conflictingMarkers(target, exclusive)) removeLockFile(marker);
+  const marker = path.join(path.dirname(target.path), `${uniqueLockPrefix(target)}-${exclusive ? 'x' : 's'}.flock`);
   // A reader may not be allowed to write to the directory.
   await fs.promises.writeFile(marker, '').catch(() => undefined);
   const timer = setInterval(() => fs.utimes(marker, new Date(), new Date(), () => {}), touchMs).unref();
   return () => {
     clearInterval(timer);
-    remove(marker);
+    removeLockFile(marker);
   };
 }
 
@@ -33,7 +33,7 @@ export async function markFlock(target: LockTarget, exclusive: boolean): Promise
 export async function hasFlockMarker(target: LockTarget, exclusive: boolean): Promise<boolean> {
   for (const marker of await conflictingMarkers(target, exclusive)) {
     if (await isTouched(marker)) return true;
-    remove(marker);
+    removeLockFile(marker);
   }
   return false;
 }
@@ -56,12 +56,4 @@ async function conflictingMarkers(target: LockTarget, exclusive: boolean): Promi
     const [, inode, kind] = namePattern.exec(name) ?? [];
     return inode === String(target.ino) && (exclusive || kind === 'x') ? [path.join(directory, name)] : [];
   });
-}
-
-function remove(marker: string): void {
-  try {
-    fs.unlinkSync(marker);
-  } catch {
-    // A marker that stays only delays a program without flock.
-  }
 }

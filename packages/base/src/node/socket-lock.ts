@@ -2,6 +2,7 @@ import fs from 'node:fs';
 import net from 'node:net';
 import path from 'node:path';
 import { setTimeout } from 'node:timers';
+import { removeLockFile, uniqueLockPrefix } from './lock-files.ts';
 import type { LockAttempt, LockTarget } from './lock-target.ts';
 
 /** A socket is named `.INODE-RANDOM-KIND.lock`. The kind is `x` (exclusive), `s` (shared) or `n` (new, may not listen yet). */
@@ -21,12 +22,12 @@ export async function lockBySocket(target: LockTarget, exclusive: boolean): Prom
   const directory = path.dirname(target.path);
   for (let collisions = 0; collisions < collisionsMax; collisions++) {
     if (await isLockedBySocket(target, exclusive)) return 'locked';
-    const prefix = `.${target.ino}-${crypto.getRandomValues(new BigUint64Array(1))[0]?.toString(16)}`;
+    const prefix = uniqueLockPrefix(target);
     const [newName, name] = [`${prefix}-n.lock`, `${prefix}-${exclusive ? 'x' : 's'}.lock`];
     const close = await withAddress(directory, newName, listen);
     if (typeof close !== 'function') return 'unsupported';
     const release = (): void => {
-      for (const each of [name, newName]) removeSocket(directory, each);
+      for (const each of [name, newName]) removeLockFile(path.join(directory, each));
       close();
     };
     if (publish(directory, newName, name) && !(await isLockedBySocket(target, exclusive, name))) return release;
@@ -50,7 +51,7 @@ export async function isLockedBySocket(target: LockTarget, exclusive: boolean, o
   for (const name of await fs.promises.readdir(directory).catch(() => [])) {
     const [, inode, kind] = namePattern.exec(name) ?? [];
     if (kind === undefined || name === ownName) continue;
-    if ((await withAddress(directory, name, isListening)) === false) removeSocket(directory, name);
+    if ((await withAddress(directory, name, isListening)) === false) removeLockFile(path.join(directory, name));
     else if (inode === String(target.ino) && (kind === 'x' || (kind === 's' && exclusive))) return true;
   }
   return false;
@@ -65,14 +66,6 @@ function publish(directory: string, from: string, to: string): boolean {
     return true;
   } catch {
     return false;
-  }
-}
-
-function removeSocket(directory: string, name: string): void {
-  try {
-    fs.unlinkSync(path.join(directory, name));
-  } catch {
-    // A socket that stays locks nothing.
   }
 }
 
