@@ -68,8 +68,8 @@ export class Balancer {
     this.options = options;
     this.endpoints = urls.map(newEndpoint);
     this.monitor = new SilenceMonitor(deps.clock, options, {
-      onSilent: () => this.doubt(),
-      onHeard: () => this.trust(),
+      onSilent: () => this.markUnresponsive(),
+      onHeard: () => this.markResponsive(),
       onUnusable: (connection, problem) =>
         this.avoid(
           connection,
@@ -295,7 +295,7 @@ export class Balancer {
   }
 
   /** The server does not respond. New calls wait until it does or another endpoint is connected. */
-  private doubt(): void {
+  private markUnresponsive(): void {
     if (this.used === undefined) return;
     this.suspect = this.used;
     this.suspect.endpoint.avoidUntilMs = this.clock.nowMs() + this.options.avoidMs;
@@ -304,7 +304,7 @@ export class Balancer {
   }
 
   /** The server responds again before another one has replaced it. */
-  private trust(): void {
+  private markResponsive(): void {
     const { suspect } = this;
     if (suspect === undefined) return;
     this.suspect = undefined;

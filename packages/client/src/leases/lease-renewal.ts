@@ -20,7 +20,7 @@ interface Renewal {
   /** The time at which the unanswered request was sent. */
   sentMs: number | undefined;
   /** The time at which the lease seemed to be expired by the wall clock, and not by the monotonic one. */
-  doubtfulMs: number | undefined;
+  wallClockExpiredMs: number | undefined;
 }
 
 /** Renews leases on one stream, each after a third of its time to live. */
@@ -52,7 +52,7 @@ export class LeaseRenewal {
 
   add(lease: Lease): void {
     const dueMs = this.clock.nowMs() + intervalMs(lease);
-    this.renewals.set(lease.id, { lease, dueMs, sentMs: undefined, doubtfulMs: undefined });
+    this.renewals.set(lease.id, { lease, dueMs, sentMs: undefined, wallClockExpiredMs: undefined });
     this.checkBy(dueMs);
   }
 
@@ -105,15 +105,15 @@ export class LeaseRenewal {
   private isExpired(renewal: Renewal, nowMs: number): boolean {
     const { lease } = renewal;
     if (lease.isAlive) {
-      renewal.doubtfulMs = undefined;
+      renewal.wallClockExpiredMs = undefined;
       return false;
     }
     if (nowMs - lease.renewedAtMs >= lease.ttlSeconds * 1000) return true;
-    if (renewal.doubtfulMs === undefined) {
-      renewal.doubtfulMs = nowMs;
+    if (renewal.wallClockExpiredMs === undefined) {
+      renewal.wallClockExpiredMs = nowMs;
       renewal.dueMs = nowMs;
     }
-    return nowMs - renewal.doubtfulMs >= responseMsMax;
+    return nowMs - renewal.wallClockExpiredMs >= responseMsMax;
   }
 
   private send(renewal: Renewal, nowMs: number): void {
@@ -158,7 +158,7 @@ export class LeaseRenewal {
     }
     lease.renewed(ttl, sentMs);
     renewal.dueMs = sentMs + intervalMs(lease);
-    renewal.doubtfulMs = undefined;
+    renewal.wallClockExpiredMs = undefined;
   }
 
   private lose(lease: Lease, reason: string): void {

@@ -185,7 +185,7 @@ export class Mirror<Value> implements Iterable<KeyValue<Value>>, AsyncDisposable
     const { timeoutMs = waitMsDefault, signal } = options;
     const endMs = clock.nowMs() + Number(timeoutMs);
     let idleRounds = 0;
-    while (this.appliedRevision < revision || this.isInDoubt()) {
+    while (this.appliedRevision < revision || this.isRevisionUnverified()) {
       const leftMs = endMs - clock.nowMs();
       if (leftMs <= 0) {
         if (this.appliedRevision >= revision) return;
@@ -204,7 +204,7 @@ export class Mirror<Value> implements Iterable<KeyValue<Value>>, AsyncDisposable
   }
 
   /** The client has a new connection and the watch has not continued yet, so a revision may be one of a restored cluster. */
-  private isInDoubt(): boolean {
+  private isRevisionUnverified(): boolean {
     return this.loading === undefined
       ? this.watch.isInterrupted && this.parts.caller.parts.balancer.current !== undefined
       : this.isReplaced;

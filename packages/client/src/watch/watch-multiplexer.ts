@@ -13,7 +13,7 @@ const { path } = services.Watch.methods.Watch;
 
 /** A watch on the common stream. */
 export interface MultiplexedWatch {
-  /** Finds out whether the cluster has the history that the watch continues. @returns undefined if there is no doubt */
+  /** Finds out whether the cluster has the history that the watch continues. @returns undefined if no check is needed */
   checkHistory(): Promise<boolean> | undefined;
   /** Returns the request that creates the watch, or creates it again after the last received event. */
   createRequest(): WatchCreateRequest;
