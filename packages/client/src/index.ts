@@ -14,7 +14,8 @@ export type {
 export type { Snapshot } from './administration/snapshot.ts';
 export type { CancelSignal } from './cancel-signal.ts';
 export { Client, type ClientOptions, type Credentials } from './client.ts';
-export { type CallOptions, type CallPolicy, callPolicies } from './connection/caller.ts';
+export type { CallOptions, CallPolicy } from './connection/call-types.ts';
+export { callPolicies } from './connection/caller.ts';
 export type { Channel, ClientDeps } from './connection/channel.ts';
 export type { ResponseStreamOptions } from './connection/response-stream.ts';
 export * from './errors.ts';

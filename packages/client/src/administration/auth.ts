@@ -1,6 +1,7 @@
 import { authpb, type Method, services } from '@quorate/api';
 import { choose } from '../arguments.ts';
-import { type Caller, type CallOptions, callPolicies } from '../connection/caller.ts';
+import type { CallOptions } from '../connection/call-types.ts';
+import { type Caller, callPolicies } from '../connection/caller.ts';
 import { type KeySelector, rootNamespace } from '../keys/namespace.ts';
 
 const { methods } = services.Auth;

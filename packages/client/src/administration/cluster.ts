@@ -1,5 +1,6 @@
 import { etcdserverpb, services } from '@quorate/api';
-import { type Caller, type CallOptions, callPolicies } from '../connection/caller.ts';
+import type { CallOptions } from '../connection/call-types.ts';
+import { type Caller, callPolicies } from '../connection/caller.ts';
 import { knownOptions } from '../known-options.ts';
 import { withJson } from '../with-json.ts';
 

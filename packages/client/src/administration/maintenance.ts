@@ -1,7 +1,8 @@
 import { etcdserverpb, type Method, services } from '@quorate/api';
 import { choose } from '../arguments.ts';
 import type { CancelSignal } from '../cancel-signal.ts';
-import { type Caller, type CallOptions, type CallPolicy, callPolicies } from '../connection/caller.ts';
+import type { CallOptions, CallPolicy } from '../connection/call-types.ts';
+import { type Caller, callPolicies } from '../connection/caller.ts';
 import { EtcdError, UnavailableError } from '../errors.ts';
 import { revisionOf } from '../keys/operations.ts';
 import { type KnownOptions, knownOptions } from '../known-options.ts';

@@ -2,7 +2,8 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { errors, GrpcStatus } from '@quorate/api';
 import { FakeCluster, type FakeResponse } from '../testing/fake-cluster.ts';
-import { type CallPolicy, callPolicies } from './caller.ts';
+import type { CallPolicy } from './call-types.ts';
+import { callPolicies } from './caller.ts';
 
 const request = new Uint8Array(1);
 const status = (symbol: keyof typeof errors): FakeResponse => {

@@ -2,7 +2,7 @@ import { GrpcStatus } from '@quorate/api';
 import type { ClientStream, RequestMetadata } from '@quorate/transport';
 import { EtcdError } from '../errors.ts';
 import type { Waiter } from './balancer.ts';
-import type { CallerParts } from './caller.ts';
+import type { CallerParts } from './call-types.ts';
 import type { EndpointConnection, Movable } from './endpoint-connection.ts';
 import { failureOf, isEndpointFailure } from './failure.ts';
 

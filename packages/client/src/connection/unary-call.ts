@@ -4,7 +4,7 @@ import type { RequestMetadata } from '@quorate/transport';
 import { whenAborted } from '../cancel-signal.ts';
 import { ClosedError, EtcdError, errorOfStatus, UnavailableError, UnknownOutcomeError } from '../errors.ts';
 import type { Waiter } from './balancer.ts';
-import type { CallerParts, CallPolicy, RepeatableCallOptions } from './caller.ts';
+import type { CallerParts, CallPolicy, RepeatableCallOptions } from './call-types.ts';
 import type { EndpointConnection, Movable } from './endpoint-connection.ts';
 import { failureOf, isEndpointFailure } from './failure.ts';
 

@@ -1,7 +1,8 @@
 import { type etcdserverpb, type KeyRange, services } from '@quorate/api';
 import { concatBytes } from '@quorate/base';
 import { withCallerStack } from '../caller-stack.ts';
-import { type Caller, type CallOptions, type CallPolicy, callPolicies } from '../connection/caller.ts';
+import type { CallOptions, CallPolicy } from '../connection/call-types.ts';
+import { type Caller, callPolicies } from '../connection/caller.ts';
 import { CompactedError } from '../errors.ts';
 import type { KeyValue, KeyValueReader } from './key-value.ts';
 import type { KeySelector } from './namespace.ts';

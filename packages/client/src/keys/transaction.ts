@@ -1,6 +1,7 @@
 import { etcdserverpb, services } from '@quorate/api';
 import type { ClientParts } from '../client-parts.ts';
-import { callPolicies, type RepeatableCallOptions } from '../connection/caller.ts';
+import type { RepeatableCallOptions } from '../connection/call-types.ts';
+import { callPolicies } from '../connection/caller.ts';
 import { InvalidRequestError } from '../errors.ts';
 import { knownOptions } from '../known-options.ts';
 import { type Condition, compareRequests } from './compare.ts';

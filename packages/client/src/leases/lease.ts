@@ -1,7 +1,7 @@
 /// <reference lib="esnext.disposable" preserve="true" />
 import type { Clock } from '@quorate/base';
 import { type CancelSignal, SignalSource } from '../cancel-signal.ts';
-import type { CallOptions } from '../connection/caller.ts';
+import type { CallOptions } from '../connection/call-types.ts';
 import { LeaseLostError } from '../errors.ts';
 
 /** Renews and revokes leases at the cluster. */

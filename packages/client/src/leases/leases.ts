@@ -1,7 +1,8 @@
 import { services } from '@quorate/api';
 import { type Clock, nextUint64, type Random } from '@quorate/base';
 import { leaseIdOf } from '../arguments.ts';
-import { type Caller, type CallOptions, callPolicies } from '../connection/caller.ts';
+import type { CallOptions } from '../connection/call-types.ts';
+import { type Caller, callPolicies } from '../connection/caller.ts';
 import { isOutage } from '../connection/failure.ts';
 import { ClosedError, EtcdError, InvalidRequestError, UnavailableError, UnknownOutcomeError } from '../errors.ts';
 import { knownOptions } from '../known-options.ts';

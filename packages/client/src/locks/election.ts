@@ -1,6 +1,6 @@
 import { compareBytes } from '@quorate/base';
 import type { ClientParts } from '../client-parts.ts';
-import type { CallOptions } from '../connection/caller.ts';
+import type { CallOptions } from '../connection/call-types.ts';
 import { LeaseLostError } from '../errors.ts';
 import { bytes } from '../keys/codecs.ts';
 import { compare } from '../keys/compare.ts';

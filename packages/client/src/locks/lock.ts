@@ -1,6 +1,6 @@
 /// <reference lib="esnext.disposable" preserve="true" />
 import type { CancelSignal } from '../cancel-signal.ts';
-import type { CallOptions } from '../connection/caller.ts';
+import type { CallOptions } from '../connection/call-types.ts';
 import { type Condition, compare, fixedComparisons } from '../keys/compare.ts';
 import type { OwnedKey } from './owner-queue.ts';
 
