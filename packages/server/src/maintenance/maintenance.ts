@@ -2,6 +2,7 @@ import { errors, etcdserverpb } from '@quorate/api';
 import { type Clock, CodedError, type Logger } from '@quorate/base';
 import { formatDuration, PeriodicTask } from '@quorate/infrastructure';
 import type { PeerClient } from '@quorate/rafthttp';
+import { readBarrier } from '@quorate/replica/core';
 import {
   type AlarmStore,
   type Cluster,
@@ -11,7 +12,7 @@ import {
   type Quota,
 } from '@quorate/state-machine';
 import type { MemberConfig } from '../config/config.ts';
-import { type LinearizableReads, readBarrier } from '../replica/linearizable-reads.ts';
+import type { LinearizableReads } from '../replica/member-replica.ts';
 import { type Proposals, proposeRequest, RequestField } from '../replica/proposals.ts';
 import type { RequestSpans } from '../services/request-spans.ts';
 import { encodeAlarm } from './alarm-request.ts';

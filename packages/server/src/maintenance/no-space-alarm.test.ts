@@ -23,7 +23,7 @@ test('the alarm is proposed once for many calls, and they fail when it is raised
   const { alarm, alarms, outcomes, setup } = start();
   let rejected = 0;
   for (let i = 0; i < 3; i++) alarm.raise(() => rejected++);
-  alarm.exceeded();
+  alarm.quotaExceeded();
   assert.deepEqual([outcomes.length, rejected], [1, 0]);
   assert.deepEqual(setup.lines, ['warn: message exceeded backend quota; raising alarm']);
   alarms.activate(1n, etcdserverpb.AlarmType.NOSPACE);

@@ -26,7 +26,7 @@ export class NoSpaceAlarm {
   }
 
   /** Logs that a write was applied although the database is above its quota, and raises the alarm. */
-  exceeded(): void {
+  quotaExceeded(): void {
     const { logger, quota } = this.deps;
     logger.warn('message exceeded backend quota; raising alarm', { 'quota-size-bytes': quota.bytes });
     this.raise(() => {});

@@ -1,6 +1,7 @@
 import { errors, etcdserverpb } from '@quorate/api';
+import { readBarrier } from '@quorate/replica/core';
 import type { MvccStore } from '@quorate/state-machine';
-import { type LinearizableReads, readBarrier } from '../replica/linearizable-reads.ts';
+import type { LinearizableReads } from '../replica/member-replica.ts';
 
 /** The request that tracing spans show for the health check's read. Like etcd's it has no key. */
 export const healthRead = etcdserverpb.RangeRequest.create({ keysOnly: true, limit: 1 });

@@ -1,14 +1,14 @@
 import { etcdserverpb } from '@quorate/api';
 import { type Clock, CodedError, type Counter, type Logger, type Timer } from '@quorate/base';
+import type { AppliedEntries, InitialElectionTickAdvanceOptions, RaftStatus, RoleStatus } from '@quorate/replica/core';
+import { InitialElectionTickAdvance } from '@quorate/replica/core';
 import type { Identity, LeaseCheckpoint, LeaseExpiry } from '@quorate/state-machine';
 import type { ClusterPeers } from '../membership/cluster-peers.ts';
-import type { RoleStatus } from '../replica/contract.ts';
 import { type LeaderProposals, RequestField } from '../replica/proposals.ts';
 import type { OpenStreams } from '../services/member-context.ts';
 import { leaseAttributes, type RequestSpans } from '../services/request-spans.ts';
-import { InitialElectionTickAdvance, type InitialElectionTickAdvanceOptions } from './initial-election-tick-advance.ts';
 import { LeaderTransfer, type LeaderTransferDeps } from './leader-transfer.ts';
-import type { AppliedEntries, MemberPart, RaftStatus } from './member-part.ts';
+import type { MemberPart } from './member-part.ts';
 
 export interface LeadershipDeps extends LeaderTransferDeps {
   readonly clock: Clock;

@@ -1,157 +1,117 @@
-import { type RawNode, toConfState } from '@quorate/raft';
+import { ConfChangeType, type ConfState, createConfChange, type RawNode } from '@quorate/raft';
 import { entryBytesMax } from '@quorate/rafthttp';
-import { Applier, type ApplyResult, type Quota, type WatchHub } from '@quorate/state-machine';
-import type { MemberConfig } from '../config/config.ts';
-import type { NoSpaceAlarm } from '../maintenance/no-space-alarm.ts';
+import { makeRaftNode, Proposer, Replica, RequestIds, Snapshotter } from '@quorate/replica/core';
+import { Applier, type Quota } from '@quorate/state-machine';
 import type { SlowRequests } from '../maintenance/slow-requests.ts';
-import type { MemberStorage } from '../membership/bootstrap/open-storage.ts';
-import type { ClusterPeers } from '../membership/cluster-peers.ts';
-import { hasServed } from '../membership/lost-log/member-lists.ts';
-import type { ClusterVersions } from '../membership/versions/cluster-versions.ts';
-import type { RequestMetrics } from '../metrics/request-metrics.ts';
-import type { RoleStatus } from '../replica/contract.ts';
-import type { PeerNetwork } from '../replica/peer-network.ts';
+import { checkClusterVersion } from '../membership/bootstrap/cluster-version-check.ts';
+import { RequestMetrics } from '../metrics/request-metrics.ts';
+import { EntryBuilder } from '../replica/entry-builder.ts';
+import { failures, type MemberProposer, type MemberReplica } from '../replica/member-replica.ts';
 import { RequestField } from '../replica/proposals.ts';
-import { Replica } from '../replica/replica.ts';
-import { RequestIds } from '../replica/request-ids.ts';
-import { installSnapshot } from './install-snapshot.ts';
-import type { PartDeps } from './member-deps.ts';
-import type { MemberState } from './member-state.ts';
+import { DatabaseSnapshots } from './database-snapshots.ts';
+import { hasServed } from './make-lost-log-guard.ts';
 import { MemberStateMachine } from './member-state-machine.ts';
 import { observeStateMachine } from './observed-state-machine.ts';
-import type { Snapshotter } from './snapshotter.ts';
+import type { PartContext } from './part-context.ts';
 
-/** All parts of a member are created from these. */
-export interface PartContext {
-  readonly deps: PartDeps;
-  readonly config: MemberConfig;
-  readonly storage: MemberStorage;
-  readonly state: MemberState;
-  readonly requestTimeoutMs: number;
-}
-
-/** Receives the events of the replica and forwards them to all parts. */
-export interface PartEvents {
-  roleChanged(role: RoleStatus): void;
-  /** The state machine calls it after each batch of entries. */
-  entriesApplied(): void;
-  /** {@link installSnapshot} calls it in the same turn of the event loop in which it replaces the data. */
-  snapshotInstalled(): void;
-  /** Writes the buffered responses to the sockets. */
-  flushResponses(): void;
-}
-
-/**
- * The parts that the state machine and the replica use although they are created later. This is the only cycle among the parts of a member:
- * applied entries change these parts, and these parts propose entries. Nothing uses them before the member starts.
- */
-export interface LaterParts {
-  readonly replica: Replica<ApplyResult>;
-  readonly peers: ClusterPeers;
-  readonly noSpace: NoSpaceAlarm;
-  readonly versions: ClusterVersions;
-  readonly network: PeerNetwork;
-}
-
-export interface StateMachineParts {
+export interface ReplicaParts {
   readonly node: RawNode;
-  readonly quota: Quota;
-  readonly slow: SlowRequests;
-  readonly requests: RequestMetrics;
+  readonly machine: MemberStateMachine;
+  readonly policy: DatabaseSnapshots;
+  readonly snapshotter: Snapshotter;
+  readonly replica: MemberReplica;
 }
 
-/** Creates the state machine that applies the committed entries. */
-export function makeStateMachine(
-  { deps, storage, state }: PartContext,
-  { node, quota, slow, requests }: StateMachineParts,
-  later: () => LaterParts,
-  events: PartEvents,
-): MemberStateMachine {
+const purgeEveryMs = 30_000;
+
+/** Creates the replica, and the parts that it drives. */
+export function makeReplica(context: PartContext, quota: Quota, slow: SlowRequests): ReplicaParts {
+  const { deps, config, storage, state, requestTimeoutMs, notify, flushResponses } = context;
+  const { clock, logger, slices, onFatal, compactEveryEntries } = deps;
+  const { wal, snapshots, raftStorage } = storage;
+  const metrics = new RequestMetrics(deps.metrics);
+  const node = makeNode(context);
+  const ids = new RequestIds(storage.memberId, deps.clock.wallMs());
+  const proposer: MemberProposer = new Proposer(
+    { clock, logger, metrics, ids, failures, encoder: new EntryBuilder() },
+    // Other members could not receive a larger entry, so it would stay in the leader's log for ever.
+    { requestTimeoutMs, requestBytesMax: Math.min(config.requestBytesMax, entryBytesMax) },
+  );
+  const machine = new MemberStateMachine({
+    ...{ clock, logger, node, state, notify },
+    applier: makeApplier(context, quota, proposer),
+    onApplied: (data, tookMs, isSuccess) => {
+      slow.applied(data, tookMs);
+      metrics.applied(data, tookMs, isSuccess);
+    },
+  });
+  const policy = new DatabaseSnapshots({ clock, logger, state }, config);
+  const snapshotter = new Snapshotter(
+    { clock, logger, wal, snapshots, raftStorage, policy, onFatal, raftApplied: () => node.basicStatus().applied },
+    { walsMax: config.walsMax, snapshotsMax: config.snapshotsMax, compactEveryEntries, purgeEveryMs },
+    storage.snapshot.index,
+  );
+  const replica = new Replica(
+    {
+      ...{ clock, logger, slices, metrics, node, raftStorage, snapshotter, proposer, flushResponses, onFatal },
+      log: wal,
+      machine: deps.onApplied === undefined ? machine : observeStateMachine(machine, deps.onApplied),
+      onRoleChange: (role) => notify((part) => part.roleChanged?.(role)),
+    },
+    {
+      heartbeatMs: config.heartbeatMs,
+      electionMs: config.electionMs,
+      sharesProcess: config.sharesProcess,
+      readTimeoutMs: requestTimeoutMs,
+      priorityKinds: new Set(config.featureGates.get('PriorityRequest') ? [RequestField.leaseRevoke] : []),
+    },
+  );
+  return { node, machine, policy, snapshotter, replica };
+}
+
+/** Creates the raft node of a member, from the bootstrap entries of a new cluster or from the member's own log. */
+function makeNode({ deps: { random, logger }, config, storage }: PartContext): RawNode {
+  const { memberId, raftStorage, bootstrap } = storage;
+  const { electionMs, heartbeatMs, preVote } = config;
+  const logsDebug = config.logLevel === 'debug';
+  const node = makeRaftNode({ random, logger, raftStorage }, { memberId, electionMs, heartbeatMs, preVote, logsDebug });
+  if (bootstrap !== undefined)
+    node.bootstrap(bootstrap.changes.map(({ nodeId, context }) => ({ id: nodeId, context })));
+  // Raft reads its configuration from the snapshot at the start of the log. A log that starts with its first entry has no snapshot.
+  else if (storage.snapshot.index === 0) restoreConfState(node, storage.confState);
+  return node;
+}
+
+function restoreConfState(node: RawNode, { voters, learners }: ConfState): void {
+  for (const nodeId of voters) node.applyConfChange(createConfChange({ type: ConfChangeType.AddNode, nodeId }));
+  for (const nodeId of learners)
+    node.applyConfChange(createConfChange({ type: ConfChangeType.AddLearnerNode, nodeId }));
+}
+
+function makeApplier({ deps, storage, state, notify }: PartContext, quota: Quota, proposer: MemberProposer): Applier {
   const { cluster } = state;
   const membership = {
     setAttributes: (id: bigint, name: string, clientUrls: readonly string[]) => {
       // This record shows that a member has lost its log, so it must survive a crash. The backend reports a failure itself.
       if (!hasServed(cluster.member(id))) deps.clock.defer(() => void state.backend.commit().catch(() => undefined));
       cluster.setAttributes(id, name, clientUrls);
-      later().peers.recordMembership();
+      notify((part) => part.attributesChanged?.());
     },
     setDowngrade: (isEnabled: boolean, targetVersion: string) => cluster.setDowngrade(isEnabled, targetVersion),
     setClusterVersion: (version: string) => {
-      later().versions.set(version);
-      later().peers.recordMembership();
+      checkClusterVersion(version);
+      const previous = cluster.version;
+      cluster.setClusterVersion(version);
+      notify((part) => part.clusterVersionChanged?.(previous, version));
     },
   };
-  const applier = new Applier(
+  return new Applier(
     {
       ...{ store: state.store, alarms: state.alarms, leases: state.lessor, auth: state.auth, membership, quota },
       logger: deps.logger,
-      onOverQuota: () => later().noSpace.exceeded(),
-      isAwaited: (idHigh, idLow) => later().replica.isAwaited(idHigh, idLow),
+      onOverQuota: () => notify((part) => part.quotaExceeded?.()),
+      isAwaited: (idHigh, idLow) => proposer.isAwaited(idHigh, idLow),
     },
     storage.snapshot.index,
   );
-  return new MemberStateMachine({
-    ...{ applier, cluster, node, logger: deps.logger, clock: deps.clock },
-    backend: () => state.backend,
-    onApplied: (data, tookMs, isSuccess) => {
-      slow.applied(data, tookMs);
-      requests.applied(data, tookMs, isSuccess);
-    },
-    onMembership: (outcome, confState) => later().peers.membershipChanged(outcome, confState),
-    onBatch: () => events.entriesApplied(),
-  });
-}
-
-export interface ReplicaParts {
-  readonly node: RawNode;
-  readonly machine: MemberStateMachine;
-  readonly hub: WatchHub;
-  readonly snapshotter: Snapshotter;
-  readonly requests: RequestMetrics;
-}
-
-/** Creates the replica, which drives the state machine. */
-export function makeReplica(
-  { deps, config, storage, state, requestTimeoutMs }: PartContext,
-  { node, machine, hub, snapshotter, requests }: ReplicaParts,
-  later: () => LaterParts,
-  events: PartEvents,
-): Replica<ApplyResult> {
-  const { clock, logger, slices, onFatal } = deps;
-  const installDeps = { logger, storage, state, machine, hub, onInstalled: () => events.snapshotInstalled() };
-  return new Replica<ApplyResult>(
-    {
-      ...{ clock, logger, slices, node, onFatal },
-      raftStorage: storage.raftStorage,
-      log: storage.wal,
-      machine: deps.onApplied === undefined ? machine : observeStateMachine(machine, deps.onApplied),
-      network: { send: (messages) => later().network.send(messages) },
-      ids: new RequestIds(storage.memberId, deps.clock.wallMs()),
-      onRoleChange: (role) => events.roleChanged(role),
-      flushResponses: () => events.flushResponses(),
-      saveSnapshot: (snapshot, ready) => snapshotter.saveReceived(snapshot, ready),
-      installSnapshot: (snapshot) => installSnapshot(installDeps, snapshot),
-      isConnectedSince: (sinceMs) => later().peers.isConnectedSince(sinceMs),
-      onStall: (what, stalledMs) => reportStall(deps, what, stalledMs, later().replica.isLeader),
-      metrics: requests,
-    },
-    {
-      confState: toConfState(node.status().config),
-      heartbeatMs: config.heartbeatMs,
-      electionMs: config.electionMs,
-      sharesProcess: config.sharesProcess,
-      requestTimeoutMs,
-      // Other members could not receive a larger entry, so it would stay in the leader's log for ever.
-      requestBytesMax: Math.min(config.requestBytesMax, entryBytesMax),
-      priorityFields: new Set(config.featureGates.get('PriorityRequest') ? [RequestField.leaseRevoke] : []),
-    },
-  );
-}
-
-function reportStall({ logger, metrics }: PartDeps, what: 'disk' | 'loop', stalledMs: number, isLeader: boolean): void {
-  const text = what === 'disk' ? 'slow fdatasync' : 'the event loop was blocked';
-  logger.warn(text, { took: `${Math.round(stalledMs)}ms`, 'is-leader': isLeader });
-  metrics
-    .counter('quorate_watchdog_stalls_total', 'Times that the disk or the event loop held the member up.', { what })
-    .add(1);
 }

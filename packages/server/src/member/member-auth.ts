@@ -1,9 +1,9 @@
 import { hexFromBytes, utf8ToBytes } from '@quorate/base';
-import { type ApplyResult, AuthStore, type Cluster, type Lessor } from '@quorate/state-machine';
+import { AuthStore, type Cluster, type Lessor } from '@quorate/state-machine';
 import type { Backend } from '@quorate/storage';
 import type { MemberConfig } from '../config/config.ts';
 import { passwordFormOf } from '../membership/versions/password-form.ts';
-import type { Replica } from '../replica/replica.ts';
+import type { MemberReplica } from '../replica/member-replica.ts';
 import { Access } from '../services/access.ts';
 import type { MemberDeps } from './member-deps.ts';
 
@@ -22,7 +22,7 @@ export function openAccess(
   deps: MemberDeps,
   config: MemberConfig,
   auth: AuthStore,
-  replica: Replica<ApplyResult>,
+  replica: MemberReplica,
   appliedIndex: () => number,
 ): Access {
   const committedIndex = () => replica.committedIndex;

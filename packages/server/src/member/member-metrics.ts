@@ -1,20 +1,32 @@
 import type { etcdserverpb } from '@quorate/api';
 import type { Gauge } from '@quorate/base';
 import type { MetricsRegistry } from '@quorate/infrastructure';
-import type { ApplyResult } from '@quorate/state-machine';
+import type { MvccStore } from '@quorate/state-machine';
 import type { Backend } from '@quorate/storage';
 import { featureGates } from '../config/flag-table.ts';
-import type { Replica } from '../replica/replica.ts';
+import type { MemberReplica } from '../replica/member-replica.ts';
 import { alarmName } from '../services/maintenance.ts';
 import { etcdVersion } from '../version.ts';
-import type { Member } from './member.ts';
+
+interface MeasuredMember {
+  readonly memberId: bigint;
+  readonly config: { readonly featureGates: ReadonlyMap<string, boolean> };
+  readonly store: MvccStore;
+  hasLeader(): boolean;
+  isLeader(): boolean;
+  isLearner(): boolean;
+  appliedIndex(): number;
+  revision(): number;
+  authRevision(): number;
+  clusterVersion(): string | undefined;
+}
 
 /** Registers the metrics that are read from the member at each scrape, under etcd's names. */
 export function registerMemberMetrics(
   metrics: MetricsRegistry,
-  member: Member,
+  member: MeasuredMember,
   backend: () => Backend,
-  replica: Replica<ApplyResult>,
+  replica: MemberReplica,
   alarms: () => readonly etcdserverpb.AlarmMember[],
 ): void {
   const gauges = gaugesOf(member, backend, replica).map(([name, help, read]) => ({
@@ -42,9 +54,9 @@ export function registerMemberMetrics(
 }
 
 function gaugesOf(
-  member: Member,
+  member: MeasuredMember,
   backend: () => Backend,
-  replica: Replica<ApplyResult>,
+  replica: MemberReplica,
 ): [name: string, help: string, read: () => number][] {
   return [
     [

@@ -1,20 +1,6 @@
 import type { ConfState } from '@quorate/raft';
-import type { RoleStatus } from '../replica/contract.ts';
-
-/** The entries that this member has applied. */
-export interface AppliedEntries {
-  /** The index of the last applied entry. */
-  readonly appliedIndex: number;
-  /** The term of the last applied entry; 0 before the first one. */
-  readonly appliedTerm: number;
-  /** The size of all entries applied since the start. */
-  readonly appliedBytes: number;
-}
-
-/** Raft's current state. */
-export interface RaftStatus extends RoleStatus {
-  readonly configuration: ConfState;
-}
+import type { AppliedEntries, RaftStatus, RoleStatus } from '@quorate/replica/core';
+import type { ChangeOutcome } from '@quorate/state-machine';
 
 /** A part of a member. The member starts, informs and stops its parts, in the order of its list. */
 export interface MemberPart {
@@ -26,4 +12,16 @@ export interface MemberPart {
   entriesApplied?(entries: AppliedEntries, raft: RaftStatus): void;
   /** A snapshot from the leader has replaced the member's data. */
   snapshotInstalled?(entries: AppliedEntries, raft: RaftStatus): void;
+  /** This event and the next three occur while their entry is being applied, before the applied index includes it. */
+  membershipChanged?(outcome: ChangeOutcome, confState: ConfState): void;
+  /** A member has published its name and client URLs. */
+  attributesChanged?(): void;
+  clusterVersionChanged?(previous: string | undefined, version: string): void;
+  /** A write was applied although the database is above its quota. */
+  quotaExceeded?(): void;
+  /** The log is now known to have everything that this member has acknowledged. */
+  logCompleted?(raft: RaftStatus): void;
 }
+
+/** Sends an event to all parts. Through it a part informs those that are created after it. */
+export type Notify = (event: (part: MemberPart, entries: AppliedEntries, raft: RaftStatus) => void) => void;

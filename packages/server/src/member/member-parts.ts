@@ -1,31 +1,29 @@
 import type { RawNode } from '@quorate/raft';
-import { type ApplyResult, type LeaseCheckpoint, LeaseExpiry, WatchHub } from '@quorate/state-machine';
+import { DirectoryMonitor } from '@quorate/replica/core';
+import { type LeaseCheckpoint, LeaseExpiry, WatchHub } from '@quorate/state-machine';
 import { Maintenance } from '../maintenance/maintenance.ts';
 import { makeQuota } from '../maintenance/make-quota.ts';
 import { NoSpaceAlarm } from '../maintenance/no-space-alarm.ts';
 import { SlowRequests } from '../maintenance/slow-requests.ts';
 import { ClusterPeers } from '../membership/cluster-peers.ts';
-import { LostLogGuard } from '../membership/lost-log/lost-log-guard.ts';
 import { MembershipChanges } from '../membership/membership-changes.ts';
 import { ClusterVersions } from '../membership/versions/cluster-versions.ts';
 import { storageVersionOf } from '../membership/versions/storage-version.ts';
-import { RequestMetrics } from '../metrics/request-metrics.ts';
+import type { MemberReplica } from '../replica/member-replica.ts';
 import type { LeaderProposals } from '../replica/proposals.ts';
-import type { Replica } from '../replica/replica.ts';
 import type { Access } from '../services/access.ts';
 import { HeaderBytes } from '../services/header-bytes.ts';
 import { LeaderLeases } from '../services/leader-leases.ts';
 import { OpenStreams } from '../services/member-context.ts';
-import { DirectoryMonitor } from './directory-monitor.ts';
 import { checkpointLeases, Leadership, type LeadershipDeps, revokeLeases } from './leadership.ts';
-import { type LaterParts, makeReplica, makeStateMachine, type PartContext, type PartEvents } from './make-replica.ts';
+import { makeLostLogGuard } from './make-lost-log-guard.ts';
+import { makeReplica, type ReplicaParts } from './make-replica.ts';
 import { openAccess } from './member-auth.ts';
 import type { MemberPart } from './member-part.ts';
 import type { ServiceParts } from './member-services.ts';
 import type { MemberStateMachine } from './member-state-machine.ts';
+import type { PartContext } from './part-context.ts';
 import { PeerRequestHandler } from './peer-request-handler.ts';
-import { makeNode } from './raft-node.ts';
-import { Snapshotter } from './snapshotter.ts';
 
 /** The parts of a member that `Member` uses by name. */
 export interface MemberParts {
@@ -33,7 +31,7 @@ export interface MemberParts {
   readonly all: readonly MemberPart[];
   readonly node: RawNode;
   readonly machine: MemberStateMachine;
-  readonly replica: Replica<ApplyResult>;
+  readonly replica: MemberReplica;
   readonly slow: SlowRequests;
   readonly streams: OpenStreams;
   readonly access: Access;
@@ -45,91 +43,109 @@ export interface MemberParts {
   readonly services: Omit<ServiceParts, 'member' | 'serving'>;
 }
 
-/** Creates the parts of a member, each from finished ones. {@link LaterParts} are the only exception. */
-export function makeParts(context: PartContext, events: PartEvents): MemberParts {
+/** Creates the parts of a member, each from finished ones. */
+export function makeParts(context: PartContext): MemberParts {
   const { deps, config, storage, state, requestTimeoutMs } = context;
-  const { memberId, clusterId, cluster } = storage;
+  const { clock, logger, disk, peerClient, spans, random, tokens, passwords, sha256, onFatal } = deps;
+  const { memberId, clusterId, directory, wal, snapshots, raftStorage } = storage;
+  const { cluster, alarms, lessor } = state;
   const options = { ...config, requestTimeoutMs };
-  // The state machine and the replica need parts that are created below, so they get a function that returns them.
-  const later = (): LaterParts => laterParts;
   const slow = new SlowRequests(deps, config);
-  const requests = new RequestMetrics(deps.metrics);
   const quota = makeQuota(deps, () => state.backend.size(), config.quotaBytes);
-  const node = makeNode(deps, config, storage);
-  const machine = makeStateMachine(context, { node, quota, slow, requests }, later, events);
+  const replicaParts = makeReplica(context, quota, slow);
+  const { node, machine, policy, snapshotter, replica } = replicaParts;
   const appliedIndex = () => machine.appliedIndex;
+  const storageVersion = () => storageVersionOf(state.backend);
   const header = new HeaderBytes(clusterId, memberId, () => machine.appliedTerm);
   const hub = makeHub(context, header);
-  const snapshotter = makeSnapshotter(context, node);
-  const replica = makeReplica(context, { node, machine, hub, snapshotter, requests }, later, events);
   const expiry = makeExpiry(context, replica);
   const access = openAccess(deps, config, state.auth, replica, appliedIndex);
-  const proposing = { ...deps, memberId, clusterId, cluster, replica, proposals: replica, alarms: state.alarms, quota };
-  const noSpace = new NoSpaceAlarm(proposing);
-  const maintenance = new Maintenance({ ...proposing, store: () => state.store }, options);
-  const peers = new ClusterPeers({ ...proposing, ...storage, network: () => later().network, appliedIndex });
-  const streams = new OpenStreams();
-  const leadership = makeLeadership(context, replica, { peers, streams, expiry });
-  const leases = new LeaderLeases({ ...proposing, lessor: state.lessor, expiry, appliedIndex }, options);
-  const changes = new MembershipChanges(
-    {
-      ...{ ...proposing, appliedIndex },
-      network: { activeSince: (id) => later().network.activeSince(id) },
-      matchOf: (id) => node.status().progress.get(id)?.match,
-    },
+  const noSpace = new NoSpaceAlarm({ logger, memberId, alarms, quota, proposals: replica });
+  const store = () => state.store;
+  const maintenance = new Maintenance(
+    { clock, logger, spans, peerClient, memberId, clusterId, cluster, replica, alarms, quota, store },
     options,
   );
-  const onComplete = () => later().versions.maybePublish(replica.leader);
-  const guard = new LostLogGuard({ ...deps, ...storage, replica, network: () => later().network, onComplete }, config);
-  const monitor = new DirectoryMonitor({ ...deps, ...storage, backend: () => state.backend });
-  const storageVersion = () => storageVersionOf(state.backend);
+  const { peers, changes, guard, versions } = makeMembership(context, replicaParts);
+  const streams = new OpenStreams();
+  const leadership = makeLeadership(context, replica, { peers, streams, expiry });
+  const leases = new LeaderLeases({ clock, peerClient, cluster, replica, lessor, expiry, appliedIndex }, options);
+  const isDatabaseLost = () => state.backend.isFileLost?.();
+  const monitor = new DirectoryMonitor({ clock, directory, wal, isDatabaseLost, onFatal });
   const peerRequestHandler = new PeerRequestHandler({
-    ...{ ...deps, ...storage, state, snapshotter, history: peers.history, replica, leases, changes, access },
-    storageVersion,
+    ...{ clock, logger, disk, memberId, clusterId, snapshots, raftStorage, state, policy, storageVersion },
+    ...{ history: peers.history, replica, leases, changes, access },
     deliver: (message) => guard.receive(message),
     onRemoved: () => peers.stopAfterRemoval(0),
   });
-  const network = deps.connect(peerRequestHandler);
-  const versions = new ClusterVersions(
-    {
-      ...proposing,
-      snapshotter,
-      backend: () => state.backend,
-      isLeader: () => replica.isLeader,
-      appliedIndex,
-      mayPublish: () => guard.isComplete,
+  replica.network = deps.connect(peerRequestHandler);
+  const watches: MemberPart = {
+    snapshotInstalled: () => {
+      state.store.setObserver(hub);
+      hub.restore(state.store);
     },
-    options,
-  );
-  const laterParts = { replica, peers, noSpace, versions, network };
-  const data = [{ stop: () => hub.close() }, { stop: () => state.close() }, snapshotter];
+    stop: () => hub.close(),
+  };
+  const data = [watches, { stop: () => state.close() }, snapshotter];
   return {
-    all: [monitor, access, peers, guard, leadership, versions, maintenance, replica, network, ...data],
+    all: [monitor, access, peers, guard, leadership, versions, maintenance, noSpace, replica, replica.network, ...data],
     ...{ node, machine, replica, slow, streams, access, leadership, maintenance, versions, peerRequestHandler },
     services: {
-      ...{ ...deps, config, state, replica, quota, header, hub, expiry, leases, changes, appliedIndex, storageVersion },
+      ...{ random, tokens, passwords, sha256 },
+      ...{ config, state, replica, quota, header, hub, expiry, leases, changes, appliedIndex, storageVersion },
       raiseNoSpace: (then) => noSpace.raise(then),
       moveLeader: (to) => leadership.move(to),
     },
   };
 }
 
+function makeMembership(context: PartContext, { node, machine, snapshotter, replica }: ReplicaParts) {
+  const { deps, config, storage, state, requestTimeoutMs } = context;
+  const { clock, logger, metrics, sha1, peerClient, onFatal } = deps;
+  const { memberId, clusterId, cluster, firstPeers } = storage;
+  const options = { ...config, requestTimeoutMs };
+  const appliedIndex = () => machine.appliedIndex;
+  const peers = new ClusterPeers({
+    clock,
+    logger,
+    memberId,
+    clusterId,
+    cluster,
+    firstPeers,
+    replica,
+    appliedIndex,
+    onFatal,
+  });
+  const changes = new MembershipChanges(
+    {
+      ...{ clock, logger, metrics, sha1, peerClient, memberId, cluster, replica, appliedIndex },
+      network: { activeSince: (id) => replica.network.activeSince(id) },
+      matchOf: (id) => node.status().progress.get(id)?.match,
+    },
+    options,
+  );
+  const guard = makeLostLogGuard(context, replica);
+  const versions = new ClusterVersions(
+    {
+      ...{ clock, logger, peerClient, memberId, clusterId, cluster, snapshotter, appliedIndex },
+      proposals: replica,
+      backend: () => state.backend,
+      isLeader: () => replica.isLeader,
+      mayPublish: () => guard.isComplete,
+    },
+    options,
+  );
+  return { peers, changes, guard, versions };
+}
+
 function makeHub({ deps, config, state }: PartContext, header: HeaderBytes): WatchHub {
+  const { clock, slices, random, metrics } = deps;
   const hub = new WatchHub(
-    { ...deps, history: state.store, writeHeader: header.writer },
+    { clock, slices, random, metrics, history: state.store, writeHeader: header.writer },
     { fragmentBytes: config.requestBytesMax + 512 * 1024, progressIntervalMs: config.watchProgressIntervalMs },
   );
   state.store.setObserver(hub);
   return hub;
-}
-
-function makeSnapshotter({ deps, config, storage, state }: PartContext, node: RawNode): Snapshotter {
-  const { snapshotCount, walsMax, snapshotsMax, snapshotCatchUpEntries: catchUpEntries } = config;
-  return new Snapshotter(
-    { ...deps, ...storage, backend: () => state.backend, raftApplied: () => node.basicStatus().applied },
-    { snapshotCount, walsMax, snapshotsMax, catchUpEntries, compactEveryEntries: deps.compactEveryEntries },
-    storage.snapshot.index,
-  );
 }
 
 function makeExpiry(context: PartContext, proposals: LeaderProposals): LeaseExpiry {
@@ -147,14 +163,14 @@ function makeExpiry(context: PartContext, proposals: LeaderProposals): LeaseExpi
 }
 
 function makeLeadership(
-  { deps, config, storage, requestTimeoutMs }: PartContext,
-  replica: Replica<ApplyResult>,
-  parts: Pick<LeadershipDeps, 'peers' | 'streams' | 'expiry'>,
+  { deps: { clock, logger }, config, storage, requestTimeoutMs }: PartContext,
+  replica: MemberReplica,
+  { peers, streams, expiry }: Pick<LeadershipDeps, 'peers' | 'streams' | 'expiry'>,
 ): Leadership {
   const { memberId, cluster } = storage;
   return new Leadership(
     {
-      ...{ ...deps, ...parts, memberId },
+      ...{ clock, logger, memberId, peers, streams, expiry },
       withNode: (action) => replica.withNode(action),
       leader: () => replica.leader,
       isLeader: () => replica.isLeader,

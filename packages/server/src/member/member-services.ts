@@ -1,5 +1,5 @@
 import type { Random } from '@quorate/base';
-import { type ApplyResult, hashKeys, type LeaseExpiry, type Quota, type WatchHub } from '@quorate/state-machine';
+import { hashKeys, type LeaseExpiry, type Quota, type WatchHub } from '@quorate/state-machine';
 import type { GrpcServer, UnaryCall } from '@quorate/transport';
 import type { Passwords } from '../auth/passwords.ts';
 import type { TokenProvider } from '../auth/token-provider.ts';
@@ -8,7 +8,7 @@ import { defragment } from '../maintenance/defragment.ts';
 import type { MembershipChanges } from '../membership/membership-changes.ts';
 import { Downgrades } from '../membership/versions/downgrades.ts';
 import { passwordFormOf } from '../membership/versions/password-form.ts';
-import type { Replica } from '../replica/replica.ts';
+import type { MemberReplica } from '../replica/member-replica.ts';
 import { registerAuth } from '../services/auth.ts';
 import { registerCluster } from '../services/cluster.ts';
 import { registerConcurrency } from '../services/concurrency.ts';
@@ -30,7 +30,7 @@ export interface ServiceParts {
   readonly member: MemberContext;
   readonly config: MemberConfig;
   readonly state: MemberState;
-  readonly replica: Replica<ApplyResult>;
+  readonly replica: MemberReplica;
   readonly quota: Quota;
   readonly header: HeaderBytes;
   readonly hub: WatchHub;

@@ -42,14 +42,12 @@ function start() {
   };
   const machine = new MemberStateMachine({
     applier: applier as unknown as Applier,
-    cluster,
-    backend: () => backend,
+    state: { cluster, backend, prepare: () => assert.fail('no snapshots here') },
     node: node as unknown as RawNode,
     logger: silentLogger,
     clock,
     onApplied: (_data, tookMs) => took.push(tookMs),
-    onMembership() {},
-    onBatch() {},
+    notify() {},
   });
   const apply = (entry: Entry) => {
     const applied = machine.applyConfChange(entry);

@@ -1,32 +1,21 @@
 import { type Clock, type Logger, latin1ToBytes, type Slice } from '@quorate/base';
-import type { ConfChange, ConfState, Entry, RawNode } from '@quorate/raft';
-import {
-  type Applier,
-  type ApplyResult,
-  type ChangeOutcome,
-  type Cluster,
-  encodeConfStateJson,
-  type MvccStore,
-} from '@quorate/state-machine';
-import { type Backend, BucketId, MetaKey } from '@quorate/storage';
+import type { ConfChange, ConfState, Entry, RawNode, Snapshot } from '@quorate/raft';
+import type { AppliedConfChange, AppliedEntries, StateMachine } from '@quorate/replica/core';
+import { type Applier, type ApplyResult, type ChangeOutcome, encodeConfStateJson } from '@quorate/state-machine';
+import { BucketId, MetaKey } from '@quorate/storage';
 import { simpleChangeOf } from '../membership/bootstrap/replay-membership.ts';
-import type { AppliedConfChange, StateMachine } from '../replica/contract.ts';
-import type { AppliedEntries } from './member-part.ts';
+import type { Notify } from './member-part.ts';
+import type { MemberState } from './member-state.ts';
 
 export interface MemberStateMachineDeps {
   readonly applier: Applier;
-  readonly cluster: Cluster;
-  /** Returns the current backend. A received snapshot replaces it. */
-  readonly backend: () => Backend;
+  readonly state: Pick<MemberState, 'backend' | 'cluster' | 'prepare'>;
   readonly node: RawNode;
   readonly logger: Logger;
   readonly clock: Pick<Clock, 'nowMs'>;
   /** The state machine calls it after each entry, with the duration. */
   readonly onApplied: (data: Uint8Array, tookMs: number, isSuccess: boolean) => void;
-  /** The state machine calls it after each membership change, with raft's new configuration. */
-  readonly onMembership: (outcome: ChangeOutcome, confState: ConfState) => void;
-  /** The state machine calls it after each batch of entries. */
-  readonly onBatch: () => void;
+  readonly notify: Notify;
 }
 
 /**
@@ -65,10 +54,17 @@ export class MemberStateMachine implements StateMachine<ApplyResult>, AppliedEnt
     return this.deps.applier.idLow;
   }
 
-  /** Continues with the store of a leader's snapshot, which contains all entries up to `index`. */
-  restore(store: MvccStore, index: number, term: number): void {
-    this.deps.applier.restore(store, index);
+  async restore(snapshot: Snapshot): Promise<void> {
+    const { applier, state, logger, notify } = this.deps;
+    const { index, term } = snapshot.metadata;
+    logger.info('applying snapshot', { 'current-applied-index': this.appliedIndex, 'incoming-snapshot-index': index });
+    const install = await state.prepare(snapshot);
+    logger.info('applySnapshot: opened snapshot backend');
+    // The rest is synchronous, so that no request sees a part of the old state beside a part of the new one.
+    applier.restore(install(), index);
     this.appliedTerm = term;
+    notify((part, entries, raft) => part.snapshotInstalled?.(entries, raft));
+    logger.info('applied snapshot', { 'current-applied-index': index });
   }
 
   apply(entry: Entry, slice: Slice): ApplyResult | undefined {
@@ -102,14 +98,15 @@ export class MemberStateMachine implements StateMachine<ApplyResult>, AppliedEnt
    * again, against a later membership, could give another result (docs/decisions/0007).
    */
   applyConfChange(entry: Entry): AppliedConfChange<ApplyResult> | undefined {
-    const { applier, cluster, onMembership } = this.deps;
+    const { applier, notify } = this.deps;
+    const { cluster, backend } = this.deps.state;
     const change = simpleChangeOf(entry);
     this.appliedTerm = entry.term;
     let applied: AppliedConfChange<ApplyResult> | undefined;
-    if (entry.index > this.deps.backend().consistentIndex) {
+    if (entry.index > backend.consistentIndex) {
       const outcome = cluster.apply(change);
       const confState = this.applyToRaft(change, outcome);
-      onMembership(outcome, confState);
+      notify((part) => part.membershipChanged?.(outcome, confState));
       const result: ApplyResult = { kind: 'membership', revision: applier.revision, outcome, members: cluster.members };
       applied = { id: change.id, result, confState };
     }
@@ -119,22 +116,22 @@ export class MemberStateMachine implements StateMachine<ApplyResult>, AppliedEnt
 
   /** Applies a change to raft. A rejected change is applied with node 0, which changes nothing. */
   private applyToRaft(change: ConfChange, outcome: ChangeOutcome): ConfState {
-    const { node, logger, backend } = this.deps;
+    const { node, logger, state } = this.deps;
     if (outcome.kind === 'refused') {
       logger.warn('refused a configuration change', { code: outcome.code, 'member-id': change.nodeId });
       return node.applyConfChange({ ...change, nodeId: 0n });
     }
     const confState = node.applyConfChange(change);
-    backend().put(BucketId.meta, latin1ToBytes(MetaKey.confState), encodeConfStateJson(confState));
+    state.backend.put(BucketId.meta, latin1ToBytes(MetaKey.confState), encodeConfStateJson(confState));
     return confState;
   }
 
   batchApplied(): void {
     this.lastAppliedMs = undefined;
-    this.deps.onBatch();
+    this.deps.notify((part, entries, raft) => part.entriesApplied?.(entries, raft));
   }
 
   whenDiskCaughtUp(): Promise<void> | undefined {
-    return this.deps.backend().whenBelow();
+    return this.deps.state.backend.whenBelow();
   }
 }

@@ -1,4 +1,4 @@
-import { formatDuration } from '@quorate/infrastructure';
+import type { Snapshot } from '@quorate/raft';
 import {
   AlarmStore,
   type AuthStore,
@@ -6,22 +6,23 @@ import {
   compareVersions,
   Lessor,
   leaseTtlSecondsMin,
+  loadStore,
   type MvccStore,
-  openStore,
 } from '@quorate/state-machine';
-import { type Backend, type BackendOptions, openBackend } from '@quorate/storage';
+import type { Backend } from '@quorate/storage';
 import type { MemberConfig } from '../config/config.ts';
-import type { MemberStorage } from '../membership/bootstrap/open-storage.ts';
+import type { MemberStorage } from '../membership/bootstrap/member-storage.ts';
+import { replaceDatabase } from '../membership/bootstrap/open-database.ts';
+import { restoreReceivedMembership } from '../membership/bootstrap/start-point.ts';
 import { openAuth } from './member-auth.ts';
-import type { MemberDeps, PartDeps } from './member-deps.ts';
+import type { PartDeps } from './member-deps.ts';
 
 /** Since this cluster version all members store lease checkpoints. */
 const persistingVersion = '3.6.0';
 /** Reads of a replaced database may continue for this time before its file is closed; as long as a compaction waits for them. */
 const replacedReadersMs = 10_000;
 
-/** A database that {@link MemberState.prepare} has opened for {@link MemberState.install}. */
-export interface PreparedState {
+interface Database {
   readonly backend: Backend;
   readonly store: MvccStore;
 }
@@ -38,18 +39,21 @@ export class MemberState {
   readonly auth: AuthStore;
   private readonly deps: PartDeps;
   private readonly config: MemberConfig;
-  private current: PreparedState;
+  private readonly files: Pick<MemberStorage, 'snapshots' | 'directory'>;
+  private current: Database;
   /** Replaced databases that may still have readers, with the timer that closes each of them. */
   private readonly replacedBackends = new Map<Backend, { cancel(): void }>();
 
-  private constructor(deps: PartDeps, config: MemberConfig, cluster: Cluster, lessor: Lessor, current: PreparedState) {
+  private constructor(deps: PartDeps, config: MemberConfig, storage: MemberStorage, lessor: Lessor, store: MvccStore) {
+    const { cluster, backend, snapshots, directory } = storage;
     this.deps = deps;
     this.config = config;
+    this.files = { snapshots, directory };
     this.cluster = cluster;
     this.lessor = lessor;
-    this.current = current;
-    this.alarms = new AlarmStore(current.backend);
-    this.auth = openAuth(deps, cluster, lessor, current.backend);
+    this.current = { backend, store };
+    this.alarms = new AlarmStore(backend);
+    this.auth = openAuth(deps, cluster, lessor, backend);
   }
 
   /** Restores the leases and then the keys from an open database. */
@@ -65,8 +69,8 @@ export class MemberState {
           compareVersions(cluster.version ?? '0.0.0', persistingVersion) >= 0,
       },
     );
-    const store = await openStoreOver(deps, config, backend, lessor);
-    return new MemberState(deps, config, cluster, lessor, { backend, store });
+    const finishStore = await loadStoreOver(deps, config, backend, lessor);
+    return new MemberState(deps, config, storage, lessor, finishStore());
   }
 
   get backend(): Backend {
@@ -77,22 +81,30 @@ export class MemberState {
     return this.current.store;
   }
 
-  /** Moves the database of a snapshot to `path` and restores leases and keys from it. No entry may be applied until {@link install}. */
-  async prepare(received: string, path: string): Promise<PreparedState> {
-    const { deps, config } = this;
-    const backend = await replaceDatabase(deps, config, this.backend, received, path);
-    // The leases must come first, because the keys attach to them.
-    this.lessor.restore(backend);
-    return { backend, store: await openStoreOver(deps, config, backend, this.lessor) };
+  /**
+   * Opens and reads the database of a snapshot from the leader, while readers still see the current state.
+   * @returns the function that replaces the state. No entry may be applied before it has run.
+   */
+  async prepare({ metadata, data }: Snapshot): Promise<() => MvccStore> {
+    const { deps, config, files } = this;
+    const received = await files.snapshots.requireDatabase(metadata.index);
+    const backend = await replaceDatabase(deps, config, this.backend, received, files.directory.layout.database);
+    const finishStore = await loadStoreOver(deps, config, backend, this.lessor);
+    return () => {
+      this.release(this.current);
+      // The leases must come first, because the keys attach to them.
+      this.lessor.restore(backend);
+      this.current = { backend, store: finishStore() };
+      this.cluster.restore(backend);
+      this.alarms.restore(backend);
+      this.auth.restore(backend);
+      restoreReceivedMembership(this.cluster, backend, data);
+      return this.store;
+    };
   }
 
-  /** Replaces the current database with the prepared one. Reads in progress finish on the old one. */
-  install(next: PreparedState): void {
-    const { backend, store } = this.current;
-    this.current = next;
-    this.cluster.restore(next.backend);
-    this.alarms.restore(next.backend);
-    this.auth.restore(next.backend);
+  /** Reads in progress finish on the replaced database. */
+  private release({ backend, store }: Database): void {
     store.setObserver(undefined);
     store.close();
     // Uncommitted changes are not needed: the old file is already unlinked.
@@ -120,49 +132,20 @@ export class MemberState {
   }
 }
 
-async function openStoreOver(
+async function loadStoreOver(
   deps: PartDeps,
   config: MemberConfig,
   backend: Backend,
   leases: Lessor,
-): Promise<MvccStore> {
+): Promise<() => MvccStore> {
   const { clock, slices, random, logger, metrics } = deps;
-  const store = await openStore(
+  const finish = await loadStore(
     { backend, clock, slices, random, logger, metrics, leases },
     { compactionBatch: config.compactionBatchLimit, compactionPauseMs: config.compactionSleepMs },
   );
-  deps.logger.info('kvstore restored', { 'current-rev': store.currentRevision });
-  return store;
-}
-
-/** Opens the database of a snapshot in place of `old`, so that `path` names a locked file at all times. The caller closes `old`. */
-export async function replaceDatabase(
-  deps: MemberDeps,
-  config: MemberConfig,
-  old: Backend | undefined,
-  received: string,
-  path: string,
-): Promise<Backend> {
-  await old?.retire();
-  const backend = await openDatabase(deps, config, path, { replacement: received });
-  await old?.markReplaced?.();
-  return backend;
-}
-
-/** Opens a database file with this member's settings. */
-export async function openDatabase(
-  deps: MemberDeps,
-  config: MemberConfig,
-  path: string,
-  file: Pick<BackendOptions, 'mustExist' | 'replacement'> = {},
-): Promise<Backend> {
-  const sinceMs = deps.clock.nowMs();
-  const backend = await openBackend(deps, path, {
-    ...file,
-    batchIntervalMs: config.backendBatchIntervalMs,
-    batchLimit: config.backendBatchLimit,
-    onFatal: deps.onFatal,
-  });
-  deps.logger.info('opened backend db', { path, took: formatDuration(deps.clock.nowMs() - sinceMs) });
-  return backend;
+  return () => {
+    const store = finish();
+    logger.info('kvstore restored', { 'current-rev': store.currentRevision });
+    return store;
+  };
 }

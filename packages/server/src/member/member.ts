@@ -7,7 +7,8 @@ import { type CallObserver, type GrpcServer, GrpcStatus } from '@quorate/transpo
 import type { MemberConfig } from '../config/config.ts';
 import { requestTimeoutMs } from '../config/request-timeout.ts';
 import type { SlowRequests } from '../maintenance/slow-requests.ts';
-import { type MemberStorage, openMemberStorage } from '../membership/bootstrap/open-storage.ts';
+import type { MemberStorage } from '../membership/bootstrap/member-storage.ts';
+import { openMemberStorage } from '../membership/bootstrap/open-storage.ts';
 import { storageVersionOf } from '../membership/versions/storage-version.ts';
 import { rangeObserver } from '../metrics/call-metrics.ts';
 import type { Proposals } from '../replica/proposals.ts';
@@ -17,9 +18,9 @@ import type { MemberContext, OpenStreams } from '../services/member-context.ts';
 import { type RequestSpans, rangeAttributes } from '../services/request-spans.ts';
 import { etcdVersion, minorVersion } from '../version.ts';
 import { healthRead, tryRead } from './health-read.ts';
-import type { PartEvents } from './make-replica.ts';
 import type { MemberDeps, PartDeps } from './member-deps.ts';
 import { registerMemberMetrics } from './member-metrics.ts';
+import type { Notify } from './member-part.ts';
 import { type MemberParts, makeParts } from './member-parts.ts';
 import { registerServices } from './member-services.ts';
 import { MemberState } from './member-state.ts';
@@ -64,10 +65,20 @@ export class Member implements MemberContext, HealthSource, VersionSource {
     this.cluster = state.cluster;
     this.storage = storage;
     this.state = state;
-    this.parts = makeParts(
-      { deps, config, storage, state, requestTimeoutMs: requestTimeoutMs(config) },
-      this.forwardEvents(),
-    );
+    const notify: Notify = (event) => {
+      const { all, machine, replica } = this.parts;
+      for (const part of all) event(part, machine, replica);
+    };
+    const flushResponses = () => this.server?.flush();
+    this.parts = makeParts({
+      deps,
+      config,
+      storage,
+      state,
+      notify,
+      flushResponses,
+      requestTimeoutMs: requestTimeoutMs(config),
+    });
     const { replica, streams, access, slow, peerRequestHandler } = this.parts;
     this.streams = streams;
     this.access = access;
@@ -240,27 +251,6 @@ export class Member implements MemberContext, HealthSource, VersionSource {
   /** Returns raft's status as JSON. */
   raftStatus(): string {
     return statusToJson(this.parts.node.status());
-  }
-
-  private forwardEvents(): PartEvents {
-    const entriesApplied = () => {
-      const { all, machine, replica } = this.parts;
-      for (const part of all) part.entriesApplied?.(machine, replica);
-    };
-    return {
-      entriesApplied,
-      roleChanged: (role) => {
-        for (const part of this.parts.all) part.roleChanged?.(role);
-      },
-      snapshotInstalled: () => {
-        const { all, machine, replica } = this.parts;
-        for (const part of all) part.snapshotInstalled?.(machine, replica);
-        this.logger.info('applied snapshot', { 'current-applied-index': machine.appliedIndex });
-        // A caller may wait for an entry that the snapshot contains, and no further entry may follow.
-        entriesApplied();
-      },
-      flushResponses: () => this.server?.flush(),
-    };
   }
 }
 

@@ -1,7 +1,7 @@
 import type { ErrorSymbol } from '@quorate/api';
 import type { Entry } from '@quorate/raft';
+import type { StateMachine } from '@quorate/replica/core';
 import type { ApplyResult } from '@quorate/state-machine';
-import type { StateMachine } from '../replica/contract.ts';
 
 /** Receives each applied entry, with the error if it was rejected. */
 export type AppliedObserver = (entry: Entry, rejection: ErrorSymbol | undefined) => void;
@@ -44,6 +44,7 @@ export function observeStateMachine(
       onApplied(entry, undefined);
       return applied;
     },
+    restore: (snapshot) => machine.restore(snapshot),
     batchApplied: () => machine.batchApplied(),
     whenDiskCaughtUp: () => machine.whenDiskCaughtUp(),
   };

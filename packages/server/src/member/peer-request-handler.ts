@@ -9,16 +9,17 @@ import {
   type PeerSource,
   storeErrorText,
 } from '@quorate/rafthttp';
+import { readBarrier } from '@quorate/replica/core';
 import { type Cluster, encodeV2Store, hashKeys, type MemberInfo } from '@quorate/state-machine';
 import { inspectDatabase, type SnapshotStore } from '@quorate/storage';
 import type { MembershipChanges } from '../membership/membership-changes.ts';
 import type { MembershipHistory } from '../membership/membership-history.ts';
-import { type LinearizableReads, readBarrier } from '../replica/linearizable-reads.ts';
+import type { LinearizableReads } from '../replica/member-replica.ts';
 import type { Access } from '../services/access.ts';
 import type { LeaderLeases, LeaseResult } from '../services/leader-leases.ts';
+import type { DatabaseSnapshots } from './database-snapshots.ts';
 import type { MemberDeps } from './member-deps.ts';
 import type { MemberState } from './member-state.ts';
-import type { Snapshotter } from './snapshotter.ts';
 
 export interface PeerRequestHandlerDeps extends Pick<MemberDeps, 'clock' | 'logger'> {
   readonly disk: Disk;
@@ -26,7 +27,7 @@ export interface PeerRequestHandlerDeps extends Pick<MemberDeps, 'clock' | 'logg
   readonly clusterId: bigint;
   readonly state: MemberState;
   readonly snapshots: SnapshotStore;
-  readonly snapshotter: Snapshotter;
+  readonly policy: Pick<DatabaseSnapshots, 'retainEntries'>;
   readonly history: MembershipHistory;
   readonly raftStorage: MemoryStorage;
   readonly replica: Pick<LinearizableReads, 'linearizableRead'> & {
@@ -95,8 +96,8 @@ export class PeerRequestHandler implements PeerSource {
 
   /** Opens a snapshot of the current database, with the membership at the same index. */
   async openSnapshot(message: Message): Promise<OutgoingSnapshot> {
-    const { state, snapshotter, history, raftStorage } = this.deps;
-    const releaseEntries = snapshotter.retainEntries();
+    const { state, policy, history, raftStorage } = this.deps;
+    const releaseEntries = policy.retainEntries();
     try {
       const image = await state.backend.snapshot();
       const index = image.consistentIndex;

@@ -1,7 +1,8 @@
 import { type Clock, CodedError, type Logger, type Timer } from '@quorate/base';
 import type { ConfState } from '@quorate/raft';
+import type { AppliedEntries, RaftStatus } from '@quorate/replica/core';
 import type { ChangeOutcome, Cluster, MemberInfo } from '@quorate/state-machine';
-import type { AppliedEntries, MemberPart, RaftStatus } from '../member/member-part.ts';
+import type { MemberPart } from '../member/member-part.ts';
 import type { PeerNetwork } from '../replica/peer-network.ts';
 import { MembershipHistory } from './membership-history.ts';
 
@@ -11,10 +12,9 @@ export interface ClusterPeersDeps {
   readonly memberId: bigint;
   readonly clusterId: bigint;
   readonly cluster: Cluster;
-  readonly replica: RaftStatus;
+  readonly replica: RaftStatus & { readonly network: PeerNetwork };
   /** The other members at a first start, which the log does not list yet. */
   readonly firstPeers: readonly MemberInfo[];
-  readonly network: () => PeerNetwork;
   readonly appliedIndex: () => number;
   /** The member has failed and must stop. */
   readonly onFatal: (error: unknown) => void;
@@ -38,23 +38,22 @@ export class ClusterPeers implements MemberPart {
 
   /** Starts with the restored membership. Connects to all its members, and to those of the first start. */
   start(): void {
-    const { replica, firstPeers, network, appliedIndex } = this.deps;
+    const { replica, firstPeers, appliedIndex } = this.deps;
     this.record(replica.configuration, appliedIndex());
-    for (const { id, peerUrls } of firstPeers) network().setPeer(id, peerUrls);
+    for (const { id, peerUrls } of firstPeers) replica.network.setPeer(id, peerUrls);
     this.setPeers();
   }
 
-  /** Handles a membership change. Call it while its entry is being applied, before the applied index includes it. */
   membershipChanged(outcome: ChangeOutcome, confState: ConfState): void {
-    const { memberId, network } = this.deps;
+    const { memberId, replica } = this.deps;
     this.record(confState, this.deps.appliedIndex() + 1);
     if (outcome.kind === 'refused') return;
     this.log(outcome);
     const { id, peerUrls } = outcome.member;
     if (outcome.kind !== 'removed') {
-      if (id !== memberId) network().setPeer(id, peerUrls);
+      if (id !== memberId) replica.network.setPeer(id, peerUrls);
     } else if (id === memberId) this.stopAfterRemoval(removedStopMs);
-    else network().removePeer(id);
+    else replica.network.removePeer(id);
   }
 
   /** Logs a change in etcd's words and fields, which differ for each kind. */
@@ -84,16 +83,24 @@ export class ClusterPeers implements MemberPart {
     }
   }
 
+  attributesChanged(): void {
+    this.recordMembership();
+  }
+
+  clusterVersionChanged(): void {
+    this.recordMembership();
+  }
+
   /** Records the membership after the entry that is being applied. */
-  recordMembership(): void {
+  private recordMembership(): void {
     this.record(this.deps.replica.configuration, this.deps.appliedIndex() + 1);
   }
 
   /** Restarts with the membership of an installed snapshot. */
   snapshotInstalled({ appliedIndex }: AppliedEntries, { configuration }: RaftStatus): void {
-    const { cluster, network } = this.deps;
+    const { cluster, replica } = this.deps;
     this.history.restart({ index: appliedIndex, confState: configuration, state: cluster.state });
-    for (const id of cluster.removedIds) network().removePeer(id);
+    for (const id of cluster.removedIds) replica.network.removePeer(id);
     this.setPeers();
   }
 
@@ -105,31 +112,19 @@ export class ClusterPeers implements MemberPart {
     );
   }
 
-  /**
-   * Returns whether this member has been connected since `sinceMs` (`Clock.nowMs`) without a break: a leader to a quorum, a follower to its
-   * leader.
-   */
-  isConnectedSince(sinceMs: number): boolean {
-    const { memberId, replica, network } = this.deps;
-    const isActive = (id: bigint) => (network().activeSince(id) ?? Number.POSITIVE_INFINITY) <= sinceMs;
-    if (!replica.isLeader) return isActive(replica.leader);
-    const { voters } = replica.configuration;
-    return voters.filter((id) => id === memberId || isActive(id)).length > voters.length / 2;
-  }
-
   /** Returns the number of other members that are connected. */
   activePeers(): number {
-    const { cluster, memberId, network } = this.deps;
-    return cluster.members.filter(({ id }) => id !== memberId && network().activeSince(id) !== undefined).length;
+    const { cluster, memberId, replica } = this.deps;
+    return cluster.members.filter(({ id }) => id !== memberId && replica.network.activeSince(id) !== undefined).length;
   }
 
   /** Returns the other voter that has been connected for the longest time; undefined when none is connected. */
   longestConnectedVoter(): bigint | undefined {
-    const { cluster, memberId, network } = this.deps;
+    const { cluster, memberId, replica } = this.deps;
     let longest: bigint | undefined;
     let earliestMs = Number.POSITIVE_INFINITY;
     for (const { id } of cluster.voters) {
-      const sinceMs = id === memberId ? undefined : network().activeSince(id);
+      const sinceMs = id === memberId ? undefined : replica.network.activeSince(id);
       if (sinceMs === undefined || sinceMs >= earliestMs) continue;
       longest = id;
       earliestMs = sinceMs;
@@ -146,7 +141,7 @@ export class ClusterPeers implements MemberPart {
   }
 
   private setPeers(): void {
-    const { cluster, memberId, network } = this.deps;
-    for (const { id, peerUrls } of cluster.members) if (id !== memberId) network().setPeer(id, peerUrls);
+    const { cluster, memberId, replica } = this.deps;
+    for (const { id, peerUrls } of cluster.members) if (id !== memberId) replica.network.setPeer(id, peerUrls);
   }
 }

@@ -1,6 +1,6 @@
 import { type Counter, exponentialBounds, type Gauge, type Histogram, type Metrics } from '@quorate/base';
+import type { ReplicaMetrics } from '@quorate/replica/core';
 import { RequestField } from '../replica/proposals.ts';
-import type { ReplicaMetrics } from '../replica/replica-metrics.ts';
 import { requestFieldOf } from './request-field.ts';
 
 /** The bucket bounds of etcd's histograms. */
@@ -100,6 +100,11 @@ export class RequestMetrics implements ReplicaMetrics {
 
   heartbeatsLate(): void {
     this.lateHeartbeats.add(1);
+  }
+
+  stalled(what: 'disk' | 'loop'): void {
+    const help = 'Times that the disk or the event loop held the member up.';
+    this.metrics.counter('quorate_watchdog_stalls_total', help, { what }).add(1);
   }
 
   installingSnapshot(isInstalling: boolean): void {

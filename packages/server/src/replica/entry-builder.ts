@@ -1,5 +1,6 @@
 import { etcdserverpb } from '@quorate/api';
 import { allocateUnsafe } from '@quorate/base';
+import type { EntryEncoder } from '@quorate/replica/core';
 import type { Identity } from '@quorate/state-machine';
 
 const slabBytes = 256 * 1024;
@@ -18,7 +19,7 @@ const headerBytesMax = 2 + 1 + 1 + 10;
  *
  * The request is copied once, from the socket's buffer into a slab, which the raft log keeps. Many short entries share one slab.
  */
-export class EntryBuilder {
+export class EntryBuilder implements EntryEncoder<Identity> {
   private slab = allocateUnsafe(slabBytes);
   private position = 0;
 
@@ -26,7 +27,9 @@ export class EntryBuilder {
    * @param field the request's field number in InternalRaftRequest, for example 4 for a put.
    * @returns a view on a slab. The caller owns it; the builder never writes to it again.
    */
-  build(field: number, request: Uint8Array, idHigh: number, idLow: number): Uint8Array {
+  encode(field: number, request: Uint8Array, idHigh: number, idLow: number, identity?: Identity): Uint8Array {
+    if (identity !== undefined)
+      return encodeWithIdentity(field, request, (BigInt(idHigh) << 32n) | BigInt(idLow), identity);
     const sizeMax = request.length + 5 + 5 + headerBytesMax;
     if (sizeMax > sharedBytesMax) {
       const target = allocateUnsafe(sizeMax);
@@ -65,8 +68,8 @@ function writeRequest(
   return position;
 }
 
-/** Works as {@link EntryBuilder.build} and adds the user to the header, for members that check permissions when they apply the entry. */
-export function buildEntryWithIdentity(field: number, request: Uint8Array, id: bigint, identity: Identity): Uint8Array {
+/** Adds the user to the header, for members that check permissions when they apply the entry. */
+function encodeWithIdentity(field: number, request: Uint8Array, id: bigint, identity: Identity): Uint8Array {
   const { RequestHeader } = etcdserverpb;
   const header = RequestHeader.encode(RequestHeader.create({ id, ...identity }));
   const target = allocateUnsafe(request.length + header.length + 4 * 5);

@@ -7,16 +7,6 @@ import type { PeerClient, PeerTransport } from '@quorate/rafthttp';
  */
 export type PeerNetwork = PeerTransport;
 
-/** The network of a member without peers. */
-export const noPeers: PeerNetwork = {
-  send() {},
-  setPeer() {},
-  removePeer() {},
-  addRemote() {},
-  activeSince: () => undefined,
-  stop: () => Promise.resolve(),
-};
-
 function unreachable(): Promise<never> {
   return Promise.reject(new CodedError('peer/unreachable', 'this member has no peers'));
 }

@@ -1,11 +1,8 @@
 import type { ErrorSymbol } from '@quorate/api';
+import type * as core from '@quorate/replica/core';
 import type { ApplyResult, Identity } from '@quorate/state-machine';
 
-/** Receives the outcome of a proposal. The replica calls exactly one of the two methods, once. */
-export interface ProposalOutcome<Result = ApplyResult> {
-  applied(result: Result): void;
-  failed(symbol: ErrorSymbol): void;
-}
+export type ProposalOutcome = core.ProposalOutcome<ApplyResult, ErrorSymbol>;
 
 /** Proposes requests to the cluster. */
 export interface Proposals {

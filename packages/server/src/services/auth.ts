@@ -5,7 +5,7 @@ import type { GrpcServer, UnaryCall } from '@quorate/transport';
 import type { HashResult, Passwords } from '../auth/passwords.ts';
 import type { AuthenticatedUser, TokenProvider } from '../auth/token-provider.ts';
 import type { PasswordForm } from '../membership/versions/password-form.ts';
-import type { LinearizableReads } from '../replica/linearizable-reads.ts';
+import type { LinearizableReads } from '../replica/member-replica.ts';
 import { type Proposals, RequestField } from '../replica/proposals.ts';
 import { CallOutcome } from './call-outcome.ts';
 import type { MemberContext } from './member-context.ts';

@@ -2,7 +2,7 @@ import { etcdserverpb, GrpcStatus, services } from '@quorate/api';
 import { checkPeerUrls, type MemberInfo, memberMessage } from '@quorate/state-machine';
 import type { GrpcServer, UnaryCall } from '@quorate/transport';
 import type { MembershipChanges, MembershipResult } from '../membership/membership-changes.ts';
-import type { LinearizableReads } from '../replica/linearizable-reads.ts';
+import type { LinearizableReads } from '../replica/member-replica.ts';
 import { tokenOf } from './access.ts';
 import type { MemberContext } from './member-context.ts';
 import { refuseCall } from './preconditions.ts';

@@ -2,8 +2,8 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { ManualClock } from '@quorate/base/testing';
 import type { Cluster, LeaseExpiry, Lessor } from '@quorate/state-machine';
+import type { PendingRead } from '../replica/member-replica.ts';
 import { noPeerClient } from '../replica/peer-network.ts';
-import type { PendingRead } from '../replica/pending-reads.ts';
 import { LeaderLeases } from './leader-leases.ts';
 
 /** Creates the leases of a leader: a single member, or one in a cluster whose ReadIndex responses the test controls. */

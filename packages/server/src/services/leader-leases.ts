@@ -1,10 +1,11 @@
 import type { ErrorSymbol } from '@quorate/api';
 import { type Clock, latin1ToBytes } from '@quorate/base';
 import type { PeerClient, PeerLease, PeerLeaseResult } from '@quorate/rafthttp';
+import { readBarrier } from '@quorate/replica/core';
 import { type Cluster, type LeaseExpiry, type Lessor, renewError } from '@quorate/state-machine';
 import { callLeader } from '../membership/call-leader.ts';
 import { waitForApplied } from '../replica/applied-entries.ts';
-import { type LinearizableReads, readBarrier } from '../replica/linearizable-reads.ts';
+import type { LinearizableReads } from '../replica/member-replica.ts';
 
 /** The result of a renewal, or of a request for a lease's remaining TTL. */
 export type LeaseResult<Found> =

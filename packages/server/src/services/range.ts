@@ -9,7 +9,7 @@ import {
   type RangeReader,
 } from '@quorate/state-machine';
 import type { Call, GrpcServer, StreamCall, UnaryCall } from '@quorate/transport';
-import type { LinearizableReads } from '../replica/linearizable-reads.ts';
+import type { LinearizableReads } from '../replica/member-replica.ts';
 import type { Recheck } from './access.ts';
 import type { HeaderBytes } from './header-bytes.ts';
 import type { MemberContext } from './member-context.ts';

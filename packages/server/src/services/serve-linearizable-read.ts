@@ -1,5 +1,5 @@
 import { type Call, whenAvailable } from '@quorate/transport';
-import type { LinearizableReads } from '../replica/linearizable-reads.ts';
+import type { LinearizableReads } from '../replica/member-replica.ts';
 import { failCall } from './responses.ts';
 
 /**

@@ -1,8 +1,10 @@
 import type { Clock, Logger, Metrics } from '@quorate/base';
 import { makePeerClient, makePeerTransport, type PeerClient, type PeerSource } from '@quorate/rafthttp';
 import { listenPeers, NodePeerDialer } from '@quorate/rafthttp/node';
+import { noPeers } from '@quorate/replica/core';
 import type { MemberConfig } from '../config/config.ts';
-import { noPeerClient, noPeers, type PeerNetwork } from '../replica/peer-network.ts';
+import type { PeerNetwork } from '../replica/peer-network.ts';
+import { noPeerClient } from '../replica/peer-network.ts';
 import { etcdVersion } from '../version.ts';
 import { openPeerTls } from './open-tls.ts';
 

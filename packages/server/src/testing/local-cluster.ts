@@ -4,11 +4,13 @@ import { MemoryDisk, SeededRandom, silentLogger, utf8FromBytes, utf8ToBytes } fr
 import { NodeClock } from '@quorate/base/node';
 import { MetricsRegistry } from '@quorate/infrastructure';
 import { type Message, MessageType } from '@quorate/raft';
+import { noPeers } from '@quorate/replica/core';
 import { makeConfig } from '../config/config.ts';
 import { parseArguments } from '../config/parse.ts';
 import { Member } from '../member/member.ts';
 import { noNames } from '../membership/bootstrap/testing/peers.ts';
-import { noPeerClient, noPeers, type PeerNetwork } from '../replica/peer-network.ts';
+import type { PeerNetwork } from '../replica/peer-network.ts';
+import { noPeerClient } from '../replica/peer-network.ts';
 import { RequestField } from '../replica/proposals.ts';
 import { etcdVersion } from '../version.ts';
 import { authDeps } from './plain-passwords.ts';

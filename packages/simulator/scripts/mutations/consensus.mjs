@@ -52,9 +52,9 @@ export const consensus = [
     script: 'stale-leader',
     edits: [
       edit(
-        'replica/replica.js',
-        'nextContext: () => deps.ids.nextSequence(),',
-        'nextContext: () => (this.readContext ??= deps.ids.nextSequence()),',
+        'loop/replica.js',
+        'nextContext: () => proposer.ids.nextSequence(),',
+        'nextContext: () => (this.readContext ??= proposer.ids.nextSequence()),',
       ),
     ],
   },
@@ -77,13 +77,13 @@ export const consensus = [
     seeds: 20,
     edits: [
       edit(
-        'replica/pending-reads.js',
+        'loop/pending-reads.js',
         'this.confirmed = waiting.filter((batch) => batch.index > appliedIndex);',
         'this.confirmed = [];',
       ),
-      edit('replica/pending-reads.js', 'if (batch.index > appliedIndex)\n                continue;', ''),
+      edit('loop/pending-reads.js', 'if (batch.index > appliedIndex)\n                continue;', ''),
       edit(
-        'replica/pending-reads.js',
+        'loop/pending-reads.js',
         'this.confirmed.push(batch);\n        }',
         'this.confirmed.push(batch);\n        }\n        this.applied(0);',
       ),

@@ -14,7 +14,7 @@ export const durability = [
     name: 'follower acknowledges before fsync',
     why: 'After a power loss the follower lacks entries that the leader counted as stored there.',
     seeds: 50,
-    edits: [edit('replica/replica.js', 'const sendsBeforeSync = this.role.isLeader;', 'const sendsBeforeSync = true;')],
+    edits: [edit('loop/replica.js', 'const sendsBeforeSync = this.role.isLeader;', 'const sendsBeforeSync = true;')],
   },
   {
     name: 'log is never synced',
@@ -55,13 +55,7 @@ export const durability = [
     name: 'entries are applied before they are durable',
     why: 'After a crash the database is ahead of the log and contains entries that may never be committed.',
     seeds: 100,
-    edits: [
-      edit(
-        'replica/replica.js',
-        'const appliesAfterSync = (ready.committedEntries.at(-1)?.index ?? 0) >= firstNew;',
-        'const appliesAfterSync = false;',
-      ),
-    ],
+    edits: [edit('loop/replica.js', '(committedEntries.at(-1)?.index ?? 0) >= firstNew;', 'false;')],
   },
   {
     name: 'consistent index is stored without its data',

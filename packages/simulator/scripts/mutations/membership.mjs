@@ -19,9 +19,7 @@ export const membership = [
     name: 'membership change is validated again after a restart',
     why: 'A change that was rejected becomes valid with the later membership, so this member gets other voters than the rest.',
     seeds: 250,
-    edits: [
-      edit('member/member-state-machine.js', 'if (entry.index > this.deps.backend().consistentIndex) {', 'if (true) {'),
-    ],
+    edits: [edit('member/member-state-machine.js', 'if (entry.index > backend.consistentIndex) {', 'if (true) {')],
   },
   {
     name: 'snapshot contains a later membership',

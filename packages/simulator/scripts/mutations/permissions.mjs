@@ -19,7 +19,7 @@ export const permissions = [
     name: 'auth store keeps the old database after a snapshot',
     why: 'The member reads users and roles from a database that nobody updates any more.',
     seeds: 20,
-    edits: [edit('member/member-state.js', 'this.auth.restore(next.backend);', '')],
+    edits: [edit('member/member-state.js', 'this.auth.restore(backend);', '')],
   },
   {
     name: 'tokens stay valid after a snapshot',

@@ -7,7 +7,7 @@ export const snapshots = [
     name: 'snapshot is recorded before the database commit',
     why: 'The member deletes older log entries, and after a crash the database still needs them.',
     seeds: 20,
-    edits: [edit('member/snapshotter.js', 'await backend().commit();', '')],
+    edits: [edit('member/database-snapshots.js', 'await backend.commit();', '')],
   },
   {
     name: 'received database is not synced',
@@ -28,9 +28,9 @@ export const snapshots = [
     seeds: 300,
     edits: [
       edit(
-        'replica/replica.js',
-        'this.startPersisting();\n        this.snapshots.save(snapshot, ready)',
-        'this.startPersisting();\n        network.send(ready.messages);\n        this.snapshots.save(snapshot, ready)',
+        'loop/replica.js',
+        'const sendsBeforeSync = this.role.isLeader;',
+        'const sendsBeforeSync = this.role.isLeader || snapshot !== undefined;',
       ),
     ],
   },
@@ -38,7 +38,7 @@ export const snapshots = [
     name: 'second snapshot does not wait for the first',
     why: 'The member installs two snapshots at a time, and the older one may finish last.',
     seeds: 300,
-    edits: [edit('replica/snapshot-installer.js', 'await this.current?.done;', '')],
+    edits: [edit('loop/replica.js', 'await this.applying.whenIdle();', '')],
   },
   {
     name: 'configuration of a snapshot is lost',
@@ -46,9 +46,9 @@ export const snapshots = [
     seeds: 20,
     edits: [
       edit(
-        'bootstrap/open-storage.js',
+        'log/recovery.js',
         'storage.applySnapshot({ data: emptyBytes, metadata: { index, term, confState } });',
-        'storage.applySnapshot({ data: emptyBytes, metadata: { index, term, confState: emptyConfState } });',
+        'storage.applySnapshot({ data: emptyBytes, metadata: { index, term, confState: { ...confState, voters: [], learners: [] } } });',
       ),
     ],
   },
@@ -58,9 +58,9 @@ export const snapshots = [
     seeds: 50,
     edits: [
       edit(
-        'replica/snapshot-installer.js',
-        'if (this.current === undefined)\n            this.deps.applyEntries',
-        'if (true)\n            this.deps.applyEntries',
+        'loop/apply-queue.js',
+        'if (this.idle !== undefined) {',
+        'if (this.idle !== undefined && !this.isInstalling) {',
       ),
     ],
   },
@@ -78,7 +78,7 @@ export const snapshots = [
       edit(
         'member/peer-request-handler.js',
         'const index = image.consistentIndex;',
-        'const index = Math.max(snapshotter.index, raftStorage.firstIndex());',
+        'const index = Math.max(message.snapshot.metadata.index, raftStorage.firstIndex());',
       ),
       edit('member/peer-request-handler.js', 'if (consistentIndex !== index) {', 'if (false) {'),
     ],
@@ -87,7 +87,7 @@ export const snapshots = [
     name: 'snapshot is installed during a defragmentation',
     why: 'The defragmentation then replaces the new database with the old one.',
     seeds: 2000,
-    edits: [edit('member/member-state.js', 'await old?.retire();', '')],
+    edits: [edit('bootstrap/open-database.js', 'await old?.retire();', '')],
   },
   {
     name: 'log is compacted beyond the applied index of raft',
@@ -96,9 +96,9 @@ export const snapshots = [
     isOpen: true,
     edits: [
       edit(
-        'member/snapshotter.js',
-        'const keepFrom = Math.min(index - catchUp, this.deps.raftApplied());',
-        'const keepFrom = index - catchUp;',
+        'log/snapshotter.js',
+        'const keepFrom = Math.min(policy.keepAfter(applied, confState), this.deps.raftApplied());',
+        'const keepFrom = policy.keepAfter(applied, confState);',
       ),
     ],
   },

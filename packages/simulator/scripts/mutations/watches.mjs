@@ -105,6 +105,6 @@ export const watches = [
     name: 'watches keep the old store after a snapshot',
     why: 'They read the history of a database that nobody updates any more.',
     seeds: 20,
-    edits: [edit('member/install-snapshot.js', 'hub.restore(next.store);', '')],
+    edits: [edit('member/member-parts.js', 'hub.restore(state.store);', '')],
   },
 ];

@@ -15,6 +15,6 @@ export {
   isReadOnlyTxn,
   isSerializableTxn,
 } from './request-checks.ts';
-export { openStore } from './restore.ts';
+export { loadStore, openStore } from './restore.ts';
 export { type DeleteResult, MvccStore, type StoreDeps, type StoreOptions } from './store.ts';
 export { readTxn, runTxn, type TxnResult } from './txn.ts';

@@ -11,15 +11,22 @@ const stepBytes = 1 << 20;
  * must be restored before, because this function attaches the keys to their leases.
  */
 export async function openStore(deps: StoreDeps, options: StoreOptions = {}): Promise<MvccStore> {
+  return (await loadStore(deps, options))();
+}
+
+/** Does the long part of {@link openStore}, which does not use the lessor. @returns a function that does the rest */
+export async function loadStore(deps: StoreDeps, options: StoreOptions): Promise<() => MvccStore> {
   const store = new MvccStore(deps, options);
   const compacted = readCompactRevision(store, MetaKey.finishedCompactRevision) ?? -1;
   const scheduled = readCompactRevision(store, MetaKey.scheduledCompactRevision) ?? 0;
   const leases = new Map<number, bigint>();
   const lastMain = await store.slices.finishSteps(readRecords(store, leases));
   await store.slices.finishSteps(store.index.restoreOrder());
-  for (const [id, lease] of leases) store.restoreLease(id, lease);
-  store.finishRestore(Math.max(1, lastMain, compacted, scheduled), compacted, scheduled);
-  return store;
+  return () => {
+    for (const [id, lease] of leases) store.restoreLease(id, lease);
+    store.finishRestore(Math.max(1, lastMain, compacted, scheduled), compacted, scheduled);
+    return store;
+  };
 }
 
 /**

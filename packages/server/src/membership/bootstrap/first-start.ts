@@ -1,36 +1,9 @@
-import { type Clock, CodedError, type Logger } from '@quorate/base';
-import type { PeerClient } from '@quorate/rafthttp';
-import {
-  type Bootstrap,
-  type MemberInfo,
-  makeBootstrap,
-  memberIdText,
-  type Sha1,
-  sortedUrls,
-} from '@quorate/state-machine';
+import { CodedError } from '@quorate/base';
+import { type Bootstrap, type MemberInfo, makeBootstrap, memberIdText } from '@quorate/state-machine';
 import type { MemberConfig } from '../../config/config.ts';
-import type { HostResolver } from '../../config/url-match.ts';
 import { type NewClusterConfig, verifyNewCluster } from '../../config/verify-bootstrap.ts';
-import { joinCluster } from './join-cluster.ts';
-
-/** The dependencies of a member's first start. */
-export interface FirstStartDeps {
-  readonly clock: Clock;
-  readonly logger: Logger;
-  readonly sha1: Sha1;
-  readonly peerClient: Pick<PeerClient, 'members' | 'version' | 'isDowngradeEnabled'>;
-  readonly resolver: HostResolver;
-}
-
-/** The identity that a member gets at its first start. */
-export interface FirstStart {
-  readonly memberId: bigint;
-  readonly clusterId: bigint;
-  /** The first log entries of a new cluster; undefined for a member that joins, because it receives its log from the leader. */
-  readonly bootstrap: Bootstrap | undefined;
-  /** The other members of the cluster. The transport must know them before the log lists them. */
-  readonly firstPeers: readonly MemberInfo[];
-}
+import type { FirstStart, FirstStartDeps } from './first-start-contract.ts';
+import { joinCluster, otherPeerUrls } from './join-cluster.ts';
 
 /** The timeout for asking one member whether this member is already bootstrapped. */
 const bootstrappedCheckMs = 1_000;
@@ -100,9 +73,4 @@ async function isBootstrapped(deps: FirstStartDeps, config: MemberConfig, id: bi
     if (isListed !== undefined) return isListed;
   }
   return false;
-}
-
-/** Returns the sorted peer URLs of all configured members except this one. */
-export function otherPeerUrls(config: MemberConfig): string[] {
-  return sortedUrls([...config.initialCluster].flatMap(([name, urls]) => (name === config.name ? [] : urls)));
 }

@@ -5,6 +5,7 @@ import {
   memberIdText,
   membershipRefusals,
   parseVersion,
+  sortedUrls,
 } from '@quorate/state-machine';
 import type { MemberConfig } from '../../config/config.ts';
 import { requestTimeoutMs } from '../../config/request-timeout.ts';
@@ -12,7 +13,7 @@ import { UrlMatcher } from '../../config/url-match.ts';
 import { verifyJoin } from '../../config/verify-bootstrap.ts';
 import { etcdVersion } from '../../version.ts';
 import { pollVersions } from '../versions/member-versions.ts';
-import { type FirstStart, type FirstStartDeps, otherPeerUrls } from './first-start.ts';
+import type { FirstStart, FirstStartDeps } from './first-start-contract.ts';
 
 /** The timeout for reading the cluster's members from one member. */
 const membersTimeoutMs = 10_000;
@@ -147,4 +148,9 @@ function describe({ clusterId, members }: ExistingCluster): string {
       `Attributes:{Name:${name} ClientURLs:[${clientUrls.join(' ')}]}}`,
   );
   return `{ClusterID:${memberIdText(clusterId)} Members:[${texts.join(' ')}] RemovedMemberIDs:[]}`;
+}
+
+/** Returns the sorted peer URLs of all configured members except this one. */
+export function otherPeerUrls(config: MemberConfig): string[] {
+  return sortedUrls([...config.initialCluster].flatMap(([name, urls]) => (name === config.name ? [] : urls)));
 }

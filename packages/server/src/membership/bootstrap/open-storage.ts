@@ -1,14 +1,7 @@
 import { CleanupStack, CodedError, hasCode } from '@quorate/base';
-import {
-  type ConfState,
-  type Entry,
-  emptyBytes,
-  emptyConfState,
-  type HardState,
-  isEmptyHardState,
-  MemoryStorage,
-} from '@quorate/raft';
-import { type Bootstrap, Cluster, type MemberInfo, memberIdText } from '@quorate/state-machine';
+import { type ConfState, emptyConfState, isEmptyHardState, MemoryStorage } from '@quorate/raft';
+import { findSnapshots, type LogStatus, LogStatusFile, type RaftLog, raftStorageOf } from '@quorate/replica/core';
+import { Cluster, memberIdText } from '@quorate/state-machine';
 import {
   type Backend,
   DataDirectory,
@@ -24,42 +17,17 @@ import {
 } from '@quorate/storage';
 import type { MemberConfig } from '../../config/config.ts';
 import type { MemberDeps } from '../../member/member-deps.ts';
-import { openDatabase, replaceDatabase } from '../../member/member-state.ts';
-import { type LogStatus, LogStatusFile, staleLogError } from '../lost-log/log-status.ts';
 import { checkClusterVersion } from './cluster-version-check.ts';
-import { describeNewCluster, type FirstStart, prepareFirstStart } from './first-start.ts';
+import { describeNewCluster, prepareFirstStart } from './first-start.ts';
+import type { FirstStart } from './first-start-contract.ts';
 import { forceNewCluster } from './force-new-cluster.ts';
 import { joinCluster } from './join-cluster.ts';
+import type { MemberStorage } from './member-storage.ts';
+import { openDatabase, replaceDatabase } from './open-database.ts';
 import { logOpened } from './opened-log.ts';
-import { withAdvice } from './recovery-advice.ts';
+import { staleLogError, withAdvice } from './recovery-advice.ts';
 import { defragmentAtStart } from './start-defragmentation.ts';
-import { chooseStart, findSnapshots, restoreMembership, type StartPoint } from './start-point.ts';
-
-/** The open files of a member, and the state that raft starts from. */
-export interface MemberStorage {
-  readonly memberId: bigint;
-  readonly clusterId: bigint;
-  readonly directory: DataDirectory;
-  readonly backend: Backend;
-  readonly wal: Wal;
-  readonly snapshots: SnapshotStore;
-  readonly raftStorage: MemoryStorage;
-  readonly logStatusFile: LogStatusFile;
-  /** The status at the start. */
-  readonly logStatus: LogStatus;
-  /** The membership at the database's index. */
-  readonly cluster: Cluster;
-  /** The snapshot at the start of the log. */
-  readonly snapshot: { readonly index: number; readonly term: number };
-  /** Raft's configuration at the database's index. */
-  readonly confState: ConfState;
-  /** Tells whether the data directory was empty. */
-  readonly isFirstStart: boolean;
-  /** The first log entries of a new cluster. */
-  readonly bootstrap: Bootstrap | undefined;
-  /** The other members at a first start. The transport needs them because the log does not list them yet. */
-  readonly firstPeers: readonly MemberInfo[];
-}
+import { chooseStart, restoreMembership } from './start-point.ts';
 
 /**
  * Opens the files of a member, or creates them at its first start in a new or a running cluster.
@@ -189,32 +157,19 @@ async function reopenStorage(deps: MemberDeps, config: MemberConfig, files: File
     const first = await repeatFirstStart(deps, config, memberId, clusterId);
     return { ...common, raftStorage: new MemoryStorage(), bootstrap: first.bootstrap, firstPeers: first.firstPeers };
   }
+  // The configuration is that of the database's index, not that of the start of the log.
+  const metadata = { ...start, confState };
   const restarted = { ...common, bootstrap: undefined, firstPeers: [] };
-  if (!config.forceNewCluster) return { ...restarted, raftStorage: raftStorageOf(start, confState, content) };
+  if (!config.forceNewCluster) return { ...restarted, raftStorage: raftStorageOf(metadata, content) };
   if (logStatus.kind !== 'complete')
     deps.logger.warn('forcing a new cluster from a log that may lack acknowledged writes');
   const log = await forceSingleMember(deps, wal, memberId, content, backend.consistentIndex, confState);
   await files.logStatusFile.save({ kind: 'complete' });
-  return { ...restarted, logStatus: { kind: 'complete' }, raftStorage: raftStorageOf(start, confState, log) };
-}
-
-interface RaftLog {
-  readonly hardState: HardState;
-  readonly entries: readonly Entry[];
+  return { ...restarted, logStatus: { kind: 'complete' }, raftStorage: raftStorageOf(metadata, log) };
 }
 
 /** etcd's message when no database matches the log. Operators search for it. */
 const noSnapshotDatabase = "failed to find database snapshot file (snap: snapshot file doesn't exist)";
-
-/** Creates raft's storage. Its configuration is that of the database's index, not that of the start of the log. */
-function raftStorageOf(start: StartPoint, confState: ConfState, log: RaftLog): MemoryStorage {
-  const storage = new MemoryStorage();
-  const { index, term } = start;
-  if (index > 0) storage.applySnapshot({ data: emptyBytes, metadata: { index, term, confState } });
-  storage.setHardState(log.hardState);
-  storage.append(log.entries);
-  return storage;
-}
 
 async function forceSingleMember(
   deps: MemberDeps,

@@ -1,6 +1,6 @@
 import { humanBytes, type Logger } from '@quorate/base';
 import { minorVersion } from '../../version.ts';
-import type { MemberStorage } from './open-storage.ts';
+import type { MemberStorage } from './member-storage.ts';
 
 /** Logs in etcd's words what the member has found on disk. */
 export function logOpened(logger: Logger, storage: MemberStorage): void {

@@ -47,3 +47,21 @@ export function withAdvice(error: unknown, config: AdviceConfig): unknown {
   const advice = `${replaceAdvice(config)} If no other member has the data, ${alone}`;
   return new CodedError(code, `${message}${message.endsWith('?') ? '' : '.'} ${advice}`, { data, cause });
 }
+
+/** Returns the error with which a member refuses to run on a stale log. */
+export function staleLogError(finding: string, config: AdviceConfig, id: bigint, statusPath: string): CodedError {
+  return new CodedError(
+    'member/stale-log',
+    `${finding} This member lacks entries that it has acknowledged, for example because its disk is from an old image. ` +
+      `${replaceAdvice(config, id)} To set the whole cluster back instead, stop all members first, and delete ${statusPath} if it exists.`,
+  );
+}
+
+/** Returns the error of a restored member that meets the cluster from before the restore, which has the same ids and another history. */
+export function oldClusterError({ dataDir }: AdviceConfig): CodedError {
+  return new CodedError(
+    'member/old-cluster',
+    `${dataDir} was restored from a backup, but other members still run with the data from before. To restore the cluster, stop all members ` +
+      'and restore each from the same file. To repair only this member, start it with an empty directory and --initial-cluster-state=existing.',
+  );
+}

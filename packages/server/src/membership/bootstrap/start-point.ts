@@ -1,5 +1,6 @@
 import { equalBytes, type Logger, latin1ToBytes } from '@quorate/base';
 import { type ConfState, type Entry, EntryType, emptyConfState } from '@quorate/raft';
+import type { Snapshots } from '@quorate/replica/core';
 import {
   type Cluster,
   compareIds,
@@ -8,44 +9,8 @@ import {
   encodeV2Store,
   type MembershipState,
 } from '@quorate/state-machine';
-import {
-  type Backend,
-  BucketId,
-  lastSnapshotEntries,
-  MetaKey,
-  type Snapshot,
-  type SnapshotStore,
-  type WalSnapshot,
-  zeroSnapshot,
-} from '@quorate/storage';
-import type { MemberDeps } from '../../member/member-deps.ts';
+import { type Backend, BucketId, MetaKey, type WalSnapshot, zeroSnapshot } from '@quorate/storage';
 import { replayMembership } from './replay-membership.ts';
-
-/** The snapshots that a restart may start from. */
-export interface Snapshots {
-  /** The newest snapshot record in the log that is committed; its index is 0 when there is none. */
-  readonly record: WalSnapshot;
-  /** The newest snapshot file that has a record in the log. */
-  readonly file: Snapshot | undefined;
-}
-
-/**
- * Finds the snapshots for a restart. The newest ones are at the end of the log, so it first reads only the last segments, and more of them
- * until it has found a record with its file.
- */
-export async function findSnapshots(
-  deps: Pick<MemberDeps, 'disk' | 'clock' | 'logger'>,
-  walDirectory: string,
-  store: SnapshotStore,
-): Promise<Snapshots> {
-  for (let segments = 1; ; segments *= 4) {
-    const { snapshots, isWhole } = await lastSnapshotEntries(deps, walDirectory, segments);
-    const recorded = snapshots.filter((record) => record.index > 0);
-    const record = recorded.reduce((newest, each) => (each.index >= newest.index ? each : newest), zeroSnapshot);
-    const file = recorded.length > 0 || isWhole ? await store.loadNewest(recorded) : undefined;
-    if (isWhole || (file !== undefined && file.metadata.index >= record.index)) return { record, file };
-  }
-}
 
 /** Returns whether the database contains the current membership. Otherwise it is in the snapshot files and the log. */
 function hasMembership(backend: Pick<Backend, 'get'>): boolean {

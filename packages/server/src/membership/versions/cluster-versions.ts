@@ -1,10 +1,10 @@
 import type { Clock, Logger } from '@quorate/base';
 import type { PeerClient } from '@quorate/rafthttp';
+import type { AppliedEntries, RaftStatus, RoleStatus } from '@quorate/replica/core';
 import { type Cluster, compareVersions } from '@quorate/state-machine';
 import type { Backend } from '@quorate/storage';
 import type { MemberConfig } from '../../config/config.ts';
-import type { AppliedEntries, MemberPart, RaftStatus } from '../../member/member-part.ts';
-import type { RoleStatus } from '../../replica/contract.ts';
+import type { MemberPart } from '../../member/member-part.ts';
 import type { EntryProposals } from '../../replica/proposals.ts';
 import { minorVersion } from '../../version.ts';
 import { checkClusterVersion } from '../bootstrap/cluster-version-check.ts';
@@ -83,16 +83,16 @@ export class ClusterVersions implements MemberPart {
     this.maybePublish(leader);
   }
 
-  maybePublish(leader: bigint): void {
+  logCompleted({ leader }: RaftStatus): void {
+    this.maybePublish(leader);
+  }
+
+  private maybePublish(leader: bigint): void {
     if (leader !== 0n && this.deps.mayPublish()) this.publisher.leaderKnown();
   }
 
-  /** Applies an entry that sets the cluster version. @throws CodedError member/version-too-high */
-  set(version: string): void {
-    const { cluster, logger, snapshotter } = this.deps;
-    checkClusterVersion(version);
-    const previous = cluster.version;
-    cluster.setClusterVersion(version);
+  clusterVersionChanged(previous: string | undefined, version: string): void {
+    const { logger, snapshotter } = this.deps;
     this.logChange(previous, version);
     if (previous !== undefined && compareVersions(version, previous) < 0) {
       // Older releases start to read the log after this snapshot.

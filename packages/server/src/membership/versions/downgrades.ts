@@ -1,7 +1,8 @@
 import { type ErrorSymbol, errors, membershippb } from '@quorate/api';
 import type { Logger } from '@quorate/base';
+import { readBarrier } from '@quorate/replica/core';
 import type { Cluster } from '@quorate/state-machine';
-import { type LinearizableReads, readBarrier } from '../../replica/linearizable-reads.ts';
+import type { LinearizableReads } from '../../replica/member-replica.ts';
 import { type Proposals, proposeRequest, RequestField } from '../../replica/proposals.ts';
 import { previousMinorVersion, withoutPatch } from './cluster-version.ts';
 

@@ -5,7 +5,7 @@ import type { PeerVersion } from '@quorate/rafthttp';
 import type { MemberInfo } from '@quorate/state-machine';
 import type { HostResolver } from '../../../config/url-match.ts';
 import { noPeerClient } from '../../../replica/peer-network.ts';
-import type { FirstStartDeps } from '../first-start.ts';
+import type { FirstStartDeps } from '../first-start-contract.ts';
 
 /** A resolver that finds no host. */
 export const noNames: HostResolver = {

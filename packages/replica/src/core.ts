@@ -1,0 +1,21 @@
+/** The parts that the server and the library share. This module is not published. */
+
+export { DirectoryMonitor } from './log/directory-monitor.ts';
+export { findSnapshots, type RaftLog, raftStorageOf, type Snapshots } from './log/recovery.ts';
+export { type SnapshotPolicy, Snapshotter } from './log/snapshotter.ts';
+export type { AppliedConfChange, AppliedEntries, RaftStatus, RoleStatus, StateMachine } from './loop/contract.ts';
+export {
+  InitialElectionTickAdvance,
+  type InitialElectionTickAdvanceOptions,
+} from './loop/initial-election-tick-advance.ts';
+export { type LinearizableReads, readBarrier } from './loop/linearizable-reads.ts';
+export { noPeers } from './loop/no-peers.ts';
+export type { Failures, PendingRead, ProposalOutcome } from './loop/outcomes.ts';
+export { type EntryEncoder, Proposer } from './loop/proposer.ts';
+export { makeRaftNode } from './loop/raft-node.ts';
+export { Replica } from './loop/replica.ts';
+export type { ReplicaMetrics } from './loop/replica-metrics.ts';
+export { RequestIds } from './loop/request-ids.ts';
+export { type LogStatus, LogStatusFile } from './lost-log/log-status.ts';
+export { LostLogGuard } from './lost-log/lost-log-guard.ts';
+export type { ListedMember } from './lost-log/member-lists.ts';

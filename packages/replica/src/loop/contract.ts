@@ -1,0 +1,128 @@
+import type { Clock, Logger, Slice, SliceScheduler } from '@quorate/base';
+import type { ConfState, Entry, HardState, MemoryStorage, RawNode, Ready, Snapshot } from '@quorate/raft';
+import type { Proposer } from './proposer.ts';
+import type { ReplicaMetrics } from './replica-metrics.ts';
+
+/** Stores the raft log: hard states and entries. */
+export interface EntryLog {
+  /** Adds to the buffer that the next {@link sync} writes. */
+  append(hardState: HardState | undefined, entries: readonly Entry[]): void;
+  /** Makes everything appended so far durable. When it rejects, the member must stop. */
+  sync(): Promise<void>;
+}
+
+export interface AppliedConfChange<Result> {
+  /** The id of the request. */
+  readonly id: bigint;
+  readonly result: Result;
+  /** Raft's new configuration. */
+  readonly confState: ConfState;
+}
+
+/** The state machine as the replica uses it. `Result` is the type of what one applied request returns to its caller. */
+export interface StateMachine<Result> {
+  /** The index of the last applied entry. */
+  readonly appliedIndex: number;
+  /**
+   * Applies a committed entry of type `EntryNormal` and returns its result; undefined when it has none. When the slice ends before a long
+   * entry is done, the entry stays unfinished: {@link resume} continues it, and no other entry is applied before it is done.
+   */
+  apply(entry: Entry, slice: Slice): Result | undefined;
+  readonly isUnfinished: boolean;
+  /** Returns the result of the unfinished entry once it is done. */
+  resume(slice: Slice): Result | undefined;
+  /** The id of the request that has the last result, as two 32-bit halves. */
+  readonly idHigh: number;
+  readonly idLow: number;
+  /** The time (`Clock.nowMs`) when the last entry of the current batch was applied; undefined before the first one. */
+  readonly lastAppliedMs: number | undefined;
+  /** Applies a membership change to raft and to the member list. Returns undefined when the state machine already contains it. */
+  applyConfChange(entry: Entry): AppliedConfChange<Result> | undefined;
+  /** Replaces the state with a snapshot from the leader, which is durable. No entry is applied until the promise resolves. */
+  restore(snapshot: Snapshot): Promise<void>;
+  /** The replica calls it after each batch of entries, and after a snapshot. */
+  batchApplied(): void;
+  /**
+   * Returns undefined unless the state machine has too many changes in memory that are not on disk yet. Then the promise resolves once the disk
+   * has caught up. It rejects when the disk has failed; the state machine reports that failure itself.
+   */
+  whenDiskCaughtUp(): Promise<void> | undefined;
+}
+
+export interface ReplicaDeps<Result, Failure, Author> {
+  readonly clock: Clock;
+  readonly logger: Logger;
+  /** Divides the time of the event loop among long operations, such as long entries. */
+  readonly slices: SliceScheduler;
+  readonly node: RawNode;
+  readonly raftStorage: MemoryStorage;
+  readonly log: EntryLog;
+  readonly machine: StateMachine<Result>;
+  /** Makes a snapshot from the leader durable, together with the hard state and the entries of the same `Ready`. */
+  readonly snapshotter: { saveReceived(snapshot: Snapshot, ready: Ready): Promise<void> };
+  readonly proposer: Proposer<Result, Failure, Author>;
+  readonly metrics: ReplicaMetrics;
+  /** The replica calls it once, with the cause, when the member has failed and must stop. */
+  readonly onFatal: (error: unknown) => void;
+  /** The raft role, the leader or the term has changed. */
+  readonly onRoleChange: (status: RoleStatus) => void;
+  /** Writes the buffered responses to the sockets. The replica calls it after each batch of results. */
+  readonly flushResponses?: () => void;
+}
+
+export interface ReplicaOptions {
+  readonly heartbeatMs: number;
+  readonly electionMs: number;
+  /** All members run in this process. */
+  readonly sharesProcess?: boolean | undefined;
+  readonly readTimeoutMs: number;
+  /** Requests of these kinds are accepted up to twice `applyGapMax` (the same factor as in etcd). */
+  readonly priorityKinds?: ReadonlySet<number>;
+  readonly limits?: Partial<ReplicaLimits>;
+}
+
+/** Limits of the replica's queues. */
+export interface ReplicaLimits {
+  /** Linearizable reads that wait for their read index, or until it is applied. */
+  readonly waitingReadsMax: number;
+  /**
+   * Raft messages from other members that are not processed yet. The replica drops further ones, which raft tolerates. The figure is
+   * etcd's.
+   */
+  readonly receivedMessagesMax: number;
+  /** Entries that are committed and not applied. Above this number the replica rejects proposals. The value is the same as in etcd. */
+  readonly applyGapMax: number;
+  /** Bytes of the entries that arrive while a snapshot is installed. The replica drops further ones, and the leader repeats them. */
+  readonly installBacklogBytesMax: number;
+  /** The longest time in milliseconds that entries are applied in one turn of the event loop. */
+  readonly sliceMs: number;
+}
+
+export const defaultLimits: ReplicaLimits = {
+  waitingReadsMax: 100_000,
+  receivedMessagesMax: 4096,
+  applyGapMax: 5_000,
+  installBacklogBytesMax: 64 * 1024 * 1024,
+  sliceMs: 4,
+};
+
+export interface RoleStatus {
+  readonly leader: bigint;
+  readonly isLeader: boolean;
+  readonly term: number;
+}
+
+/** The entries that this member has applied. */
+export interface AppliedEntries {
+  /** The index of the last applied entry. */
+  readonly appliedIndex: number;
+  /** The term of the last applied entry; 0 before the first one. */
+  readonly appliedTerm: number;
+  /** The size of all entries applied since the start. */
+  readonly appliedBytes: number;
+}
+
+/** Raft's current state. */
+export interface RaftStatus extends RoleStatus {
+  readonly configuration: ConfState;
+}

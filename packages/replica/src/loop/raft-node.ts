@@ -1,0 +1,53 @@
+import type { Logger, Random } from '@quorate/base';
+import { type MemoryStorage, RawNode } from '@quorate/raft';
+import { raftLogger } from './raft-logger.ts';
+
+const heartbeatTick = 1;
+/** The size of the entries in one append message. */
+const messageBytesMax = 512 * 1024;
+/**
+ * The size of the committed entries in one `Ready`. Under load each `Ready` waits for a sync of the log, so a low limit would delay long
+ * entries by many syncs. The replica applies them in slices, and does not block the event loop.
+ */
+const applyBytesMax = 16 * 1024 * 1024;
+const inflightMessagesMax = 512;
+/**
+ * The size of the entries that are sent to a member and not acknowledged. etcd limits only the number of messages: up to 512, of up to 1.5
+ * MiB each, may wait for a member that does not respond. This limit is far above what a network with a round trip of 100 ms can use.
+ */
+const inflightBytesMax = 64 * 1024 * 1024;
+/** The size of the entries that are proposed and not committed. */
+const uncommittedBytesMax = 512 * 1024 * 1024;
+
+export interface RaftNodeDeps {
+  readonly random: Random;
+  readonly logger: Logger;
+  readonly raftStorage: MemoryStorage;
+}
+
+export interface RaftNodeOptions {
+  readonly memberId: bigint;
+  readonly electionMs: number;
+  readonly heartbeatMs: number;
+  readonly preVote: boolean;
+  readonly logsDebug?: boolean;
+}
+
+/** Creates the raft node that a replica drives. */
+export function makeRaftNode(deps: RaftNodeDeps, options: RaftNodeOptions): RawNode {
+  return new RawNode({
+    id: options.memberId,
+    electionTick: Math.floor(options.electionMs / options.heartbeatMs),
+    heartbeatTick,
+    storage: deps.raftStorage,
+    random: deps.random,
+    maxSizePerMsg: messageBytesMax,
+    maxCommittedSizePerReady: applyBytesMax,
+    maxUncommittedEntriesSize: uncommittedBytesMax,
+    maxInflightMsgs: inflightMessagesMax,
+    maxInflightBytes: inflightBytesMax,
+    checkQuorum: true,
+    preVote: options.preVote,
+    logger: raftLogger(deps.logger, options.logsDebug === true),
+  });
+}

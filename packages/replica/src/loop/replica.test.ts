@@ -1,0 +1,413 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { SliceScheduler, silentLogger } from '@quorate/base';
+import { ManualClock } from '@quorate/base/testing';
+import {
+  ConfChangeType,
+  createConfState,
+  createMessage,
+  type Entry,
+  MemoryStorage,
+  type Message,
+  MessageType,
+  RawNode,
+} from '@quorate/raft';
+import type { ReplicaLimits } from './contract.ts';
+import { noPeers } from './no-peers.ts';
+import { Proposer } from './proposer.ts';
+import { Replica } from './replica.ts';
+import { noReplicaMetrics } from './replica-metrics.ts';
+import { proposerDeps } from './testing/proposer-deps.ts';
+
+const heartbeatMs = 10;
+
+/** A replica with a log that is durable at once and a state machine that only counts entries. It has one voter by default. */
+function makeReplica(limits: Partial<ReplicaLimits> = {}, voters: readonly bigint[] = [1n]) {
+  const clock = new ManualClock();
+  const raftStorage = new MemoryStorage();
+  const node = new RawNode({
+    id: 1n,
+    electionTick: 10,
+    heartbeatTick: 1,
+    storage: raftStorage,
+    random: { nextUint32: () => 0 },
+    maxSizePerMsg: 1024,
+    maxInflightMsgs: 16,
+  });
+  node.bootstrap(voters.map((id) => ({ id })));
+  const setup = {
+    clock,
+    node,
+    applied: [] as Entry[],
+    fatal: [] as unknown[],
+    /** Tells whether the state machine has not finished its last entry. */
+    isUnfinished: false,
+    /** The number of entries that the state machine claims to be behind. */
+    lag: 0,
+    /** Tells whether a follower is connected to its leader. */
+    isConnected: true,
+    caughtUp: undefined as Promise<void> | undefined,
+    onApply: () => {},
+    sync: () => Promise.resolve(),
+    sent: [] as Message[],
+    saveSnapshot: () => Promise.reject<void>(new Error('no snapshots here')),
+    installSnapshot: () => Promise.reject<void>(new Error('no snapshots here')),
+  };
+  let appliedIndex = 0;
+  const replica = new Replica<number, string>(
+    {
+      clock,
+      logger: silentLogger,
+      slices: new SliceScheduler(clock),
+      node,
+      raftStorage,
+      log: { append() {}, sync: () => setup.sync() },
+      machine: {
+        get appliedIndex() {
+          return appliedIndex - setup.lag;
+        },
+        get isUnfinished() {
+          return setup.isUnfinished;
+        },
+        resume: () => undefined,
+        idHigh: 0,
+        idLow: 0,
+        lastAppliedMs: undefined,
+        apply(entry) {
+          appliedIndex = entry.index;
+          setup.applied.push(entry);
+          setup.onApply();
+          return undefined;
+        },
+        applyConfChange(entry) {
+          appliedIndex = entry.index;
+          const confState = node.applyConfChange({
+            type: ConfChangeType.AddNode,
+            nodeId: voters[entry.index - 1] as bigint,
+            id: 0n,
+            context: new Uint8Array(0),
+          });
+          return { id: 0n, result: entry.index, confState };
+        },
+        restore: () => setup.installSnapshot(),
+        batchApplied() {},
+        whenDiskCaughtUp: () => setup.caughtUp,
+      },
+      proposer: new Proposer(proposerDeps(), { requestTimeoutMs: 1000, requestBytesMax: 1000 }),
+      metrics: noReplicaMetrics,
+      onFatal: (error) => setup.fatal.push(error),
+      onRoleChange() {},
+      snapshotter: { saveReceived: () => setup.saveSnapshot() },
+    },
+    {
+      heartbeatMs,
+      electionMs: 10 * heartbeatMs,
+      readTimeoutMs: 1000,
+      priorityKinds: new Set([9]),
+      limits,
+    },
+  );
+  replica.network = {
+    ...noPeers,
+    send: (messages) => void setup.sent.push(...messages),
+    activeSince: () => (setup.isConnected ? 0 : undefined),
+  };
+  return { setup, replica };
+}
+
+const payloads = (entries: readonly Entry[]): number => entries.filter((entry) => entry.data.length > 0).length;
+
+test('proposals wait while the disk is behind and are proposed once it has caught up', async () => {
+  const { setup, replica } = makeReplica();
+  replica.start();
+  await setup.clock.settleAsync();
+  assert.equal(replica.isLeader, true);
+  let resolveCaughtUp = () => {};
+  setup.caughtUp = new Promise((resolve) => {
+    resolveCaughtUp = resolve;
+  });
+  const failures: string[] = [];
+  const call = { applied() {}, failed: (failure: string) => void failures.push(failure) };
+  replica.propose(4, new Uint8Array(3), call);
+  await setup.clock.advanceAsync(heartbeatMs);
+  assert.deepEqual([payloads(setup.applied), replica.pendingProposals, replica.isLeader], [0, 1, true]);
+  setup.caughtUp = undefined;
+  resolveCaughtUp();
+  await setup.clock.settleAsync();
+  assert.equal(payloads(setup.applied), 1);
+  assert.deepEqual(failures, []);
+  replica.stop();
+});
+
+test('a proposal waits while a follower has lost its leader, for three election timeouts at most', async () => {
+  for (const returns of [true, false]) {
+    const { setup, replica } = makeReplica({}, [1n, 2n, 3n]);
+    const proposals = () => setup.sent.filter(({ type }) => type === MessageType.MsgProp).map(({ to }) => to);
+    const heartbeat = (from: bigint, term: number) =>
+      replica.receive(createMessage({ type: MessageType.MsgHeartbeat, from, to: 1n, term }));
+    replica.start();
+    await setup.clock.settleAsync();
+    heartbeat(2n, 5);
+    await setup.clock.settleAsync();
+    setup.isConnected = false;
+    replica.propose(4, new Uint8Array(3), { applied() {}, failed() {} });
+    await setup.clock.advanceAsync(3 * heartbeatMs);
+    assert.deepEqual(proposals(), []);
+    if (returns) {
+      // The other members have elected another leader, which is connected.
+      setup.isConnected = true;
+      heartbeat(3n, 6);
+      await setup.clock.settleAsync();
+      assert.deepEqual(proposals(), [3n]);
+    } else {
+      // The messages of the leader still arrive, so it is alive, and another way to it may exist.
+      for (let i = 0; i < 40; i++) {
+        await setup.clock.advanceAsync(heartbeatMs);
+        heartbeat(2n, 5);
+      }
+      assert.deepEqual(proposals(), [2n]);
+    }
+    replica.stop();
+  }
+});
+
+test('a replica that is far behind in applying rejects requests before it checks them, and priority requests only at twice the gap', async () => {
+  const { setup, replica } = makeReplica({ applyGapMax: 50 });
+  replica.start();
+  await setup.clock.settleAsync();
+  const propose = (kind: number, bytes = 3) => {
+    let result = 'accepted';
+    const failed = (failure: string) => {
+      result = failure;
+    };
+    replica.propose(kind, new Uint8Array(bytes), { applied() {}, failed });
+    return result;
+  };
+  for (const [lag, ordinary, priority] of [
+    [50, 'accepted', 'accepted'],
+    [51, 'overloaded', 'accepted'],
+    [100, 'overloaded', 'accepted'],
+    [101, 'overloaded', 'overloaded'],
+  ] as const) {
+    setup.lag = lag;
+    assert.deepEqual([propose(4), propose(9)], [ordinary, priority], `${lag} behind`);
+    await setup.clock.settleAsync();
+  }
+  assert.equal(propose(4, 5000), 'overloaded');
+  setup.lag = 0;
+  assert.equal(propose(4, 5000), 'tooLarge');
+  replica.stop();
+});
+
+test('a replica that the state machine stops during a turn stays stopped', async () => {
+  const { setup, replica } = makeReplica();
+  replica.start();
+  await setup.clock.settleAsync();
+  setup.onApply = () => replica.stop();
+  const failures: string[] = [];
+  const call = { applied() {}, failed: (failure: string) => void failures.push(failure) };
+  replica.propose(4, new Uint8Array(3), call);
+  await setup.clock.settleAsync();
+  assert.deepEqual(failures, ['stopped']);
+  replica.propose(4, new Uint8Array(3), call);
+  await setup.clock.advanceAsync(heartbeatMs);
+  assert.deepEqual(failures, ['stopped', 'stopped']);
+  assert.equal(payloads(setup.applied), 1);
+  assert.deepEqual(setup.fatal, []);
+});
+
+test('an error in a tick is reported as fatal once and not thrown', async () => {
+  const { setup, replica } = makeReplica();
+  replica.start();
+  await setup.clock.settleAsync();
+  const broken = new Error('broken');
+  setup.node.tick = () => {
+    throw broken;
+  };
+  await setup.clock.advanceAsync(heartbeatMs);
+  assert.deepEqual(setup.fatal, [broken]);
+  await setup.clock.advanceAsync(heartbeatMs);
+  assert.equal(setup.fatal.length, 1);
+});
+
+test('when applying and the disk both fail, the first error is reported and no rejection is unhandled', async () => {
+  const { setup, replica } = makeReplica();
+  replica.start();
+  await setup.clock.settleAsync();
+  const call = { applied() {}, failed() {} };
+  setup.sync = () => {
+    // The second request arrives while the first one is written. The first one is applied while the second is written.
+    replica.propose(4, new Uint8Array(3), call);
+    setup.sync = () => Promise.reject(new Error('disk'));
+    return Promise.resolve();
+  };
+  const broken = new Error('broken');
+  setup.onApply = () => {
+    throw broken;
+  };
+  replica.propose(4, new Uint8Array(3), call);
+  // An unhandled rejection fails this test.
+  await setup.clock.settleAsync();
+  assert.deepEqual(setup.fatal, [broken]);
+});
+
+test('messages and reads beyond their limits are rejected', async () => {
+  const { setup, replica } = makeReplica({ receivedMessagesMax: 2, waitingReadsMax: 1 }, [1n, 2n]);
+  replica.start();
+  await setup.clock.settleAsync();
+  const stepped: Message[] = [];
+  setup.node.step = (message) => {
+    stepped.push(message as Message);
+    return undefined;
+  };
+  for (let i = 0; i < 3; i++) replica.receive({ type: MessageType.MsgHeartbeat, from: 2n, to: 1n } as Message);
+  const log: string[] = [];
+  const read = { readable: () => log.push('readable'), failed: (failure: string) => void log.push(failure) };
+  replica.linearizableRead(read);
+  replica.linearizableRead(read);
+  await setup.clock.settleAsync();
+  assert.equal(stepped.length, 2);
+  assert.deepEqual(log, ['overloaded']);
+  // There is no leader, so the first read waits until it times out.
+  await setup.clock.advanceAsync(1000);
+  assert.deepEqual(log, ['overloaded', 'timeout']);
+  replica.stop();
+});
+
+test('a proposal made in the turn that loses the leader waits for the next one', async () => {
+  const { setup, replica } = makeReplica({}, [1n, 2n]);
+  replica.start();
+  await setup.clock.settleAsync();
+  replica.receive(createMessage({ type: MessageType.MsgHeartbeat, from: 2n, to: 1n, term: 2 }));
+  await setup.clock.settleAsync();
+  const leader = () => replica.leader;
+  assert.equal(leader(), 2n);
+  const failures: string[] = [];
+  const call = { applied() {}, failed: (failure: string) => void failures.push(failure) };
+  while (leader() !== 0n) {
+    replica.propose(4, new Uint8Array(3), call);
+    await setup.clock.advanceAsync(heartbeatMs);
+  }
+  assert.deepEqual(failures, []);
+  assert.ok(replica.pendingProposals > 0);
+  replica.stop();
+});
+
+test('a leader keeps its role while it applies a long entry, and later entries and reads wait', async () => {
+  const { setup, replica } = makeReplica();
+  replica.start();
+  await setup.clock.settleAsync();
+  const log: string[] = [];
+  const propose = (name: string) =>
+    replica.propose(4, new Uint8Array(3), {
+      applied() {},
+      failed: (failure: string) => void log.push(`${name} ${failure}`),
+    });
+  const raftApplied = () => setup.node.basicStatus().applied;
+  const appliedBefore = raftApplied();
+  // The test runs a fixed number of turns, because a suspended entry requests one turn after the other.
+  const turns = async (count: number) => {
+    for (let i = 0; i < count; i++) await setup.clock.turnAsync();
+  };
+  setup.onApply = () => {
+    setup.isUnfinished = payloads(setup.applied) === 1;
+    setup.lag = setup.isUnfinished ? 1 : 0;
+  };
+  propose('long');
+  await turns(10);
+  propose('next');
+  replica.linearizableRead({ readable: () => log.push('readable'), failed: (failure) => log.push(failure) });
+  for (let i = 0; i < 30; i++) {
+    setup.clock.skip(heartbeatMs);
+    await turns(3);
+  }
+  assert.deepEqual([payloads(setup.applied), log, raftApplied()], [1, [], appliedBefore]);
+  assert.ok(replica.isLeader && !replica.isReadable());
+  setup.isUnfinished = false;
+  setup.lag = 0;
+  await setup.clock.settleAsync();
+  assert.deepEqual([payloads(setup.applied), log, raftApplied()], [2, ['readable'], appliedBefore + 2]);
+  replica.stop();
+});
+
+test('a follower acknowledges a snapshot only when it is durable', async () => {
+  const { setup, replica } = makeReplica({}, [1n, 2n]);
+  replica.start();
+  await setup.clock.settleAsync();
+  let saved = () => {};
+  setup.saveSnapshot = () =>
+    new Promise((resolve) => {
+      saved = resolve;
+    });
+  setup.installSnapshot = () => Promise.resolve();
+  const confState = { voters: [1n, 2n], learners: [], votersOutgoing: [], learnersNext: [], autoLeave: false };
+  const snapshot = { data: new Uint8Array(0), metadata: { index: 50, term: 2, confState } };
+  const acknowledged = () =>
+    setup.sent.filter(({ type }) => type === MessageType.MsgAppResp).map(({ index, reject }) => ({ index, reject }));
+  replica.receive(createMessage({ type: MessageType.MsgSnap, from: 2n, to: 1n, term: 2, snapshot }));
+  await setup.clock.settleAsync();
+  await setup.clock.advanceAsync(heartbeatMs);
+  assert.deepEqual(acknowledged(), []);
+  saved();
+  await setup.clock.settleAsync();
+  assert.deepEqual(acknowledged(), [{ index: 50, reject: false }]);
+  assert.deepEqual(setup.fatal, []);
+  replica.stop();
+});
+
+/** Returns a follower that has begun to install the snapshot of index 50. */
+async function installingFollower(limits: Partial<ReplicaLimits> = {}) {
+  const { setup, replica } = makeReplica(limits, [1n, 2n]);
+  const log: string[] = [];
+  const installations: (() => void)[] = [];
+  setup.saveSnapshot = async () => void log.push('save');
+  setup.installSnapshot = () => new Promise((resolve) => installations.push(resolve));
+  setup.onApply = () => void log.push(`apply ${setup.applied.at(-1)?.index}`);
+  const receive = (message: Parameters<typeof createMessage>[0]) => {
+    replica.receive(createMessage({ from: 2n, to: 1n, term: 2, ...message }));
+    return setup.clock.settleAsync();
+  };
+  const confState = createConfState({ voters: [1n, 2n] });
+  const data = new Uint8Array(100);
+  const snapshot = (index: number) =>
+    receive({ type: MessageType.MsgSnap, snapshot: { data, metadata: { index, term: 2, confState } } });
+  const append = (index: number) =>
+    receive({
+      type: MessageType.MsgApp,
+      index: index - 1,
+      logTerm: 2,
+      commit: index,
+      entries: [{ term: 2, index, data }],
+    });
+  const finish = () => {
+    installations.shift()?.();
+    return setup.clock.settleAsync();
+  };
+  replica.start();
+  await setup.clock.settleAsync();
+  await snapshot(50);
+  return { setup, log, receive, snapshot, append, finish };
+}
+
+test('entries and a second snapshot wait for the installation of a snapshot', async () => {
+  const { setup, log, snapshot, append, finish } = await installingFollower();
+  await append(51);
+  await snapshot(60);
+  await append(61);
+  assert.deepEqual(log, ['save']);
+  await finish();
+  assert.deepEqual(log, ['save', 'apply 51', 'save']);
+  await finish();
+  assert.deepEqual([log.slice(3), setup.fatal], [['apply 61'], []]);
+});
+
+test('a follower with a full backlog behind a snapshot drops entries and still answers heartbeats', async () => {
+  const { setup, log, receive, append, finish } = await installingFollower({ installBacklogBytesMax: 150 });
+  for (const index of [51, 52, 53]) await append(index);
+  assert.equal(setup.sent.at(-1)?.index, 52);
+  await receive({ type: MessageType.MsgHeartbeat });
+  assert.equal(setup.sent.at(-1)?.type, MessageType.MsgHeartbeatResp);
+  await finish();
+  await append(53);
+  assert.deepEqual(log, ['save', 'apply 51', 'apply 52', 'apply 53']);
+});

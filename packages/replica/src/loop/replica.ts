@@ -1,0 +1,509 @@
+import type { Timer } from '@quorate/base';
+import {
+  type ConfChange,
+  type ConfState,
+  entriesSize,
+  type Message,
+  MessageType,
+  type RawNode,
+  type Ready,
+  type Snapshot,
+  toConfState,
+} from '@quorate/raft';
+import type { PeerTransport } from '@quorate/rafthttp';
+import { ApplyQueue } from './apply-queue.ts';
+import { defaultLimits, type ReplicaDeps, type ReplicaLimits, type ReplicaOptions } from './contract.ts';
+import { noPeers } from './no-peers.ts';
+import type { Failures, PendingRead, ProposalOutcome } from './outcomes.ts';
+import { PendingReads } from './pending-reads.ts';
+import type { Proposer } from './proposer.ts';
+import { ReplicaRole } from './replica-role.ts';
+import { TurnTime } from './turn-time.ts';
+import { Watchdog } from './watchdog.ts';
+
+const readRetryMs = 500;
+
+/**
+ * Drives raft. All requests and messages of one turn of the event loop form one batch. `turn` then processes raft's `Ready`: persist, send,
+ * apply, in the order that safety needs. While a sync is in flight, the next batch is collected.
+ */
+export class Replica<Result, Failure, Author = never> {
+  /** While this is false, raft gets no ticks and starts no election. */
+  mayCampaign = true;
+  /** The transport delivers to the replica, so it is created later. Its creator sets it once, before {@link start}. */
+  network: PeerTransport = noPeers;
+  private readonly deps: ReplicaDeps<Result, Failure, Author>;
+  private readonly options: ReplicaOptions;
+  private readonly limits: ReplicaLimits;
+  private readonly failures: Failures<Failure>;
+  private readonly proposer: Proposer<Result, Failure, Author>;
+  private readonly turnTime: TurnTime;
+  private readonly watchdog: Watchdog;
+  /** A read runs only when `machine.appliedIndex` has reached its read index, and never during the installation of a snapshot. */
+  private readonly reads: PendingReads<Failure>;
+  /** Only this queue changes the state machine. Everything in it is committed, and durable on this member. */
+  private readonly applying: ApplyQueue<Result>;
+  /** It is refreshed after every input that can change raft's role, before the replica proposes or sends. */
+  private readonly role: ReplicaRole;
+  /**
+   * While `scheduled`, one turn is deferred. While `persisting`, one `Ready` is being written and no other is taken. `stopped` is final:
+   * nothing is sent or applied after it.
+   */
+  private state: 'idle' | 'scheduled' | 'persisting' | 'stopped' = 'idle';
+  private persistingSinceMs = 0;
+  /** Messages that raft has not seen, in the order of their arrival. */
+  private received: Message[] = [];
+  /** The commit index of the last `Ready`. It never decreases, and no entry after it is in {@link applying}. */
+  private commitIndex: number;
+  /** The term of the last applied entry. Once it is a leader's term, {@link commitIndex} covers all acknowledged entries. */
+  private appliedTerm = 0;
+  /** The size of the entries that have arrived during the installation of the last snapshot. */
+  private installBacklogBytes = 0;
+  /** True while proposals wait for the disk to catch up. */
+  private isWaitingForDisk = false;
+  private ticker: Timer | undefined;
+  private lastTickMs: number;
+
+  constructor(deps: ReplicaDeps<Result, Failure, Author>, options: ReplicaOptions) {
+    const { clock, metrics, proposer } = deps;
+    this.deps = deps;
+    this.options = options;
+    this.limits = { ...defaultLimits, ...options.limits };
+    this.proposer = proposer;
+    this.failures = proposer.failures;
+    this.turnTime = new TurnTime(clock);
+    // Contexts must be unique in the cluster, because a leader distinguishes ReadIndex requests by their context alone.
+    this.reads = new PendingReads({
+      timeoutMs: options.readTimeoutMs,
+      retryMs: readRetryMs,
+      nextContext: () => proposer.ids.nextSequence(),
+      onFailed: (batches, failure) => {
+        if (failure === this.failures.timeout) metrics.readIndexesSlow(batches);
+        else metrics.readIndexesFailed(batches);
+      },
+    });
+    this.lastTickMs = clock.nowMs();
+    this.watchdog = new Watchdog({ ...options, onStall: (what, ms) => this.reportStall(what, ms) }, this.lastTickMs);
+    this.commitIndex = deps.node.basicStatus().hardState.commit;
+    this.role = this.makeRole();
+    this.applying = this.makeQueue();
+  }
+
+  private makeQueue(): ApplyQueue<Result> {
+    const { clock, machine, slices, metrics, proposer } = this.deps;
+    return new ApplyQueue(
+      {
+        ...{ clock, machine, slices, metrics, proposer },
+        onConfState: (confState) => {
+          this.role.confState = confState;
+          this.role.refresh();
+        },
+        onApplied: (term) => this.handleApplied(term),
+        onCaughtUp: () => this.schedule(),
+        onFatal: (error) => this.fail(error),
+      },
+      this.limits.sliceMs,
+    );
+  }
+
+  private makeRole(): ReplicaRole {
+    const { clock, node, metrics, onRoleChange: onChange } = this.deps;
+    const onNewLeader = (isFirst: boolean) => {
+      // Reads do not fail while there is no leader: the next leader receives their ReadIndex requests.
+      if (!isFirst) this.reads.failAll(this.failures.leaderChanged);
+      metrics.leaderChanged();
+    };
+    const activeSince = (id: bigint) => this.network.activeSince(id);
+    const confState = toConfState(node.status().config);
+    return new ReplicaRole({ clock, node, activeSince, onNewLeader, onChange }, confState, this.options.electionMs);
+  }
+
+  /** The number of proposals without a result. */
+  get pendingProposals(): number {
+    return this.proposer.pending;
+  }
+
+  /** The current raft configuration. */
+  get configuration(): ConfState {
+    return this.role.confState;
+  }
+
+  /** Starts the ticks. A member that is the only voter starts an election at once. */
+  start(): void {
+    this.ticker = this.deps.clock.setTimer(this.options.heartbeatMs, () => this.tick());
+    this.schedule();
+  }
+
+  /** Fails all waiting calls and leaves raft. A sync in flight completes by itself. */
+  stop(): void {
+    this.state = 'stopped';
+    this.ticker?.cancel();
+    this.applying.stop();
+    this.proposer.failAll(this.failures.stopped);
+    this.reads.failAll(this.failures.stopped);
+  }
+
+  get leader(): bigint {
+    return this.role.leader;
+  }
+
+  get isLeader(): boolean {
+    return this.role.isLeader;
+  }
+
+  get term(): number {
+    return this.role.term;
+  }
+
+  get committedIndex(): number {
+    return this.commitIndex;
+  }
+
+  /** Tells whether this leader has asked another member to take over during its term. */
+  get hasOfferedLeadership(): boolean {
+    return this.deps.node.hasOfferedLeadership;
+  }
+
+  /** Proposes a request. `request` is copied before this returns. */
+  propose(kind: number, request: Uint8Array, call: ProposalOutcome<Result, Failure>, author?: Author): void {
+    if (
+      this.accepts(call, this.applyGapsFor(kind)) &&
+      this.proposer.add(kind, request, call, this.turnTime.nowMs(), author)
+    )
+      this.schedule();
+  }
+
+  /**
+   * Proposes a request that this member makes by itself as the leader. It fails when this member is no longer the leader, or leads in
+   * another term, by the time raft receives it: a leader that was blocked by its disk must not forward old decisions to the next leader.
+   */
+  proposeAsLeader(kind: number, request: Uint8Array, call: ProposalOutcome<Result, Failure>, author?: Author): void {
+    const { isLeader, term } = this.role;
+    if (!isLeader) call.failed(this.failures.dropped);
+    else if (
+      this.accepts(call, this.applyGapsFor(kind)) &&
+      this.proposer.add(kind, request, call, this.turnTime.nowMs(), author, term)
+    )
+      this.schedule();
+  }
+
+  /** Proposes an entry that the encoder cannot build. `encode` builds its data around the request id. */
+  proposeEntry(encode: (requestId: bigint) => Uint8Array, call: ProposalOutcome<Result, Failure>): void {
+    if (this.accepts(call, 1) && this.proposer.addEntry(encode, call, this.turnTime.nowMs())) this.schedule();
+  }
+
+  private applyGapsFor(kind: number): number {
+    return this.options.priorityKinds?.has(kind) === true ? 2 : 1;
+  }
+
+  /** Returns whether the replica accepts proposals now; otherwise fails the call. */
+  private accepts(call: ProposalOutcome<Result, Failure>, gaps: number): boolean {
+    if (this.state === 'stopped') call.failed(this.failures.stopped);
+    else if (this.commitIndex > this.deps.machine.appliedIndex + gaps * this.limits.applyGapMax) {
+      call.failed(this.failures.overloaded);
+    } else return true;
+    return false;
+  }
+
+  /**
+   * Proposes a membership change. It has no timeout here, and no result when raft ignores it because another change is pending.
+   * @returns a function that stops waiting for the result.
+   */
+  proposeConfChange(change: Omit<ConfChange, 'id'>, call: ProposalOutcome<Result, Failure>): () => void {
+    if (this.state === 'stopped') {
+      call.failed(this.failures.stopped);
+      return () => {};
+    }
+    const cancel = this.proposer.addConfChange(change, call);
+    this.schedule();
+    return cancel ?? (() => {});
+  }
+
+  /** Runs `read` once this member has applied everything that was committed before this call. */
+  linearizableRead(read: PendingRead<Failure>): void {
+    if (this.state === 'stopped') {
+      read.failed(this.failures.stopped);
+      return;
+    }
+    if (this.isReadable()) {
+      read.readable();
+      return;
+    }
+    if (this.reads.size >= this.limits.waitingReadsMax) {
+      read.failed(this.failures.overloaded);
+      return;
+    }
+    this.reads.add(read, this.lastTickMs);
+    this.schedule();
+  }
+
+  /**
+   * Returns whether a linearizable read may run at once. A leader that is the only voter is its own quorum, so its commit index is the read
+   * index. After a restart that index may be lower than what was acknowledged before, until an entry of the new term is committed (Raft
+   * thesis, section 6.4).
+   */
+  isReadable(): boolean {
+    return (
+      this.role.isSoleVotingLeader &&
+      this.appliedTerm === this.role.term &&
+      this.commitIndex <= this.deps.machine.appliedIndex
+    );
+  }
+
+  /** Queues a message from another member. Returns false when the message was dropped. */
+  receive(message: Message): boolean {
+    if (this.state === 'stopped' || this.received.length >= this.limits.receivedMessagesMax) return false;
+    this.received.push(message);
+    this.schedule();
+    return true;
+  }
+
+  /** Runs `action` on the raft node, and then processes its effects. */
+  withNode(action: (node: RawNode) => void): void {
+    action(this.deps.node);
+    this.schedule();
+  }
+
+  private schedule(): void {
+    if (this.state !== 'idle') return;
+    this.state = 'scheduled';
+    this.deps.clock.defer(() => this.turn());
+  }
+
+  private tick(): void {
+    if (this.state === 'stopped') return;
+    const { clock } = this.deps;
+    this.ticker = clock.setTimer(this.options.heartbeatMs, () => this.tick());
+    const nowMs = clock.nowMs();
+    this.lastTickMs = nowMs;
+    try {
+      this.tickRaft(this.watchdog.tick(nowMs, this.state === 'persisting' ? this.persistingSinceMs : undefined));
+      this.proposer.expire(nowMs, (sinceMs) => this.failures[this.role.timeoutFailure(sinceMs)]);
+      for (const context of this.reads.tick(nowMs, this.failures.timeout)) this.requestReadIndex(context);
+    } catch (error) {
+      this.fail(error);
+    }
+    this.schedule();
+  }
+
+  /**
+   * Advances raft's logical clock. Queued messages are processed first, so that a blocked member does not count unread heartbeats as
+   * missing. But a leader whose disk is stalled processes none: it then counts its followers as lost and steps down.
+   */
+  private tickRaft(intervals: number): void {
+    const { isLeader } = this.role;
+    const isPersisting = this.state === 'persisting';
+    if (isPersisting && !(isLeader && this.watchdog.isDiskStalled)) this.stepReceivedMessages();
+    // A member must not start an election while a snapshot replaces its state machine.
+    if (this.applying.isInstalling || !this.mayCampaign) return;
+    // After the event loop was blocked, the followers may have elected another leader. So the blocked time counts too, up to the point
+    // where this leader steps down.
+    const { electionMs, heartbeatMs } = this.options;
+    if (isLeader && intervals > 2 && !this.role.isSoleVotingLeader) this.deps.metrics.heartbeatsLate();
+    const ticks = isLeader ? Math.min(intervals, 2 * Math.ceil(electionMs / heartbeatMs)) : 1;
+    for (let i = 0; i < ticks; i++) this.deps.node.tick();
+    this.role.refresh();
+  }
+
+  /**
+   * Processes one turn: gives raft the queued messages and proposals, then persists, sends and applies until raft has no more work or a
+   * sync is in flight.
+   */
+  private turn(): void {
+    if (this.state !== 'scheduled') return;
+    this.state = 'idle';
+    try {
+      this.proposePending();
+      const startMs = this.deps.clock.nowMs();
+      while (this.isRunning() && this.hasWork()) {
+        this.processReady(this.deps.node.ready());
+        if (this.state === 'idle' && this.deps.clock.nowMs() - startMs > this.limits.sliceMs) this.schedule();
+        if (this.state !== 'idle') break;
+      }
+    } catch (error) {
+      this.fail(error);
+    }
+  }
+
+  /** Returns whether raft has a `Ready`. The only voter starts its election here, once all configuration changes are applied. */
+  private hasWork(): boolean {
+    const { node } = this.deps;
+    return node.hasReady() || (this.mayCampaign && this.role.campaignIfSoleVoter() && node.hasReady());
+  }
+
+  private isRunning(): boolean {
+    return this.state === 'idle';
+  }
+
+  private proposePending(): void {
+    this.stepReceivedMessages();
+    // As in etcd, proposals and reads wait for a leader until they time out.
+    if (this.role.leader === 0n) return;
+    if (
+      !this.proposer.isEmpty &&
+      !this.isThrottled() &&
+      !this.role.isTransferring() &&
+      !this.role.isLeaderDisconnected()
+    )
+      this.proposer.proposeAll(this.deps.node);
+    const context = this.reads.startReadIndex(this.lastTickMs);
+    if (context !== undefined) this.requestReadIndex(context);
+  }
+
+  private stepReceivedMessages(): void {
+    const { received } = this;
+    if (received.length === 0) return;
+    this.received = [];
+    for (const message of received) {
+      // The message waits for the new leader.
+      if (message.type === MessageType.MsgProp && this.role.isTransferring()) this.received.push(message);
+      else this.stepMessage(message);
+    }
+    // The messages may have ended the leader's term. Without this, raft would reject the next proposals instead of the replica queueing
+    // them.
+    this.role.refresh();
+  }
+
+  private requestReadIndex(sequence: number): void {
+    this.deps.node.readIndex(this.proposer.ids.toBytes(sequence));
+  }
+
+  /**
+   * Returns whether proposals must wait: for long entries that are being applied, or for the disk, because changes that are applied and not
+   * yet on disk take memory. Messages and ticks are still processed. Clients see a higher latency, and beyond `queuedBytesMax` an error.
+   */
+  private isThrottled(): boolean {
+    if (this.isWaitingForDisk || this.applying.isBusy) return true;
+    const caughtUp = this.deps.machine.whenDiskCaughtUp();
+    if (caughtUp === undefined) return false;
+    this.isWaitingForDisk = true;
+    caughtUp.then(
+      () => {
+        this.isWaitingForDisk = false;
+        this.schedule();
+      },
+      (error: unknown) => this.deps.logger.debug('proposals are held for good', { error: String(error) }),
+    );
+    return true;
+  }
+
+  private stepMessage(message: Message): void {
+    if (this.applying.isInstalling) {
+      if (message.type === MessageType.MsgTimeoutNow) return;
+      if (message.type === MessageType.MsgApp && this.installBacklogBytes > this.limits.installBacklogBytesMax) return;
+      this.installBacklogBytes += entriesSize(message.entries);
+    }
+    const refused = this.deps.node.step(message);
+    if (refused !== undefined) this.deps.logger.debug('raft message refused', { reason: refused.message });
+  }
+
+  /**
+   * Persists, sends and applies, in the order that raft's guarantees need:
+   * - A leader may send before its own write is durable (Raft thesis, section 10.2.1). A follower's responses wait for the write.
+   * - An entry is applied only when it is committed. An entry or a snapshot of this same `Ready` must also be durable on this member first.
+   */
+  private processReady(ready: Ready): void {
+    const { snapshot } = ready;
+    if (ready.hardState) this.commitIndex = ready.hardState.commit;
+    if (ready.softState || (ready.hardState && ready.hardState.term !== this.role.term)) this.role.refresh();
+    for (const state of ready.readStates) this.processReadState(state.requestContext, state.index);
+    if (snapshot === undefined) this.append(ready);
+    const sendsBeforeSync = this.role.isLeader;
+    if (sendsBeforeSync) this.network.send(ready.messages);
+    const mustSync = ready.mustSync || snapshot !== undefined;
+    const appliesDuringSync = mustSync && !appliesOwnWrites(ready);
+    const afterSync = () => {
+      if (!sendsBeforeSync) this.network.send(ready.messages);
+      if (snapshot !== undefined) this.applying.addSnapshot(snapshot);
+      if (!appliesDuringSync) this.applying.add(ready.committedEntries);
+      this.advance(ready);
+    };
+    if (!mustSync) afterSync();
+    else
+      this.waitForSync(snapshot === undefined ? this.deps.log.sync() : this.saveSnapshot(snapshot, ready), afterSync);
+    if (appliesDuringSync) this.applying.add(ready.committedEntries);
+  }
+
+  private append(ready: Ready): void {
+    if (ready.hardState !== undefined || ready.entries.length > 0) this.deps.log.append(ready.hardState, ready.entries);
+    this.storeInMemory(ready);
+  }
+
+  private async saveSnapshot(snapshot: Snapshot, ready: Ready): Promise<void> {
+    // Earlier entries and an earlier snapshot still use the log and the state that this one replaces.
+    await this.applying.whenIdle();
+    if (this.state === 'stopped') return;
+    await this.deps.snapshotter.saveReceived(snapshot, ready);
+    this.storeInMemory(ready);
+    this.installBacklogBytes = 0;
+  }
+
+  private storeInMemory({ snapshot, hardState, entries }: Ready): void {
+    const { raftStorage } = this.deps;
+    if (snapshot !== undefined) raftStorage.applySnapshot(snapshot);
+    if (hardState !== undefined) raftStorage.setHardState(hardState);
+    if (entries.length > 0) raftStorage.append(entries);
+  }
+
+  /** Runs `then` and the next turn once the write is durable, unless the member has stopped meanwhile. */
+  private waitForSync(synced: Promise<void>, then: () => void): void {
+    if (this.state !== 'stopped') this.state = 'persisting';
+    this.persistingSinceMs = this.deps.clock.nowMs();
+    const resume = () => {
+      try {
+        if (this.state === 'persisting') then();
+      } catch (error) {
+        this.fail(error);
+      }
+      if (this.state !== 'persisting') return;
+      this.state = 'scheduled';
+      this.turn();
+    };
+    synced.then(resume, (error) => this.fail(error));
+  }
+
+  /** Tells raft that the `Ready` is stored and sent. When entries take long, raft is informed once they are applied. */
+  private advance(ready: Ready): void {
+    const { node } = this.deps;
+    if (!this.applying.isBusy) {
+      node.advance(ready);
+      return;
+    }
+    const applied = node.advanceStored();
+    if (applied !== undefined) this.applying.afterApplied(() => this.withNode(() => node.step(applied)));
+  }
+
+  private processReadState(context: Uint8Array, index: number): void {
+    const sequence = this.proposer.ids.sequenceOfBytes(context);
+    if (sequence >= 0) this.reads.confirm(sequence, index);
+  }
+
+  /** Completes reads and responses after entries were applied. `term` is the term of the last one; undefined when no entry was finished. */
+  private handleApplied(term: number | undefined): void {
+    const { machine } = this.deps;
+    if (term !== undefined) {
+      this.appliedTerm = term;
+      machine.batchApplied();
+    }
+    this.reads.applied(machine.appliedIndex);
+    this.deps.flushResponses?.();
+    if (term !== undefined) this.proposer.reportCompleted(this.deps.clock.nowMs());
+  }
+
+  private reportStall(what: 'disk' | 'loop', stalledMs: number): void {
+    const text = what === 'disk' ? 'slow fdatasync' : 'the event loop was blocked';
+    this.deps.logger.warn(text, { took: `${Math.round(stalledMs)}ms`, 'is-leader': this.isLeader });
+    this.deps.metrics.stalled(what);
+  }
+
+  private fail(error: unknown): void {
+    if (this.state === 'stopped') return;
+    this.stop();
+    this.deps.onFatal(error);
+  }
+}
+
+function appliesOwnWrites({ snapshot, entries, committedEntries }: Ready): boolean {
+  const firstNew = entries[0]?.index ?? Number.POSITIVE_INFINITY;
+  return snapshot !== undefined || (committedEntries.at(-1)?.index ?? 0) >= firstNew;
+}

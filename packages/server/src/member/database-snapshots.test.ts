@@ -1,0 +1,121 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { MemoryDisk, noMetrics, SeededRandom, silentLogger } from '@quorate/base';
+import { NodeClock } from '@quorate/base/node';
+import { type ConfState, createConfState, EntryType, MemoryStorage } from '@quorate/raft';
+import { Snapshotter } from '@quorate/replica/core';
+import { Cluster } from '@quorate/state-machine';
+import { openBackend, SnapshotStore, Wal } from '@quorate/storage';
+import { DatabaseSnapshots, type DatabaseSnapshotsOptions } from './database-snapshots.ts';
+
+const mebibyte = 1024 * 1024;
+const options = { snapshotCount: 10_000, snapshotCatchUpEntries: 5_000, walsMax: 5, snapshotsMax: 5 };
+
+async function makeSnapshotter(entries: number, raftApplied = entries, limits: Partial<DatabaseSnapshotsOptions> = {}) {
+  const disk = new MemoryDisk();
+  const clock = new NodeClock();
+  const deps = { disk, clock, logger: silentLogger, metrics: noMetrics, random: new SeededRandom(1) };
+  const onFatal = (error: unknown) => assert.fail(String(error));
+  await disk.makeDirectory('/snap');
+  const backend = await openBackend(deps, '/db', { onFatal });
+  const wal = await Wal.create(
+    deps,
+    { directory: '/wal', segmentBytes: mebibyte, preallocation: 'sparse' },
+    new Uint8Array(0),
+  );
+  const raftStorage = new MemoryStorage();
+  const all = Array.from({ length: entries }, (_, i) => ({
+    index: i + 1,
+    term: 1,
+    type: EntryType.Normal,
+    data: new Uint8Array(1),
+  }));
+  raftStorage.append(all);
+  const snapshots = new SnapshotStore(deps, '/snap');
+  const cluster = new Cluster({ backend });
+  const policy = new DatabaseSnapshots({ ...deps, state: { backend, cluster } }, { ...options, ...limits });
+  const snapshotter = new Snapshotter(
+    { ...deps, policy, wal, snapshots, raftStorage, onFatal, raftApplied: () => raftApplied },
+    options,
+    0,
+  );
+  const stop = async () => {
+    await snapshotter.stop();
+    await wal.close();
+    await backend.close();
+  };
+  return { snapshotter, raftStorage, snapshots, backend, stop };
+}
+
+/** Reports that entries of term 1 were applied. */
+function apply(snapshotter: Snapshotter, appliedIndex: number, configuration: ConfState, appliedBytes: number): void {
+  snapshotter.entriesApplied({ appliedIndex, appliedTerm: 1, appliedBytes }, { configuration });
+}
+
+test('entries that raft does not know to be applied stay in the log', async () => {
+  const { snapshotter, raftStorage, stop } = await makeSnapshotter(8_000, 1_500);
+  const three = createConfState({ voters: [1n, 2n, 3n] });
+  apply(snapshotter, 8_000, three, 8_000);
+  assert.equal(raftStorage.firstIndex(), 1_501);
+  await stop();
+});
+
+test('the log in memory is compacted by entries and by bytes, and a single member keeps few entries', async () => {
+  const { snapshotter, raftStorage, stop } = await makeSnapshotter(8_000);
+  const single = createConfState({ voters: [1n] });
+  apply(snapshotter, 500, single, mebibyte);
+  assert.equal(raftStorage.firstIndex(), 1);
+  apply(snapshotter, 600, single, 65 * mebibyte);
+  assert.equal(raftStorage.firstIndex(), 501);
+  apply(snapshotter, 1_600, single, 66 * mebibyte);
+  assert.equal(raftStorage.firstIndex(), 1_501);
+  apply(snapshotter, 6_000, createConfState({ voters: [1n, 2n] }), 67 * mebibyte);
+  assert.equal(raftStorage.firstIndex(), 1_501);
+  apply(snapshotter, 7_000, createConfState({ voters: [1n], learners: [2n] }), 68 * mebibyte);
+  assert.equal(raftStorage.firstIndex(), 2_001);
+  await stop();
+});
+
+test('each snapshot on disk compacts the log in memory to the entries that followers may need', async () => {
+  const limits = { snapshotCount: 10, snapshotCatchUpEntries: 5 };
+  const { snapshotter, raftStorage, stop } = await makeSnapshotter(30, 30, limits);
+  const three = createConfState({ voters: [1n, 2n, 3n] });
+  apply(snapshotter, 10, three, 10);
+  assert.equal(raftStorage.firstIndex(), 1);
+  apply(snapshotter, 11, three, 11);
+  assert.equal(raftStorage.firstIndex(), 7);
+  await stop();
+});
+
+test('a few large entries cause a snapshot, and the next one follows only after the same number of bytes', async () => {
+  const { snapshotter, snapshots, stop } = await makeSnapshotter(400);
+  const single = createConfState({ voters: [1n] });
+  apply(snapshotter, 100, single, 255 * mebibyte);
+  apply(snapshotter, 200, single, 256 * mebibyte);
+  apply(snapshotter, 300, single, 257 * mebibyte);
+  await stop();
+  assert.deepEqual(await snapshots.names(), ['0000000000000001-00000000000000c8.snap']);
+});
+
+test('force() causes one snapshot, after the next batch of entries', async () => {
+  const { snapshotter, snapshots, stop } = await makeSnapshotter(10);
+  const single = createConfState({ voters: [1n] });
+  snapshotter.force();
+  apply(snapshotter, 3, single, 0);
+  apply(snapshotter, 4, single, 0);
+  await stop();
+  assert.deepEqual(await snapshots.names(), ['0000000000000001-0000000000000003.snap']);
+  assert.equal(snapshotter.index, 3);
+});
+
+test('no snapshot is made while a restart replays entries that the database already has', async () => {
+  const { snapshotter, snapshots, backend, stop } = await makeSnapshotter(10);
+  const single = createConfState({ voters: [1n] });
+  backend.setConsistentIndex(5, 1);
+  snapshotter.force();
+  apply(snapshotter, 4, single, 0);
+  assert.deepEqual(await snapshots.names(), []);
+  apply(snapshotter, 5, single, 0);
+  await stop();
+  assert.deepEqual(await snapshots.names(), ['0000000000000001-0000000000000005.snap']);
+});

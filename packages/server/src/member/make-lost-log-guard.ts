@@ -1,0 +1,38 @@
+import { type ListedMember, LostLogGuard } from '@quorate/replica/core';
+import type { MemberInfo } from '@quorate/state-machine';
+import { otherPeerUrls } from '../membership/bootstrap/join-cluster.ts';
+import { oldClusterError, replaceAdvice, staleLogError } from '../membership/bootstrap/recovery-advice.ts';
+import type { MemberReplica } from '../replica/member-replica.ts';
+import type { PartContext } from './part-context.ts';
+
+/** A member publishes its client URLs through the log before it serves for the first time. */
+export const hasServed = (member: MemberInfo | undefined): boolean => (member?.clientUrls.length ?? 0) > 0;
+
+const listed = (member: MemberInfo): ListedMember => ({ ...member, hasServed: hasServed(member) });
+
+/** Creates a guard that uses etcd's member lists, and so works beside Go members. */
+export function makeLostLogGuard({ deps, config, storage, notify }: PartContext, replica: MemberReplica): LostLogGuard {
+  const { clock, logger, peerClient, onFatal } = deps;
+  const { memberId, clusterId, cluster, raftStorage, logStatus, logStatusFile } = storage;
+  const alone = 'If a majority is lost for good, start the member with the newest data with --force-new-cluster.';
+  return new LostLogGuard(
+    {
+      ...{ clock, logger, onFatal, memberId, raftStorage, logStatus, logStatusFile, replica },
+      members: () => cluster.members.map(listed),
+      firstPeers: storage.firstPeers.map(listed),
+      fetchMembers: async (url, timeoutMs) => {
+        const response = await peerClient.members(url, timeoutMs);
+        return response.clusterId === clusterId ? response.members.map(listed) : undefined;
+      },
+      onComplete: () => notify((part) => part.logCompleted?.(replica)),
+    },
+    {
+      electionMs: config.electionMs,
+      dataDir: config.dataDir,
+      peerUrls: otherPeerUrls(config),
+      advice: `${replaceAdvice(config, memberId)} ${alone}`,
+      staleLogError: (finding) => staleLogError(finding, config, memberId, logStatusFile.path),
+      oldClusterError: () => oldClusterError(config),
+    },
+  );
+}

@@ -1,0 +1,17 @@
+import type { MemberConfig } from '../config/config.ts';
+import type { MemberStorage } from '../membership/bootstrap/member-storage.ts';
+import type { PartDeps } from './member-deps.ts';
+import type { Notify } from './member-part.ts';
+import type { MemberState } from './member-state.ts';
+
+/** All parts of a member are created from these. */
+export interface PartContext {
+  readonly deps: PartDeps;
+  readonly config: MemberConfig;
+  readonly storage: MemberStorage;
+  readonly state: MemberState;
+  readonly requestTimeoutMs: number;
+  readonly notify: Notify;
+  /** Writes the buffered responses to the sockets. */
+  readonly flushResponses: () => void;
+}

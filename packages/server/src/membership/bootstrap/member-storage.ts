@@ -1,0 +1,30 @@
+import type { ConfState, MemoryStorage } from '@quorate/raft';
+import type { LogStatus, LogStatusFile } from '@quorate/replica/core';
+import type { Bootstrap, Cluster, MemberInfo } from '@quorate/state-machine';
+import type { Backend, DataDirectory, SnapshotStore, Wal } from '@quorate/storage';
+
+/** The open files of a member, and the state that raft starts from. */
+export interface MemberStorage {
+  readonly memberId: bigint;
+  readonly clusterId: bigint;
+  readonly directory: DataDirectory;
+  readonly backend: Backend;
+  readonly wal: Wal;
+  readonly snapshots: SnapshotStore;
+  readonly raftStorage: MemoryStorage;
+  readonly logStatusFile: LogStatusFile;
+  /** The status at the start. */
+  readonly logStatus: LogStatus;
+  /** The membership at the database's index. */
+  readonly cluster: Cluster;
+  /** The snapshot at the start of the log. */
+  readonly snapshot: { readonly index: number; readonly term: number };
+  /** Raft's configuration at the database's index. */
+  readonly confState: ConfState;
+  /** Tells whether the data directory was empty. */
+  readonly isFirstStart: boolean;
+  /** The first log entries of a new cluster. */
+  readonly bootstrap: Bootstrap | undefined;
+  /** The other members at a first start. The transport needs them because the log does not list them yet. */
+  readonly firstPeers: readonly MemberInfo[];
+}

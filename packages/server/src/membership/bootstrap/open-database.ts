@@ -1,0 +1,36 @@
+import { formatDuration } from '@quorate/infrastructure';
+import { type Backend, type BackendOptions, openBackend } from '@quorate/storage';
+import type { MemberConfig } from '../../config/config.ts';
+import type { MemberDeps } from '../../member/member-deps.ts';
+
+/** Opens the database of a snapshot in place of `old`, so that `path` names a locked file at all times. The caller closes `old`. */
+export async function replaceDatabase(
+  deps: MemberDeps,
+  config: MemberConfig,
+  old: Backend | undefined,
+  received: string,
+  path: string,
+): Promise<Backend> {
+  await old?.retire();
+  const backend = await openDatabase(deps, config, path, { replacement: received });
+  await old?.markReplaced?.();
+  return backend;
+}
+
+/** Opens a database file with this member's settings. */
+export async function openDatabase(
+  deps: MemberDeps,
+  config: MemberConfig,
+  path: string,
+  file: Pick<BackendOptions, 'mustExist' | 'replacement'> = {},
+): Promise<Backend> {
+  const sinceMs = deps.clock.nowMs();
+  const backend = await openBackend(deps, path, {
+    ...file,
+    batchIntervalMs: config.backendBatchIntervalMs,
+    batchLimit: config.backendBatchLimit,
+    onFatal: deps.onFatal,
+  });
+  deps.logger.info('opened backend db', { path, took: formatDuration(deps.clock.nowMs() - sinceMs) });
+  return backend;
+}
