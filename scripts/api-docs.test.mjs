@@ -5,6 +5,7 @@ import { PublicApi } from './public-api.mjs';
 // For the library that others build on, every member needs a docstring, and every type that it refers to must be exported.
 for (const { name, isComplete } of [
   { name: 'raft', isComplete: true },
+  { name: 'replica', isComplete: false },
   { name: 'client', isComplete: false },
   { name: 'testing', isComplete: false },
 ]) {

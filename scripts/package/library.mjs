@@ -17,6 +17,8 @@ const sharedPackages = ['quorate', '@quorate/client'];
 export async function stageLibrary(name, folder) {
   const source = join(root, 'packages', name);
   const manifest = JSON.parse(readFileSync(join(source, 'package.json'), 'utf8'));
+  // Only the other packages of the workspace use this module.
+  delete manifest.exports['./core'];
   /** The exported modules, such as `./node`, and their built files. */
   const modules = Object.entries(manifest.exports).filter(([, target]) => typeof target === 'object');
   const pathOf = (/** @type {{ default: string }} */ target) => target.default.replace(/^\.\/dist\/(.*)\.js$/, '$1');

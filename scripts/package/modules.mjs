@@ -13,6 +13,7 @@ export const modules = {
   version: 'packages/server/src/version.ts',
   client: 'packages/client/src/index.ts',
   testing: 'packages/testing/src/index.ts',
+  replica: 'packages/replica/src/index.ts',
   raft: 'packages/raft/src/index.ts',
 };
 

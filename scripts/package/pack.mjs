@@ -6,7 +6,7 @@ import { npmCommand } from '../portable.mjs';
 import { run, tarballFolder } from './commands.mjs';
 import { stageLibrary } from './library.mjs';
 
-const libraries = ['raft', 'bbolt', 'api', 'client', 'testing'];
+const libraries = ['raft', 'replica', 'bbolt', 'api', 'client', 'testing'];
 
 /** Copies what the package `quorate` contains. Its manifest has nothing that only a checkout needs. @returns {string} the folder */
 function stageMember() {

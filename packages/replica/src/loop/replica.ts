@@ -264,6 +264,12 @@ export class Replica<Result, Failure, Author = never> {
     this.schedule();
   }
 
+  /** Lets the election timer run ahead, unless this member must not campaign. */
+  advanceTicks(ticks: number): void {
+    for (let i = 0; i < ticks && this.mayCampaign; i++) this.deps.node.tick();
+    this.schedule();
+  }
+
   private schedule(): void {
     if (this.state !== 'idle') return;
     this.state = 'scheduled';

@@ -17,6 +17,7 @@ export interface LeadershipDeps extends LeaderTransferDeps {
   readonly expiry: LeaseExpiry;
   readonly streams: OpenStreams;
   readonly peers: ClusterPeers;
+  readonly advanceTicks: (ticks: number) => void;
   readonly isLeader: () => boolean;
   readonly isSoleVoter: () => boolean;
   /** Returns whether this member is the only one in the configuration, learners included. */
@@ -54,10 +55,7 @@ export class Leadership implements MemberPart {
         ...{ clock, logger, memberId, isSoleMember },
         activePeers: () => peers.activePeers(),
         hasLeader: () => deps.leader() !== 0n,
-        advance: (ticks) =>
-          deps.withNode((node) => {
-            for (let i = 0; i < ticks; i++) node.tick();
-          }),
+        advance: deps.advanceTicks,
       },
       options,
     );

@@ -172,6 +172,7 @@ function makeLeadership(
     {
       ...{ clock, logger, memberId, peers, streams, expiry },
       withNode: (action) => replica.withNode(action),
+      advanceTicks: (ticks) => replica.advanceTicks(ticks),
       leader: () => replica.leader,
       isLeader: () => replica.isLeader,
       isSoleVoter: () => cluster.voters.length === 1,

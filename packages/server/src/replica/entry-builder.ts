@@ -1,4 +1,4 @@
-import { etcdserverpb } from '@quorate/api';
+import { etcdserverpb, writeVarint, writeVarintHalves } from '@quorate/api';
 import { allocateUnsafe } from '@quorate/base';
 import type { EntryEncoder } from '@quorate/replica/core';
 import type { Identity } from '@quorate/state-machine';
@@ -54,8 +54,8 @@ function writeRequest(
   idHigh: number,
   idLow: number,
 ): number {
-  let position = writeVarint(target, start, ((field << 3) | 2) >>> 0);
-  position = writeVarint(target, position, request.length);
+  let position = writeVarint(((field << 3) | 2) >>> 0, target, start);
+  position = writeVarint(request.length, target, position);
   target.set(request, position);
   position += request.length;
   // Field 100, wire type 2; then RequestHeader { 1: ID }.
@@ -63,7 +63,7 @@ function writeRequest(
   target[position++] = 0x06;
   const lengthAt = position++;
   target[position++] = 0x08;
-  position = writeVarint64(target, position, idHigh, idLow);
+  position = writeVarintHalves(idLow, idHigh, target, position);
   target[lengthAt] = position - lengthAt - 1;
   return position;
 }
@@ -73,36 +73,11 @@ function encodeWithIdentity(field: number, request: Uint8Array, id: bigint, iden
   const { RequestHeader } = etcdserverpb;
   const header = RequestHeader.encode(RequestHeader.create({ id, ...identity }));
   const target = allocateUnsafe(request.length + header.length + 4 * 5);
-  let position = writeVarint(target, 0, ((field << 3) | 2) >>> 0);
-  position = writeVarint(target, position, request.length);
+  let position = writeVarint(((field << 3) | 2) >>> 0, target, 0);
+  position = writeVarint(request.length, target, position);
   target.set(request, position);
-  position = writeVarint(target, position + request.length, (100 << 3) | 2);
-  position = writeVarint(target, position, header.length);
+  position = writeVarint((100 << 3) | 2, target, position + request.length);
+  position = writeVarint(header.length, target, position);
   target.set(header, position);
   return target.subarray(0, position + header.length);
-}
-
-function writeVarint(target: Uint8Array, start: number, value: number): number {
-  let position = start;
-  let rest = value;
-  while (rest > 0x7f) {
-    target[position++] = (rest & 0x7f) | 0x80;
-    rest >>>= 7;
-  }
-  target[position++] = rest;
-  return position;
-}
-
-/** Writes an unsigned 64-bit integer, given as two 32-bit halves, as a varint. */
-function writeVarint64(target: Uint8Array, start: number, high: number, low: number): number {
-  let position = start;
-  let upper = high;
-  let lower = low;
-  while (upper !== 0 || lower > 0x7f) {
-    target[position++] = (lower & 0x7f) | 0x80;
-    lower = ((lower >>> 7) | (upper << 25)) >>> 0;
-    upper >>>= 7;
-  }
-  target[position++] = lower;
-  return position;
 }

@@ -11,6 +11,8 @@ export interface SnapshotStoreDeps extends WalDeps {
 
 const suffix = '.snap';
 const databaseSuffix = '.snap.db';
+/** One sync of a whole large file would delay the syncs of the log on the same disk for longer than an election timeout. */
+const unsyncedBytesMax = 16 * 1024 * 1024;
 /** Bounds in seconds: 0.1, doubled 9 times. */
 const databaseBuckets: readonly number[] = Array.from({ length: 10 }, (_, i) => 2 ** i / 10);
 
@@ -144,9 +146,13 @@ export class SnapshotStore {
     });
     let size = 0;
     try {
+      let syncedBytes = 0;
       for await (const chunk of chunks) {
         await file.write([chunk], size);
         size += chunk.length;
+        if (size - syncedBytes < unsyncedBytesMax) continue;
+        await file.datasync();
+        syncedBytes = size;
       }
       const syncMs = clock.nowMs();
       await file.sync();

@@ -1,0 +1,98 @@
+import { PeriodicTask } from '@quorate/infrastructure';
+import type { NodeContext } from '../node-context.ts';
+import { emptyDirectoryAdvice } from '../replica-error.ts';
+import { type Address, Membership } from '../state/membership.ts';
+import { type Description, isOtherCluster } from './description.ts';
+import { otherCluster } from './first-start.ts';
+import { survey } from './survey.ts';
+
+export interface ClusterMonitorDeps {
+  readonly describe: () => Description;
+  readonly hasLeader: () => boolean;
+  readonly isRecovering: () => boolean;
+}
+
+const firstWarningChecks = 5;
+const warnEveryChecks = 60;
+
+/** Finds out why a node does not work, and stops it when its directory belongs to another cluster than most of its peers. */
+export class ClusterMonitor {
+  private readonly context: NodeContext;
+  private readonly deps: ClusterMonitorDeps;
+  private readonly task: PeriodicTask;
+  private problems: readonly string[] = [];
+  private checksWithoutLeader = 0;
+
+  constructor(context: NodeContext, deps: ClusterMonitorDeps) {
+    this.context = context;
+    this.deps = deps;
+    this.task = new PeriodicTask(context.deps.clock, context.settings.electionMs, () => this.run().catch(context.fail));
+  }
+
+  /** Compares the directory with the options. @throws ReplicaError replica/other-cluster */
+  checkOptions(): void {
+    const { deps, settings } = this.context;
+    const membership = new Membership(this.deps.describe().members);
+    for (const { id, url } of settings.peers) {
+      const known = membership.current.find((member) => member.id === id);
+      if (known === undefined || known.url === url) continue;
+      throw otherCluster(
+        `${settings.dataDir} belongs to a cluster in which node ${id} has the URL ${known.url}, not ${url}`,
+      );
+    }
+    const ids = this.strangers().map(({ id }) => id);
+    if (ids.length === 0 || ids.includes(settings.id)) return;
+    deps.logger.warn('some peers are not known as members; only addMember adds a node to an existing cluster', { ids });
+  }
+
+  /** Compares the directory with the other nodes, now and while something is wrong. @throws ReplicaError replica/other-cluster */
+  async start(): Promise<void> {
+    await this.check();
+    this.task.start();
+  }
+
+  stop(): void {
+    this.task.stop();
+  }
+
+  /** Returns why calls may get no result. */
+  explain(): string {
+    const { describe, hasLeader, isRecovering } = this.deps;
+    let cause = hasLeader() ? 'the cluster is slow, or has just lost its majority' : 'there is no leader';
+    if (isRecovering()) cause = 'this node has lost its directory, and gets the data again once all other nodes run';
+    else if (!describe().members.some(({ id }) => id === this.context.settings.id)) {
+      cause = 'this node has no data yet; a new node needs addMember on a node of the cluster';
+    }
+    return [cause, ...this.problems].join('; ');
+  }
+
+  private async run(): Promise<void> {
+    const hasLeader = this.deps.hasLeader();
+    this.checksWithoutLeader = hasLeader ? 0 : this.checksWithoutLeader + 1;
+    if (hasLeader && this.strangers().length === 0) this.problems = [];
+    else await this.check();
+    if (this.checksWithoutLeader % warnEveryChecks === firstWarningChecks)
+      this.context.deps.logger.warn(this.explain());
+  }
+
+  /** Returns the configured peers that have never been members. */
+  private strangers(): Address[] {
+    const { members } = this.deps.describe();
+    return this.context.settings.peers.filter(({ id }) => !members.some((member) => member.id === id));
+  }
+
+  private async check(): Promise<void> {
+    const nodes = [...new Membership(this.deps.describe().members).voters, ...this.strangers()];
+    const { responses, problems } = await survey(this.context, nodes);
+    const own = this.deps.describe();
+    const others = responses.filter(({ description }) => isOtherCluster(own, description));
+    const mismatch = 'it belongs to another cluster, or was first started with other peers';
+    this.problems = [...problems, ...others.map(({ id, url }) => `node ${id} at ${url}: ${mismatch}`)];
+    const running = others.filter(({ description }) => description.instance !== undefined);
+    if (running.length <= nodes.length / 2) return;
+    throw otherCluster(
+      `${this.context.settings.dataDir} belongs to another cluster than the nodes ${running.map(({ id }) => id).join(', ')}. ` +
+        `Check dataDir and peers. ${emptyDirectoryAdvice}`,
+    );
+  }
+}

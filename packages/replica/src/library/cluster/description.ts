@@ -1,0 +1,84 @@
+import { utf8FromBytes } from '@quorate/base';
+import type { PeerDialer, PeerHandler } from '@quorate/rafthttp';
+import { parseJson } from '../format/items.ts';
+import type { NodeDeps } from '../node-context.ts';
+import type { Member } from '../state/membership.ts';
+
+/** What a node tells others about its cluster. */
+export interface Description {
+  /** The option `cluster`. */
+  readonly cluster: string;
+  /** A hash of the options with which the cluster was started, in decimal. */
+  readonly clusterId: string;
+  /** It is undefined until the node has seen the cluster work. */
+  readonly instance: string | undefined;
+  readonly members: readonly Member[];
+  /** The members that have opened a session. */
+  readonly served: readonly string[];
+}
+
+const path = '/replica/cluster';
+const instanceHeader = 'x-replica-instance';
+
+const areDifferent = (one: string | undefined, other: string | undefined): boolean =>
+  one !== undefined && other !== undefined && one !== other;
+
+export const isOtherCluster = (one: Description, other: Description): boolean =>
+  one.clusterId !== other.clusterId || areDifferent(one.instance, other.instance);
+
+/** @throws Error with the reason why there is none */
+export async function fetchDescription(
+  { clock, sockets }: NodeDeps,
+  url: string,
+  timeoutMs: number,
+): Promise<Description> {
+  const exchange = sockets.dialer.request({ method: 'GET', url, path, headers: {} }, true);
+  let isLate = false;
+  const timer = clock.setTimer(timeoutMs, () => {
+    isLate = true;
+    exchange.cancel();
+  });
+  try {
+    const { status, body } = await exchange.reply;
+    if (status === 503) throw new Error('it is starting');
+    if (status !== 200 || !utf8FromBytes(body).startsWith('{"cluster":')) throw new Error('it is not a replica');
+    return parseJson(body);
+  } catch (error) {
+    throw isLate ? new Error('it does not respond') : error;
+  } finally {
+    timer.cancel();
+  }
+}
+
+const respond = (status: number, body: string) =>
+  Promise.resolve({ kind: 'whole', status, headers: {}, body } as const);
+
+/** Nodes that start together ask each other, so their requests must not wait. */
+export const startingHandler: PeerHandler = { handle: () => respond(503, 'the node is starting') };
+
+/** Adds the description to the routes of raft, and rejects the requests of another instance. */
+export function describingHandler(raft: PeerHandler, describe: () => Description): PeerHandler {
+  return {
+    handle(request) {
+      const own = describe();
+      if (request.path === path) return respond(200, JSON.stringify(own));
+      if (areDifferent(own.instance, request.header(instanceHeader))) return respond(412, 'cluster ID mismatch');
+      return raft.handle(request);
+    },
+  };
+}
+
+/** Adds the instance to each request. */
+export function identifyingDialer(dialer: PeerDialer, instanceOf: () => string | undefined): PeerDialer {
+  const identified = (request: Parameters<PeerDialer['request']>[0]) => {
+    const instance = instanceOf();
+    return instance === undefined
+      ? request
+      : { ...request, headers: { ...request.headers, [instanceHeader]: instance } };
+  };
+  return {
+    request: (request, fresh) => dialer.request(identified(request), fresh),
+    openStream: (request, events) => dialer.openStream(identified(request), events),
+    upload: (request, body) => dialer.upload(identified(request), body),
+  };
+}

@@ -1,0 +1,69 @@
+import { delay } from '@quorate/base';
+import type { NodeContext } from '../node-context.ts';
+import { ReplicaError } from '../replica-error.ts';
+import { type Address, hashOf, Membership } from '../state/membership.ts';
+import { survey } from './survey.ts';
+
+/** The metadata of the log, as JSON. */
+export interface Identity extends Address {
+  readonly format: 1;
+  readonly cluster: string;
+  readonly clusterId: string;
+  /** The members at the first start of this node. */
+  readonly firstPeers: readonly Address[];
+  /** The log begins with one entry for each of `firstPeers`. Otherwise the node gets all entries from the leader. */
+  readonly isFounder: boolean;
+}
+
+const warnEveryAttempts = 50;
+
+/** Decides for a node without a log whether it starts a cluster or joins one. */
+export async function findIdentity(context: NodeContext): Promise<Identity> {
+  const { deps, settings, user } = context;
+  const { id, url, peers, cluster } = settings;
+  const own = { format: 1, id, url, cluster } as const;
+  for (let attempt = 1; ; attempt++) {
+    const { responses, problems } = await survey(context, peers);
+    user.checkRunning();
+    const running = responses.filter(({ description }) => description.instance !== undefined);
+    const [first] = running;
+    if (first !== undefined) {
+      const { description } = first;
+      const other = running.find((each) => each.description.instance !== description.instance);
+      if (other !== undefined) throw otherCluster(`the nodes ${first.id} and ${other.id} belong to different clusters`);
+      if (description.cluster !== cluster) {
+        throw otherCluster(
+          `node ${first.id} at ${first.url} belongs to the cluster ${JSON.stringify(description.cluster)}, not ${JSON.stringify(cluster)}`,
+        );
+      }
+      const membership = new Membership(description.members);
+      checkOwnAddress(membership, own, `the cluster of ${first.url}`);
+      return { ...own, clusterId: description.clusterId, firstPeers: membership.current, isFounder: false };
+    }
+    if (!settings.join) {
+      return {
+        ...own,
+        clusterId: String(hashOf(JSON.stringify([cluster, peers]))),
+        firstPeers: peers,
+        isFounder: true,
+      };
+    }
+    if (attempt % warnEveryAttempts === 0) deps.logger.warn('waiting for a running cluster to join', { problems });
+    await delay(deps.clock, 2 * settings.heartbeatMs);
+  }
+}
+
+export const otherCluster = (message: string): ReplicaError => new ReplicaError('replica/other-cluster', message);
+
+export const removedError = (id: string): ReplicaError =>
+  new ReplicaError(
+    'replica/removed',
+    `node ${id} was removed from the cluster; to add it again, use a new id and an empty directory`,
+  );
+
+function checkOwnAddress(membership: Membership, { id, url }: Address, where: string): void {
+  const known = membership.get(id);
+  if (known?.stage === 'removed') throw removedError(id);
+  if (known !== undefined && known.url !== url)
+    throw otherCluster(`in ${where}, node ${id} has the URL ${known.url}, not ${url}`);
+}

@@ -1,0 +1,59 @@
+import { allocateUnsafe, readUint64BE, writeUint32BE, writeUint64BE } from '@quorate/base';
+import type { EntryEncoder } from '../../loop/proposer.ts';
+
+/**
+ * The kinds of normal entries. All numbers are big-endian.
+ *
+ *     | 1: kind | 8: request id | request |
+ *
+ *     openSession   JSON
+ *     commands      | 8: session | 8: sequence | 8: acknowledged | items |
+ *     flush         nothing
+ *
+ * A JSON item `[clientId, sequence]` belongs to the command after it.
+ */
+export const EntryKind = { openSession: 1, commands: 2, flush: 3 } as const;
+
+export const entryHeaderBytes = 9;
+export const batchHeaderBytes = 24;
+
+export const entryEncoder: EntryEncoder<never> = {
+  encode(kind, request, idHigh, idLow) {
+    const data = allocateUnsafe(entryHeaderBytes + request.length);
+    data[0] = kind;
+    writeUint32BE(idHigh, data, 1);
+    writeUint32BE(idLow, data, 5);
+    data.set(request, entryHeaderBytes);
+    return data;
+  },
+};
+
+export interface OpenSession {
+  readonly member: string;
+  /** A random text that identifies the process. */
+  readonly nonce: string;
+  /** The member's previous session, or 0. The request is ignored if it has another one, so that a late copy cannot end a newer session. */
+  readonly replaces: number;
+}
+
+export interface BatchHeader {
+  readonly session: number;
+  /** Counts the batches of the session from 1. */
+  readonly sequence: number;
+  /** The sender has the results up to this batch. */
+  readonly acknowledged: number;
+}
+
+export function writeBatchHeader({ session, sequence, acknowledged }: BatchHeader, request: Uint8Array): void {
+  writeUint64BE(session, request, 0);
+  writeUint64BE(sequence, request, 8);
+  writeUint64BE(acknowledged, request, 16);
+}
+
+export function readBatchHeader(data: Uint8Array): BatchHeader {
+  return {
+    session: readUint64BE(data, entryHeaderBytes),
+    sequence: readUint64BE(data, entryHeaderBytes + 8),
+    acknowledged: readUint64BE(data, entryHeaderBytes + 16),
+  };
+}

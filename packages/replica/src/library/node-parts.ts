@@ -1,0 +1,306 @@
+import { emptyBytes } from '@quorate/base';
+import { PeriodicTask } from '@quorate/infrastructure';
+import type { RawNode } from '@quorate/raft';
+import { entryBytesMax, type ListeningPeerTransport, makePeerTransport } from '@quorate/rafthttp';
+import { DirectoryMonitor } from '../log/directory-monitor.ts';
+import { Snapshotter } from '../log/snapshotter.ts';
+import { InitialElectionTickAdvance } from '../loop/initial-election-tick-advance.ts';
+import { failureNames } from '../loop/outcomes.ts';
+import { Proposer } from '../loop/proposer.ts';
+import { makeRaftNode } from '../loop/raft-node.ts';
+import { Replica } from '../loop/replica.ts';
+import { RequestIds } from '../loop/request-ids.ts';
+import { LostLogGuard } from '../lost-log/lost-log-guard.ts';
+import type { ListedMember } from '../lost-log/member-lists.ts';
+import { CommandSender } from './calls/command-sender.ts';
+import { MembershipCalls } from './calls/membership-calls.ts';
+import { ClusterMonitor } from './cluster/cluster-monitor.ts';
+import {
+  type Description,
+  describingHandler,
+  fetchDescription,
+  identifyingDialer,
+  isOtherCluster,
+} from './cluster/description.ts';
+import { removedError } from './cluster/first-start.ts';
+import { EntryKind, entryEncoder } from './format/entries.ts';
+import { ignoreOutcome, type NodeContext, type NodeLoop } from './node-context.ts';
+import { loopMetrics } from './node-metrics.ts';
+import { type NodeFiles, staleLogError } from './open-files.ts';
+import { confChangeOf, type Membership, raftIdOf } from './state/membership.ts';
+import { UserStateMachine } from './state/user-state-machine.ts';
+import { StreamSnapshots } from './stream-snapshots.ts';
+
+/** The loop forgets a proposal or a read after this number of election timeouts. The library repeats them. */
+const attemptElections = 5;
+const compactEveryBytes = 4 * 1024 * 1024;
+
+/** Creates the parts of a node from its open files, and passes events between them. */
+export class NodeParts {
+  readonly state: UserStateMachine;
+  readonly snapshotter: Snapshotter;
+  readonly loop: NodeLoop;
+  readonly guard: LostLogGuard;
+  readonly commands: CommandSender;
+  readonly changes: MembershipCalls;
+  readonly monitor: ClusterMonitor;
+  private readonly context: NodeContext;
+  private readonly files: NodeFiles;
+  private readonly memberId: bigint;
+  private readonly policy: StreamSnapshots;
+  private readonly transport: ListeningPeerTransport;
+  /** These run from the connection to the other nodes until the stop. */
+  private readonly tasks: readonly { start(): void; stop(): void }[];
+  private readonly onChange: () => void;
+  /** The members that the transport knows; undefined while the node replays its log. */
+  private connected: Membership | undefined;
+  private sessionCount = 0;
+  private onReplayed = () => {};
+
+  /** @param onChange is called when the role, the leader or the members may have changed */
+  constructor(context: NodeContext, files: NodeFiles, onChange: () => void) {
+    const { clock, detailLogger: logger } = context.deps;
+    const { settings, user, fail: onFatal } = context;
+    const { directory, wal, snapshots, raftStorage } = files;
+    this.context = context;
+    this.files = files;
+    this.onChange = onChange;
+    this.memberId = raftIdOf(settings.id);
+    const node = this.makeNode();
+    const state: UserStateMachine = new UserStateMachine({
+      ...{ user, node, snapshots },
+      onApplied: () => this.entriesApplied(),
+      onRestored: () => this.snapshotter.snapshotInstalled(state),
+    });
+    this.state = state;
+    const isConnected = (id: bigint) => this.transport.activeSince(id) !== undefined;
+    const policy = new StreamSnapshots(context, { state, node, snapshots, isConnected });
+    this.policy = policy;
+    this.snapshotter = new Snapshotter(
+      { clock, logger, wal, snapshots, raftStorage, policy, onFatal, raftApplied: () => node.basicStatus().applied },
+      { walsMax: 1, snapshotsMax: 5, compactEveryBytes },
+      files.start.index,
+    );
+    this.loop = this.makeLoop(node);
+    this.guard = this.makeGuard();
+    const { loop, guard } = this;
+    this.transport = this.makeTransport();
+    loop.network = this.transport;
+    this.commands = new CommandSender(context, { loop, state, guard });
+    this.changes = new MembershipCalls(context, loop, state);
+    this.monitor = new ClusterMonitor(context, {
+      describe: () => this.describe(),
+      hasLeader: () => loop.leader !== 0n,
+      isRecovering: () => guard.isRecovering,
+    });
+    this.tasks = [
+      guard,
+      new DirectoryMonitor({ clock, directory, wal, onFatal }),
+      new PeriodicTask(clock, settings.heartbeatMs, () => this.tick()),
+      this.makeTickAdvance(),
+    ];
+  }
+
+  /** Restores the machine and replays the log. Only then the node knows its cluster, and connects to the others. */
+  async start(): Promise<void> {
+    const { deps, user } = this.context;
+    await this.state.load(this.files.start);
+    user.checkRunning();
+    this.loop.start();
+    if (this.state.appliedIndex < this.loop.committedIndex) {
+      await new Promise<void>((resolve) => {
+        this.onReplayed = resolve;
+      });
+    }
+    user.checkRunning();
+    this.monitor.checkOptions();
+    this.connectMembers();
+    user.checkRunning();
+    deps.sockets.serve(describingHandler(this.transport.handler, () => this.describe()));
+    for (const task of this.tasks) task.start();
+    this.commands.update();
+    await this.monitor.start();
+  }
+
+  /** Stops all work at once. Resolves when no snapshot is being written. */
+  async stop(): Promise<void> {
+    for (const part of [...this.tasks, this.monitor, this.loop]) part.stop();
+    this.connected = undefined;
+    this.onReplayed();
+    await Promise.all([this.transport.stop(), this.snapshotter.stop()]);
+  }
+
+  private entriesApplied(): void {
+    const { state, loop } = this;
+    this.snapshotter.entriesApplied(state, loop);
+    this.policy.entriesApplied();
+    if (this.connected === undefined) {
+      if (state.appliedIndex >= loop.committedIndex) this.onReplayed();
+      return;
+    }
+    this.guard.entriesApplied();
+    this.commands.update();
+    const { membership, nodes } = state.cluster;
+    if (membership === this.connected && nodes.all.length === this.sessionCount) return;
+    this.sessionCount = nodes.all.length;
+    // A commit index is synced only with the next entry. A restart must not forget that a node was removed, or has run.
+    if (loop.isLeader) loop.propose(EntryKind.flush, emptyBytes, ignoreOutcome);
+    this.changes.update();
+    this.connectMembers();
+    this.onChange();
+  }
+
+  private roleChanged(): void {
+    if (this.connected === undefined) return;
+    this.commands.leaderChanged();
+    this.changes.update();
+    this.onChange();
+  }
+
+  private tick(): void {
+    this.commands.tick();
+    this.changes.tick();
+    if (this.commands.hasSession) void this.changes.maybePromote();
+    this.onChange();
+  }
+
+  private connectMembers(): void {
+    const { membership } = this.state.cluster;
+    this.connected = membership;
+    const unlisted = this.files.identity.firstPeers.filter(({ id }) => membership.get(id) === undefined);
+    for (const { id, url } of [...unlisted, ...membership.current]) this.transport.setPeer(raftIdOf(id), [url]);
+    for (const { id, stage } of membership.all) if (stage === 'removed') this.transport.removePeer(raftIdOf(id));
+    if (membership.withRaftId(this.memberId)?.stage === 'removed') this.stopAfterRemoval();
+  }
+
+  private stopAfterRemoval(): void {
+    this.changes.removed();
+    this.context.fail(removedError(this.context.settings.id));
+  }
+
+  private describe(): Description {
+    const { cluster, clusterId } = this.files.identity;
+    const { instance, membership, nodes } = this.state.cluster;
+    return { cluster, clusterId, instance, members: membership.all, served: nodes.all.map(({ member }) => member) };
+  }
+
+  private makeNode(): RawNode {
+    const { random, detailLogger: logger } = this.context.deps;
+    const { electionMs, heartbeatMs } = this.context.settings;
+    const { identity, raftStorage } = this.files;
+    const node = makeRaftNode(
+      { random, logger, raftStorage },
+      { memberId: this.memberId, electionMs, heartbeatMs, preVote: true },
+    );
+    if (identity.isFounder && raftStorage.lastIndex() === 0) {
+      const changes = identity.firstPeers.map((peer) => confChangeOf({ ...peer, stage: 'voter' }));
+      node.bootstrap(changes.map(({ nodeId, context }) => ({ id: nodeId, context })));
+    }
+    return node;
+  }
+
+  private makeLoop(node: RawNode): NodeLoop {
+    const { deps, settings, user, fail: onFatal } = this.context;
+    const { clock, logger } = deps;
+    const { electionMs, heartbeatMs } = settings;
+    const { wal: log, raftStorage } = this.files;
+    const metrics = loopMetrics(this.context.metrics);
+    const timeoutMs = attemptElections * electionMs;
+    const ids = new RequestIds(this.memberId, clock.wallMs());
+    return new Replica(
+      {
+        ...{ clock, logger, metrics, node, raftStorage, log, onFatal },
+        slices: user.slices,
+        machine: this.state,
+        snapshotter: this.snapshotter,
+        proposer: new Proposer(
+          { clock, logger, metrics, ids, encoder: entryEncoder, failures: failureNames },
+          { requestTimeoutMs: timeoutMs, requestBytesMax: entryBytesMax },
+        ),
+        onRoleChange: () => this.roleChanged(),
+      },
+      { electionMs, heartbeatMs, readTimeoutMs: timeoutMs },
+    );
+  }
+
+  private makeGuard(): LostLogGuard {
+    const { deps, settings, fail: onFatal } = this.context;
+    const { raftStorage, logStatus, logStatusFile, identity } = this.files;
+    return new LostLogGuard(
+      {
+        ...{ clock: deps.clock, logger: deps.logger, raftStorage, logStatus, logStatusFile, onFatal },
+        memberId: this.memberId,
+        replica: this.loop,
+        members: () => listedMembers(this.describe()),
+        firstPeers: listedMembers({
+          members: identity.firstPeers.map((peer) => ({ ...peer, stage: 'voter' })),
+          served: [],
+        }),
+        fetchMembers: async (url, timeoutMs) => {
+          const description = await fetchDescription(deps, url, timeoutMs);
+          return isOtherCluster(description, this.describe()) ? undefined : listedMembers(description);
+        },
+        onComplete: () => this.commands.update(),
+      },
+      {
+        electionMs: settings.electionMs,
+        dataDir: settings.dataDir,
+        peerUrls: settings.peers.filter(({ id }) => id !== settings.id).map(({ url }) => url),
+        advice:
+          'Start the missing nodes. If one is lost for good and the others have a leader, call removeMember for it.',
+        staleLogError: () => staleLogError(settings),
+      },
+    );
+  }
+
+  private makeTransport(): ListeningPeerTransport {
+    const { deps, settings, metrics } = this.context;
+    const { state, loop, guard, policy } = this;
+    const dialer = identifyingDialer(deps.sockets.dialer, () => state.cluster.instance);
+    return makePeerTransport(
+      { clock: deps.clock, logger: deps.detailLogger, metrics, dialer },
+      { peerUrls: [settings.url] },
+      {
+        memberId: this.memberId,
+        clusterId: BigInt(this.files.identity.clusterId),
+        isRemoved: (id) => state.cluster.membership.withRaftId(id)?.stage === 'removed',
+        receive: (message) => guard.receive(message),
+        receiveSnapshot: async (message, chunks) => {
+          await policy.receive(message, chunks);
+          if (!guard.receive(message)) throw new Error('too many messages wait');
+        },
+        openSnapshot: (message) => policy.open(message),
+        reportUnreachable: (id) => loop.withNode((node) => node.reportUnreachable(id)),
+        reportSnapshot: (id, status) => loop.withNode((node) => node.reportSnapshot(id, status)),
+        removedByPeer: () => this.stopAfterRemoval(),
+      },
+    );
+  }
+
+  private makeTickAdvance(): InitialElectionTickAdvance {
+    const { clock, detailLogger: logger } = this.context.deps;
+    const { electionMs, heartbeatMs } = this.context.settings;
+    const { loop, state, changes, memberId } = this;
+    return new InitialElectionTickAdvance(
+      {
+        ...{ clock, logger, memberId },
+        isSoleMember: () => state.cluster.membership.current.length === 1,
+        activePeers: () => state.cluster.membership.current.filter(({ id }) => changes.isConnected(id)).length - 1,
+        hasLeader: () => loop.leader !== 0n,
+        advance: (ticks) => loop.advanceTicks(ticks),
+      },
+      { electionMs, heartbeatMs, initialElectionTickAdvance: true },
+    );
+  }
+}
+
+function listedMembers({ members, served }: Pick<Description, 'members' | 'served'>): ListedMember[] {
+  return members
+    .filter(({ stage }) => stage !== 'removed')
+    .map(({ id, url, stage }) => ({
+      id: raftIdOf(id),
+      peerUrls: [url],
+      isLearner: stage !== 'voter',
+      hasServed: served.includes(id),
+    }));
+}

@@ -1,0 +1,146 @@
+import { type CleanupStack, CodedError, silentLogger } from '@quorate/base';
+import { emptyConfState, isEmptyHardState, MemoryStorage } from '@quorate/raft';
+import {
+  DataDirectory,
+  type DataDirectoryLayout,
+  databaseName,
+  hasMemberData,
+  purgeFiles,
+  removeFiles,
+  SnapshotStore,
+  type SnapshotStoreDeps,
+  Wal,
+  type WalSnapshot,
+} from '@quorate/storage';
+import { findSnapshots, raftStorageOf } from '../log/recovery.ts';
+import { type LogStatus, LogStatusFile } from '../lost-log/log-status.ts';
+import { findIdentity, type Identity, otherCluster } from './cluster/first-start.ts';
+import { jsonBytes, parseJson } from './format/items.ts';
+import type { NodeContext } from './node-context.ts';
+import { emptyDirectoryAdvice, ReplicaError } from './replica-error.ts';
+import type { Settings } from './settings.ts';
+import { ClusterState } from './state/cluster-state.ts';
+import { SnapshotStream } from './state/snapshot-stream.ts';
+
+export interface NodeFiles {
+  readonly identity: Identity;
+  readonly directory: DataDirectory;
+  readonly wal: Wal;
+  readonly snapshots: SnapshotStore;
+  readonly raftStorage: MemoryStorage;
+  /** The snapshot at the start of the log. */
+  readonly start: WalSnapshot;
+  readonly logStatus: LogStatus;
+  readonly logStatusFile: LogStatusFile;
+}
+
+/** `INDEX.snap.db` is the state itself here, so it is removed only when a newer one is in force, and never by its age. */
+class StateFiles extends SnapshotStore {
+  private readonly fileDeps: SnapshotStoreDeps;
+
+  constructor(deps: SnapshotStoreDeps, directory: string) {
+    super(deps, directory);
+    this.fileDeps = deps;
+  }
+
+  override purge(countMax: number): Promise<string[]> {
+    return purgeFiles(this.fileDeps, this.directory, '.snap', countMax);
+  }
+
+  async statesExcept(index: number): Promise<string[]> {
+    const names = await this.fileDeps.disk.list(this.directory);
+    return names.filter((name) => name.endsWith('.snap.db') && name !== databaseName(index));
+  }
+}
+
+/** The folder is not `member`, so that an etcd that is started here by mistake changes none of the files. */
+function layoutOf(root: string): DataDirectoryLayout {
+  const member = `${root}/replica`;
+  const snap = `${member}/snap`;
+  return { root, member, snap, wal: `${member}/wal`, database: `${snap}/db`, lock: `${member}/quorate.lock` };
+}
+
+export const staleLogError = ({ dataDir }: Settings): ReplicaError =>
+  new ReplicaError(
+    'replica/stale-log',
+    `${dataDir} lacks commands that this node has acknowledged; it may be an old copy. ${emptyDirectoryAdvice}`,
+  );
+
+/** Opens the files of a node, or creates them at its first start, and adds them to `opened`. */
+export async function openFiles(context: NodeContext, opened: CleanupStack): Promise<NodeFiles> {
+  try {
+    return await openOrCreate(context, opened);
+  } catch (cause) {
+    if (!(cause instanceof CodedError && /^(wal|snap)\//.test(cause.code))) throw cause;
+    const text = `${context.settings.dataDir} is damaged: ${cause.message}. ${emptyDirectoryAdvice}`;
+    throw new ReplicaError('replica/storage', text, { cause });
+  }
+}
+
+async function openOrCreate(context: NodeContext, opened: CleanupStack): Promise<NodeFiles> {
+  const { settings, metrics } = context;
+  const { clock, disk, random, detailLogger: logger, sizes } = context.deps;
+  const deps = { clock, disk, random, logger, metrics };
+  const layout = layoutOf(settings.dataDir);
+  const isEtcd = !(await hasMemberData(deps, layout)) && (await disk.exists(`${layout.root}/member/snap`));
+  if (isEtcd) throw otherCluster(`${layout.root} is the data directory of an etcd member`);
+  // Its warnings are about etcd's files and tools.
+  const directory = opened.add(await DataDirectory.open({ disk, logger: silentLogger }, layout));
+  const snapshots = new StateFiles(deps, layout.snap);
+  const logStatusFile = opened.add(new LogStatusFile(disk, layout));
+  const walOptions = {
+    directory: layout.wal,
+    sharesEntryData: true,
+    ...(sizes && { segmentBytes: sizes.segmentBytes }),
+  };
+  if (!(await hasMemberData(deps, layout))) {
+    const identity = await prepareFirstStart(context, snapshots, logStatusFile);
+    await (await Wal.create(deps, walOptions, jsonBytes(identity))).close();
+  }
+  const { record: start } = await findSnapshots(deps, layout.wal, snapshots);
+  const { wal, content } = await Wal.open(deps, walOptions, start);
+  opened.add(wal);
+  const identity = parseJson<Identity>(wal.metadata);
+  checkIdentity(identity, settings);
+  const logStatus = await logStatusFile.load();
+  if (logStatus.kind === 'stale') throw staleLogError(settings);
+  await snapshots.requireDatabase(start.index);
+  await snapshots.removeLeftovers();
+  await removeFiles(deps, layout.snap, await snapshots.statesExcept(start.index), 'removed an unused snapshot');
+  // Without a hard state the node has sent nothing, and a crash may have left only some of the first entries.
+  const raftStorage = isEmptyHardState(content.hardState)
+    ? new MemoryStorage()
+    : raftStorageOf({ ...start, confState: start.confState ?? emptyConfState }, content);
+  return { identity, directory, wal, snapshots, raftStorage, start, logStatus, logStatusFile };
+}
+
+/** Writes everything that must be durable before the log exists. */
+async function prepareFirstStart(
+  context: NodeContext,
+  snapshots: StateFiles,
+  logStatusFile: LogStatusFile,
+): Promise<Identity> {
+  if ((await snapshots.statesExcept(0)).length > 0)
+    throw new CodedError('wal/not-found', 'it has a snapshot, but no log');
+  // Every start restores a snapshot, so that no command is applied to a machine that already has it.
+  await snapshots.removeDatabasesBefore(1);
+  const initial = new SnapshotStream(context.user, new ClusterState());
+  await snapshots.saveDatabase(0, initial.chunks()).finally(() => initial.close());
+  const identity = await findIdentity(context);
+  await logStatusFile.save({ kind: context.settings.peers.length > 1 ? 'unverified' : 'complete' });
+  return identity;
+}
+
+function checkIdentity({ format, id, url, cluster }: Identity, settings: Settings): void {
+  const { dataDir } = settings;
+  if (format !== 1)
+    throw new ReplicaError('replica/storage', `${dataDir} was written by a newer release of the library`);
+  if (cluster !== settings.cluster) {
+    throw otherCluster(
+      `${dataDir} belongs to the cluster ${JSON.stringify(cluster)}, not ${JSON.stringify(settings.cluster)}`,
+    );
+  }
+  if (id !== settings.id || url !== settings.url) {
+    throw otherCluster(`${dataDir} belongs to node ${id} at ${url}, not to node ${settings.id} at ${settings.url}`);
+  }
+}

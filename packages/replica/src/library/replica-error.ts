@@ -1,0 +1,44 @@
+import { CodedError } from '@quorate/base';
+
+/** The README describes each code. */
+export type ReplicaErrorCode =
+  | 'replica/invalid-argument'
+  | 'replica/too-large'
+  | 'replica/overloaded'
+  | 'replica/timeout'
+  | 'replica/aborted'
+  | 'replica/stopped'
+  | 'replica/session-expired'
+  | 'replica/stale-sequence'
+  | 'replica/invalid-result'
+  | 'replica/membership'
+  | 'replica/removed'
+  | 'replica/machine'
+  | 'replica/other-cluster'
+  | 'replica/stale-log'
+  | 'replica/storage'
+  | 'replica/network';
+
+/** An error of a call or of the node. Check `code`, not the message. */
+export class ReplicaError extends CodedError<ReplicaErrorCode> {
+  /** The command or change may be applied in spite of the error, even later, but not twice. */
+  readonly mayBeApplied: boolean;
+
+  constructor(code: ReplicaErrorCode, message: string, options: { cause?: unknown; mayBeApplied?: boolean } = {}) {
+    super(code, message, options);
+    this.name = 'ReplicaError';
+    this.mayBeApplied = options.mayBeApplied ?? false;
+  }
+}
+
+export const invalid = (message: string): ReplicaError => new ReplicaError('replica/invalid-argument', message);
+
+export const messageOf = (error: unknown): string => (error instanceof Error ? error.message : String(error));
+
+/** Gives a code to an error of a lower layer. */
+export function withCode(code: ReplicaErrorCode, cause: unknown): ReplicaError {
+  return cause instanceof ReplicaError ? cause : new ReplicaError(code, messageOf(cause), { cause });
+}
+
+export const emptyDirectoryAdvice =
+  'If the other nodes have the data, move the directory aside and start again: the node then gets the data from them.';

@@ -1,0 +1,230 @@
+import { CleanupStack, SliceScheduler } from '@quorate/base';
+import { MetricsRegistry } from '@quorate/infrastructure';
+import type {
+  AddMemberOptions,
+  CallOptions,
+  NodeId,
+  ProposeOptions,
+  Replica,
+  ReplicaEvent,
+  ReplicaStatus,
+  Role,
+} from './api.ts';
+import { type Call, Calls } from './calls/calls.ts';
+import { whenReadable } from './calls/when-readable.ts';
+import { startingHandler } from './cluster/description.ts';
+import { type Item, jsonItem } from './format/items.ts';
+import { encodeValue } from './format/values.ts';
+import type { NodeContext, NodeDeps } from './node-context.ts';
+import { renamed, setStatusGauges } from './node-metrics.ts';
+import { NodeParts } from './node-parts.ts';
+import { openFiles } from './open-files.ts';
+import { invalid, messageOf, ReplicaError, withCode } from './replica-error.ts';
+import { checkCallOptions, checkId, checkInteger, checkType, checkUrl, type Settings } from './settings.ts';
+import { StatusEvents } from './status-events.ts';
+
+const noOptions = {};
+const proposeOptions = ['clientId', 'sequence'];
+const clientIdLengthMax = 256;
+const addMemberTimeoutMs = 300_000;
+
+/** A node as its user sees it: checks the arguments of calls, and starts and stops the parts. */
+export class ReplicaNode implements Replica {
+  private readonly context: NodeContext;
+  private readonly registry = new MetricsRegistry();
+  private readonly opened = new CleanupStack();
+  private readonly events = new StatusEvents(() => this.status());
+  private readonly calls: Calls;
+  /** It is set once the files are open, and so before the user has this object. */
+  private parts!: NodeParts;
+  private opening: Promise<void> | undefined;
+  private isStarted = false;
+  /** Why the node has stopped. */
+  private reason: ReplicaError | undefined;
+  private closed: Promise<void> | undefined;
+
+  private constructor(deps: NodeDeps, settings: Settings) {
+    const { clock, disk } = deps;
+    const { machine, codec } = settings;
+    const checkRunning = () => {
+      if (this.reason !== undefined) throw this.reason;
+    };
+    const user = { clock, disk, machine, codec, checkRunning, slices: new SliceScheduler(clock) };
+    this.context = { deps, settings, user, metrics: renamed(this.registry), fail: (error) => this.fail(error) };
+    this.calls = new Calls(clock, () => this.parts.monitor.explain());
+  }
+
+  /** Resolves when the machine has the state of the directory. It does not wait for a leader. */
+  static async open(deps: NodeDeps, settings: Settings, { timeoutMs, signal }: CallOptions = {}): Promise<ReplicaNode> {
+    const node = new ReplicaNode(deps, settings);
+    try {
+      const call = node.calls.begin<void>({ timeoutMs: timeoutMs ?? Number.POSITIVE_INFINITY, signal });
+      call.waitsFor = 'the node still looks for its cluster, or reads its directory';
+      node.opening = node.start().then(() => call.resolve(), node.context.fail);
+      await call.promise;
+      node.context.user.checkRunning();
+      node.isStarted = true;
+      return node;
+    } catch (error) {
+      await node.halt(error as ReplicaError);
+      throw error;
+    }
+  }
+
+  private async start(): Promise<void> {
+    const { context } = this;
+    context.deps.sockets.serve(startingHandler);
+    const files = await openFiles(context, this.opened);
+    context.user.checkRunning();
+    this.parts = new NodeParts(context, files, () => this.events.update());
+    await this.parts.start();
+  }
+
+  propose(value: unknown, options: ProposeOptions = noOptions): Promise<unknown> {
+    try {
+      const client = options === noOptions ? undefined : clientOf(options);
+      const command = this.encode(value);
+      const call = this.calls.begin(options);
+      this.parts.commands.add({ call, command, client });
+      return call.promise;
+    } catch (error) {
+      return Promise.reject(error);
+    }
+  }
+
+  private encode(value: unknown): Item {
+    const { codec, commandBytesMax } = this.context.settings;
+    let command: Item;
+    try {
+      command = encodeValue(codec, value, 'command');
+    } catch (cause) {
+      throw new ReplicaError('replica/invalid-argument', `the command cannot be encoded: ${messageOf(cause)}`, {
+        cause,
+      });
+    }
+    const { length } = command.bytes;
+    if (length <= commandBytesMax) return command;
+    throw new ReplicaError(
+      'replica/too-large',
+      `the command has ${length} bytes, and commandBytesMax is ${commandBytesMax}`,
+    );
+  }
+
+  async read<Value>(read: () => Value, options: CallOptions = noOptions): Promise<Awaited<Value>> {
+    checkType('the first argument of read', read, 'function');
+    return await this.call<Value>(options, (call) => whenReadable(this.parts.loop, call, () => call.resolve(read())));
+  }
+
+  async addMember(id: NodeId, url: string, options: AddMemberOptions = noOptions): Promise<void> {
+    checkCallOptions(options, ['learner']);
+    const { learner = false, timeoutMs = addMemberTimeoutMs, signal } = options;
+    checkType('learner', learner, 'boolean');
+    const address = { id: checkId(id), url: checkUrl(url, this.context.settings.hasTls) };
+    return this.call({ timeoutMs, signal }, (call) => this.parts.changes.add(call, address, learner));
+  }
+
+  async removeMember(id: NodeId, options: CallOptions = noOptions): Promise<void> {
+    const checked = checkId(id);
+    return this.call(options, (call) => this.parts.changes.remove(call, checked));
+  }
+
+  async transferLeadership(id: NodeId, options: CallOptions = noOptions): Promise<void> {
+    const checked = checkId(id);
+    return this.call(options, (call) => this.parts.changes.transferLeadership(call, checked));
+  }
+
+  private async call<Value>(options: CallOptions, run: (call: Call<Value>) => void): Promise<Value> {
+    checkCallOptions(options);
+    const call = this.calls.begin<Value>(options);
+    run(call);
+    return call.promise;
+  }
+
+  status(): ReplicaStatus {
+    const { state, loop, snapshotter, changes } = this.parts;
+    const { membership, position } = state.cluster;
+    return {
+      id: this.context.settings.id,
+      role: this.role(),
+      leader: this.reason === undefined ? membership.withRaftId(loop.leader)?.id : undefined,
+      term: loop.term,
+      position,
+      commitIndex: loop.committedIndex,
+      appliedIndex: state.appliedIndex,
+      snapshotIndex: snapshotter.index,
+      members: membership.current.map(({ id, url, stage }) => ({
+        id,
+        url,
+        isLearner: stage !== 'voter',
+        isConnected: changes.isConnected(id),
+      })),
+    };
+  }
+
+  private role(): Role {
+    const { state, loop, guard } = this.parts;
+    if (this.reason !== undefined) return this.reason.code === 'replica/removed' ? 'removed' : 'stopped';
+    if (guard.isRecovering) return 'recovering';
+    if (loop.isLeader) return 'leader';
+    const stage = state.cluster.membership.get(this.context.settings.id)?.stage;
+    if (stage === undefined) return 'joining';
+    return stage === 'voter' ? 'follower' : 'learner';
+  }
+
+  metrics(): string {
+    setStatusGauges(this.registry, this.status(), this.calls.size);
+    return this.registry.expose();
+  }
+
+  on(event: ReplicaEvent, listener: (status: ReplicaStatus) => void): () => void {
+    return this.events.on(event, listener);
+  }
+
+  async stop(options?: CallOptions): Promise<void> {
+    const limits = { timeoutMs: options?.timeoutMs ?? this.context.settings.electionMs, signal: options?.signal };
+    // After a failed transfer the others hold an election.
+    await this.call<void>(limits, (call) => this.parts.changes.resign(call)).catch(() => {});
+    await this.halt(new ReplicaError('replica/stopped', 'the replica has stopped'));
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.stop();
+  }
+
+  private fail(cause: unknown): void {
+    if (this.reason !== undefined) return;
+    const { logger, onFatal } = this.context.deps;
+    const error = withCode('replica/storage', cause);
+    const closed = this.halt(error);
+    if (!this.isStarted) return;
+    if (error.code === 'replica/removed') logger.warn(error.message);
+    else void closed.then(() => onFatal(error));
+  }
+
+  /** Ends all work at once. Resolves when everything is closed. */
+  private halt(reason: ReplicaError): Promise<void> {
+    this.closed ??= this.close(reason);
+    return this.closed;
+  }
+
+  private async close(reason: ReplicaError): Promise<void> {
+    const { sockets, logger } = this.context.deps;
+    this.reason = reason;
+    this.calls.failAll(reason);
+    this.events.update();
+    // The directory stays locked until nothing can write to it.
+    await Promise.allSettled([(this.parts as NodeParts | undefined)?.stop(), sockets.close(), this.opening]);
+    await this.opened.closeAll((error) => logger.warn('failed to close a file', { error: messageOf(error) }));
+  }
+}
+
+function clientOf(options: ProposeOptions): Item | undefined {
+  checkCallOptions(options, proposeOptions);
+  const { clientId, sequence = 1 } = options;
+  if (clientId === undefined && options.sequence === undefined) return undefined;
+  if (typeof clientId !== 'string' || clientId === '' || clientId.length > clientIdLengthMax) {
+    throw invalid(`clientId must be a string of 1 to ${clientIdLengthMax} characters`);
+  }
+  checkInteger('sequence', sequence, 1);
+  return jsonItem([clientId, sequence]);
+}

@@ -1,0 +1,68 @@
+import { type Item, jsonItem, parseJson } from '../format/items.ts';
+import { resultFromItem, resultToItem, type StoredResult } from '../format/values.ts';
+import { ClientSessions } from './client-sessions.ts';
+import { type Member, Membership } from './membership.ts';
+import { type NodeSession, NodeSessions } from './node-sessions.ts';
+
+/** In a snapshot the results of the nodes follow it, and then for each client `[clientId, sequence]` and its result. */
+interface Header {
+  readonly position: number;
+  readonly instance: string | undefined;
+  readonly members: readonly Member[];
+  /** `results` has the number of results in each batch. */
+  readonly nodes: readonly (Omit<NodeSession, 'results'> & { readonly results: readonly number[] })[];
+  readonly clients: number;
+}
+
+/** The state that the library replicates beside the user's machine. */
+export class ClusterState {
+  /** The number of applied commands. */
+  position = 0;
+  /** The nonce of the first session. It tells this cluster from others that were started with the same options. */
+  instance: string | undefined;
+  membership = new Membership([]);
+  readonly nodes = new NodeSessions();
+  readonly clients = new ClientSessions();
+
+  /** Returns the items of the current state. Later changes do not reach them. */
+  toItems(): Iterable<Item> {
+    const { position, instance, membership } = this;
+    const batches = this.nodes.all.flatMap(({ results }) => results);
+    const nodes = this.nodes.all.map((session) => ({
+      ...session,
+      results: session.results.map(({ length }) => length),
+    }));
+    const clients = this.clients.list();
+    const header: Header = { position, instance, members: membership.all, nodes, clients: clients.length };
+    return (function* () {
+      yield jsonItem(header);
+      for (const batch of batches) yield* batch.map(resultToItem);
+      for (const { clientId, sequence, result } of clients) {
+        yield jsonItem([clientId, sequence]);
+        yield resultToItem(result);
+      }
+    })();
+  }
+
+  static async fromItems(next: () => Promise<Item>): Promise<ClusterState> {
+    const state = new ClusterState();
+    const header = parseJson<Header>((await next()).bytes);
+    state.position = header.position;
+    state.instance = header.instance;
+    state.membership = new Membership(header.members);
+    for (const node of header.nodes) {
+      const results: StoredResult[][] = [];
+      for (const count of node.results) {
+        const batch: StoredResult[] = [];
+        while (batch.length < count) batch.push(resultFromItem(await next()));
+        results.push(batch);
+      }
+      state.nodes.all = [...state.nodes.all, { ...node, results }];
+    }
+    for (let i = 0; i < header.clients; i++) {
+      const [clientId, sequence] = parseJson<[string, number]>((await next()).bytes);
+      state.clients.add({ clientId, sequence, result: resultFromItem(await next()) });
+    }
+    return state;
+  }
+}

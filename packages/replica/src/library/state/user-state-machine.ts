@@ -1,0 +1,195 @@
+import { readUint32BE, type Slice } from '@quorate/base';
+import { decodeConfChange, type Entry, type RawNode, type Snapshot } from '@quorate/raft';
+import type { SnapshotStore } from '@quorate/storage';
+import type { AppliedConfChange, AppliedEntries, StateMachine } from '../../loop/contract.ts';
+import {
+  type BatchHeader,
+  batchHeaderBytes,
+  EntryKind,
+  entryHeaderBytes,
+  type OpenSession,
+  readBatchHeader,
+} from '../format/entries.ts';
+import { type Item, ItemTag, itemHeaderBytes, parseJson, readItem } from '../format/items.ts';
+import { decodeValue, type StoredResult, storeResult } from '../format/values.ts';
+import { messageOf, ReplicaError } from '../replica-error.ts';
+import { ClusterState } from './cluster-state.ts';
+import type { Member } from './membership.ts';
+import { type NodeSession, recordBatch } from './node-sessions.ts';
+import { isThenable, restoreSnapshot, type SnapshotDeps } from './snapshot-stream.ts';
+
+export interface UserStateMachineDeps {
+  readonly user: SnapshotDeps;
+  readonly node: RawNode;
+  readonly snapshots: SnapshotStore;
+  /** The state machine calls it after each batch of entries, and after a long entry. */
+  readonly onApplied: () => void;
+  /** A snapshot from the leader has replaced the state. */
+  readonly onRestored: () => void;
+}
+
+/** An entry with commands that is being applied. */
+interface Batch {
+  readonly entry: Entry;
+  readonly header: BatchHeader;
+  readonly session: NodeSession;
+  readonly results: StoredResult[];
+  /** The position of the next item in the entry. */
+  offset: number;
+}
+
+/** Applies entries to the user's machine. Each entry has the result `true`; those of its commands are in the session of their node. */
+export class UserStateMachine implements StateMachine<true>, AppliedEntries {
+  /** A snapshot replaces this object. */
+  cluster = new ClusterState();
+  appliedIndex = 0;
+  appliedTerm = 0;
+  appliedBytes = 0;
+  /** The size of the last snapshot on disk, and the position of its last command. */
+  lastSnapshot = { bytes: 0, position: 0 };
+  idHigh = 0;
+  idLow = 0;
+  lastAppliedMs: number | undefined;
+  private readonly deps: UserStateMachineDeps;
+  private batch: Batch | undefined;
+  private isRestoring = false;
+
+  constructor(deps: UserStateMachineDeps) {
+    this.deps = deps;
+  }
+
+  get isUnfinished(): boolean {
+    return this.batch !== undefined;
+  }
+
+  /** Tells whether the state is exactly that of {@link appliedIndex}. After an error of the machine it never is. */
+  get isBetweenEntries(): boolean {
+    return this.batch === undefined && !this.isRestoring;
+  }
+
+  apply(entry: Entry, slice: Slice): true | undefined {
+    const { data } = entry;
+    const kind = data[0];
+    if (kind === undefined) {
+      this.finish(entry);
+      return undefined;
+    }
+    this.idHigh = readUint32BE(data, 1);
+    this.idLow = readUint32BE(data, 5);
+    if (kind === EntryKind.commands) {
+      const header = readBatchHeader(data);
+      const session = this.cluster.nodes.expecting(header);
+      if (session !== undefined) {
+        this.batch = { entry, header, session, results: [], offset: entryHeaderBytes + batchHeaderBytes };
+        return this.applyCommands(this.batch, slice);
+      }
+    } else if (kind === EntryKind.openSession) this.openSession(entry);
+    else if (kind !== EntryKind.flush) {
+      throw new ReplicaError('replica/storage', `entry ${entry.index} is from a newer release of the library`);
+    }
+    this.finish(entry);
+    return true;
+  }
+
+  resume(slice: Slice): true | undefined {
+    const result = this.applyCommands(this.batch as Batch, slice);
+    // Under load nearly every slice ends inside an entry, so this may be the only chance for a snapshot.
+    if (result) this.deps.onApplied();
+    return result;
+  }
+
+  private openSession({ index, data }: Entry): void {
+    const request = parseJson<OpenSession>(data.subarray(entryHeaderBytes));
+    const { cluster } = this;
+    if (cluster.membership.current.some(({ id }) => id === request.member)) cluster.nodes.open(index, request);
+    cluster.instance ??= request.nonce;
+  }
+
+  private applyCommands(batch: Batch, slice: Slice): true | undefined {
+    const { entry, results } = batch;
+    while (batch.offset < entry.data.length) {
+      const item = nextItem(batch);
+      if (item.tag !== ItemTag.json) results.push(this.applyCommand(item));
+      else {
+        const command = nextItem(batch);
+        const [clientId, sequence] = parseJson<[string, number]>(item.bytes);
+        results.push(this.cluster.clients.applyOnce(clientId, sequence, () => this.applyCommand(command)));
+      }
+      if (batch.offset < entry.data.length && slice.isOver()) return undefined;
+    }
+    recordBatch(batch.session, batch.header, results);
+    this.batch = undefined;
+    this.finish(entry);
+    return true;
+  }
+
+  private applyCommand(command: Item): StoredResult {
+    const { machine, codec } = this.deps.user;
+    const position = this.cluster.position + 1;
+    try {
+      const result = machine.apply(decodeValue(codec, command, 'command'), position);
+      if (isThenable(result)) throw new TypeError('it must not return a promise');
+      this.cluster.position = position;
+      return storeResult(codec, result);
+    } catch (cause) {
+      throw new ReplicaError(
+        'replica/machine',
+        `machine.apply has failed at command ${position}: ${messageOf(cause)}. The node stops, because its state may be half changed. ` +
+          'The command stays in the log: correct the machine and start again. To refuse a command, return a result that says so.',
+        { cause },
+      );
+    }
+  }
+
+  private finish({ index, term, data }: Entry): void {
+    this.appliedIndex = index;
+    this.appliedTerm = term;
+    this.appliedBytes += data.length;
+    this.lastAppliedMs = this.deps.user.clock.nowMs();
+  }
+
+  applyConfChange(entry: Entry): AppliedConfChange<true> {
+    const { cluster } = this;
+    const change = decodeConfChange(entry.data);
+    const member = parseJson<Member>(change.context);
+    const before = cluster.membership;
+    cluster.membership = before.after(member);
+    const isIgnored = cluster.membership === before;
+    if (!isIgnored && member.stage === 'removed') cluster.nodes.expire(member.id);
+    const confState = this.deps.node.applyConfChange(isIgnored ? { ...change, nodeId: 0n } : change);
+    this.finish(entry);
+    return { id: change.id, result: true, confState };
+  }
+
+  /** Replaces the state with a snapshot on disk. */
+  async load({ index, term }: { readonly index: number; readonly term: number }): Promise<void> {
+    this.isRestoring = true;
+    const { cluster, bytes } = await restoreSnapshot(this.deps.user, await this.deps.snapshots.requireDatabase(index));
+    this.cluster = cluster;
+    this.lastSnapshot = { bytes, position: cluster.position };
+    this.appliedIndex = index;
+    this.appliedTerm = term;
+    this.isRestoring = false;
+  }
+
+  async restore({ metadata }: Snapshot): Promise<void> {
+    await this.load(metadata);
+    this.deps.onRestored();
+    await this.deps.snapshots.removeDatabasesBefore(metadata.index);
+  }
+
+  batchApplied(): void {
+    this.lastAppliedMs = undefined;
+    this.deps.onApplied();
+  }
+
+  whenDiskCaughtUp(): undefined {
+    return undefined;
+  }
+}
+
+function nextItem(batch: Batch): Item {
+  const item = readItem(batch.entry.data, batch.offset);
+  batch.offset += itemHeaderBytes + item.bytes.length;
+  return item;
+}

@@ -1,0 +1,178 @@
+import { type Counter, emptyBytes } from '@quorate/base';
+import { createConfState, type Message, type RawNode, StateType } from '@quorate/raft';
+import type { OutgoingSnapshot } from '@quorate/rafthttp';
+import type { SnapshotStore } from '@quorate/storage';
+import type { SnapshotPolicy } from '../log/snapshotter.ts';
+import type { AppliedEntries } from '../loop/contract.ts';
+import type { NodeContext } from './node-context.ts';
+import { messageOf, ReplicaError } from './replica-error.ts';
+import { raftIdOf } from './state/membership.ts';
+import { SnapshotStream, verifySnapshot } from './state/snapshot-stream.ts';
+import type { UserStateMachine } from './state/user-state-machine.ts';
+
+export interface StreamSnapshotsDeps {
+  readonly state: UserStateMachine;
+  readonly node: RawNode;
+  readonly snapshots: SnapshotStore;
+  readonly isConnected: (raftId: bigint) => boolean;
+}
+
+const mebibyte = 1024 * 1024;
+/** About the memory of an entry beside its data. All sizes of the log in this file include it. */
+const entryOverheadBytes = 256;
+/** A snapshot is due after either. */
+const dueCommands = 100_000;
+const dueBytes = 32 * mebibyte;
+/** A large state is written only when the log has half its size, or this size, because a restart reads the log into memory. */
+const dueBytesMax = 128 * mebibyte;
+/** The log in memory has the first size, and up to the second while a connected follower needs it. */
+const catchUpBytes = 8 * mebibyte;
+const catchUpBytesMax = 512 * mebibyte;
+const retryMs = 30_000;
+
+/** The snapshots of a user's machine: each is a whole copy, which goes to a file or to a follower. */
+export class StreamSnapshots implements SnapshotPolicy {
+  private readonly context: NodeContext;
+  private readonly deps: StreamSnapshotsDeps;
+  private readonly saved: Counter;
+  private readonly failed: Counter;
+  /** The size of the log at each earlier compaction. */
+  private marks: { readonly index: number; readonly bytes: number }[] = [];
+  /** The index of the last snapshot for each follower. */
+  private readonly sentIndexes = new Map<bigint, number>();
+  /** Transfers that wait for the end of an entry. */
+  private waiting: (() => void)[] = [];
+  private failedMs = Number.NEGATIVE_INFINITY;
+
+  constructor(context: NodeContext, deps: StreamSnapshotsDeps) {
+    this.context = context;
+    this.deps = deps;
+    this.saved = context.metrics.counter('replica_snapshots_total', 'Snapshots that were written.');
+    this.failed = context.metrics.counter('replica_snapshot_failures_total', 'Snapshots that could not be written.');
+  }
+
+  canSave(): boolean {
+    return this.deps.state.isBetweenEntries;
+  }
+
+  isDue(entries: number, bytes: number): boolean {
+    const { cluster, lastSnapshot } = this.deps.state;
+    const { snapshotEvery } = this.context.settings;
+    const commands = cluster.position - lastSnapshot.position;
+    const logBytes = bytes + entries * entryOverheadBytes;
+    const isDue =
+      snapshotEvery === undefined
+        ? (commands >= dueCommands || logBytes >= dueBytes) && logBytes >= lastSnapshot.bytes / 2
+        : commands >= snapshotEvery;
+    return (isDue || logBytes >= dueBytesMax) && !this.hasJustFailed();
+  }
+
+  /** A failure does not stop the node, because the log still has everything. */
+  async save(): Promise<Uint8Array | undefined> {
+    const { state, snapshots } = this.deps;
+    const { position } = state.cluster;
+    try {
+      const stream = new SnapshotStream(this.context.user, state.cluster);
+      const bytes = await snapshots.saveDatabase(state.appliedIndex, stream.chunks()).finally(() => stream.close());
+      state.lastSnapshot = { bytes, position };
+      this.saved.add(1);
+      return emptyBytes;
+    } catch (error) {
+      this.context.user.checkRunning();
+      this.report(error);
+      return undefined;
+    }
+  }
+
+  keepAfter({ appliedIndex: index, appliedBytes }: AppliedEntries): number {
+    const { node, isConnected } = this.deps;
+    const bytes = appliedBytes + index * entryOverheadBytes;
+    this.marks.push({ index, bytes });
+    const indexBefore = (size: number) => this.marks.findLast((mark) => bytes - mark.bytes >= size)?.index ?? 0;
+    let needed = indexBefore(this.context.deps.sizes?.catchUpBytes ?? catchUpBytes);
+    if (node.basicStatus().softState.state === StateType.Leader) {
+      node.withProgress((id, { match }) => {
+        if (isConnected(id)) needed = Math.min(needed, Math.max(match, this.sentIndexes.get(id) ?? 0));
+      });
+    }
+    const kept = Math.max(needed, indexBefore(catchUpBytesMax));
+    this.marks = this.marks.filter((mark) => mark.index >= kept);
+    return kept;
+  }
+
+  /** Takes a new snapshot for a follower. The one on disk may be older than the log in memory, or than the follower's membership. */
+  open(message: Message): Promise<OutgoingSnapshot> {
+    return new Promise((resolve, reject) => {
+      this.waiting.push(() => {
+        try {
+          resolve(this.openNow(message));
+        } catch (error) {
+          this.report(error);
+          reject(error);
+        }
+      });
+      this.entriesApplied();
+    });
+  }
+
+  entriesApplied(): void {
+    if (this.waiting.length > 0 && this.canSave()) for (const open of this.waiting.splice(0)) open();
+  }
+
+  private openNow(message: Message): OutgoingSnapshot {
+    const { appliedIndex: index, appliedTerm: term, cluster } = this.deps.state;
+    const idsOf = (areVoters: boolean) =>
+      cluster.membership.current.filter(({ stage }) => (stage === 'voter') === areVoters).map(({ id }) => raftIdOf(id));
+    const confState = createConfState({ voters: idsOf(true), learners: idsOf(false) });
+    const stream = new SnapshotStream(this.context.user, cluster);
+    this.sentIndexes.set(message.to, index);
+    return {
+      message: { ...message, snapshot: { data: emptyBytes, metadata: { index, term, confState } } },
+      get sizeBytes() {
+        return stream.bytes;
+      },
+      chunks: () => this.reportingChunks(stream),
+      close: () => stream.close(),
+    };
+  }
+
+  private async *reportingChunks(stream: SnapshotStream): AsyncGenerator<Uint8Array> {
+    try {
+      yield* stream.chunks();
+    } catch (error) {
+      this.context.user.checkRunning();
+      this.report(error);
+      throw error;
+    }
+  }
+
+  /** Stores and checks the leader's snapshot, before raft learns of it. */
+  async receive({ snapshot }: Message, chunks: AsyncIterable<Uint8Array>): Promise<void> {
+    const { snapshots, state } = this.deps;
+    const index = snapshot?.metadata.index ?? 0;
+    await snapshots.saveDatabase(index, chunks);
+    const path = await snapshots.requireDatabase(index);
+    try {
+      await verifySnapshot(this.context.user, path);
+    } catch (error) {
+      const isDamaged = error instanceof ReplicaError && error.code === 'replica/storage';
+      this.context.user.checkRunning();
+      if (isDamaged && index > state.appliedIndex) await this.context.deps.disk.remove(path);
+      throw error;
+    }
+  }
+
+  private hasJustFailed(): boolean {
+    return this.context.deps.clock.nowMs() - this.failedMs < retryMs;
+  }
+
+  private report(error: unknown): void {
+    const { clock, logger } = this.context.deps;
+    this.failed.add(1);
+    if (this.hasJustFailed()) return;
+    this.failedMs = clock.nowMs();
+    logger.error('a snapshot has failed; until one succeeds, the log grows and nodes may not catch up', {
+      error: messageOf(error),
+    });
+  }
+}

@@ -1,0 +1,75 @@
+import { resolve } from 'node:path';
+import { inspect } from 'node:util';
+import { type LogFields, type Logger, silentLogger } from '@quorate/base';
+import { NodeClock, NodeDisk, NodeRandom } from '@quorate/base/node';
+import { noTls, printable } from '@quorate/infrastructure';
+import { TlsMaterial } from '@quorate/infrastructure/node';
+import { listenPeers, NodePeerDialer } from '@quorate/rafthttp/node';
+import type { Replica, ReplicaOptions, TlsOptions } from '../library/api.ts';
+import type { NodeSockets } from '../library/node-context.ts';
+import { withCode } from '../library/replica-error.ts';
+import { ReplicaNode } from '../library/replica-node.ts';
+import { type Settings, settingsOf } from '../library/settings.ts';
+
+/**
+ * Starts one node of a replicated state machine. Resolves when the machine has the state of the directory; calls wait for a leader.
+ * @throws ReplicaError
+ */
+export async function startReplica<Command, Result, Snapshot>(
+  options: ReplicaOptions<Command, Result, Snapshot>,
+): Promise<Replica<Command, Result>> {
+  const settings = settingsOf(options as ReplicaOptions);
+  const { logger = problemLogger(settings.id), logger: detailLogger = silentLogger, onFatal = throwUncaught } = options;
+  const sockets = await openSockets(settings, options.tls, detailLogger).catch((error: unknown) => {
+    throw withCode('replica/network', error);
+  });
+  const deps = {
+    clock: new NodeClock(),
+    disk: new NodeDisk(),
+    random: new NodeRandom(),
+    logger,
+    detailLogger,
+    sockets,
+    onFatal,
+  };
+  const node = await ReplicaNode.open(deps, { ...settings, dataDir: resolve(settings.dataDir) }, options);
+  return node as Replica<Command, Result>;
+}
+
+function throwUncaught(error: unknown): void {
+  process.nextTick(() => {
+    throw error;
+  });
+}
+
+function problemLogger(id: string): Logger {
+  const write = (message: string, fields?: LogFields) => {
+    const details = fields === undefined ? '' : ` ${inspect(fields, { breakLength: Number.POSITIVE_INFINITY })}`;
+    process.stderr.write(`replica ${id}: ${printable(message)}${details}\n`);
+  };
+  return { ...silentLogger, warn: write, error: write };
+}
+
+async function openSockets(
+  { listen, electionMs }: Settings,
+  files: TlsOptions | undefined,
+  logger: Logger,
+): Promise<NodeSockets> {
+  const secure = files === undefined ? {} : { tls: await openTls(files, logger) };
+  const listener = await listenPeers([listen], { logger, ...secure });
+  const dialer = new NodePeerDialer({ dialTimeoutMs: 1_000 + electionMs, ...secure });
+  return {
+    dialer,
+    serve: listener.serve,
+    close: () => {
+      dialer.close();
+      return listener.close();
+    },
+  };
+}
+
+async function openTls({ certFile, keyFile, caFile }: TlsOptions, logger: Logger): Promise<TlsMaterial> {
+  // The source address of a node often differs from that of its URL, so the authority alone decides who may connect.
+  const checks = { trustedCaFile: caFile, clientCertAuth: true, skipClientSanVerification: true };
+  return TlsMaterial.open(logger, { ...noTls, certFile, keyFile, ...checks }, { dials: true });
+}
