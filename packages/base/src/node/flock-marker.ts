@@ -1,7 +1,9 @@
 import fs from 'node:fs';
 import path from 'node:path';
+import { performance } from 'node:perf_hooks';
 import { clearInterval, setInterval } from 'node:timers';
 import { setTimeout } from 'node:timers/promises';
+import { CodedError } from '@quorate/base';
 import { removeLockFile, uniqueLockPrefix } from './lock-files.ts';
 import type { LockTarget } from './lock-target.ts';
 
@@ -11,21 +13,52 @@ const touchMs = 500;
 const pollMs = 50;
 const staleMs = 5_000;
 
+export interface FlockMarker {
+  /** Throws if another program has taken this one for crashed. It uses the disk only after the process was suspended or blocked. */
+  readonly confirm: () => void;
+  readonly release: () => void;
+}
+
 /**
  * Shows a flock(2) to programs that cannot test for one, by a file whose time changes. A socket would be more exact, but many programs fail
  * to copy a directory that has one.
- * @returns the function that removes the marker
  */
-export async function markFlock(target: LockTarget, exclusive: boolean): Promise<() => void> {
+export async function markFlock(target: LockTarget, exclusive: boolean): Promise<FlockMarker> {
   // The caller has the flock, so the owners of these markers have ended.
   for (const marker of await conflictingMarkers(target, exclusive)) removeLockFile(marker);
   const marker = path.join(path.dirname(target.path), `${uniqueLockPrefix(target)}-${exclusive ? 'x' : 's'}.flock`);
   // A reader may not be allowed to write to the directory.
-  await fs.promises.writeFile(marker, '').catch(() => undefined);
-  const timer = setInterval(() => fs.utimes(marker, new Date(), new Date(), () => {}), touchMs).unref();
-  return () => {
-    clearInterval(timer);
-    removeLockFile(marker);
+  const isMarked = await fs.promises.writeFile(marker, '').then(
+    () => true,
+    () => false,
+  );
+  let touchedMs = performance.now();
+  const timer = setInterval(() => {
+    const sinceMs = performance.now();
+    fs.utimes(marker, new Date(), new Date(), (error) => {
+      if (error === null) touchedMs = sinceMs;
+    });
+  }, touchMs).unref();
+  return {
+    confirm() {
+      const nowMs = performance.now();
+      if (!isMarked || nowMs - touchedMs < staleMs / 2) return;
+      try {
+        fs.utimesSync(marker, new Date(), new Date());
+      } catch (error) {
+        // A directory that was moved or deleted as a whole has not changed its owner.
+        const isInPlace = fs.statSync(target.path, { bigint: true, throwIfNoEntry: false })?.ino === target.ino;
+        if ((error as NodeJS.ErrnoException).code === 'ENOENT' && isInPlace) {
+          const cause = 'a program without flock may have taken it while this one was suspended';
+          throw new CodedError('disk/locked', `the lock of ${target.path} is lost: ${marker} was deleted, so ${cause}`);
+        }
+      }
+      touchedMs = nowMs;
+    },
+    release() {
+      clearInterval(timer);
+      removeLockFile(marker);
+    },
   };
 }
 

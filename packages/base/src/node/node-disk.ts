@@ -14,10 +14,20 @@ export type NodeDiskOptions = Partial<NodeLockOptions> & {
 /** Elsewhere, O_DSYNC may leave the data in the disk's own cache. */
 const canSyncWrites = process.platform === 'linux';
 
+interface Locks extends NodeLockOptions {
+  /** The locks of all files of one disk. */
+  readonly held: Set<NodeLock>;
+}
+
+/** Every change of a file begins with this, because the files may belong to another program once a lock is lost. */
+function confirmLocks({ held }: Locks): void {
+  for (const lock of held) lock.confirm?.();
+}
+
 /** Gives access to the files of the machine. */
 export class NodeDisk implements Disk {
   readonly isWindows = process.platform === 'win32';
-  private readonly locks: NodeLockOptions;
+  private readonly locks: Locks;
   private readonly syncs: boolean;
 
   constructor(options: NodeDiskOptions = {}) {
@@ -25,6 +35,7 @@ export class NodeDisk implements Disk {
     this.locks = {
       flockProgram: options.flockProgram ?? 'flock',
       procLocks: options.procLocks ?? '/proc/locks',
+      held: new Set(),
     };
   }
 
@@ -72,15 +83,18 @@ export class NodeDisk implements Disk {
     }
   }
 
-  rename(from: string, to: string): Promise<void> {
+  async rename(from: string, to: string): Promise<void> {
+    confirmLocks(this.locks);
     return withDiskErrors(fsPromises.rename(from, to));
   }
 
-  remove(name: string): Promise<void> {
+  async remove(name: string): Promise<void> {
+    confirmLocks(this.locks);
     return withDiskErrors(fsPromises.unlink(name));
   }
 
-  removeAll(name: string): Promise<void> {
+  async removeAll(name: string): Promise<void> {
+    confirmLocks(this.locks);
     return withDiskErrors(fsPromises.rm(name, { recursive: true, force: true }));
   }
 
@@ -108,14 +122,14 @@ interface FileOptions {
 class NodeFile implements DiskFile {
   readonly path: string;
   private readonly fd: number;
-  private readonly locks: NodeLockOptions;
+  private readonly locks: Locks;
   private readonly options: FileOptions;
   /** The working directory when the file was opened. A program that embeds a member may change it later. */
   private readonly base: string;
   private lock: NodeLock | undefined;
   private closed = false;
 
-  constructor(name: string, fd: number, locks: NodeLockOptions, options: FileOptions) {
+  constructor(name: string, fd: number, locks: Locks, options: FileOptions) {
     this.path = name;
     this.base = path.isAbsolute(name) ? '' : process.cwd();
     this.fd = fd;
@@ -158,6 +172,7 @@ class NodeFile implements DiskFile {
   }
 
   async write(chunks: readonly Uint8Array[], position: number): Promise<void> {
+    confirmLocks(this.locks);
     let remaining = chunks;
     let size = totalBytes(remaining);
     for (let at = position; size > 0; ) {
@@ -191,7 +206,8 @@ class NodeFile implements DiskFile {
     return promiseOf<void>((done) => fs.fsync(this.fd, done));
   }
 
-  truncate(size: number): Promise<void> {
+  async truncate(size: number): Promise<void> {
+    confirmLocks(this.locks);
     return promiseOf<void>((done) => fs.ftruncate(this.fd, size, done));
   }
 
@@ -208,11 +224,14 @@ class NodeFile implements DiskFile {
   private async replaceLock(exclusive: boolean): Promise<boolean> {
     this.releaseLock();
     this.lock = await acquireLock(await this.lockTarget(), exclusive, { ...this.locks, ...this.options });
+    if (this.lock !== undefined) this.locks.held.add(this.lock);
     return this.lock !== undefined;
   }
 
   private releaseLock(): void {
-    this.lock?.release();
+    if (this.lock === undefined) return;
+    this.locks.held.delete(this.lock);
+    this.lock.release();
     this.lock = undefined;
   }
 
@@ -231,6 +250,7 @@ class NodeFile implements DiskFile {
   }
 
   async isAt(name: string): Promise<boolean> {
+    this.lock?.confirm?.();
     const own = fs.fstatSync(this.fd, { bigint: true });
     // path.resolve() would cancel a symbolic link against a following `..`.
     const named = await statIfExists(this.base === '' || path.isAbsolute(name) ? name : `${this.base}/${name}`);

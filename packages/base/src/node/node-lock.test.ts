@@ -27,7 +27,7 @@ async function startHolder(t: TestContext, file: string, options: NodeDiskOption
   const code = `import { NodeDisk } from ${JSON.stringify(new URL('./node-disk.js', import.meta.url))};
     const file = await new NodeDisk(${JSON.stringify(options)}).open(process.argv[1], ${JSON.stringify(create)});
     process.stdout.write(String(await file.tryLock('exclusive')));
-    process.stdin.resume();`;
+    process.stdin.on('data', (bytes) => file.write([bytes], 0).then(() => 'written', (error) => error.code).then(console.log));`;
   const args = ['--input-type=module', '-e', code, file];
   const child = isInContainer
     ? spawn('unshare', [...container, process.execPath, ...args])
@@ -59,6 +59,23 @@ test('a suspended process keeps its lock, also when its queue of connections is 
   const file = await new NodeDisk(withoutFlock).open(target);
   for (let i = 0; i < 600; i++) assert.equal(await file.tryLock('shared'), false);
   await file.close();
+});
+
+test('a suspended process whose flock was taken over writes nothing more, and another one continues', {
+  skip,
+}, async (t) => {
+  const [taken, kept] = [lockPath(t), lockPath(t)];
+  const holders = await Promise.all([taken, kept].map((file) => startHolder(t, file, withFlock, false)));
+  for (const { child } of holders) child.kill('SIGSTOP');
+  assert.equal((await startHolder(t, taken, withoutFlock, false)).hasLock, true);
+  const results: string[] = [];
+  for (const { child } of holders) {
+    child.stdin.write('late');
+    child.kill('SIGCONT');
+    results.push(String(await once(child.stdout, 'data')).trim());
+  }
+  assert.deepEqual(results, ['disk/locked', 'written']);
+  assert.equal(fs.readFileSync(taken, 'utf8'), '');
 });
 
 test('with flock a locked directory has only ordinary files, which every program can copy', { skip }, async (t) => {

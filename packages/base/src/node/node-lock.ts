@@ -16,6 +16,8 @@ export interface NodeLock {
   readonly pid?: number;
   /** Releases the other parts of the lock. */
   readonly release: () => void;
+  /** Throws if the lock is lost. Only a lock with a marker can be. */
+  readonly confirm?: () => void;
 }
 
 export interface NodeLockOptions {
@@ -49,9 +51,9 @@ export async function acquireLock(
   // flock(2) ignores the locks of fcntl(2). These protect segments of etcd's log, which are never empty. The list takes up to 50 ms.
   const listed = fs.fstatSync(target.fd).size === 0 ? [] : await listedLocks(target, options);
   if (!listed.some((lock) => lock.kind !== 'FLOCK' && (exclusive || lock.exclusive))) {
-    const release = options.isLockFile ? await markFlock(target, exclusive) : () => {};
-    if (!(await isLockedBySocket(target, exclusive))) return { exclusive, scope: 'all', pid, release };
-    release();
+    const marker = options.isLockFile ? await markFlock(target, exclusive) : { release() {} };
+    if (!(await isLockedBySocket(target, exclusive))) return { exclusive, scope: 'all', pid, ...marker };
+    marker.release();
   }
   await runFlock(options.flockProgram, '-u', target.fd);
   return undefined;
