@@ -1,7 +1,7 @@
 // Runs all built test files (`*.test.js`) of the workspace and the checks of the repository (`scripts/*.test.mjs`). `npm test --
-// packages/raft` runs one folder; further options go to node --test.
+// packages/raft` runs one folder or file; further options go to node --test.
 import { spawnSync } from 'node:child_process';
-import { existsSync, readdirSync } from 'node:fs';
+import { existsSync, readdirSync, statSync } from 'node:fs';
 import { availableParallelism } from 'node:os';
 import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
@@ -11,6 +11,7 @@ const root = dirname(dirname(fileURLToPath(import.meta.url)));
 
 /** Omits the built files whose source no longer exists. */
 function testFiles(folder) {
+  if (statSync(folder).isFile()) return [folder];
   const found = [];
   for (const entry of readdirSync(folder, { withFileTypes: true })) {
     if (entry.name === 'node_modules' || entry.name.startsWith('.')) continue;
