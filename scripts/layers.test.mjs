@@ -102,7 +102,10 @@ export function violations(packageName, fileName, text, table = layers) {
     if (target === undefined || target === packageName) continue;
     if (!layer.imports.includes(target) && !isTest(fileName)) found.push(`${specifier} is not allowed by layers.json`);
     const isForTests = isOfTests && specifier.endsWith('/testing');
-    if (!isForTests && /^(?:@quorate\/[a-z-]+|quorate)\/(?!(?:node|core|parts|config|version|network)$)/.test(specifier))
+    if (
+      !isForTests &&
+      /^(?:@quorate\/[a-z-]+|quorate)\/(?!(?:node|core|parts|config|version|network)$)/.test(specifier)
+    )
       found.push(`${specifier} imports an internal file`);
     for (const name of edgeValues(target, specifier, mustBePure))
       found.push(`pure code imports ${name} from an edge file of ${specifier}`);

@@ -15,10 +15,10 @@ const replica = await startReplica({ id, peers, dataDir: `counter-${id}`, machin
 
 createServer(async (request, response) => {
   try {
-    const clientId = request.headers['idempotency-key'];
+    const clientId = request.headers['idempotency-key']?.toString();
     const value = request.method === 'POST' ? replica.propose(1, { clientId }) : replica.read(() => count);
     response.end(`${await value}\n`);
   } catch (error) {
-    response.writeHead(503).end(`${error.message}\n`);
+    response.writeHead(503).end(`${error}\n`);
   }
 }).listen(8000 + id, '127.0.0.1');

@@ -1,7 +1,7 @@
 // Runs the simulator with a mutation of the product, on several seeds until one fails, or on one scenario:
 //
 //     node find-violation.mjs NAME --seeds N --from S --operations N [--out FOLDER]
-//     node find-violation.mjs NAME --scenario FILE [--out FOLDER]
+//     node find-violation.mjs NAME --scenario FILE [--seeds N] [--out FOLDER]
 //     node find-violation.mjs NAME --client --seeds N --from S
 //
 // mutations.mjs runs this script. It prints one line per seed, and finally its result as JSON. With --out it shrinks the failing scenario
@@ -52,8 +52,10 @@ async function run(scenario) {
 
 /** @returns {Generator<import('../dist/index.js').Scenario>} */
 function* scenarios() {
-  if (path !== undefined) yield readScenarioFile(readFileSync(path, 'utf8')).scenario;
-  else
+  if (path !== undefined) {
+    const { scenario } = readScenarioFile(readFileSync(path, 'utf8'));
+    for (let i = 0; i < Number(seeds); i++) yield { ...scenario, seed: scenario.seed + i };
+  } else
     for (let seed = Number(from); seed < Number(from) + Number(seeds); seed++)
       yield drawScenario(seed, { operations: Number(operations), script: mutation?.script });
 }

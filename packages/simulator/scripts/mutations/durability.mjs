@@ -1,5 +1,5 @@
 // Bugs in the order of writes and syncs, and in the recovery after a crash.
-import { edit } from './edit.mjs';
+import { edit, withoutCopyChecks } from './edit.mjs';
 
 /** A write that fills the batch commits it in the middle of an entry. */
 const commitsBatchAtOnce = edit(
@@ -202,12 +202,13 @@ export const durability = [
         'while (this.running !== undefined) {\n            await this.running;\n            await this.host.commit();\n        }',
         '',
       ),
+      ...withoutCopyChecks,
     ],
   },
   {
     name: 'writes continue during a defragmentation',
     why: 'Commits between the copy and the replacement go to the file that is deleted.',
     seeds: 50,
-    edits: [edit('backend/defragmenter.js', 'this.running = done.promise;', '')],
+    edits: [edit('backend/defragmenter.js', 'this.running = done.promise;', ''), ...withoutCopyChecks],
   },
 ];

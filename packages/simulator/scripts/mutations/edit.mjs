@@ -7,3 +7,14 @@
 
 /** @returns {Edit} */
 export const edit = (file, from, to) => ({ file, from, to });
+
+/** The checks of the copy turn a race of a defragmentation into a harmless failure. Mutations of such races remove them too. */
+export const withoutCopyChecks = [
+  edit(
+    'backend/compact-copy.js',
+    'await database.compactTo(',
+    'await removeCompactCopy(deps.disk, path);\n    await database.compactTo(',
+  ),
+  edit('backend/compact-copy.js', 'const { txid, freePages } = copy.stats();', 'return copy;'),
+  edit('backend/bbolt-backend.js', 'await removeCompactCopy(deps.disk, path);', ';'),
+];

@@ -1,5 +1,5 @@
 // Bugs in local, received and saved snapshots.
-import { edit } from './edit.mjs';
+import { edit, withoutCopyChecks } from './edit.mjs';
 
 /** @type {import('./edit.mjs').Mutation[]} */
 export const snapshots = [
@@ -87,7 +87,7 @@ export const snapshots = [
     name: 'snapshot is installed during a defragmentation',
     why: 'The defragmentation then replaces the new database with the old one.',
     seeds: 2000,
-    edits: [edit('bootstrap/open-database.js', 'await old?.retire();', '')],
+    edits: [edit('bootstrap/open-database.js', 'await old?.retire();', ''), ...withoutCopyChecks],
   },
   {
     name: 'log is compacted beyond the applied index of raft',

@@ -2,8 +2,8 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { makeConfig } from '../../config/config.ts';
 import { parseArguments } from '../../config/parse.ts';
-import type { FirstStart } from './first-start-contract.ts';
 import { prepareFirstStart } from './first-start.ts';
+import type { FirstStart } from './first-start-contract.ts';
 import { FakePeers, firstStartDeps, listed, type PeerResponses } from './testing/peers.ts';
 
 const a = 'http://127.0.0.1:23801';
