@@ -11,6 +11,9 @@ import type { ClientDeps } from '../connection/channel.ts';
 import { knownOptions } from '../known-options.ts';
 import { Warnings } from '../warnings.ts';
 
+/** A batch of events fits into one HTTP/2 frame of this size, so the client needs no new memory to join its parts. */
+const frameBytesMax = 128 * 1024;
+
 /** A certificate or key: its text in PEM, or the path of a file. */
 export type Pem = string | Uint8Array;
 
@@ -92,7 +95,7 @@ function nodeDeps({ tls, connectTimeoutMs = 5_000, responseBytesMax }: ConnectOp
           // The client itself decides when to connect again.
           ...{ backoffMinMs: 1, backoffMaxMs: 1, connectTimeoutMs },
           userAgent: 'quorate-client/0.1.0',
-          ...(responseBytesMax === undefined ? {} : { limits: { messageBytesMax: responseBytesMax } }),
+          limits: { frameBytesMax, ...(responseBytesMax === undefined ? {} : { messageBytesMax: responseBytesMax }) },
           ...(attempt === 0 ? {} : { lookup: rotatedLookup(attempt) }),
           ...(isSecure ? { tls: readAgain() } : {}),
         },

@@ -1,7 +1,8 @@
-import { createConnection, type LookupFunction, type Socket } from 'node:net';
+import type { LookupFunction, Socket } from 'node:net';
 import { type ConnectionOptions, connect as connectTls } from 'node:tls';
 import type { Clock, Logger, Random } from '@quorate/base';
 import { type Connect, type ConnectionObserver, GrpcClient, type GrpcClientSettings } from '@quorate/transport';
+import { connectWithReadBuffer } from './connect-with-read-buffer.ts';
 import { gunzip } from './gunzip.ts';
 import { NetByteStream } from './net-byte-stream.ts';
 import { tcpKeepAlive } from './tcp-keep-alive.ts';
@@ -58,7 +59,7 @@ function connect(
     onConnected(new NetByteStream(socket));
   };
   if (tls === undefined) {
-    const socket = createConnection({ ...target, noDelay: true });
+    const socket = connectWithReadBuffer({ ...target, noDelay: true });
     socket.once('connect', () => ready(socket));
     socket.on('error', onError);
     return socket;
