@@ -10,7 +10,8 @@ function toJSON(this: object): unknown {
   return jsonOf(this);
 }
 
-const descriptor = { value: toJSON };
+/** V8 keeps a getter in the shape that the results share. A value would make each result grow, which takes half as long again. */
+const descriptor = { get: () => toJSON };
 
 /**
  * Lets `JSON.stringify` write the bigints of a result as decimal strings. The method is not enumerable and not inherited, so that the result

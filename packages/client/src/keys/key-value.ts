@@ -1,7 +1,9 @@
 import type { mvccpb } from '@quorate/api';
 import { emptyBytes } from '@quorate/base';
 import { withJson } from '../with-json.ts';
-import type { ValueCodec } from './codecs.ts';
+import { text, type ValueCodec } from './codecs.ts';
+import { decodeText } from './decode-text.ts';
+import { KeyValueSpans } from './key-value-spans.ts';
 import type { KeyName, Namespace } from './namespace.ts';
 
 /** A key with its value and its history in numbers. */
@@ -39,10 +41,13 @@ export class KeyValueReader<Value> {
   /** Converts a key with its value. The result does not refer to the memory of the response. */
   read(source: mvccpb.KeyValue): KeyValue<Value> {
     const { createRevision, modRevision, version, lease } = source;
-    const { key, keyBytes } = this.namespace.nameOf(source.key);
+    const { key, keyBytes } =
+      source instanceof KeyValueSpans
+        ? this.namespace.nameOf(source.bytes, source.keyStart, source.keyEnd)
+        : this.namespace.nameOf(source.key);
     let value: Value;
     try {
-      value = this.codec.decode(source.value);
+      value = this.readValue(source);
     } catch (error) {
       // One invalid value must not prevent the program from reading the others.
       const invalid = { key, createRevision, modRevision, version, lease, ...(keyBytes && { keyBytes }) };
@@ -55,5 +60,13 @@ export class KeyValueReader<Value> {
     }
     const result = { key, value, createRevision, modRevision, version, lease };
     return withJson(keyBytes === undefined ? result : { ...result, keyBytes });
+  }
+
+  private readValue(source: mvccpb.KeyValue): Value {
+    if (this.codec === text && source instanceof KeyValueSpans) {
+      const value = decodeText(source.bytes, source.valueStart, source.valueEnd);
+      if (value !== undefined) return value as Value;
+    }
+    return this.codec.decode(source.value);
   }
 }

@@ -1,6 +1,7 @@
-import { decodeUtf8, decodeUtf8Lossy, type KeyRange, prefixRangeEnd } from '@quorate/api';
+import { decodeUtf8Lossy, type KeyRange, prefixRangeEnd } from '@quorate/api';
 import { concatBytes, copyBytes, emptyBytes, utf8ToBytes } from '@quorate/base';
 import { InvalidRequestError } from '../errors.ts';
+import { decodeText } from './decode-text.ts';
 
 /** A key: text, or bytes if it is not UTF-8. */
 export type Key = string | Uint8Array;
@@ -75,11 +76,11 @@ export class Namespace {
   }
 
   /** Returns the name of a key without the prefix. */
-  nameOf(key: Uint8Array): KeyName {
-    const start = this.prefix.length;
-    const text = decodeUtf8(key, start, key.length);
+  nameOf(bytes: Uint8Array, keyStart = 0, end: number = bytes.length): KeyName {
+    const start = keyStart + this.prefix.length;
+    const text = decodeText(bytes, start, end);
     if (text !== undefined) return { key: text };
-    return { key: decodeUtf8Lossy(key, start, key.length), keyBytes: copyBytes(key, start) };
+    return { key: decodeUtf8Lossy(bytes, start, end), keyBytes: copyBytes(bytes, start, end) };
   }
 }
 

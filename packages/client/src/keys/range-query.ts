@@ -5,6 +5,7 @@ import type { CallOptions, CallPolicy } from '../connection/call-types.ts';
 import { type Caller, callPolicies } from '../connection/caller.ts';
 import { CompactedError } from '../errors.ts';
 import type { KeyValue, KeyValueReader } from './key-value.ts';
+import { decodeRangeResponse } from './key-value-spans.ts';
 import type { KeySelector } from './namespace.ts';
 import { isDescending, type RangeFilters, rangeRequest, revisionOf } from './operations.ts';
 
@@ -108,7 +109,7 @@ export class RangeQuery<Value> implements AsyncIterable<KeyValue<Value>> {
     for (;;) {
       if (isPaged) request.limit = Math.min(remaining, pageKeys);
       const bytes = await caller.send(Range.path, Range.request.encode(request), policy, options);
-      const response = Range.response.decode(bytes);
+      const response = decodeRangeResponse(bytes);
       const { kvs, more } = response;
       if (this.readRevision === 0) this.readRevision = revisionOf(response);
       yield response;

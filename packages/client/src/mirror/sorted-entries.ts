@@ -23,6 +23,7 @@ export class SortedEntries<Entry> {
 
   /** @returns the entry that the key had before */
   set(key: string, entry: Entry): Entry | undefined {
+    if (this.append(key, entry)) return undefined;
     const index = this.chunkOf(key);
     const chunk = this.chunks[index];
     if (chunk === undefined) {
@@ -46,6 +47,16 @@ export class SortedEntries<Entry> {
       this.chunks.splice(index + 1, 0, { keys: keys.splice(half), entries: entries.splice(half) });
     }
     return undefined;
+  }
+
+  /** The keys of a listing arrive in order and need no search. @returns false if the key does not fit at the end of the last chunk */
+  private append(key: string, entry: Entry): boolean {
+    const last = this.chunks.at(-1);
+    if (last === undefined || last.keys.length === chunkLengthMax || key <= (last.keys.at(-1) as string)) return false;
+    last.keys.push(key);
+    last.entries.push(entry);
+    this.count++;
+    return true;
   }
 
   /** @returns the entry that the key had */

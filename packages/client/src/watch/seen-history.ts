@@ -18,6 +18,15 @@ export function isFutureRevision(error: unknown): boolean {
   return error instanceof EtcdError && error.symbol === 'ErrGRPCFutureRev';
 }
 
+function isDelete({ type }: mvccpb.Event): boolean {
+  return type === mvccpb.EventType.DELETE;
+}
+
+function keysAfter(keys: number, event: mvccpb.Event): number {
+  if (isDelete(event)) return keys - 1;
+  return event.kv?.version === 1 ? keys + 1 : keys;
+}
+
 function changeOf({ key, modRevision, version, value }: mvccpb.KeyValue): SeenChange {
   return { key: copyBytes(key), modRevision, version, checksum: crc32c(0, value) };
 }
@@ -67,20 +76,10 @@ export class SeenHistory {
   }
 
   addEvents(events: readonly mvccpb.Event[], isPartial: boolean): void {
-    let put: mvccpb.KeyValue | undefined;
-    let deleted: mvccpb.KeyValue | undefined;
-    let addedKeys = 0;
-    for (const { type, kv } of events) {
-      if (type === mvccpb.EventType.DELETE) {
-        deleted = kv;
-        addedKeys--;
-      } else {
-        put = kv;
-        if (kv?.version === 1) addedKeys++;
-      }
-    }
+    const put = events.findLast((event) => !isDelete(event))?.kv;
+    const deleted = events.findLast(isDelete)?.kv;
     this.isPartial = isPartial;
-    if (this.keys !== undefined) this.keys += addedKeys;
+    if (this.keys !== undefined) this.keys = events.reduce(keysAfter, this.keys);
     if (put !== undefined) this.lastPut = changeOf(put);
     if (deleted !== undefined) this.lastDelete = changeOf(deleted);
   }

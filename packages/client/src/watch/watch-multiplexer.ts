@@ -4,9 +4,10 @@ import type { Caller } from '../connection/caller.ts';
 import { failureOf, isOutage } from '../connection/failure.ts';
 import type { StreamCall } from '../connection/stream-call.ts';
 import { ClusterReplacedError, CompactedError, type EtcdError, errorOfStatus } from '../errors.ts';
+import { decodeWatchResponse } from '../keys/key-value-spans.ts';
 import { ProgressRequests } from './progress-requests.ts';
 
-const { WatchRequest, WatchResponse, WatchCancelRequest } = etcdserverpb;
+const { WatchRequest, WatchCancelRequest } = etcdserverpb;
 type WatchCreateRequest = etcdserverpb.WatchCreateRequest;
 type WatchResponse = etcdserverpb.WatchResponse;
 const { path } = services.Watch.methods.Watch;
@@ -152,7 +153,7 @@ export class WatchMultiplexer {
         for (const attachment of this.attachments.values()) this.unchecked.push(attachment);
         this.admitWaiting();
       },
-      onMessage: (bytes) => this.onResponse(WatchResponse.decode(bytes), bytes.length),
+      onMessage: (bytes) => this.onResponse(decodeWatchResponse(bytes), bytes.length),
       onEnd: (code, message) => this.onEnd(code, message),
     });
     this.stream.start();

@@ -215,14 +215,19 @@ export class Watch<Event> implements AsyncIterable<Event>, AsyncDisposable, Mult
   }
 
   private iterate<Item>(take: () => Item | undefined): AsyncIterableIterator<Item, undefined> {
+    const waitForItem = async (): Promise<IteratorResult<Item, undefined>> => {
+      while (!this.hasEnded()) {
+        await this.nextBatch();
+        const value = take();
+        if (value !== undefined) return { done: false, value };
+      }
+      return done;
+    };
     const iterator: AsyncIterableIterator<Item, undefined> = {
-      next: async () => {
-        for (;;) {
-          const value = take();
-          if (value !== undefined) return { done: false, value };
-          if (this.hasEnded()) return done;
-          await this.nextBatch();
-        }
+      // Most items are already there, and an async function would allocate its state for each of them.
+      next: () => {
+        const value = take();
+        return value === undefined ? waitForItem() : Promise.resolve({ done: false, value });
       },
       return: async () => {
         this.stop(undefined);
