@@ -14,6 +14,7 @@ import { type ResponseStreamOptions, responseStream } from './connection/respons
 import { TokenMonitor } from './connection/token-monitor.ts';
 import { type FetchToken, TokenSource } from './connection/token-source.ts';
 import { ClosedError, UnavailableError } from './errors.ts';
+import { interruptible } from './interruptible.ts';
 import { text } from './keys/codecs.ts';
 import { KeySpace } from './keys/key-space.ts';
 import { rootNamespace } from './keys/namespace.ts';
@@ -169,7 +170,7 @@ export class Client extends KeySpace implements AsyncDisposable {
     options?: ResponseStreamOptions,
   ): AsyncGenerator<Response, void, undefined> {
     this.parts.warnings.checkOptions('stream', options, knownOptions.stream);
-    return responseStream(this.parts.caller, method, request, options);
+    return interruptible((ending) => responseStream(this.parts.caller, method, request, ending, options));
   }
 
   /** Ends the watches, revokes the leases that the client renews, and closes the connection. Calls that are active fail. */

@@ -1,9 +1,13 @@
-/** Ends the activities of a client when it closes. An AbortSignal is too slow for the listeners of many thousand watches. */
+/** Ends the activities of a client or an iterator when it closes. An AbortSignal is too slow for the listeners of many thousand watches. */
 export class Closing {
   private readonly listeners = new Set<() => void>();
-  private isClosed = false;
+  private hasClosed = false;
 
-  /** Calls the listener when the client closes, at once if it has. @returns a function that removes the listener */
+  get isClosed(): boolean {
+    return this.hasClosed;
+  }
+
+  /** Calls the listener on `close`, or at once after it. @returns a function that removes the listener */
   add(listener: () => void): () => void {
     if (this.isClosed) listener();
     else this.listeners.add(listener);
@@ -11,7 +15,7 @@ export class Closing {
   }
 
   close(): void {
-    this.isClosed = true;
+    this.hasClosed = true;
     for (const listener of this.listeners) listener();
     this.listeners.clear();
   }

@@ -159,3 +159,30 @@ test('a client logs in again when its token is from a cluster with a longer log'
   await startWithRoot(0);
   assert.equal(await client.get('k1'), undefined);
 });
+
+test('return and throw end an iteration that waits', limit, async (t) => {
+  const { client, member } = await start(t, { onWarning() {} });
+  const done = { done: true, value: undefined };
+  const mirror = await client.mirror('k');
+  const idle = [client.election('e').observe(), mirror.updates()];
+  for (const iterator of idle) await iterator.next();
+  await member.stop();
+  const range = client.range({ prefix: 'k' });
+  const unanswered = [
+    client.election('e').observe(),
+    client.watch('k'),
+    range,
+    range.pages(),
+    client.maintenance.snapshot(),
+    client.stream(services.Maintenance.methods.Snapshot, {}),
+  ];
+  for (const iterable of [...idle, ...unanswered]) {
+    const iterator: AsyncIterator<unknown> = iterable[Symbol.asyncIterator]();
+    assert.deepEqual(await Promise.all([iterator.next(), iterator.return?.()]), [done, done]);
+  }
+  const updates = mirror.updates();
+  await updates.next();
+  const next = updates.next();
+  await assert.rejects(updates.throw(new Error('over')), /over/);
+  assert.deepEqual([await next, mirror.signal.aborted], [done, false]);
+});

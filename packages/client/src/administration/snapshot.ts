@@ -1,8 +1,10 @@
 import { services } from '@quorate/api';
 import type { CancelSignal } from '../cancel-signal.ts';
+import type { Closing } from '../closing.ts';
 import type { Caller } from '../connection/caller.ts';
 import { responseStream } from '../connection/response-stream.ts';
 import { UnavailableError } from '../errors.ts';
+import { interruptible } from '../interruptible.ts';
 
 const method = services.Maintenance.methods.Snapshot;
 
@@ -31,12 +33,16 @@ export class Snapshot implements AsyncIterable<Uint8Array> {
     return this.storageVersion;
   }
 
-  async *[Symbol.asyncIterator](): AsyncGenerator<Uint8Array, void, undefined> {
-    for await (const response of responseStream(this.caller, method, {}, { signal: this.signal })) {
+  [Symbol.asyncIterator](): AsyncGenerator<Uint8Array, void, undefined> {
+    return interruptible((ending) => this.chunks(ending));
+  }
+
+  private async *chunks(ending: Closing): AsyncGenerator<Uint8Array, void, undefined> {
+    for await (const response of responseStream(this.caller, method, {}, ending, { signal: this.signal })) {
       this.remaining = response.remainingBytes;
       this.storageVersion = response.version;
       yield response.blob;
     }
-    if (this.remaining !== 0) throw new UnavailableError('the snapshot is incomplete');
+    if (this.remaining !== 0 && !ending.isClosed) throw new UnavailableError('the snapshot is incomplete');
   }
 }

@@ -2,6 +2,7 @@ import { GrpcStatus, type Method } from '@quorate/api';
 import { copyBytes, Fifo } from '@quorate/base';
 import { withCallerStack } from '../caller-stack.ts';
 import { type CancelSignal, whenAborted } from '../cancel-signal.ts';
+import type { Closing } from '../closing.ts';
 import { ClosedError, errorOfStatus } from '../errors.ts';
 import { withJson } from '../with-json.ts';
 import type { Caller } from './caller.ts';
@@ -23,6 +24,7 @@ export async function* responseStream<Request, Response>(
   caller: Caller,
   method: Method<Request, Response>,
   request: Request,
+  ending: Closing,
   { signal, needsLeader = false }: ResponseStreamOptions = {},
 ): AsyncGenerator<Response, void, undefined> {
   const responses = new Fifo<Uint8Array>();
@@ -57,9 +59,10 @@ export async function* responseStream<Request, Response>(
   };
   let stream: StreamCall = caller.stream(method.path, handlers);
   const removeAbort = whenAborted(signal, finish);
+  ending.add(finish);
   stream.start();
   try {
-    for (;;) {
+    while (!ending.isClosed) {
       if (signal?.aborted) throw signal.reason;
       const bytes = responses.shift();
       if (bytes !== undefined) {

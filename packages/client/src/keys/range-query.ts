@@ -1,9 +1,11 @@
 import { type etcdserverpb, type KeyRange, services } from '@quorate/api';
 import { concatBytes } from '@quorate/base';
 import { withCallerStack } from '../caller-stack.ts';
+import type { Closing } from '../closing.ts';
 import type { CallOptions, CallPolicy } from '../connection/call-types.ts';
 import { type Caller, callPolicies } from '../connection/caller.ts';
 import { CompactedError } from '../errors.ts';
+import { interruptible, untilEnd } from '../interruptible.ts';
 import type { KeyValue, KeyValueReader } from './key-value.ts';
 import { decodeRangeResponse } from './key-value-spans.ts';
 import type { KeySelector } from './namespace.ts';
@@ -69,7 +71,7 @@ export class RangeQuery<Value> implements AsyncIterable<KeyValue<Value>> {
     for (let reads = 1; ; reads++) {
       try {
         const entries: KeyValue<Value>[] = [];
-        for await (const page of this.pages()) for (const entry of page) entries.push(entry);
+        for await (const page of this.readPages()) for (const entry of page) entries.push(entry);
         return entries;
       } catch (error) {
         if (isPinned || reads === readsMax || !(error instanceof CompactedError)) throw withCallerStack(error);
@@ -78,9 +80,13 @@ export class RangeQuery<Value> implements AsyncIterable<KeyValue<Value>> {
     }
   }
 
-  async *[Symbol.asyncIterator](): AsyncIterator<KeyValue<Value>> {
+  [Symbol.asyncIterator](): AsyncIterator<KeyValue<Value>> {
+    return interruptible((ending) => this.readEntries(ending));
+  }
+
+  private async *readEntries(ending: Closing): AsyncGenerator<KeyValue<Value>, void, undefined> {
     const { signal } = this.options;
-    for await (const page of this.pages()) {
+    for await (const page of this.readPages(ending)) {
       for (const entry of page) {
         if (signal?.aborted) throw signal.reason;
         yield entry;
@@ -89,16 +95,20 @@ export class RangeQuery<Value> implements AsyncIterable<KeyValue<Value>> {
   }
 
   /** Reads the keys in pages, each of which one response contains. */
-  async *pages(): AsyncGenerator<readonly KeyValue<Value>[], void, undefined> {
+  pages(): AsyncGenerator<readonly KeyValue<Value>[], void, undefined> {
+    return interruptible((ending) => this.readPages(ending));
+  }
+
+  private async *readPages(ending?: Closing): AsyncGenerator<readonly KeyValue<Value>[], void, undefined> {
     try {
-      for await (const { kvs } of this.responses()) yield kvs.map((kv) => this.reader.read(kv));
+      for await (const { kvs } of this.responses(ending)) yield kvs.map((kv) => this.reader.read(kv));
     } catch (error) {
       throw withCallerStack(error);
     }
   }
 
   /** @internal */
-  async *responses(): AsyncGenerator<etcdserverpb.RangeResponse, void, undefined> {
+  async *responses(ending?: Closing): AsyncGenerator<etcdserverpb.RangeResponse, void, undefined> {
     const { selector, options, reader, caller } = this;
     const request = rangeRequest(reader.namespace, selector, options);
     const policy = setReadOptions(request, options);
@@ -108,7 +118,9 @@ export class RangeQuery<Value> implements AsyncIterable<KeyValue<Value>> {
     let pageKeys = options.pageSize ?? firstPageKeys;
     for (;;) {
       if (isPaged) request.limit = Math.min(remaining, pageKeys);
-      const bytes = await caller.send(Range.path, Range.request.encode(request), policy, options);
+      const sent = caller.send(Range.path, Range.request.encode(request), policy, options);
+      const bytes = await (ending === undefined ? sent : untilEnd(sent, ending));
+      if (bytes === undefined) return;
       const response = decodeRangeResponse(bytes);
       const { kvs, more } = response;
       if (this.readRevision === 0) this.readRevision = revisionOf(response);

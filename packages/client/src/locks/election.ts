@@ -1,7 +1,9 @@
 import { compareBytes } from '@quorate/base';
 import type { ClientParts } from '../client-parts.ts';
+import type { Closing } from '../closing.ts';
 import type { CallOptions } from '../connection/call-types.ts';
 import { LeaseLostError } from '../errors.ts';
+import { interruptible } from '../interruptible.ts';
 import { bytes } from '../keys/codecs.ts';
 import { compare } from '../keys/compare.ts';
 import { type KeyValue, KeyValueReader } from '../keys/key-value.ts';
@@ -91,12 +93,21 @@ export class Election<Value> {
   }
 
   /** Reports the current leader, and every change of the leader or its value. It reports undefined while there is none. */
-  async *observe(options: MirrorOptions = {}): AsyncGenerator<KeyValue<Value> | undefined, void, undefined> {
+  observe(options: MirrorOptions = {}): AsyncGenerator<KeyValue<Value> | undefined, void, undefined> {
+    return interruptible((ending) => this.leaders(options, ending));
+  }
+
+  private async *leaders(
+    options: MirrorOptions,
+    ending: Closing,
+  ): AsyncGenerator<KeyValue<Value> | undefined, void, undefined> {
     this.parts.warnings.checkOptions('observe', options, knownOptions.signal);
     const mirror = new Mirror(this.parts, this.reader, { prefix: `${this.name}/` }, options);
+    const updates = mirror.updates();
+    ending.add(() => void updates.return());
     let reported: string | undefined;
     try {
-      for await (const _revision of mirror.updates()) {
+      for await (const _revision of updates) {
         let leader: KeyValue<Value> | undefined;
         for (const entry of mirror) {
           if (leader === undefined || entry.createRevision < leader.createRevision) leader = entry;

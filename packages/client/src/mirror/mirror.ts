@@ -4,9 +4,11 @@ import { services } from '@quorate/api';
 import { latin1FromBytes, utf8ToBytes } from '@quorate/base';
 import { type CancelSignal, SignalSource, whenAborted } from '../cancel-signal.ts';
 import type { ClientParts } from '../client-parts.ts';
+import type { Closing } from '../closing.ts';
 import type { CallOptions } from '../connection/call-types.ts';
 import { callPolicies } from '../connection/caller.ts';
 import { UnavailableError } from '../errors.ts';
+import { interruptible, untilEnd } from '../interruptible.ts';
 import type { KeyValue, KeyValueReader } from '../keys/key-value.ts';
 import { type Key, type KeyName, type KeySelector, rootNamespace } from '../keys/namespace.ts';
 import { rangeRequest, revisionOf } from '../keys/operations.ts';
@@ -150,17 +152,21 @@ export class Mirror<Value> implements Iterable<KeyValue<Value>>, AsyncDisposable
    * for await (const _revision of mirror.updates()) configure(mirror);
    * ```
    */
-  async *updates(): AsyncGenerator<number, void, undefined> {
-    await this.ready;
+  updates(): AsyncGenerator<number, void, undefined> {
+    return interruptible((ending) => this.revisions(ending));
+  }
+
+  private async *revisions(ending: Closing): AsyncGenerator<number, void, undefined> {
+    await untilEnd(this.ready, ending);
     let isChanged = true;
     let wake = () => {};
     const notify = () => {
       isChanged = true;
       wake();
     };
-    const stops = [this.subscribe(notify), whenAborted(this.signal, notify)];
+    const stops = [this.subscribe(notify), whenAborted(this.signal, notify), ending.add(notify)];
     try {
-      while (!this.signal.aborted) {
+      while (!this.signal.aborted && !ending.isClosed) {
         if (isChanged) {
           isChanged = false;
           yield this.appliedRevision;
