@@ -16,7 +16,7 @@ export class EtcdError extends Error {
 
   constructor(message: string, { code = GrpcStatus.Unknown, cause }: ErrorDetails = {}) {
     super(message, cause === undefined ? undefined : { cause });
-    this.name = new.target.name;
+    this.name = nameByClass.get(new.target) ?? new.target.name;
     this.code = code;
     this.symbol = errorSymbolOf(message);
   }
@@ -115,6 +115,26 @@ export class ClosedError extends EtcdError {
     super('the client is closed', { code: GrpcStatus.Canceled });
   }
 }
+
+/** Minifiers rename classes, but not properties. */
+const nameByClass = new Map<unknown, string>(
+  Object.entries({
+    EtcdError,
+    UnavailableError,
+    UnknownOutcomeError,
+    ConflictError,
+    CompactedError,
+    ClusterReplacedError,
+    LeaseLostError,
+    LockTimeoutError,
+    PermissionDeniedError,
+    AuthenticationError,
+    NoSpaceError,
+    InvalidRequestError,
+    InvalidValueError,
+    ClosedError,
+  }).map(([name, Class]) => [Class, name]),
+);
 
 type ErrorClass = new (message: string, details: ErrorDetails) => EtcdError;
 
