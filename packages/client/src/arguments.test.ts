@@ -168,6 +168,15 @@ test('ignored arguments cause one warning each, and the calls work', async () =>
   for (const [call, expected] of [
     [() => other.put('warn', '1', { ttl: 5 } as never), /put ignores the option ttl/],
     [() => other.put('warn', '1', { ifRevision: undefined }), /unconditionally/],
+    [() => other.delete({ from: 'z', to: undefined }), /^delete covers all keys/],
+    [
+      () =>
+        other
+          .transaction()
+          .do(op.delete({ from: 'z', to: undefined }))
+          .commit(),
+      /op.delete covers all keys/,
+    ],
     [() => other.watch('warn', (() => {}) as never).close(), /watch ignores a function/],
     [() => other.range({ prefix: 'warn' }, { limit: -1 }).toArray(), /limit of range/],
     [() => other.count({ from: 'warn', end: 'x' } as never), /selector ignores the option end/],
@@ -204,4 +213,79 @@ test('calls that share a signal add one listener to it, and remove it', async ()
   assert.equal(getEventListeners(signal, 'abort').length, 1);
   await Promise.all(calls);
   assert.equal(getEventListeners(signal, 'abort').length, 0);
+});
+
+test('an intended open end, a null signal and null credentials cause no warning', async () => {
+  await client.delete({ from: 'z' }, { signal: null as never });
+  await cluster.connect({ credentials: null as never, onWarning: assert.fail }).get('z');
+});
+
+test('every call rejects null as its options and a controller as its signal', async () => {
+  await using mirror = await client.mirror('x');
+  const { maintenance, leases } = client;
+  const calls: ((options: never) => unknown)[] = [
+    (options) => client.get('x', options),
+    (options) => client.put('x', '', options),
+    (options) => client.update('x', () => '', options),
+    (options) => client.delete('x', options),
+    (options) => client.count('x', options),
+    (options) => client.range('x', options),
+    (options) => client.watch('x', options),
+    (options) => client.mirror('x', options),
+    (options) => client.lock('x', options),
+    (options) => client.elect('x', '', options),
+    (options) => client.election('x').leader(options),
+    (options) => client.election('x').observe(options).next(),
+    (options) => client.transaction().commit(options),
+    (options) => client.compact(1, options),
+    (options) => client.grantLease(60, options),
+    (options) => client.lock('x').then((lock) => lock.release(options)),
+    (options) => client.call(services.Maintenance.methods.Status, {}, options),
+    (options) => client.stream(services.Maintenance.methods.Snapshot, {}, options),
+    (options) => client.auth.users(options),
+    (options) => client.cluster.members(options),
+    (options) => client.cluster.add([], options),
+    (options) => leases.timeToLive(1n, options),
+    (options) => leases.list(options),
+    (options) => maintenance.status(options),
+    (options) => maintenance.defragment(options),
+    (options) => maintenance.hashKeys(options),
+    (options) => maintenance.snapshot(options),
+    (options) => mirror.waitFor(1, options),
+  ];
+  for (const call of calls) {
+    await assert.rejects(async () => call(null as never), { ...invalid, message: /not null/ }, String(call));
+    await assert.rejects(
+      async () => call({ signal: new AbortController() } as never),
+      { ...invalid, message: /AbortSignal/ },
+      String(call),
+    );
+  }
+});
+
+test('arguments of a wrong type fail with an error of the client', async () => {
+  await using mirror = await client.mirror('x');
+  const calls: ((wrong: never) => unknown)[] = [
+    (wrong) => client.transaction().if(wrong).commit(),
+    (wrong) => client.transaction().else(wrong).commit(),
+    (wrong) => client.withLock('x', wrong, (() => {}) as never),
+    (wrong) => client.update('x', wrong),
+    (wrong) => client.watch('x').forEach(wrong),
+    (wrong) => client.withValues(wrong),
+    (wrong) => client.setEndpoints(wrong),
+    (wrong) => client.call(wrong, {}),
+    (wrong) => client.stream(wrong, {}),
+    (wrong) => client.cluster.add(wrong),
+    (wrong) => client.maintenance.disarm(wrong),
+    (wrong) => client.auth.addRole(wrong),
+    (wrong) => cluster.connect({ credentials: { token: wrong } }),
+    (wrong) => mirror.subscribe(wrong),
+    (wrong) => mirror.get(wrong),
+  ];
+  for (const call of calls) {
+    for (const wrong of [undefined, null, {}])
+      await assert.rejects(async () => call(wrong as never), invalid, `${call} with ${wrong}`);
+  }
+  assert.throws(() => json({} as never), invalid);
+  await assert.rejects(client.withValues(json()).put('x', 1n), { name: 'InvalidValueError' });
 });

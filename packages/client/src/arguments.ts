@@ -1,3 +1,4 @@
+import type { Method } from '@quorate/api';
 import { InvalidRequestError } from './errors.ts';
 
 /** Tells promises from other values, also those of other libraries and of other realms, as in Jest. */
@@ -22,4 +23,47 @@ export function leaseIdOf(lease: bigint | { readonly id: bigint }): bigint {
   throw new InvalidRequestError(
     `the lease is ${isThenable(lease) ? 'a promise; await it' : 'neither a lease nor an id'}`,
   );
+}
+
+/** @throws InvalidRequestError */
+export function requireFunction(what: string, value: unknown): void {
+  if (typeof value !== 'function') throw new InvalidRequestError(`${what} must be a function`);
+}
+
+/** Rejects options that a call cannot read. Other mistakes in them only cause warnings. @throws InvalidRequestError */
+export function requireOptions(call: string, options: unknown): void {
+  if (options === null)
+    throw new InvalidRequestError(`the options of ${call} must be an object or undefined, not null`);
+}
+
+/** As for `fetch`, null means no signal. @throws InvalidRequestError */
+export function requireSignal(call: string, signal: unknown): void {
+  if (signal === undefined || signal === null) return;
+  if (typeof (signal as { addEventListener?: unknown }).addEventListener === 'function') return;
+  throw new InvalidRequestError(`the option signal of ${call} must be an AbortSignal, such as controller.signal`);
+}
+
+/** Copies a list of addresses. @throws InvalidRequestError */
+export function urlsOf(what: string, urls: readonly string[]): string[] {
+  const list = typeof urls === 'object' && urls !== null && Symbol.iterator in urls ? [...urls] : undefined;
+  if (list?.every((url) => typeof url === 'string')) return list;
+  throw new InvalidRequestError(`${what} must be an array of strings`);
+}
+
+/** @throws InvalidRequestError if an argument does not have the type of its field */
+export function encodeRequest<Request, Response>(method: Method<Request, Response>, request: Request): Uint8Array {
+  try {
+    return method.request.encode(request);
+  } catch (cause) {
+    throw new InvalidRequestError(
+      `an argument of ${method.name} is missing or has a wrong type: ${(cause as Error).message}`,
+      { cause },
+    );
+  }
+}
+
+/** @throws InvalidRequestError */
+export function requireMethod(method: { readonly path: string }): void {
+  if (typeof method?.path !== 'string')
+    throw new InvalidRequestError('the method must be one of `services`, such as services.KV.methods.Range');
 }

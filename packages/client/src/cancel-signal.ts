@@ -34,7 +34,7 @@ interface Subscription {
 
 /** Calls `onAbort` when the signal is aborted, at once if it already is. @returns a function that removes the callback */
 export function whenAborted(signal: CancelSignal | undefined, onAbort: (reason: unknown) => void): () => void {
-  if (signal === undefined) return () => {};
+  if (signal === undefined || signal === null) return () => {};
   if (signal.aborted) {
     onAbort(signal.reason);
     return () => {};

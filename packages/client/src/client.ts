@@ -5,6 +5,7 @@ import { PeriodicTask } from '@quorate/infrastructure';
 import { AuthCalls } from './administration/auth.ts';
 import { ClusterCalls } from './administration/cluster.ts';
 import { MaintenanceCalls } from './administration/maintenance.ts';
+import { requireFunction, requireMethod, requireOptions, urlsOf } from './arguments.ts';
 import { Closing } from './closing.ts';
 import { Balancer, type BalancerOptions } from './connection/balancer.ts';
 import type { CallOptions, CallPolicy } from './connection/call-types.ts';
@@ -13,7 +14,7 @@ import type { ClientDeps } from './connection/channel.ts';
 import { type ResponseStreamOptions, responseStream } from './connection/response-stream.ts';
 import { TokenMonitor } from './connection/token-monitor.ts';
 import { type FetchToken, TokenSource } from './connection/token-source.ts';
-import { ClosedError, UnavailableError } from './errors.ts';
+import { ClosedError, InvalidRequestError, UnavailableError } from './errors.ts';
 import { interruptible } from './interruptible.ts';
 import { text } from './keys/codecs.ts';
 import { KeySpace } from './keys/key-space.ts';
@@ -116,7 +117,7 @@ export class Client extends KeySpace implements AsyncDisposable {
 
   /** Replaces the endpoints. Calls and watches move to the new ones. */
   setEndpoints(endpoints: readonly string[]): void {
-    this.balancer.setEndpoints(endpoints);
+    this.balancer.setEndpoints(urlsOf('the endpoints', endpoints));
   }
 
   /** Replaces the endpoints by the client URLs of all members. The client must be able to reach them, which a proxy may prevent. */
@@ -140,6 +141,7 @@ export class Client extends KeySpace implements AsyncDisposable {
    * @param options with `physical`, the call waits until the member has removed it from the database
    */
   async compact(revision: number, options: CallOptions & { readonly physical?: boolean } = {}): Promise<void> {
+    requireOptions('compact', options);
     if (revision === undefined) this.parts.warnings.once('compact does nothing without a revision');
     const { Compact } = services.KV.methods;
     const request = Compact.request.create({ revision, physical: options.physical });
@@ -152,6 +154,8 @@ export class Client extends KeySpace implements AsyncDisposable {
     request: Request,
     options: CallOptions & { readonly policy?: CallPolicy } = {},
   ): Promise<Response> {
+    requireMethod(method);
+    requireOptions('call', options);
     return withJson(
       await this.parts.caller.checkedCall(
         method,
@@ -169,6 +173,7 @@ export class Client extends KeySpace implements AsyncDisposable {
     request: Request,
     options?: ResponseStreamOptions,
   ): AsyncGenerator<Response, void, undefined> {
+    requireMethod(method);
     this.parts.warnings.checkOptions('stream', options, knownOptions.stream);
     return interruptible((ending) => responseStream(this.parts.caller, method, request, ending, options));
   }
@@ -194,8 +199,11 @@ export class Client extends KeySpace implements AsyncDisposable {
 }
 
 function fetcherOf(credentials: Credentials, caller: Caller, closing: Closing): FetchToken {
+  if (typeof credentials !== 'object')
+    throw new InvalidRequestError('credentials must be { user, password } or { token }');
   if ('token' in credentials) {
     const { token } = credentials;
+    if (typeof token !== 'string') requireFunction('a token that is no string', token);
     return async () => (typeof token === 'string' ? token : await callTokenFunction(token, caller, closing));
   }
   const { Authenticate } = services.Auth.methods;

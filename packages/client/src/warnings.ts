@@ -1,3 +1,4 @@
+import { requireOptions, requireSignal } from './arguments.ts';
 import { isKey, type KeySelector } from './keys/namespace.ts';
 import { type KnownOptions, knownOptions } from './known-options.ts';
 
@@ -20,9 +21,10 @@ export class Warnings {
     this.report(message);
   }
 
-  /** Reports unknown options, wrong values, and a callback in the place of the options. */
+  /** Reports unknown options, wrong values, and a callback in the place of the options. @throws InvalidRequestError if the call cannot work */
   checkOptions(call: string, options: unknown, known: KnownOptions): void {
     if (options === undefined) return;
+    requireOptions(call, options);
     if (typeof options !== 'object') {
       this.once(`${call} ignores a ${typeof options} in the place of its options`);
       return;
@@ -32,8 +34,16 @@ export class Warnings {
       if (value === undefined) continue;
       const type = Object.hasOwn(known, name) ? known[name] : undefined;
       if (type === undefined) this.once(`${call} ignores the option ${name}; it has ${Object.keys(known).join(', ')}`);
+      else if (name === 'signal') requireSignal(call, value);
       else if (!type.accepts(value)) this.once(`the option ${name} of ${call} should be ${type.expected}`);
     }
+  }
+
+  /** For calls that do harm if the end of their range is missing by accident. */
+  checkEnd(call: string, selector: KeySelector): void {
+    if (typeof selector !== 'object' || selector === null || 'prefix' in selector) return;
+    if ('to' in selector && selector.to === undefined)
+      this.once(`${call} covers all keys after from, because to is undefined; omit to if that is intended`);
   }
 
   checkSelector(selector: KeySelector): void {

@@ -106,6 +106,7 @@ export class AuthCalls {
 
   async grantPermission(role: string, access: Access, selector: KeySelector, options?: CallOptions): Promise<void> {
     this.caller.parts.warnings.checkSelector(selector);
+    this.caller.parts.warnings.checkEnd('grantPermission', selector);
     const perm = authpb.Permission.create({
       permType: choose('the access', access, types),
       ...rootNamespace.rangeOf(selector),

@@ -1,4 +1,5 @@
 import { etcdserverpb, services } from '@quorate/api';
+import { requireOptions, urlsOf } from '../arguments.ts';
 import type { CallOptions } from '../connection/call-types.ts';
 import { type Caller, callPolicies } from '../connection/caller.ts';
 import { knownOptions } from '../known-options.ts';
@@ -29,6 +30,7 @@ export class ClusterCalls {
   }
 
   async members(options: CallOptions & { readonly serializable?: boolean } = {}): Promise<ClusterMember[]> {
+    requireOptions('members', options);
     const { serializable = false } = options;
     const policy = serializable ? callPolicies.localRead : callPolicies.read;
     const response = await this.caller.checkedCall(
@@ -46,7 +48,11 @@ export class ClusterCalls {
     peerUrls: readonly string[],
     options: CallOptions & { readonly isLearner?: boolean } = {},
   ): Promise<ClusterMember> {
-    const request = MemberAdd.request.create({ peerUrls: [...peerUrls], isLearner: options.isLearner });
+    requireOptions('add', options);
+    const request = MemberAdd.request.create({
+      peerUrls: urlsOf('the peer URLs', peerUrls),
+      isLearner: options.isLearner,
+    });
     const { member } = await this.caller.checkedCall(
       MemberAdd,
       request,
@@ -63,7 +69,12 @@ export class ClusterCalls {
 
   /** Changes the addresses at which the other members reach this one. */
   async update(id: bigint, peerUrls: readonly string[], options?: CallOptions): Promise<void> {
-    await this.caller.checkedCall(MemberUpdate, { id, peerUrls: [...peerUrls] }, callPolicies.write, options);
+    await this.caller.checkedCall(
+      MemberUpdate,
+      { id, peerUrls: urlsOf('the peer URLs', peerUrls) },
+      callPolicies.write,
+      options,
+    );
   }
 
   /** Makes a learner a voting member. */

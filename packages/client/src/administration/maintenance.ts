@@ -1,9 +1,9 @@
 import { etcdserverpb, type Method, services } from '@quorate/api';
-import { choose } from '../arguments.ts';
+import { choose, requireOptions } from '../arguments.ts';
 import type { CancelSignal } from '../cancel-signal.ts';
 import type { CallOptions, CallPolicy } from '../connection/call-types.ts';
 import { type Caller, callPolicies } from '../connection/caller.ts';
-import { EtcdError, UnavailableError } from '../errors.ts';
+import { EtcdError, InvalidRequestError, UnavailableError } from '../errors.ts';
 import { revisionOf } from '../keys/operations.ts';
 import { type KnownOptions, knownOptions } from '../known-options.ts';
 import { withJson } from '../with-json.ts';
@@ -85,6 +85,7 @@ export class MaintenanceCalls {
 
   /** Releases the unused parts of a member's database. The member is slow or does not respond meanwhile, so do one after the other. */
   async defragment(options: MemberCallOptions = {}): Promise<void> {
+    requireOptions('defragment', options);
     // A second attempt could block a second member.
     const policy = { ...callPolicies.write, needsLeader: false };
     await this.callMember(methods.Defragment, {}, policy, { ...options, timeoutMs: options.timeoutMs ?? 600_000 });
@@ -94,6 +95,7 @@ export class MaintenanceCalls {
   async hashKeys(
     options: MemberCallOptions & { readonly revision?: number } = {},
   ): Promise<{ readonly hash: number; readonly compactRevision: number; readonly hashRevision: number }> {
+    requireOptions('hashKeys', options);
     const request = methods.HashKV.request.create({ revision: options.revision });
     const response = await this.callMember(
       methods.HashKV,
@@ -111,8 +113,9 @@ export class MaintenanceCalls {
   }
 
   /** Ends an alarm. Remove its cause first. */
-  async disarm({ memberId, alarm }: Alarm, options?: CallOptions): Promise<void> {
-    await this.callAlarm(AlarmAction.DEACTIVATE, memberId, choose('the alarm', alarm, AlarmType), options);
+  async disarm(raised: Alarm, options?: CallOptions): Promise<void> {
+    const alarm = choose('the alarm', raised?.alarm, AlarmType);
+    await this.callAlarm(AlarmAction.DEACTIVATE, raised.memberId, alarm, options);
   }
 
   private async callAlarm(action: number, memberId: bigint, alarm: number, options?: CallOptions): Promise<Alarm[]> {
@@ -163,6 +166,7 @@ export class MaintenanceCalls {
     this.caller.parts.warnings.checkOptions(method.name, options, known);
     const { endpoint } = options;
     if (endpoint === undefined) return this.caller.call(method, request, policy, options);
+    if (typeof endpoint !== 'string') throw new InvalidRequestError('the option endpoint must be a string');
     return this.atEndpoint(endpoint, (caller) => caller.call(method, request, policy, options));
   }
 }

@@ -1,4 +1,6 @@
 import type { Method } from '@quorate/api';
+import type { Clock, Random } from '@quorate/base';
+import { encodeRequest } from '../arguments.ts';
 import { withCallerStack } from '../caller-stack.ts';
 import { type KnownOptions, knownOptions } from '../known-options.ts';
 import type { CallerParts, CallOptions, CallPolicy, RepeatableCallOptions } from './call-types.ts';
@@ -43,7 +45,7 @@ export class Caller {
     options?: RepeatableCallOptions,
   ): Promise<Response> {
     try {
-      return method.response.decode(await this.send(method.path, method.request.encode(request), policy, options));
+      return method.response.decode(await this.send(method.path, encodeRequest(method, request), policy, options));
     } catch (error) {
       throw withCallerStack(error);
     }

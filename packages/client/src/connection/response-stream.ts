@@ -1,5 +1,6 @@
 import { GrpcStatus, type Method } from '@quorate/api';
 import { copyBytes, Fifo } from '@quorate/base';
+import { encodeRequest } from '../arguments.ts';
 import { withCallerStack } from '../caller-stack.ts';
 import { type CancelSignal, whenAborted } from '../cancel-signal.ts';
 import type { Closing } from '../closing.ts';
@@ -27,6 +28,7 @@ export async function* responseStream<Request, Response>(
   ending: Closing,
   { signal, needsLeader = false }: ResponseStreamOptions = {},
 ): AsyncGenerator<Response, void, undefined> {
+  const encoded = encodeRequest(method, request);
   const responses = new Fifo<Uint8Array>();
   let end: { readonly error: unknown } | undefined;
   let wake = () => {};
@@ -39,7 +41,7 @@ export async function* responseStream<Request, Response>(
   const handlers: StreamHandlers = {
     needsLeader,
     onOpen() {
-      stream.write(method.request.encode(request));
+      stream.write(encoded);
       stream.finishRequests();
     },
     onMessage(bytes) {

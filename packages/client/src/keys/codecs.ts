@@ -1,7 +1,7 @@
 import { decodeUtf8 } from '@quorate/api';
 import { copyBytes, utf8ToBytes } from '@quorate/base';
 import { isThenable } from '../arguments.ts';
-import { InvalidValueError } from '../errors.ts';
+import { InvalidRequestError, InvalidValueError } from '../errors.ts';
 
 /** Converts between stored bytes and the values that a program uses. Both methods throw if a value is invalid. */
 export interface ValueCodec<Value> {
@@ -62,6 +62,8 @@ export interface StandardSchema<Output> {
  * ```
  */
 export function json<Value = unknown>(schema?: StandardSchema<Value>): ValueCodec<Value> {
+  if (schema !== undefined && typeof schema?.['~standard']?.validate !== 'function')
+    throw new InvalidRequestError('the schema of json must implement Standard Schema');
   const parse = (source: string): Value => {
     const value: unknown = JSON.parse(source);
     return schema === undefined ? (value as Value) : validate(schema, value);
@@ -69,7 +71,7 @@ export function json<Value = unknown>(schema?: StandardSchema<Value>): ValueCode
   return {
     encode(value) {
       if (isThenable(value)) throw new InvalidValueError('the value is a promise; await it');
-      const source = JSON.stringify(value) as string | undefined;
+      const source = stringify(value);
       if (source === undefined) throw new InvalidValueError('the value has no form in JSON');
       if (schema !== undefined) parse(source);
       return utf8ToBytes(source);
@@ -85,6 +87,15 @@ export function json<Value = unknown>(schema?: StandardSchema<Value>): ValueCode
       }
     },
   };
+}
+
+function stringify(value: unknown): string | undefined {
+  try {
+    return JSON.stringify(value);
+  } catch (cause) {
+    if (!(cause instanceof TypeError)) throw cause;
+    throw new InvalidValueError(`the value has no form in JSON: ${cause.message}`, { cause });
+  }
 }
 
 function validate<Value>(schema: StandardSchema<Value>, value: unknown): Value {

@@ -67,6 +67,8 @@ export function compareRequests<Value>(
 ): etcdserverpb.Compare[] {
   const requests: etcdserverpb.Compare[] = [];
   for (const condition of conditions) {
+    if (condition?.field === undefined)
+      throw new InvalidRequestError('each argument of if must be one condition of `compare`');
     const fixed = condition[fixedComparisons];
     if (fixed === undefined) requests.push(compareRequest(namespace, codec, withoutInclusiveBound(condition)));
     else requests.push(...fixed);

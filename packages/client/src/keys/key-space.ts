@@ -1,10 +1,17 @@
 import { services } from '@quorate/api';
 import { emptyBytes, nextBelow } from '@quorate/base';
+import { requireFunction } from '../arguments.ts';
 import { withCallerStack } from '../caller-stack.ts';
 import type { ClientParts } from '../client-parts.ts';
 import type { CallOptions } from '../connection/call-types.ts';
 import { callPolicies } from '../connection/caller.ts';
-import { ConflictError, LeaseLostError, LockTimeoutError, UnknownOutcomeError } from '../errors.ts';
+import {
+  ConflictError,
+  InvalidRequestError,
+  LeaseLostError,
+  LockTimeoutError,
+  UnknownOutcomeError,
+} from '../errors.ts';
 import { knownOptions } from '../known-options.ts';
 import { Election, type Leadership } from '../locks/election.ts';
 import { Lock } from '../locks/lock.ts';
@@ -53,6 +60,9 @@ export class KeySpace<Value = string> {
   protected readonly reader: KeyValueReader<Value>;
 
   constructor(parts: ClientParts, namespace: Namespace, codec: ValueCodec<Value>) {
+    // A program that only reads or only writes needs just one of the methods.
+    if (typeof (codec?.encode ?? codec?.decode) !== 'function')
+      throw new InvalidRequestError('the codec must be `text`, `bytes`, `json()` or an object with encode and decode');
     this.parts = parts;
     this.reader = new KeyValueReader(namespace, codec);
   }
@@ -140,6 +150,7 @@ export class KeySpace<Value = string> {
     options: CallOptions & PutSettings = {},
   ): Promise<PutResult<Value> & { readonly value: Value }> {
     const { clock, random, defaultTimeoutMs, warnings } = this.parts.caller.parts;
+    requireFunction('the second argument of update', change);
     rejectIfRevision('update', options);
     warnings.checkOptions('update', options, knownOptions.update);
     const { timeoutMs = defaultTimeoutMs, signal, ttlSeconds, previous, keepLease = true } = options;
@@ -182,6 +193,7 @@ export class KeySpace<Value = string> {
   async delete(selector: KeySelector, options: CallOptions & DeleteSettings = {}): Promise<DeleteResult<Value>> {
     const request = deleteRequest(this.reader.namespace, selector, options);
     this.parts.warnings.checkSelector(selector);
+    this.parts.warnings.checkEnd('delete', selector);
     this.parts.warnings.checkOptions('delete', options, knownOptions.delete);
     const response = await this.parts.caller.call(DeleteRange, request, callPolicies.write, options);
     return readDelete(this.reader, response);
@@ -209,7 +221,7 @@ export class KeySpace<Value = string> {
     this.parts.warnings.checkOptions(
       'watch',
       options,
-      (options as SnapshotWatchOptions).snapshot ? knownOptions.snapshotWatch : knownOptions.watch,
+      (options as SnapshotWatchOptions | null)?.snapshot ? knownOptions.snapshotWatch : knownOptions.watch,
     );
     return new Watch(this.parts, this.reader, selector, options);
   }
@@ -266,6 +278,7 @@ export class KeySpace<Value = string> {
     task: (lock: Lock) => Promise<Result> | Result,
     options: LockOptions = {},
   ): Promise<Result> {
+    requireFunction('the second argument of withLock(name, task, options)', task);
     const lock = await this.lock(name, options);
     try {
       const result = await task(lock);

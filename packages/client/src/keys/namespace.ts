@@ -27,7 +27,8 @@ export function isKey(selector: KeySelector): selector is Key {
   return typeof selector === 'string' || ArrayBuffer.isView(selector);
 }
 
-function bytesOf(key: Key): Uint8Array {
+/** @throws InvalidRequestError */
+export function bytesOf(key: Key): Uint8Array {
   if (!isKey(key)) throw new InvalidRequestError('a key must be a string or a Uint8Array');
   return typeof key === 'string' ? utf8ToBytes(key) : key;
 }

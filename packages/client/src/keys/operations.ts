@@ -1,6 +1,6 @@
 import { etcdserverpb } from '@quorate/api';
 import { assert } from '@quorate/base';
-import { choose, leaseIdOf } from '../arguments.ts';
+import { choose, leaseIdOf, requireOptions } from '../arguments.ts';
 import { InvalidRequestError } from '../errors.ts';
 import type { ValueCodec } from './codecs.ts';
 import type { KeyValue, KeyValueReader } from './key-value.ts';
@@ -82,6 +82,7 @@ export function isDescending({ order }: RangeFilters): boolean {
 
 /** A write that ignored its condition would destroy data, so a warning is not enough. @throws InvalidRequestError */
 export function rejectIfRevision(call: string, settings: object): void {
+  requireOptions(call, settings);
   if ((settings as { ifRevision?: unknown }).ifRevision === undefined) return;
   throw new InvalidRequestError(`${call} has no option ifRevision; use a transaction with compare.modRevision`);
 }

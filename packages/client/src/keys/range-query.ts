@@ -1,5 +1,6 @@
 import { type etcdserverpb, type KeyRange, services } from '@quorate/api';
 import { concatBytes } from '@quorate/base';
+import { encodeRequest } from '../arguments.ts';
 import { withCallerStack } from '../caller-stack.ts';
 import type { Closing } from '../closing.ts';
 import type { CallOptions, CallPolicy } from '../connection/call-types.ts';
@@ -118,7 +119,7 @@ export class RangeQuery<Value> implements AsyncIterable<KeyValue<Value>> {
     let pageKeys = options.pageSize ?? firstPageKeys;
     for (;;) {
       if (isPaged) request.limit = Math.min(remaining, pageKeys);
-      const sent = caller.send(Range.path, Range.request.encode(request), policy, options);
+      const sent = caller.send(Range.path, encodeRequest(Range, request), policy, options);
       const bytes = await (ending === undefined ? sent : untilEnd(sent, ending));
       if (bytes === undefined) return;
       const response = decodeRangeResponse(bytes);

@@ -208,7 +208,7 @@ export class Transaction<
   private encode(operation: Operation<Value>): etcdserverpb.RequestOp {
     const { namespace } = this.reader;
     const { warnings } = this.parts;
-    switch (operation.kind) {
+    switch (operation?.kind) {
       case 'get':
         return RequestOp.create({ requestRange: rangeRequest(namespace, operation.key, noFilters) });
       case 'range':
@@ -223,6 +223,7 @@ export class Transaction<
         });
       case 'delete':
         warnings.checkSelector(operation.selector);
+        warnings.checkEnd('op.delete', operation.selector);
         warnings.checkOptions('op.delete', operation.settings, knownOptions.deleteSettings);
         return RequestOp.create({
           requestDeleteRange: deleteRequest(namespace, operation.selector, operation.settings),

@@ -1,6 +1,6 @@
 import { services } from '@quorate/api';
 import { type Clock, nextUint64, type Random } from '@quorate/base';
-import { leaseIdOf } from '../arguments.ts';
+import { leaseIdOf, requireOptions } from '../arguments.ts';
 import type { CallOptions } from '../connection/call-types.ts';
 import { type Caller, callPolicies } from '../connection/caller.ts';
 import { isOutage } from '../connection/failure.ts';
@@ -77,7 +77,7 @@ export class Leases implements LeaseOwner {
     options: CallOptions,
   ): Promise<{ readonly id: bigint; readonly ttl: number }> {
     const id = BigInt.asUintN(63, nextUint64(this.random)) || 1n;
-    const ttl = Math.ceil(ttlSeconds);
+    const ttl = Math.ceil(Number(ttlSeconds));
     if (!Number.isSafeInteger(ttl))
       throw new InvalidRequestError(`the time to live ${ttlSeconds} is no number of seconds`);
     if (ttl <= 0) this.caller.parts.warnings.once('a time to live of 0 or less means the shortest one of the cluster');
@@ -105,7 +105,7 @@ export class Leases implements LeaseOwner {
       this.abandoned.delete(id);
     } catch (error) {
       this.abandoned.delete(id);
-      if (isOutage(error) || options.signal?.aborted) this.cleanUp(id);
+      if (isOutage(error) || error instanceof InvalidRequestError || options.signal?.aborted) this.cleanUp(id);
       throw error;
     }
   }
@@ -138,6 +138,7 @@ export class Leases implements LeaseOwner {
 
   /** Reads how long a lease still exists. */
   async timeToLive(id: bigint, options: CallOptions & { readonly keys?: boolean } = {}): Promise<LeaseInfo> {
+    requireOptions('timeToLive', options);
     const request = LeaseTimeToLive.request.create({ id: leaseIdOf(id), keys: options.keys });
     const response = await this.caller.checkedCall(
       LeaseTimeToLive,

@@ -2,6 +2,7 @@
 
 import { services } from '@quorate/api';
 import { latin1FromBytes, utf8ToBytes } from '@quorate/base';
+import { requireFunction } from '../arguments.ts';
 import { type CancelSignal, SignalSource, whenAborted } from '../cancel-signal.ts';
 import type { ClientParts } from '../client-parts.ts';
 import type { Closing } from '../closing.ts';
@@ -10,7 +11,7 @@ import { callPolicies } from '../connection/caller.ts';
 import { UnavailableError } from '../errors.ts';
 import { interruptible, untilEnd } from '../interruptible.ts';
 import type { KeyValue, KeyValueReader } from '../keys/key-value.ts';
-import { type Key, type KeyName, type KeySelector, rootNamespace } from '../keys/namespace.ts';
+import { bytesOf, type Key, type KeyName, type KeySelector, rootNamespace } from '../keys/namespace.ts';
 import { rangeRequest, revisionOf } from '../keys/operations.ts';
 import { knownOptions } from '../known-options.ts';
 import type { KeyEvent } from '../watch/key-event.ts';
@@ -39,7 +40,7 @@ const ascii = /^[\x00-\x7f]*$/;
 
 /** Entries are sorted by the bytes of their keys, as in etcd. One character stands for one byte. */
 function orderOf(key: Key): string {
-  if (typeof key !== 'string') return latin1FromBytes(key);
+  if (typeof key !== 'string') return latin1FromBytes(bytesOf(key));
   return ascii.test(key) ? key : latin1FromBytes(utf8ToBytes(key));
 }
 
@@ -140,6 +141,7 @@ export class Mirror<Value> implements Iterable<KeyValue<Value>>, AsyncDisposable
 
   /** Calls `listener` after each change of the mirror. @returns a function that removes the listener */
   subscribe(listener: ChangeListener<Value>): () => void {
+    requireFunction('the argument of subscribe', listener);
     this.listeners.add(listener);
     return () => this.listeners.delete(listener);
   }

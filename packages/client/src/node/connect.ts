@@ -6,6 +6,7 @@ import { silentLogger } from '@quorate/base';
 import { NodeClock, NodeRandom } from '@quorate/base/node';
 import { endpointAddress, endpointProblem } from '@quorate/infrastructure';
 import { createGrpcClient } from '@quorate/transport/node';
+import { requireOptions } from '../arguments.ts';
 import { Client, type ClientOptions } from '../client.ts';
 import type { ClientDeps } from '../connection/channel.ts';
 import { knownOptions } from '../known-options.ts';
@@ -53,16 +54,20 @@ export interface ConnectOptions extends ClientOptions {
  * @throws TypeError for an endpoint that is not a URL or `host:port`
  */
 export function connect(endpoints: string | readonly string[], options: ConnectOptions = {}): Client {
-  const list = (typeof endpoints === 'string' ? endpoints.split(',') : endpoints).filter((one) => one.trim() !== '');
+  const given = typeof endpoints === 'string' ? endpoints.split(',') : endpoints;
+  if (!Array.isArray(given) || given.some((one) => typeof one !== 'string'))
+    throw new TypeError('the endpoints must be a string or an array of strings');
+  const list = given.filter((one) => one.trim() !== '');
   if (list.length === 0) throw new TypeError('the client needs at least one endpoint');
   for (const endpoint of list) {
     if (endpointAddress(endpoint) === undefined) throw new TypeError(endpointProblem(endpoint));
   }
+  requireOptions('connect', options);
   const { onWarning = (message: string) => process.emitWarning(message, 'QuorateWarning') } = options;
   const warnings = new Warnings(onWarning);
   warnings.checkOptions('connect', options, knownOptions.connect);
   warnings.checkOptions('tls', options.tls, knownOptions.tls);
-  warnings.checkOptions('credentials', options.credentials, knownOptions.credentials);
+  warnings.checkOptions('credentials', options.credentials ?? undefined, knownOptions.credentials);
   const { credentials, timeoutMs, findMembersMs, keepaliveMs } = options;
   return new Client(nodeDeps(options), list, { credentials, timeoutMs, findMembersMs, keepaliveMs, onWarning });
 }

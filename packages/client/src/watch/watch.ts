@@ -2,7 +2,7 @@
 
 import { etcdserverpb, GrpcStatus, type KeyRange } from '@quorate/api';
 import { Fifo } from '@quorate/base';
-import { choose, isThenable } from '../arguments.ts';
+import { choose, isThenable, requireFunction } from '../arguments.ts';
 import { withCallerStack } from '../caller-stack.ts';
 import { type CancelSignal, whenAborted } from '../cancel-signal.ts';
 import type { ClientParts } from '../client-parts.ts';
@@ -196,6 +196,7 @@ export class Watch<Event> implements AsyncIterable<Event>, AsyncDisposable, Mult
     // The callback never runs before this method returns.
     await undefined;
     try {
+      requireFunction('the argument of forEach', callback);
       for (;;) {
         const event = this.takeEvent();
         if (event !== undefined) {
