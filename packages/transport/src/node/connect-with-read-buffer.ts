@@ -7,7 +7,7 @@ const readBytesMax = 256 * 1024;
  * 64 KiB. A listener for `data` may keep the bytes only if it pauses the socket.
  */
 export function connectWithReadBuffer(options: NetConnectOpts): Socket {
-  // Other runtimes do not implement `onread` completely.
+  // This relies on how Node.js itself combines `onread` with streams.
   if ('bun' in process.versions || 'deno' in process.versions) return createConnection(options);
   let buffer = Buffer.allocUnsafe(readBytesMax);
   const callback = (length: number): boolean => {
