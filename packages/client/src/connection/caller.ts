@@ -1,5 +1,4 @@
 import type { Method } from '@quorate/api';
-import type { Clock, Random } from '@quorate/base';
 import { encodeRequest } from '../arguments.ts';
 import { withCallerStack } from '../caller-stack.ts';
 import { type KnownOptions, knownOptions } from '../known-options.ts';
