@@ -104,7 +104,7 @@ export function violations(packageName, fileName, text, table = layers) {
     const isForTests = isOfTests && specifier.endsWith('/testing');
     if (
       !isForTests &&
-      /^(?:@quorate\/[a-z-]+|quorate)\/(?!(?:node|core|parts|config|version|network)$)/.test(specifier)
+      /^(?:@quorate\/[a-z-]+|quorate)\/(?!(?:node|core|simulation|parts|config|version|network)$)/.test(specifier)
     )
       found.push(`${specifier} imports an internal file`);
     for (const name of edgeValues(target, specifier, mustBePure))

@@ -17,8 +17,8 @@ const sharedPackages = ['quorate', '@quorate/client'];
 export async function stageLibrary(name, folder) {
   const source = join(root, 'packages', name);
   const manifest = JSON.parse(readFileSync(join(source, 'package.json'), 'utf8'));
-  // Only the other packages of the workspace use this module.
-  delete manifest.exports['./core'];
+  // Only the other packages of the workspace use these modules.
+  for (const internal of ['./core', './simulation']) delete manifest.exports[internal];
   /** The exported modules, such as `./node`, and their built files. */
   const modules = Object.entries(manifest.exports).filter(([, target]) => typeof target === 'object');
   const pathOf = (/** @type {{ default: string }} */ target) => target.default.replace(/^\.\/dist\/(.*)\.js$/, '$1');

@@ -14,6 +14,7 @@ export const modules = {
   client: 'packages/client/src/index.ts',
   testing: 'packages/testing/src/index.ts',
   replica: 'packages/replica/src/index.ts',
+  replicaTesting: 'packages/replica/src/node/simulate-machine.ts',
   raft: 'packages/raft/src/index.ts',
 };
 

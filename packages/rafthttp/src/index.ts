@@ -9,7 +9,15 @@ export type {
   PeerPromotion,
   PeerVersion,
 } from './peer-client.ts';
-export type { PeerDialer, PeerHandler } from './peer-http.ts';
+export type {
+  HandlerResponse,
+  PeerDialer,
+  PeerExchange,
+  PeerHandler,
+  PeerRequest,
+  PeerResponse,
+  PeerStreamEvents,
+} from './peer-http.ts';
 export {
   isMisdirected,
   type MemberPeerSource,

@@ -2,7 +2,7 @@
 //
 //     node find-violation.mjs NAME --seeds N --from S --operations N [--out FOLDER]
 //     node find-violation.mjs NAME --scenario FILE [--seeds N] [--out FOLDER]
-//     node find-violation.mjs NAME --client --seeds N --from S
+//     node find-violation.mjs NAME --model client|replica --seeds N --from S
 //
 // mutations.mjs runs this script. It prints one line per seed, and finally its result as JSON. With --out it shrinks the failing scenario
 // and writes it to that folder as a regression scenario.
@@ -14,7 +14,7 @@ import { hasCode } from '@quorate/base';
 import { mutations } from './mutation-table.mjs';
 
 const {
-  values: { seeds, from, operations, scenario: path, out, client },
+  values: { seeds, from, operations, scenario: path, out, model },
   positionals: [name],
 } = parseArgs({
   allowPositionals: true,
@@ -23,7 +23,7 @@ const {
     from: { type: 'string', default: '1' },
     operations: { type: 'string', default: '400' },
     scenario: { type: 'string' },
-    client: { type: 'boolean', default: false },
+    model: { type: 'string' },
     out: { type: 'string' },
   },
 });
@@ -31,8 +31,9 @@ const mutation = mutations.find((one) => one.name === name);
 if (mutation === undefined && name !== 'none') throw new Error(`unknown mutation: ${name}`);
 register('./mutation-hooks.mjs', import.meta.url, { data: { edits: mutation?.edits ?? [] } });
 
-const { drawScenario, failureFile, readScenarioFile, runClientModel, runScenario, shrink, writeScenarioFile } =
-  await import('../dist/index.js');
+const { drawScenario, failureFile, readScenarioFile, models, runScenario, shrink, writeScenarioFile } = await import(
+  '../dist/index.js'
+);
 const { makeSimulationDeps } = await import('../dist/node/simulation-deps.js');
 // A mutation may leave a rejected promise without a handler when its node has crashed. That does not count as a detection.
 process.on('unhandledRejection', (error) => {
@@ -43,8 +44,8 @@ process.on('unhandledRejection', (error) => {
 
 /** @param {import('../dist/index.js').Scenario} scenario */
 async function run(scenario) {
-  const { violations } = await (client
-    ? runClientModel(scenario.seed, makeSimulationDeps())
+  const { violations } = await (model
+    ? models[model](scenario.seed, makeSimulationDeps())
     : runScenario(scenario, makeSimulationDeps()));
   process.stdout.write(`seed ${scenario.seed}\n`);
   return violations;

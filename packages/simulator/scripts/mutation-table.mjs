@@ -10,6 +10,7 @@ import { durability } from './mutations/durability.mjs';
 import { leases } from './mutations/leases.mjs';
 import { membership } from './mutations/membership.mjs';
 import { permissions } from './mutations/permissions.mjs';
+import { replicaModel } from './mutations/replica-model.mjs';
 import { snapshots } from './mutations/snapshots.mjs';
 import { store } from './mutations/store.mjs';
 import { watches } from './mutations/watches.mjs';
@@ -32,4 +33,5 @@ export const mutations = [
   ...permissions,
   ...client,
   ...clientModel,
+  ...replicaModel,
 ];

@@ -114,7 +114,7 @@ const seeds = (count) => ['--seeds', String(count), '--from', values.from, '--op
  */
 async function runMutation({ mutation, scenario }) {
   const out = values.out === undefined ? [] : ['--out', values.out];
-  if (mutation.isClientModel) return find(mutation.name, [...seeds(mutation.seeds), '--client']);
+  if (mutation.model) return find(mutation.name, [...seeds(mutation.seeds), '--model', mutation.model]);
   if (scenario === undefined) return find(mutation.name, [...seeds(mutation.seeds), ...out]);
   const { found } = await find('none', ['--scenario', scenario]);
   if (found !== null) throw new Error(`${scenario} fails without any mutation: ${found.checker}: ${found.text}`);
@@ -146,9 +146,9 @@ const startedMs = Date.now();
 const waiting = [...chosen];
 /** @type {Map<Task, Result>} */
 const results = new Map();
-const kinds = new Set(values.scenarios ? [] : chosen.map(({ mutation }) => mutation.isClientModel));
-for (const isClientModel of kinds) {
-  const { found } = await find('none', [...seeds(baselineSeeds), ...(isClientModel ? ['--client'] : [])]);
+const kinds = new Set(values.scenarios ? [] : chosen.map(({ mutation }) => mutation.model));
+for (const model of kinds) {
+  const { found } = await find('none', [...seeds(baselineSeeds), ...(model ? ['--model', model] : [])]);
   if (found !== null) {
     console.error(`sim:mutations: seed ${found.seed} fails without any mutation: ${found.checker}: ${found.text}`);
     process.exit(1);

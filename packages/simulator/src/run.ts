@@ -1,5 +1,6 @@
 import { type etcdserverpb, services } from '@quorate/api';
 import type { Lock } from '@quorate/client';
+import { sourceOf } from '@quorate/simulation';
 import { checkAlarms } from './checkers/alarms.ts';
 import { checkHistory, type HistoryStatistics } from './checkers/check-history.ts';
 import { checkExclusion } from './checkers/exclusion.ts';
@@ -37,7 +38,6 @@ import { LeaseSoak } from './lease-soak/lease-soak.ts';
 import { checkSnapshots } from './restore/check-snapshot.ts';
 import { RestoredCluster } from './restore/restored-cluster.ts';
 import type { Scenario } from './scenario.ts';
-import { sourceOf } from './simulation/random-sources.ts';
 
 export interface RunResult {
   readonly traceHash: string;

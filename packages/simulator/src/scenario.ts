@@ -1,6 +1,5 @@
 import type { CrashMode } from '@quorate/base';
-import type { DiskSpeed } from './disk/simulated-disk.ts';
-import type { CutKind, NetworkQuality } from './network/network.ts';
+import type { CutKind, DiskSpeed, NetworkQuality } from '@quorate/simulation';
 
 /** A message that starts a waiting fault: a granted vote, or a snapshot that a leader sends to a running member. */
 export type Trigger = 'vote' | 'snapshot';

@@ -24,10 +24,10 @@ import {
 } from './cluster/description.ts';
 import { removedError } from './cluster/first-start.ts';
 import { EntryKind, entryEncoder } from './format/entries.ts';
-import { ignoreOutcome, type NodeContext, type NodeLoop } from './node-context.ts';
+import type { NodeContext, NodeLoop } from './node-context.ts';
 import { loopMetrics } from './node-metrics.ts';
 import { type NodeFiles, staleLogError } from './open-files.ts';
-import { confChangeOf, type Membership, raftIdOf } from './state/membership.ts';
+import { confChangeOf, Membership, raftIdOf } from './state/membership.ts';
 import { UserStateMachine } from './state/user-state-machine.ts';
 import { StreamSnapshots } from './stream-snapshots.ts';
 
@@ -54,6 +54,9 @@ export class NodeParts {
   private readonly onChange: () => void;
   /** The members that the transport knows; undefined while the node replays its log. */
   private connected: Membership | undefined;
+  /** The members that a restart would find. Only their removals disconnect a node, because until then its vote may be needed. */
+  private durable = new Membership([]);
+  private isFlushDue = false;
   private sessionCount = 0;
   private onReplayed = () => {};
 
@@ -114,8 +117,8 @@ export class NodeParts {
     }
     user.checkRunning();
     this.monitor.checkOptions();
+    this.durable = this.state.cluster.membership;
     this.connectMembers();
-    user.checkRunning();
     deps.sockets.serve(describingHandler(this.transport.handler, () => this.describe()));
     for (const task of this.tasks) task.start();
     this.commands.update();
@@ -143,11 +146,26 @@ export class NodeParts {
     const { membership, nodes } = state.cluster;
     if (membership === this.connected && nodes.all.length === this.sessionCount) return;
     this.sessionCount = nodes.all.length;
-    // A commit index is synced only with the next entry. A restart must not forget that a node was removed, or has run.
-    if (loop.isLeader) loop.propose(EntryKind.flush, emptyBytes, ignoreOutcome);
+    this.flush();
     this.changes.update();
     this.connectMembers();
     this.onChange();
+  }
+
+  /** A commit index is synced only with the next entry. This adds one, so that a restart knows which nodes have run or were removed. */
+  private flush(): void {
+    const { membership } = this.state.cluster;
+    this.isFlushDue = false;
+    this.loop.propose(EntryKind.flush, emptyBytes, {
+      applied: () => {
+        if (membership !== this.connected) return;
+        this.durable = membership;
+        this.connectMembers(membership);
+      },
+      failed: () => {
+        this.isFlushDue = true;
+      },
+    });
   }
 
   private roleChanged(): void {
@@ -158,19 +176,18 @@ export class NodeParts {
   }
 
   private tick(): void {
+    if (this.isFlushDue) this.flush();
     this.commands.tick();
     this.changes.tick();
     if (this.commands.hasSession) void this.changes.maybePromote();
     this.onChange();
   }
 
-  private connectMembers(): void {
-    const { membership } = this.state.cluster;
+  private connectMembers(membership = this.state.cluster.membership): void {
     this.connected = membership;
     const unlisted = this.files.identity.firstPeers.filter(({ id }) => membership.get(id) === undefined);
     for (const { id, url } of [...unlisted, ...membership.current]) this.transport.setPeer(raftIdOf(id), [url]);
-    for (const { id, stage } of membership.all) if (stage === 'removed') this.transport.removePeer(raftIdOf(id));
-    if (membership.withRaftId(this.memberId)?.stage === 'removed') this.stopAfterRemoval();
+    for (const { id, stage } of this.durable.all) if (stage === 'removed') this.transport.removePeer(raftIdOf(id));
   }
 
   private stopAfterRemoval(): void {
@@ -190,7 +207,7 @@ export class NodeParts {
     const { identity, raftStorage } = this.files;
     const node = makeRaftNode(
       { random, logger, raftStorage },
-      { memberId: this.memberId, electionMs, heartbeatMs, preVote: true },
+      { memberId: this.memberId, electionMs, heartbeatMs, preVote: true, stepDownOnRemoval: true },
     );
     if (identity.isFounder && raftStorage.lastIndex() === 0) {
       const changes = identity.firstPeers.map((peer) => confChangeOf({ ...peer, stage: 'voter' }));
@@ -263,7 +280,7 @@ export class NodeParts {
       {
         memberId: this.memberId,
         clusterId: BigInt(this.files.identity.clusterId),
-        isRemoved: (id) => state.cluster.membership.withRaftId(id)?.stage === 'removed',
+        isRemoved: (id) => this.durable.withRaftId(id)?.stage === 'removed',
         receive: (message) => guard.receive(message),
         receiveSnapshot: async (message, chunks) => {
           await policy.receive(message, chunks);

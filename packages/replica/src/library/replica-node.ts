@@ -163,10 +163,11 @@ export class ReplicaNode implements Replica {
 
   private role(): Role {
     const { state, loop, guard } = this.parts;
-    if (this.reason !== undefined) return this.reason.code === 'replica/removed' ? 'removed' : 'stopped';
+    const stage = state.cluster.membership.get(this.context.settings.id)?.stage;
+    if (stage === 'removed' || this.reason?.code === 'replica/removed') return 'removed';
+    if (this.reason !== undefined) return 'stopped';
     if (guard.isRecovering) return 'recovering';
     if (loop.isLeader) return 'leader';
-    const stage = state.cluster.membership.get(this.context.settings.id)?.stage;
     if (stage === undefined) return 'joining';
     return stage === 'voter' ? 'follower' : 'learner';
   }

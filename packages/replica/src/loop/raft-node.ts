@@ -30,6 +30,7 @@ export interface RaftNodeOptions {
   readonly electionMs: number;
   readonly heartbeatMs: number;
   readonly preVote: boolean;
+  readonly stepDownOnRemoval?: boolean;
   readonly logsDebug?: boolean;
 }
 
@@ -48,6 +49,7 @@ export function makeRaftNode(deps: RaftNodeDeps, options: RaftNodeOptions): RawN
     maxInflightBytes: inflightBytesMax,
     checkQuorum: true,
     preVote: options.preVote,
+    stepDownOnRemoval: options.stepDownOnRemoval === true,
     logger: raftLogger(deps.logger, options.logsDebug === true),
   });
 }

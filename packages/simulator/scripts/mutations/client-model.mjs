@@ -65,5 +65,5 @@ export const clientModel = bugs.map((bug) => ({
   ...bug,
   name: `client model: ${bug.name}`,
   seeds: 200,
-  isClientModel: true,
+  model: 'client',
 }));

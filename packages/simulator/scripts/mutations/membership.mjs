@@ -1,6 +1,12 @@
 // Bugs in membership changes.
 import { edit } from './edit.mjs';
 
+const withoutLostLogGuard = edit(
+  'bootstrap/open-storage.js',
+  "first.firstPeers.length > 0 ? 'unverified' : 'complete'",
+  "'complete'",
+);
+
 /** @type {import('./edit.mjs').Mutation[]} */
 export const membership = [
   {
@@ -38,14 +44,18 @@ export const membership = [
     why: 'A node that has become another member receives messages for a log that it does not have.',
     seeds: 150,
     script: 'replaced-member',
-    edits: [edit('rafthttp/dist/peer-source.js', 'return message.to !== memberId;', 'return false;')],
+    edits: [
+      edit('rafthttp/dist/peer-source.js', 'return message.to !== memberId;', 'return false;'),
+      // The guard would take the new member for one that has lost its log, and repair it.
+      withoutLostLogGuard,
+    ],
   },
   {
     name: 'wiped member votes',
     why: 'With a lagging minority it elects a leader that lacks acknowledged writes.',
     seeds: 50,
     script: 'wiped-member',
-    edits: [edit('bootstrap/open-storage.js', "first.firstPeers.length > 0 ? 'unverified' : 'complete'", "'complete'")],
+    edits: [withoutLostLogGuard],
   },
   {
     name: 'wiped member votes after a restart',

@@ -38,6 +38,7 @@ export const snapshots = [
     name: 'second snapshot does not wait for the first',
     why: 'The member installs two snapshots at a time, and the older one may finish last.',
     seeds: 300,
+    script: 'two-snapshots',
     edits: [edit('loop/replica.js', 'await this.applying.whenIdle();', '')],
   },
   {

@@ -1,5 +1,6 @@
 import { etcdserverpb, GrpcStatus, type Method, mvccpb, services } from '@quorate/api';
 import { concatBytes, latin1FromBytes, type Random, utf8ToBytes } from '@quorate/base';
+import { between, chance, pick, SimulatedClock, sourceOf } from '@quorate/simulation';
 import { ClientProcess } from '../clients/client-process.ts';
 import { ClientStream } from '../clients/client-stream.ts';
 import { RpcClient } from '../clients/rpc-client.ts';
@@ -7,8 +8,6 @@ import { SimulatedCluster } from '../cluster/simulated-cluster.ts';
 import type { SimulatedNode } from '../cluster/simulated-node.ts';
 import { restoreNode } from '../restore/restore-node.ts';
 import type { Scenario } from '../scenario.ts';
-import { between, chance, pick, sourceOf } from '../simulation/random-sources.ts';
-import { SimulatedClock } from '../simulation/simulated-clock.ts';
 import { ChangeLog, dataPrefix } from './change-log.ts';
 import type { Model } from './model.ts';
 import { Program } from './program.ts';

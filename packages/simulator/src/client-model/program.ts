@@ -1,10 +1,9 @@
 import type { Random, Timer } from '@quorate/base';
 import { type CancelSignal, Client, EtcdError } from '@quorate/client';
+import { chance, exponential, pick, SimulatedClock } from '@quorate/simulation';
 import { ClientProcess } from '../clients/client-process.ts';
 import { SimulatedChannel } from '../clients/simulated-channel.ts';
 import type { SimulatedNode } from '../cluster/simulated-node.ts';
-import { chance, exponential, pick } from '../simulation/random-sources.ts';
-import { SimulatedClock } from '../simulation/simulated-clock.ts';
 import type { Model } from './model.ts';
 
 /** Pure code is compiled without the types of the platform. */

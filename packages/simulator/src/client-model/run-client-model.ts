@@ -1,8 +1,8 @@
+import { chance, pick, sourceOf } from '@quorate/simulation';
 import { SimulatedCluster, type SimulationDeps } from '../cluster/simulated-cluster.ts';
 import type { Violation } from '../history/history.ts';
 import type { Scenario } from '../scenario.ts';
 import { defaultScenario } from '../scenario-file.ts';
-import { chance, pick, sourceOf } from '../simulation/random-sources.ts';
 import { dataPrefix } from './change-log.ts';
 import { counterKey, increment, readRange, writeBurst } from './key-activities.ts';
 import { fencedPrefix, hold, observe, queueNames, useLease } from './lock-activities.ts';
@@ -11,7 +11,7 @@ import { Operator } from './operator.ts';
 import { Program } from './program.ts';
 import { mirrorKeys, watchKeys } from './watch-activities.ts';
 
-export interface ClientModelResult {
+export interface ModelResult {
   readonly violations: readonly Violation[];
   /** Counts how often each checker has run. */
   readonly checks: Readonly<Record<string, number>>;
@@ -26,7 +26,7 @@ const settleMs = 7_000;
 const limitMs = 120_000;
 
 /** Runs random programs with the client library against a simulated cluster, and checks the promises of the library. */
-export async function runClientModel(seed: number, deps: SimulationDeps): Promise<ClientModelResult> {
+export async function runClientModel(seed: number, deps: SimulationDeps): Promise<ModelResult> {
   // Most promises do not depend on the number of members, and one member is faster.
   const members = pick(sourceOf(seed, 'members'), [1, 1, 3]);
   const flags = Array.from({ length: members }, () => ['--heartbeat-interval=100', '--election-timeout=500']);

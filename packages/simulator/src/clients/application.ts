@@ -1,9 +1,8 @@
 import { latin1FromBytes, nextBelow, utf8ToBytes } from '@quorate/base';
 import { bytes, Client, EtcdError, type Lock, type Mirror, op } from '@quorate/client';
+import { chance, exponential, SimulatedClock } from '@quorate/simulation';
 import type { SimulatedNode } from '../cluster/simulated-node.ts';
 import type { GuardedWrite, MirrorView } from '../history/history.ts';
-import { chance, exponential } from '../simulation/random-sources.ts';
-import { SimulatedClock } from '../simulation/simulated-clock.ts';
 import type { ClientDeps } from './client-deps.ts';
 import { ClientProcess } from './client-process.ts';
 import { keyPrefix, keyPrefixEnd } from './key-space.ts';

@@ -1,6 +1,6 @@
 import type { Random } from '@quorate/base';
+import type { Network } from '@quorate/simulation';
 import type { SimulatedNode } from '../cluster/simulated-node.ts';
-import type { Network } from '../network/network.ts';
 import type { RpcClient } from './rpc-client.ts';
 
 /** The dependencies of every kind of client. */

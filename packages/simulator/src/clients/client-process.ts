@@ -1,6 +1,5 @@
 import type { Timer } from '@quorate/base';
-import type { Scheduler } from '../simulation/scheduler.ts';
-import type { ProcessScheduler } from '../simulation/simulated-clock.ts';
+import type { ProcessScheduler, Scheduler } from '@quorate/simulation';
 
 /** The process of a client. While it is suspended, nothing runs in it, and everything that is due runs afterwards. */
 export class ClientProcess implements ProcessScheduler {

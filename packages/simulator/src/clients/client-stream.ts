@@ -1,7 +1,7 @@
 import type { Method } from '@quorate/api';
+import type { Network } from '@quorate/simulation';
 import { GrpcStatus, type LocalStream, type RequestMetadata } from '@quorate/transport';
 import type { SimulatedNode } from '../cluster/simulated-node.ts';
-import type { Network } from '../network/network.ts';
 
 /** The time until both ends detect a broken connection. */
 const brokenAfterMs = 200;

@@ -1,8 +1,8 @@
 import { etcdserverpb } from '@quorate/api';
 import { nextBelow, type Random, utf8ToBytes } from '@quorate/base';
+import { chance, pick } from '@quorate/simulation';
 import type { KeyValueRequest } from '../history/history.ts';
 import type { WriteProfile } from '../scenario.ts';
-import { chance, pick } from '../simulation/random-sources.ts';
 import { allKeys, keyPrefix, keyPrefixEnd } from './key-space.ts';
 
 /** The knowledge of the client that draws a request. */

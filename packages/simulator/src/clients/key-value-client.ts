@@ -1,10 +1,10 @@
 import { type AnyMethod, type etcdserverpb, type Method, services } from '@quorate/api';
 import { nextBelow, utf8FromBytes } from '@quorate/base';
+import { chance, exponential, pick } from '@quorate/simulation';
 import { GrpcStatus } from '@quorate/transport';
 import type { SimulatedNode } from '../cluster/simulated-node.ts';
 import type { KeyValueRequest, KeyValueResponse, Operation } from '../history/history.ts';
 import type { WriteProfile } from '../scenario.ts';
-import { chance, exponential, pick } from '../simulation/random-sources.ts';
 import type { ClientDeps } from './client-deps.ts';
 import { drawRead, drawRequest } from './draw-request.ts';
 import { type CallOutcome, memberOf } from './rpc-client.ts';

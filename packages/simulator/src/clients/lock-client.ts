@@ -1,7 +1,7 @@
 import { etcdserverpb, type Method, services } from '@quorate/api';
 import { nextBelow, utf8ToBytes } from '@quorate/base';
+import { chance, exponential, pick } from '@quorate/simulation';
 import type { GuardedWrite } from '../history/history.ts';
-import { chance, exponential, pick } from '../simulation/random-sources.ts';
 import type { ClientDeps } from './client-deps.ts';
 
 /** A lock or leadership that the client holds, as far as it knows. */

@@ -1,7 +1,7 @@
 import { etcdserverpb, mvccpb, services } from '@quorate/api';
 import { latin1FromBytes } from '@quorate/base';
+import { chance, exponential, pick } from '@quorate/simulation';
 import type { MirrorView } from '../history/history.ts';
-import { chance, exponential, pick } from '../simulation/random-sources.ts';
 import type { ClientDeps } from './client-deps.ts';
 import { ClientStream } from './client-stream.ts';
 import { keyPrefix, keyPrefixEnd } from './key-space.ts';

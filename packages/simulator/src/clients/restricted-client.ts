@@ -1,8 +1,8 @@
 import { etcdserverpb, services } from '@quorate/api';
 import { utf8ToBytes } from '@quorate/base';
+import { chance, exponential, pick } from '@quorate/simulation';
 import { GrpcStatus } from '@quorate/transport';
 import type { RestrictedOperation } from '../history/history.ts';
-import { chance, exponential, pick } from '../simulation/random-sources.ts';
 import type { ClientDeps } from './client-deps.ts';
 import { restrictedKey } from './users.ts';
 

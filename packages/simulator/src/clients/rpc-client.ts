@@ -1,8 +1,8 @@
 import { errors, type Method, services } from '@quorate/api';
 import type { Timer } from '@quorate/base';
+import type { Network } from '@quorate/simulation';
 import { GrpcStatus, GrpcStatusError } from '@quorate/transport';
 import type { SimulatedNode } from '../cluster/simulated-node.ts';
-import type { Network } from '../network/network.ts';
 
 /** The result of a call, as far as its client can know. */
 export type CallOutcome<Response> =

@@ -1,6 +1,7 @@
 import type { Method } from '@quorate/api';
 import type { Timer } from '@quorate/base';
 import type { Channel } from '@quorate/client';
+import type { Network } from '@quorate/simulation';
 import {
   type ClientStream as ClientEnd,
   type ConnectionObserver,
@@ -8,7 +9,6 @@ import {
   GrpcStatusError,
 } from '@quorate/transport';
 import type { SimulatedNode } from '../cluster/simulated-node.ts';
-import type { Network } from '../network/network.ts';
 import type { ClientProcess } from './client-process.ts';
 import { ClientStream } from './client-stream.ts';
 

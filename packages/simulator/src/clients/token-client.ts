@@ -1,6 +1,6 @@
 import { etcdserverpb, services } from '@quorate/api';
+import { exponential, pick } from '@quorate/simulation';
 import type { TokenUse } from '../history/history.ts';
-import { exponential, pick } from '../simulation/random-sources.ts';
 import type { ClientDeps } from './client-deps.ts';
 import type { Login } from './rpc-client.ts';
 import { restrictedKey } from './users.ts';

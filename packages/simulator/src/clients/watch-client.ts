@@ -1,8 +1,8 @@
 import { etcdserverpb, services } from '@quorate/api';
 import { nextBelow, utf8ToBytes } from '@quorate/base';
+import { chance, exponential, pick } from '@quorate/simulation';
 import type { SimulatedNode } from '../cluster/simulated-node.ts';
 import type { WatchRecord } from '../history/history.ts';
-import { chance, exponential, pick } from '../simulation/random-sources.ts';
 import type { ClientDeps } from './client-deps.ts';
 import { ClientStream, type StreamHandlers } from './client-stream.ts';
 import { allKeys, keyPrefix, keyPrefixEnd } from './key-space.ts';

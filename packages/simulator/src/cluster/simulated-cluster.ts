@@ -1,15 +1,20 @@
 import { CodedError, type CrashMode } from '@quorate/base';
 import type { Message } from '@quorate/raft';
+import {
+  Network,
+  type RunSteps,
+  Scheduler,
+  sourceOf,
+  Trace,
+  type TraceDigest,
+  type TraceListener,
+} from '@quorate/simulation';
 import { type PasswordHashing, Passwords, SimpleTokens } from 'quorate/parts';
 import { Agreement, type MemberState } from '../checkers/agreement.ts';
 import { Elections } from '../checkers/elections.ts';
 import type { Violation } from '../history/history.ts';
-import { Network } from '../network/network.ts';
 import { type PeerNetworks, peerClientOf, SimulatedPeerNetwork } from '../network/simulated-peer-network.ts';
 import type { Scenario } from '../scenario.ts';
-import { sourceOf } from '../simulation/random-sources.ts';
-import { type RunSteps, Scheduler } from '../simulation/scheduler.ts';
-import { Trace, type TraceDigest, type TraceListener } from '../simulation/trace.ts';
 import { type DownCause, SimulatedNode } from './simulated-node.ts';
 import { SuspectNodes } from './suspect-nodes.ts';
 

@@ -1,12 +1,16 @@
 import { CodedError, type CrashMode, type Logger, type SeededRandom, type Timer } from '@quorate/base';
 import { MetricsRegistry } from '@quorate/infrastructure';
+import type { Scheduler, Trace } from '@quorate/simulation';
+import {
+  type ClockSkew,
+  type DiskSpeed,
+  type ProcessScheduler,
+  SimulatedClock,
+  SimulatedDisk,
+  sourceOf,
+} from '@quorate/simulation';
 import { createGrpcServer, type GrpcServer } from '@quorate/transport';
 import { Member, type MemberConfig, type MemberDeps, makeConfig, parseArguments } from 'quorate/parts';
-import { type DiskSpeed, SimulatedDisk } from '../disk/simulated-disk.ts';
-import { sourceOf } from '../simulation/random-sources.ts';
-import type { Scheduler } from '../simulation/scheduler.ts';
-import { type ClockSkew, type ProcessScheduler, SimulatedClock } from '../simulation/simulated-clock.ts';
-import type { Trace } from '../simulation/trace.ts';
 
 /** The buffer of a stream. It is small, so that a slow watcher falls behind. */
 const streamHighWaterBytes = 300;

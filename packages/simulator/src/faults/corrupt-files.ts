@@ -1,7 +1,7 @@
 import { nextBelow, type Random } from '@quorate/base';
+import { sourceOf } from '@quorate/simulation';
 import type { SimulatedCluster } from '../cluster/simulated-cluster.ts';
 import type { SimulatedNode } from '../cluster/simulated-node.ts';
-import { sourceOf } from '../simulation/random-sources.ts';
 
 /** The time until the node restarts. */
 const downMs = 50;

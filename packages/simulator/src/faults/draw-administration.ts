@@ -1,6 +1,6 @@
 import { nextBelow, type Random } from '@quorate/base';
+import { between, chance, pick, sourceOf } from '@quorate/simulation';
 import type { Fault, LeaderChange, RestorePlan, Scenario } from '../scenario.ts';
-import { between, chance, pick, sourceOf } from '../simulation/random-sources.ts';
 
 /** The flag that limits the size of databases. */
 export const quotaFlag = 'quota-backend-bytes';

@@ -1,6 +1,6 @@
 import { nextBelow, type Random } from '@quorate/base';
+import { between, chance, pick } from '@quorate/simulation';
 import type { Fault, Scenario } from '../scenario.ts';
-import { between, chance, pick } from '../simulation/random-sources.ts';
 
 /** The share of scenarios with a disk that corrupts data. */
 const corruptionRate = 0.15;

@@ -1,6 +1,6 @@
 import { nextBelow, type Random } from '@quorate/base';
+import { between, chance, pick } from '@quorate/simulation';
 import type { Fault, Scenario } from '../scenario.ts';
-import { between, chance, pick } from '../simulation/random-sources.ts';
 import { staleLeader } from './draw-leader-script.ts';
 import { drawNode, type FaultScript, frequentSnapshots, type ScriptContext, withScripts } from './fault-script.ts';
 

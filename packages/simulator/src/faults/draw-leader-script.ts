@@ -1,6 +1,6 @@
 import type { Random } from '@quorate/base';
+import { between, chance, pick, sourceOf } from '@quorate/simulation';
 import type { Fault, Scenario } from '../scenario.ts';
-import { between, chance, pick, sourceOf } from '../simulation/random-sources.ts';
 import { drawNode, type FaultScript, type ScriptContext, shortElectionTimeouts, withScripts } from './fault-script.ts';
 
 // These scripts are for leaders that do not know yet that they have been replaced.

@@ -1,6 +1,6 @@
 import { nextBelow } from '@quorate/base';
+import { between, chance, pick, sourceOf } from '@quorate/simulation';
 import type { Fault, Scenario } from '../scenario.ts';
-import { between, chance, pick, sourceOf } from '../simulation/random-sources.ts';
 import {
   busyClients,
   drawNode,

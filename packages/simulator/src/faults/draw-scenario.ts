@@ -1,7 +1,7 @@
 import { type CrashMode, nextBelow, type Random } from '@quorate/base';
-import type { CutKind } from '../network/network.ts';
+import type { CutKind } from '@quorate/simulation';
+import { between, chance, exponential, pick, sourceOf } from '@quorate/simulation';
 import type { Fault, Scenario } from '../scenario.ts';
-import { between, chance, exponential, pick, sourceOf } from '../simulation/random-sources.ts';
 import { withAdministration } from './draw-administration.ts';
 import { withDiskCorruption } from './draw-disk-corruption.ts';
 import { withFaultScript } from './draw-fault-script.ts';

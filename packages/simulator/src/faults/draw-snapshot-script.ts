@@ -1,6 +1,6 @@
 import { nextBelow } from '@quorate/base';
+import { between, chance, pick, sourceOf } from '@quorate/simulation';
 import type { Fault, Scenario } from '../scenario.ts';
-import { between, chance, pick, sourceOf } from '../simulation/random-sources.ts';
 import {
   busyClients,
   drawNode,
@@ -63,14 +63,14 @@ function crashWhileSaving(context: ScriptContext): FaultScript {
  * Replacing the state of a member takes so long that it lags again, and another leader sends another snapshot. The leader must be one that
  * has not sent a snapshot before, because a leader keeps the entries after its snapshot. So the cluster needs more than three members.
  */
-function snapshotDuringInstallation(context: ScriptContext): FaultScript {
+export function snapshotDuringInstallation(context: ScriptContext): FaultScript {
   const node = drawNode(context);
   let isSlow = true;
   const script = lagRepeatedly(context, node, (returnMs) => {
     const faults: Fault[] = [{ atMs: returnMs - 50, kind: 'pause-leader', forMs: 900 }];
     // Only the first replacement is slow. Otherwise the second one would not overlap it.
     if (isSlow)
-      faults.push({ atMs: returnMs - 50, kind: 'disk-slow', node, times: 8_000, forMs: 1_200, pathSuffix: '/db' });
+      faults.push({ atMs: returnMs - 50, kind: 'disk-slow', node, times: 8_000, forMs: 1_800, pathSuffix: 'db' });
     isSlow = false;
     return faults;
   });

@@ -1,6 +1,6 @@
 import { nextBelow, type Random } from '@quorate/base';
+import { between, chance, sourceOf } from '@quorate/simulation';
 import type { Fault, Scenario } from '../scenario.ts';
-import { between, chance, sourceOf } from '../simulation/random-sources.ts';
 import {
   busyClients,
   drawNode,

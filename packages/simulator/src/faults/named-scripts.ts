@@ -1,7 +1,8 @@
+import { between, sourceOf } from '@quorate/simulation';
 import type { Scenario } from '../scenario.ts';
-import { between, sourceOf } from '../simulation/random-sources.ts';
 import { lagAndSnapshot, replaceWithDelayedMessages } from './draw-fault-script.ts';
 import { isolatedLeader, staleLeader, stalledLeaderDisk } from './draw-leader-script.ts';
+import { snapshotDuringInstallation } from './draw-snapshot-script.ts';
 import { wipeBesideLaggingMembers } from './draw-wipes.ts';
 import { withScripts } from './fault-script.ts';
 
@@ -12,6 +13,7 @@ const namedScripts = {
   'stalled-leader-disk': stalledLeaderDisk,
   'replaced-member': replaceWithDelayedMessages,
   'lagging-member': lagAndSnapshot,
+  'two-snapshots': snapshotDuringInstallation,
   'wiped-member': wipeBesideLaggingMembers,
 };
 

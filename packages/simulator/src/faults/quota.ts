@@ -1,9 +1,9 @@
 import { etcdserverpb, services } from '@quorate/api';
 import { type Random, utf8ToBytes } from '@quorate/base';
+import { between, chance } from '@quorate/simulation';
 import { describeOutcome, type Login, RpcClient } from '../clients/rpc-client.ts';
 import type { SimulatedCluster } from '../cluster/simulated-cluster.ts';
 import type { Scenario } from '../scenario.ts';
-import { between, chance } from '../simulation/random-sources.ts';
 import type { Admin } from './admin.ts';
 import type { AlarmClient } from './alarm-client.ts';
 

@@ -8,9 +8,9 @@ import {
   type PeerLeaseResult,
   type PeerSource,
 } from '@quorate/rafthttp';
+import type { Network } from '@quorate/simulation';
 import { etcdVersion, type Member, type PeerNetwork } from 'quorate/parts';
 import type { SimulatedNode } from '../cluster/simulated-node.ts';
-import type { Network } from './network.ts';
 import { sendSnapshot } from './snapshot-transfer.ts';
 
 /** Returns the node with this URL. */

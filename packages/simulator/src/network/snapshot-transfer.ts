@@ -1,8 +1,8 @@
 import { CodedError } from '@quorate/base';
 import type { Message } from '@quorate/raft';
 import { decodeMessage, encodeMessage, type PeerSource } from '@quorate/rafthttp';
+import type { Network } from '@quorate/simulation';
 import type { SimulatedNode } from '../cluster/simulated-node.ts';
-import type { Network } from './network.ts';
 
 /** A transfer fails when the other member is silent for this time. */
 const idleTimeoutMs = 5_000;

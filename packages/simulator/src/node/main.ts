@@ -7,8 +7,8 @@ import { readScenarioFile } from '../scenario-file.ts';
 import { describeTotals } from '../totals.ts';
 import { type Options, readOptions, usage } from './options.ts';
 import { reportFailure, reportFaults, reportViolations } from './report-failure.ts';
-import { runClientSeeds } from './run-client-seeds.ts';
 import { type FailedRun, runMany } from './run-many.ts';
+import { runModelSeeds } from './run-model-seeds.ts';
 import { makeSimulationDeps } from './simulation-deps.ts';
 
 // A reader of the trace may close the pipe early, as `head` does.
@@ -90,7 +90,7 @@ async function runCrashes(drawn: Scenario, stride: number): Promise<boolean> {
 }
 
 function run(): Promise<boolean> {
-  if (options.client) return runClientSeeds(options);
+  if (options.client || options.replica) return runModelSeeds(options.client ? 'client' : 'replica', options);
   const { scenario, seed, everyCrash, from, seeds } = options;
   if (scenario !== undefined) return runOne(readScenario(scenario), options.trace);
   if (seed === undefined) {

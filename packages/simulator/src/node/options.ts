@@ -3,6 +3,7 @@ import { type ScriptName, scriptNames } from '../faults/named-scripts.ts';
 
 export const usage = `npm run sim -- [options]
   --client         runs the model test of the client library instead of scenarios
+  --replica        runs the model test of the replica library
   --seeds N        number of seeds to run (100)
   --from S         first seed (1)
   --minutes M      runs further seeds for M minutes instead of --seeds
@@ -20,6 +21,7 @@ Exit code: 0 without violations, 1 with violations, 2 for invalid options.`;
 /** The options of the command line. */
 export interface Options {
   readonly client: boolean;
+  readonly replica: boolean;
   readonly seeds: number;
   readonly from: number;
   readonly minutes: number | undefined;
@@ -36,6 +38,7 @@ export interface Options {
 }
 
 const options = {
+  replica: { type: 'boolean', default: false },
   client: { type: 'boolean', default: false },
   seeds: { type: 'string', default: '100' },
   from: { type: 'string', default: '1' },
@@ -57,8 +60,8 @@ export function readOptions(args: readonly string[]): Options {
   const { values } = parseArgs({ args: [...args], options });
   const { seed, minutes, scenario, trace, 'every-crash': everyCrash, ...rest } = values;
   if (seed !== undefined && scenario !== undefined) throw new Error('--seed and --scenario cannot be used together');
-  if (values.client && (scenario ?? everyCrash ?? values.script) !== undefined)
-    throw new Error('--client cannot be used with --scenario, --every-crash or --script');
+  if ((values.client || values.replica) && (scenario ?? everyCrash ?? values.script) !== undefined)
+    throw new Error('--replica or --client cannot be used with --scenario, --every-crash or --script');
   if (trace && seed === undefined && scenario === undefined) throw new Error('--trace requires --seed or --scenario');
   if (everyCrash !== undefined && (seed === undefined || trace))
     throw new Error('--every-crash requires --seed, without --trace');

@@ -1,7 +1,7 @@
 import { createHash } from 'node:crypto';
+import type { TraceListener } from '@quorate/simulation';
+import { runSteps } from '@quorate/simulation/node';
 import type { SimulationDeps } from '../cluster/simulated-cluster.ts';
-import type { TraceListener } from '../simulation/trace.ts';
-import { runSteps } from './run-steps.ts';
 
 /** Returns the Node.js functions that a simulation needs. */
 export function makeSimulationDeps(onTrace?: TraceListener): SimulationDeps {

@@ -3,11 +3,10 @@ import { createHash } from 'node:crypto';
 import { test } from 'node:test';
 import { mvccpb } from '@quorate/api';
 import { latin1ToBytes, MemoryDisk, SeededRandom, utf8ToBytes } from '@quorate/base';
+import { Scheduler, SimulatedClock } from '@quorate/simulation';
+import { runSteps } from '@quorate/simulation/node';
 import { Cluster } from '@quorate/state-machine';
 import { BucketId, openBackend } from '@quorate/storage';
-import { runSteps } from '../node/run-steps.ts';
-import { Scheduler } from '../simulation/scheduler.ts';
-import { SimulatedClock } from '../simulation/simulated-clock.ts';
 import { liveKeys, readDatabase } from './database-content.ts';
 import { type RestoreNodeDeps, type RestoreSettings, restoreNode } from './restore-node.ts';
 

@@ -1,5 +1,6 @@
 import type { Method } from '@quorate/api';
 import { nextBelow } from '@quorate/base';
+import { SimulatedClock, sourceOf } from '@quorate/simulation';
 import { makeBootstrap } from '@quorate/state-machine';
 import { describeOutcome, RpcClient } from '../clients/rpc-client.ts';
 import { rootLogin } from '../clients/users.ts';
@@ -8,8 +9,6 @@ import type { SimulatedNode } from '../cluster/simulated-node.ts';
 import { quotaFlag } from '../faults/draw-administration.ts';
 import type { Violation } from '../history/history.ts';
 import type { RestorePlan, Scenario } from '../scenario.ts';
-import { sourceOf } from '../simulation/random-sources.ts';
-import { SimulatedClock } from '../simulation/simulated-clock.ts';
 import { checkRestoredCluster, type RestoreCheck } from './check-restored-cluster.ts';
 import type { SavedSnapshot } from './check-snapshot.ts';
 import { restoreNode } from './restore-node.ts';

@@ -1,11 +1,11 @@
 import { services } from '@quorate/api';
 import { equalBytes } from '@quorate/base';
+import { SimulatedClock } from '@quorate/simulation';
 import { GrpcStatus } from '@quorate/transport';
 import { ClientStream } from '../clients/client-stream.ts';
 import { type Login, RpcClient } from '../clients/rpc-client.ts';
 import type { SimulatedCluster } from '../cluster/simulated-cluster.ts';
 import type { SimulatedNode } from '../cluster/simulated-node.ts';
-import { SimulatedClock } from '../simulation/simulated-clock.ts';
 import type { SavedSnapshot } from './check-snapshot.ts';
 import { readDatabase } from './database-content.ts';
 

@@ -1,5 +1,5 @@
 import { utf8FromBytes } from '@quorate/base';
-import type { PeerDialer, PeerHandler } from '@quorate/rafthttp';
+import type { PeerDialer, PeerHandler, PeerRequest } from '@quorate/rafthttp';
 import { parseJson } from '../format/items.ts';
 import type { NodeDeps } from '../node-context.ts';
 import type { Member } from '../state/membership.ts';
@@ -70,7 +70,7 @@ export function describingHandler(raft: PeerHandler, describe: () => Description
 
 /** Adds the instance to each request. */
 export function identifyingDialer(dialer: PeerDialer, instanceOf: () => string | undefined): PeerDialer {
-  const identified = (request: Parameters<PeerDialer['request']>[0]) => {
+  const identified = (request: PeerRequest) => {
     const instance = instanceOf();
     return instance === undefined
       ? request

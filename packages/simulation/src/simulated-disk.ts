@@ -1,5 +1,5 @@
 import { type DiskFault, type DiskOperation, MemoryDisk, type Random } from '@quorate/base';
-import { exponential } from '../simulation/random-sources.ts';
+import { exponential } from './random-sources.ts';
 
 /** A planned fault of a disk, counted from now on. */
 export interface PlannedDiskFault {

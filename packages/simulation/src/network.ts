@@ -1,7 +1,7 @@
 import type { Random } from '@quorate/base';
-import { chance, exponential } from '../simulation/random-sources.ts';
-import type { Scheduler } from '../simulation/scheduler.ts';
-import type { Trace } from '../simulation/trace.ts';
+import { chance, exponential } from './random-sources.ts';
+import type { Scheduler } from './scheduler.ts';
+import type { Trace } from './trace.ts';
 
 /** The quality of the network while no link is cut. */
 export interface NetworkQuality {

@@ -1,4 +1,5 @@
-import type { RunSteps } from '../simulation/scheduler.ts';
+import { setImmediate } from 'node:timers';
+import type { RunSteps } from '../scheduler.ts';
 
 /** The number of steps in one turn of the event loop. Node.js runs all settled promises between two steps anyway. */
 const stepsPerTurn = 64;

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { SeededRandom } from '@quorate/base';
-import { runSteps } from '../node/run-steps.ts';
 import { EventQueue } from './event-queue.ts';
+import { runSteps } from './node/run-steps.ts';
 import { between } from './random-sources.ts';
 import { Scheduler } from './scheduler.ts';
 import { SimulatedClock } from './simulated-clock.ts';

@@ -1,0 +1,36 @@
+// Bugs of the replica library, which its model test detects.
+import { edit } from './edit.mjs';
+
+/** @type {import('./edit.mjs').Mutation[]} */
+export const replicaModel = [
+  {
+    name: 'repeated batch is applied again',
+    why: 'A command that the old leader had stored is applied twice.',
+    edits: [edit('state/node-sessions.js', 'sequence === session.sequence + 1', 'sequence <= session.sequence + 1')],
+  },
+  {
+    name: 'batch overtakes a lost one',
+    why: 'The lost commands count as applied.',
+    edits: [edit('state/node-sessions.js', 'sequence === session.sequence + 1', 'sequence > session.sequence')],
+  },
+  {
+    name: 'snapshot lacks the clients',
+    why: 'A node that has restored it applies a retried command again.',
+    edits: [edit('state/cluster-state.js', 'this.clients.list()', '[]')],
+  },
+  {
+    name: 'read has no barrier',
+    why: 'A node that is cut off returns old state.',
+    edits: [edit('calls/when-readable.js', 'loop.linearizableRead({', '((pending) => pending.readable())({')],
+  },
+  {
+    name: 'sent command counts as refused',
+    why: 'A caller that proposes it again has it applied twice.',
+    edits: [edit('calls/command-sender.js', 'call.mayBeApplied = true;', '')],
+  },
+  {
+    name: 'wiped node counts as complete',
+    why: 'It votes and acknowledges without its log.',
+    edits: [edit('library/open-files.js', "? 'unverified' :", "? 'complete' :")],
+  },
+].map((mutation) => ({ ...mutation, name: `replica library: ${mutation.name}`, seeds: 200, model: 'replica' }));
