@@ -1,4 +1,4 @@
-import { etcdserverpb, type KeyRange } from '@quorate/api';
+import { etcdserverpb } from '@quorate/api';
 import { leaseIdOf } from '../arguments.ts';
 import { InvalidRequestError } from '../errors.ts';
 import type { ValueCodec } from './codecs.ts';
@@ -89,25 +89,36 @@ function compareRequest<Value>(
   codec: ValueCodec<Value>,
   condition: Condition<Value>,
 ): etcdserverpb.Compare {
-  const range: KeyRange = namespace.rangeOf(condition.selector);
+  const { key, rangeEnd } = namespace.rangeOf(condition.selector);
   const { field, operator } = condition;
   const result = results[operator];
   if (result === undefined) throw new InvalidRequestError(`the field ${field} has no operator ${operator}`);
   if (field !== 'value' && typeof condition.operand === 'number' && !Number.isFinite(condition.operand)) {
     throw new InvalidRequestError(`the field ${field} cannot be compared with ${condition.operand}`);
   }
-  const common = { ...range, result };
   switch (condition.field) {
     case 'value':
-      return Compare.create({ ...common, target: CompareTarget.VALUE, value: codec.encode(condition.operand) });
+      return Compare.create({
+        key,
+        rangeEnd,
+        result,
+        target: CompareTarget.VALUE,
+        value: codec.encode(condition.operand),
+      });
     case 'version':
-      return Compare.create({ ...common, target: CompareTarget.VERSION, version: condition.operand });
+      return Compare.create({ key, rangeEnd, result, target: CompareTarget.VERSION, version: condition.operand });
     case 'createRevision':
-      return Compare.create({ ...common, target: CompareTarget.CREATE, createRevision: condition.operand });
+      return Compare.create({ key, rangeEnd, result, target: CompareTarget.CREATE, createRevision: condition.operand });
     case 'modRevision':
-      return Compare.create({ ...common, target: CompareTarget.MOD, modRevision: condition.operand });
+      return Compare.create({ key, rangeEnd, result, target: CompareTarget.MOD, modRevision: condition.operand });
     case 'lease':
-      return Compare.create({ ...common, target: CompareTarget.LEASE, lease: leaseIdOf(condition.operand ?? 0n) });
+      return Compare.create({
+        key,
+        rangeEnd,
+        result,
+        target: CompareTarget.LEASE,
+        lease: leaseIdOf(condition.operand ?? 0n),
+      });
     default:
       condition satisfies never;
       throw new InvalidRequestError(`a key has no field ${field}`);

@@ -1,7 +1,8 @@
 import { decodeUtf8Lossy, type KeyRange, prefixRangeEnd } from '@quorate/api';
-import { concatBytes, copyBytes, emptyBytes, utf8ToBytes } from '@quorate/base';
+import { concatBytes, copyBytes, emptyBytes } from '@quorate/base';
 import { InvalidRequestError } from '../errors.ts';
 import { decodeText } from './decode-text.ts';
+import { encodeText } from './encode-text.ts';
 
 /** A key: text, or bytes if it is not UTF-8. */
 export type Key = string | Uint8Array;
@@ -30,7 +31,7 @@ export function isKey(selector: KeySelector): selector is Key {
 /** @throws InvalidRequestError */
 export function bytesOf(key: Key): Uint8Array {
   if (!isKey(key)) throw new InvalidRequestError('a key must be a string or a Uint8Array');
-  return typeof key === 'string' ? utf8ToBytes(key) : key;
+  return typeof key === 'string' ? encodeText(key) : key;
 }
 
 /** Adds a prefix to the keys in requests and removes it from those in results. */
@@ -45,7 +46,7 @@ export class Namespace {
 
   /** @throws InvalidRequestError */
   child(prefix: Key): Namespace {
-    return new Namespace(this.add(bytesOf(prefix)));
+    return new Namespace(concatBytes([this.prefix, bytesOf(prefix)]));
   }
 
   /** @throws InvalidRequestError for an empty key */

@@ -1,5 +1,5 @@
 import { type etcdserverpb, type KeyRange, mvccpb, services } from '@quorate/api';
-import { copyBytes, crc32c } from '@quorate/base';
+import { crc32c } from '@quorate/base';
 import { type Caller, callPolicies } from '../connection/caller.ts';
 import { CompactedError, EtcdError } from '../errors.ts';
 import { revisionOf } from '../keys/operations.ts';
@@ -28,7 +28,8 @@ function keysAfter(keys: number, event: mvccpb.Event): number {
 }
 
 function changeOf({ key, modRevision, version, value }: mvccpb.KeyValue): SeenChange {
-  return { key: copyBytes(key), modRevision, version, checksum: crc32c(0, value) };
+  // Unlike copyBytes, the constructor allocates no memory outside the heap for a short key.
+  return { key: new Uint8Array(key), modRevision, version, checksum: crc32c(0, value) };
 }
 
 /**

@@ -7,7 +7,7 @@ import { ClusterReplacedError, CompactedError, type EtcdError, errorOfStatus } f
 import { decodeWatchResponse } from '../keys/key-value-spans.ts';
 import { ProgressRequests } from './progress-requests.ts';
 
-const { WatchRequest, WatchCancelRequest } = etcdserverpb;
+const { WatchRequest, WatchResponse, WatchCancelRequest } = etcdserverpb;
 type WatchCreateRequest = etcdserverpb.WatchCreateRequest;
 type WatchResponse = etcdserverpb.WatchResponse;
 const { path } = services.Watch.methods.Watch;
@@ -50,6 +50,8 @@ const reopenMsMax = 1_000;
 const tokensMax = 2;
 /** The client warns when its watches have had no connection for this time. */
 const outageMs = 5_000;
+/** A shorter response has so few events that the generated decoder is faster. */
+const spansBytesMin = 1024;
 const statusText = /^rpc error: code = \w+ desc = /;
 
 /**
@@ -153,7 +155,11 @@ export class WatchMultiplexer {
         for (const attachment of this.attachments.values()) this.unchecked.push(attachment);
         this.admitWaiting();
       },
-      onMessage: (bytes) => this.onResponse(decodeWatchResponse(bytes), bytes.length),
+      onMessage: (bytes) =>
+        this.onResponse(
+          bytes.length < spansBytesMin ? WatchResponse.decode(bytes) : decodeWatchResponse(bytes),
+          bytes.length,
+        ),
       onEnd: (code, message) => this.onEnd(code, message),
     });
     this.stream.start();

@@ -122,7 +122,9 @@ export class Watch<Event> implements AsyncIterable<Event>, AsyncDisposable, Mult
     this.parts = parts;
     this.reader = reader;
     this.selector = selector;
-    this.range = reader.namespace.rangeOf(selector);
+    const { key, rangeEnd } = reader.namespace.rangeOf(selector);
+    // A watch lives long, so it must not keep a shared buffer alive.
+    this.range = { key: new Uint8Array(key), rangeEnd: new Uint8Array(rangeEnd) };
     this.options = options;
     this.filters = options.only === undefined ? [] : [choose('only', options.only, filterTypes)];
     const fromRevision = options.snapshot ? 0 : Number(options.fromRevision) || 0;

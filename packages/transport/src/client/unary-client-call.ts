@@ -4,6 +4,9 @@ import { GrpcStatus } from '../grpc/status.ts';
 import { type CallConnection, ClientCall } from './client-call.ts';
 import type { CallOptions } from './client-options.ts';
 
+/** V8 keeps a typed array up to this length on its heap, which is much cheaper than separate memory. Most responses to writes fit. */
+const heapBytesMax = 64;
+
 /** Receives the result of a unary call: status 0 with the response, which the callback owns, or another status with its message. */
 export type UnaryCallback = (code: number, message: string, response: Uint8Array | null) => void;
 
@@ -37,7 +40,8 @@ export class UnaryClientCall extends ClientCall {
 
   protected onMessageBytes(message: Uint8Array, owned: boolean): void {
     if (this.response !== null) this.abandon(GrpcStatus.internal, 'cardinality violation: more than one response');
-    else this.response = owned ? message : copyBytes(message);
+    else if (owned) this.response = message;
+    else this.response = message.length <= heapBytesMax ? new Uint8Array(message) : copyBytes(message);
   }
 
   protected onStatus(code: number, message: string, _trailers: Metadata): void {
