@@ -5,6 +5,7 @@ import { type Case, cases, type Figure } from './cases.ts';
 import { compareClients } from './client/compare.ts';
 import { clientCases } from './client-cases.ts';
 import { hasEtcdLoad } from './etcd-load.ts';
+import { compareReplicas } from './replica/compare.ts';
 import { formatRow, heading, type Row, rowsBelowGoal, Samples } from './rows.ts';
 import { etcdCommand, findProgram, type ServerKind, startCluster, startServer } from './servers.ts';
 import { compareTools } from './tools.ts';
@@ -18,6 +19,7 @@ const { values: options } = parseArgs({
     json: { type: 'string' },
     transfer: { type: 'boolean', default: false },
     tools: { type: 'boolean', default: false },
+    replica: { type: 'boolean', default: false },
     client: { type: 'boolean', default: false },
   },
 });
@@ -51,6 +53,10 @@ async function main(): Promise<void> {
   const kinds = options.only === undefined ? both : both.filter((kind) => kind === options.only);
   if (options.transfer) {
     await measureTransfer();
+    return;
+  }
+  if (options.replica) {
+    await compareReplicas(Number(options.rounds));
     return;
   }
   if (options.tools) {

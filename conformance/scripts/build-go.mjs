@@ -16,7 +16,7 @@ const programs = [
 ];
 
 /**
- * These programs are built only by name: for the suites `clients`, `upstream` and `robustness`, and for `npm run bench:raft`. With `test`
+ * These programs are built only by name: for the suites `clients`, `upstream` and `robustness`, and for benchmarks. With `test`
  * the tests of a package are built.
  */
 const optionalPrograms = [
@@ -25,6 +25,7 @@ const optionalPrograms = [
   { name: 'e2e.test', module: 'upstream', package: 'go.etcd.io/etcd/tests/v3/e2e', test: true, tags: 'e2e' },
   { name: 'common.test', module: 'upstream', package: 'go.etcd.io/etcd/tests/v3/common', test: true, tags: 'e2e' },
   { name: 'robustness.test', module: 'upstream', package: 'go.etcd.io/etcd/tests/v3/robustness', test: true },
+  { name: 'hashicorp', module: 'hashicorp', package: './' },
   { name: 'busyclient', package: './busyclient' },
   { name: 'clientcheck', package: './clientcheck' },
   { name: 'clientload', package: './clientload' },
@@ -46,7 +47,7 @@ function moduleDirOf(program) {
 }
 
 function sourcesOf(program) {
-  const own = program.package.startsWith('./') ? join(moduleDir, program.package) : undefined;
+  const own = program.package.startsWith('./') ? join(moduleDirOf(program), program.package) : undefined;
   const files = own === undefined ? [] : readdirSync(own).map((name) => join(own, name));
   return [join(moduleDirOf(program), 'go.mod'), join(moduleDirOf(program), 'go.sum'), ...files];
 }
