@@ -25,7 +25,7 @@ export * from './member-json.ts';
 export * from './member-urls.ts';
 export * from './raft-fields.ts';
 export * from './services.ts';
-export { decodeUtf8, decodeUtf8Lossy, utf8Length, writeUtf8 } from './utf8.ts';
+export { decodeUtf8, decodeUtf8Lossy, encodeUtf8Shared, utf8Length, writeUtf8 } from './utf8.ts';
 export { etcdVersion } from './version.ts';
 export * from './watch-messages.ts';
 export * from './wire.ts';

@@ -1,3 +1,5 @@
+import { allocate } from './allocate.ts';
+
 /** The functions of Node's Buffer that are much faster than TextEncoder and TextDecoder. They do not exist in a browser. */
 interface NativeText {
   utf8Slice(this: Uint8Array, start: number, end: number): string;
@@ -90,4 +92,12 @@ export function writeUtf8(text: string, length: number, target: Uint8Array, posi
   } else if (native) native.prototype.utf8Write.call(target, text, position, length);
   else target.set(encoder.encode(text), position);
   return position + length;
+}
+
+/** Encodes text that is needed only for a short time. The result may share its memory, as with {@link allocate}. */
+export function encodeUtf8Shared(text: string): Uint8Array {
+  const length = utf8Length(text);
+  const bytes = allocate(length);
+  writeUtf8(text, length, bytes, 0);
+  return bytes;
 }

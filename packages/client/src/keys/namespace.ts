@@ -1,8 +1,7 @@
-import { decodeUtf8Lossy, type KeyRange, prefixRangeEnd } from '@quorate/api';
+import { decodeUtf8Lossy, encodeUtf8Shared, type KeyRange, prefixRangeEnd } from '@quorate/api';
 import { concatBytes, copyBytes, emptyBytes } from '@quorate/base';
 import { InvalidRequestError } from '../errors.ts';
 import { decodeText } from './decode-text.ts';
-import { encodeText } from './encode-text.ts';
 
 /** A key: text, or bytes if it is not UTF-8. */
 export type Key = string | Uint8Array;
@@ -31,7 +30,7 @@ export function isKey(selector: KeySelector): selector is Key {
 /** @throws InvalidRequestError */
 export function bytesOf(key: Key): Uint8Array {
   if (!isKey(key)) throw new InvalidRequestError('a key must be a string or a Uint8Array');
-  return typeof key === 'string' ? encodeText(key) : key;
+  return typeof key === 'string' ? encodeUtf8Shared(key) : key;
 }
 
 /** Adds a prefix to the keys in requests and removes it from those in results. */

@@ -1,9 +1,8 @@
-import { etcdserverpb } from '@quorate/api';
+import { encodeUtf8Shared, etcdserverpb } from '@quorate/api';
 import { assert } from '@quorate/base';
 import { choose, leaseIdOf, requireOptions } from '../arguments.ts';
 import { InvalidRequestError } from '../errors.ts';
 import { text, type ValueCodec } from './codecs.ts';
-import { encodeText } from './encode-text.ts';
 import type { KeyValue, KeyValueReader } from './key-value.ts';
 import { isKey, type Key, type KeySelector, type Namespace } from './namespace.ts';
 
@@ -121,7 +120,7 @@ export function putRequest<Value>(
 ): etcdserverpb.PutRequest {
   const request = PutRequest.create();
   request.key = namespace.keyOf(key);
-  request.value = codec === text && typeof value === 'string' ? encodeText(value) : codec.encode(value);
+  request.value = codec === text && typeof value === 'string' ? encodeUtf8Shared(value) : codec.encode(value);
   request.lease = typeof lease === 'bigint' ? lease : leaseIdOf(lease);
   request.ignoreLease = keepLease === true;
   request.prevKv = previous === true;

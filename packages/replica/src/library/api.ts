@@ -1,3 +1,5 @@
+/// <reference lib="esnext.disposable" preserve="true" />
+
 import type { Logger } from '@quorate/base';
 import type { ReplicaError } from './replica-error.ts';
 

@@ -17,7 +17,7 @@ import { type LogStatus, LogStatusFile } from '../lost-log/log-status.ts';
 import { findIdentity, type Identity, otherCluster } from './cluster/first-start.ts';
 import { jsonBytes, parseJson } from './format/items.ts';
 import type { NodeContext } from './node-context.ts';
-import { emptyDirectoryAdvice, ReplicaError } from './replica-error.ts';
+import { changedUrlAdvice, emptyDirectoryAdvice, ReplicaError } from './replica-error.ts';
 import type { Settings } from './settings.ts';
 import { ClusterState } from './state/cluster-state.ts';
 import { SnapshotStream } from './state/snapshot-stream.ts';
@@ -104,11 +104,13 @@ async function openOrCreate(context: NodeContext, opened: CleanupStack): Promise
   checkIdentity(identity, settings);
   const logStatus = await logStatusFile.load();
   if (logStatus.kind === 'stale') throw staleLogError(settings);
+  // Without a hard state the node has sent nothing, and a crash may have left only some of the first entries.
+  const isEmpty = isEmptyHardState(content.hardState);
+  if (isEmpty) await saveInitialState(context, snapshots);
   await snapshots.requireDatabase(start.index);
   await snapshots.removeLeftovers();
   await removeFiles(deps, layout.snap, await snapshots.statesExcept(start.index), 'removed an unused snapshot');
-  // Without a hard state the node has sent nothing, and a crash may have left only some of the first entries.
-  const raftStorage = isEmptyHardState(content.hardState)
+  const raftStorage = isEmpty
     ? new MemoryStorage()
     : raftStorageOf({ ...start, confState: start.confState ?? emptyConfState }, content);
   return { identity, directory, wal, snapshots, raftStorage, start, logStatus, logStatusFile };
@@ -122,13 +124,16 @@ async function prepareFirstStart(
 ): Promise<Identity> {
   if ((await snapshots.statesExcept(0)).length > 0)
     throw new CodedError('wal/not-found', 'it has a snapshot, but no log');
-  // Every start restores a snapshot, so that no command is applied to a machine that already has it.
-  await snapshots.removeDatabasesBefore(1);
-  const initial = new SnapshotStream(context.user, new ClusterState());
-  await snapshots.saveDatabase(0, initial.chunks()).finally(() => initial.close());
   const identity = await findIdentity(context);
   await logStatusFile.save({ kind: context.settings.peers.length > 1 ? 'unverified' : 'complete' });
   return identity;
+}
+
+/** Every start restores a snapshot, so that no command is applied to a machine that already has it. */
+async function saveInitialState(context: NodeContext, snapshots: StateFiles): Promise<void> {
+  await snapshots.removeDatabasesBefore(1);
+  const initial = new SnapshotStream(context.user, new ClusterState());
+  await snapshots.saveDatabase(0, initial.chunks()).finally(() => initial.close());
 }
 
 function checkIdentity({ format, id, url, cluster }: Identity, settings: Settings): void {
@@ -141,6 +146,8 @@ function checkIdentity({ format, id, url, cluster }: Identity, settings: Setting
     );
   }
   if (id !== settings.id || url !== settings.url) {
-    throw otherCluster(`${dataDir} belongs to node ${id} at ${url}, not to node ${settings.id} at ${settings.url}`);
+    throw otherCluster(
+      `${dataDir} belongs to node ${id} at ${url}, not to node ${settings.id} at ${settings.url}. ${changedUrlAdvice}`,
+    );
   }
 }

@@ -42,3 +42,6 @@ export function withCode(code: ReplicaErrorCode, cause: unknown): ReplicaError {
 
 export const emptyDirectoryAdvice =
   'If the other nodes have the data, move the directory aside and start again: the node then gets the data from them.';
+
+export const changedUrlAdvice =
+  'Check dataDir and peers. A URL stays with its node; if the first start had a wrong one and has never worked, delete the directory.';

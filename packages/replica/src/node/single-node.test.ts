@@ -177,3 +177,21 @@ test('a directory that is in use, damaged or deleted is refused', async (t) => {
   assert.equal((await restarted.failure).code, 'replica/storage');
   await assert.rejects(start(1), /a snapshot, but no log/);
 });
+
+test('a machine serves one replica at a time, and a logger may use JSON', async (t) => {
+  const lines: string[] = [];
+  const log = (...args: unknown[]) => void lines.push(JSON.stringify(args));
+  const { start } = await listCluster(t, 3, {
+    machine: new ListMachine(),
+    logger: { debug: log, info: log, warn: log, error: log },
+  });
+  await start(1);
+  await assert.rejects(start(2), /another replica uses this machine/);
+  assert.match(lines.join(), /"remote-peer-id":"2"/);
+});
+
+test('the snapshot of a machine that has never started is not kept', async (t) => {
+  const { start } = await listCluster(t, 1);
+  await assert.rejects(start(1, { machine: machineWith({ snapshot: () => 5 }) }), /machine.restore has failed/);
+  assert.equal(await (await start(1)).propose('a'), 1);
+});

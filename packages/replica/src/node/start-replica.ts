@@ -1,15 +1,18 @@
 import { resolve } from 'node:path';
-import { inspect } from 'node:util';
-import { type LogFields, type Logger, silentLogger } from '@quorate/base';
+import type { Logger } from '@quorate/base';
 import { NodeClock, NodeDisk, NodeRandom } from '@quorate/base/node';
-import { noTls, printable } from '@quorate/infrastructure';
+import { noTls } from '@quorate/infrastructure';
 import { TlsMaterial } from '@quorate/infrastructure/node';
 import { listenPeers, NodePeerDialer } from '@quorate/rafthttp/node';
 import type { Replica, ReplicaOptions, TlsOptions } from '../library/api.ts';
 import type { NodeSockets } from '../library/node-context.ts';
-import { withCode } from '../library/replica-error.ts';
+import { invalid, withCode } from '../library/replica-error.ts';
 import { ReplicaNode } from '../library/replica-node.ts';
 import { type Settings, settingsOf } from '../library/settings.ts';
+import { loggersOf } from './loggers.ts';
+
+/** Two replicas with one machine would apply each command to it twice. */
+const runningMachines = new WeakSet<object>();
 
 /**
  * Starts one node of a replicated state machine. Resolves when the machine has the state of the directory; calls wait for a leader.
@@ -19,8 +22,12 @@ export async function startReplica<Command, Result, Snapshot>(
   options: ReplicaOptions<Command, Result, Snapshot>,
 ): Promise<Replica<Command, Result>> {
   const settings = settingsOf(options as ReplicaOptions);
-  const { logger = problemLogger(settings.id), logger: detailLogger = silentLogger, onFatal = throwUncaught } = options;
+  const { machine, onFatal = throwUncaught } = options;
+  const { logger, detailLogger } = loggersOf(settings.id, options.logger);
+  if (runningMachines.has(machine)) throw invalid('another replica uses this machine; each needs its own');
+  runningMachines.add(machine);
   const sockets = await openSockets(settings, options.tls, detailLogger).catch((error: unknown) => {
+    runningMachines.delete(machine);
     throw withCode('replica/network', error);
   });
   const deps = {
@@ -29,7 +36,7 @@ export async function startReplica<Command, Result, Snapshot>(
     random: new NodeRandom(),
     logger,
     detailLogger,
-    sockets,
+    sockets: { ...sockets, close: () => sockets.close().finally(() => runningMachines.delete(machine)) },
     onFatal,
   };
   const node = await ReplicaNode.open(deps, { ...settings, dataDir: resolve(settings.dataDir) }, options);
@@ -40,14 +47,6 @@ function throwUncaught(error: unknown): void {
   process.nextTick(() => {
     throw error;
   });
-}
-
-function problemLogger(id: string): Logger {
-  const write = (message: string, fields?: LogFields) => {
-    const details = fields === undefined ? '' : ` ${inspect(fields, { breakLength: Number.POSITIVE_INFINITY })}`;
-    process.stderr.write(`replica ${id}: ${printable(message)}${details}\n`);
-  };
-  return { ...silentLogger, warn: write, error: write };
 }
 
 async function openSockets(

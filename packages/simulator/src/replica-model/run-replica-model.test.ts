@@ -4,7 +4,8 @@ import { makeSimulationDeps } from '../node/simulation-deps.ts';
 import { runReplicaModel } from './run-replica-model.ts';
 
 test('the replica library keeps its promises under faults', async () => {
-  for (let seed = 1; seed <= 4; seed++) {
+  // With seed 102 the disk fails during a restore.
+  for (const seed of [1, 2, 3, 102]) {
     const { violations, checks } = await runReplicaModel(seed, makeSimulationDeps());
     assert.deepEqual(violations, [], `npm run sim -- --replica --seed ${seed} --trace`);
     assert.ok((checks.result ?? 0) > 10);

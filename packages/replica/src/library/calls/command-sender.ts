@@ -1,4 +1,4 @@
-import { copyBytes, nextUint64 } from '@quorate/base';
+import { nextUint64 } from '@quorate/base';
 import { batchHeaderBytes, EntryKind, type OpenSession, writeBatchHeader } from '../format/entries.ts';
 import { type Item, ItemWriter, jsonBytes } from '../format/items.ts';
 import { loadResult, type StoredResult } from '../format/values.ts';
@@ -155,7 +155,7 @@ export class CommandSender {
       }
       if (calls.length === 0) break;
       if (sent.length === 0) this.noteProgress();
-      const request = copyBytes(writer.take());
+      const request = writer.take().slice();
       sent.push({ request, calls });
       this.sentBytes += request.length;
       writeBatchHeader({ session, sequence: acknowledged + sent.length, acknowledged }, request);

@@ -1,6 +1,6 @@
 import { PeriodicTask } from '@quorate/infrastructure';
 import type { NodeContext } from '../node-context.ts';
-import { emptyDirectoryAdvice } from '../replica-error.ts';
+import { changedUrlAdvice, emptyDirectoryAdvice } from '../replica-error.ts';
 import { type Address, Membership } from '../state/membership.ts';
 import { type Description, isOtherCluster } from './description.ts';
 import { otherCluster } from './first-start.ts';
@@ -37,7 +37,7 @@ export class ClusterMonitor {
       const known = membership.current.find((member) => member.id === id);
       if (known === undefined || known.url === url) continue;
       throw otherCluster(
-        `${settings.dataDir} belongs to a cluster in which node ${id} has the URL ${known.url}, not ${url}`,
+        `${settings.dataDir} belongs to a cluster in which node ${id} has the URL ${known.url}, not ${url}. ${changedUrlAdvice}`,
       );
     }
     const ids = this.strangers().map(({ id }) => id);
@@ -59,7 +59,9 @@ export class ClusterMonitor {
   explain(): string {
     const { describe, hasLeader, isRecovering } = this.deps;
     let cause = hasLeader() ? 'the cluster is slow, or has just lost its majority' : 'there is no leader';
-    if (isRecovering()) cause = 'this node has lost its directory, and gets the data again once all other nodes run';
+    if (isRecovering())
+      cause =
+        'this node has lost its directory, and gets the data again once all other nodes run and can elect a leader';
     else if (!describe().members.some(({ id }) => id === this.context.settings.id)) {
       cause = 'this node has no data yet; a new node needs addMember on a node of the cluster';
     }

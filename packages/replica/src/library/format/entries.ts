@@ -1,4 +1,5 @@
-import { allocateUnsafe, readUint64BE, writeUint32BE, writeUint64BE } from '@quorate/base';
+import { allocate } from '@quorate/api';
+import { readUint64BE, writeUint32BE, writeUint64BE } from '@quorate/base';
 import type { EntryEncoder } from '../../loop/proposer.ts';
 
 /**
@@ -19,7 +20,7 @@ export const batchHeaderBytes = 24;
 
 export const entryEncoder: EntryEncoder<never> = {
   encode(kind, request, idHigh, idLow) {
-    const data = allocateUnsafe(entryHeaderBytes + request.length);
+    const data = allocate(entryHeaderBytes + request.length);
     data[0] = kind;
     writeUint32BE(idHigh, data, 1);
     writeUint32BE(idLow, data, 5);

@@ -1,5 +1,5 @@
 import { allocateUnsafe, crc32c, type DiskFile, readUint32BE, writeUint32BE } from '@quorate/base';
-import { emptyDirectoryAdvice, ReplicaError } from '../replica-error.ts';
+import { emptyDirectoryAdvice, ReplicaError, withCode } from '../replica-error.ts';
 import { type Item, ItemWriter } from './items.ts';
 
 const headerBytes = 8;
@@ -40,15 +40,18 @@ export class FrameWriter {
 export async function* readFrames(file: DiskFile): AsyncGenerator<Uint8Array> {
   const header = new Uint8Array(headerBytes);
   const size = file.size();
+  // The error passes through the user's `restore`, and must not count as one of the machine.
+  const read = (target: Uint8Array, at: number) =>
+    file.read(target, at).catch((error) => Promise.reject(withCode('replica/storage', error)));
   let buffer = allocateUnsafe(0);
   let position = 0;
-  for (let crc = 0; (await file.read(header, position)) === headerBytes; ) {
+  for (let crc = 0; (await read(header, position)) === headerBytes; ) {
     const length = readUint32BE(header, 0);
     const end = position + headerBytes + length;
     if (end > size || (length === 0) !== (end === size)) break;
     if (length > buffer.length) buffer = allocateUnsafe(length);
     const items = buffer.subarray(0, length);
-    if (length > 0) await file.read(items, position + headerBytes);
+    if (length > 0) await read(items, position + headerBytes);
     crc = crc32c(crc, items);
     if (crc !== readUint32BE(header, 4)) break;
     if (length === 0) return;

@@ -1,4 +1,5 @@
-import { allocateUnsafe, readUint32BE, utf8FromBytes, utf8ToBytes, writeUint32BE } from '@quorate/base';
+import { decodeUtf8Lossy, view } from '@quorate/api';
+import { allocateUnsafe, readUint32BE, utf8ToBytes, writeUint32BE } from '@quorate/base';
 
 /** These numbers are stored. */
 export const ItemTag = {
@@ -28,13 +29,14 @@ export interface Item {
 export const itemHeaderBytes = 5;
 
 export const jsonBytes = (value: unknown): Uint8Array => utf8ToBytes(JSON.stringify(value));
-export const parseJson = <Value>(bytes: Uint8Array): Value => JSON.parse(utf8FromBytes(bytes)) as Value;
+export const parseJson = <Value>(bytes: Uint8Array): Value =>
+  JSON.parse(decodeUtf8Lossy(bytes, 0, bytes.length)) as Value;
 export const jsonItem = (value: unknown): Item => ({ tag: ItemTag.json, bytes: jsonBytes(value) });
 
 /** Returns an item whose bytes are a view on `source`. */
 export function readItem(source: Uint8Array, position: number): Item {
   const start = position + itemHeaderBytes;
-  return { tag: source[position] as number, bytes: source.subarray(start, start + readUint32BE(source, position + 1)) };
+  return { tag: source[position] as number, bytes: view(source, start, start + readUint32BE(source, position + 1)) };
 }
 
 /** Copies items into one buffer, after space for a header. */

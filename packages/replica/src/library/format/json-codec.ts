@@ -1,11 +1,13 @@
+import { encodeUtf8Shared } from '@quorate/api';
 import type { Codec } from '../api.ts';
 import { jsonBytes, parseJson } from './items.ts';
 
 /** The default codec. It rejects values that JSON would change silently, such as a `Map`, a `Date` or `NaN`. */
 export const jsonCodec: Codec = {
-  encode(value) {
+  encode(value, use) {
     const loss = findLoss(value, 0);
-    if (loss === undefined) return jsonBytes(value);
+    // Sessions may keep a result for long.
+    if (loss === undefined) return use === 'result' ? jsonBytes(value) : encodeUtf8Shared(JSON.stringify(value));
     throw new TypeError(`value${loss}, which JSON cannot store: convert it, or use the codec structuredCodec`);
   },
   decode: parseJson,

@@ -1,3 +1,4 @@
+import { allocate } from '@quorate/api';
 import { copyBytes, emptyBytes, latin1FromBytes, latin1ToBytes } from '@quorate/base';
 import type { Codec, CodecUse } from '../api.ts';
 import { messageOf, ReplicaError, type ReplicaErrorCode } from '../replica-error.ts';
@@ -24,12 +25,16 @@ export function viewValue(codec: Codec, value: unknown, use: CodecUse): Item {
   return { tag: ItemTag.encoded, bytes };
 }
 
-export const copyItem = ({ tag, bytes }: Item): Item => ({ tag, bytes: copyBytes(bytes) });
+const copyItem = ({ tag, bytes }: Item): Item => ({ tag, bytes: copyBytes(bytes) });
 
 /** Returns an item that later changes of the value do not reach. */
 export function encodeValue(codec: Codec, value: unknown, use: CodecUse): Item {
   const item = viewValue(codec, value, use);
-  return item.bytes === value ? copyItem(item) : item;
+  if (item.bytes !== value) return item;
+  if (use !== 'command') return copyItem(item);
+  const bytes = allocate(item.bytes.length);
+  bytes.set(item.bytes);
+  return { tag: item.tag, bytes };
 }
 
 /** Returns a value that shares no memory with the item. */
@@ -38,7 +43,7 @@ export function decodeValue(codec: Codec, { tag, bytes }: Item, use: CodecUse): 
     case ItemTag.encoded:
       return codec.decode(codec === jsonCodec ? bytes : copyBytes(bytes), use);
     case ItemTag.bytes:
-      return copyBytes(bytes);
+      return bytes.slice();
     case ItemTag.buffer:
       return nodeBuffer?.from(bytes) ?? copyBytes(bytes);
     default:
