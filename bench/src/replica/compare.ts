@@ -14,7 +14,7 @@ const hashicorp = fileURLToPath(new URL('../../../conformance/.bin/hashicorp', i
 const ours = fileURLToPath(new URL('node.js', import.meta.url));
 const libraries: Readonly<Record<string, (args: string[]) => string[]>> = {
   'hashicorp/raft': (args) => [hashicorp, ...args],
-  'Quorate, bytes': (args) => [process.execPath, ours, ...args],
+  'Quorate, Buffer': (args) => [process.execPath, ours, ...args],
   'Quorate, JSON': (args) => [process.execPath, ours, ...args, 'json'],
 };
 const loads: readonly Load[] = [1, 500].flatMap((inFlight) =>

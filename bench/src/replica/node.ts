@@ -21,7 +21,7 @@ const machine = { apply: (_: unknown) => ++count, snapshot: () => count, restore
 const replica = await startReplica({ id, peers: Object.fromEntries(addresses.split(',').entries()), dataDir, machine });
 
 async function run({ bytes, inFlight, durationMs }: Load): Promise<Figures> {
-  const command = codec === 'json' ? { text: 'x'.repeat(bytes - '{"text":""}'.length) } : new Uint8Array(bytes);
+  const command = codec === 'json' ? { text: 'x'.repeat(bytes - '{"text":""}'.length) } : Buffer.alloc(bytes);
   const latencies: number[] = [];
   const beganMs = performance.now();
   const work = async () => {
