@@ -46,6 +46,7 @@ test('a chosen fault script is the only one of its scenarios, which have enough 
     ['replaced-member', ['crash', 'partition', 'replace']],
     ['wiped-member', ['crash', 'partition', 'pause', 'wipe']],
     ['lagging-member', ['compact', 'crash-at', 'defragment', 'partition']],
+    ['two-snapshots', ['disk-slow', 'partition', 'pause-leader']],
   ]);
   for (const script of scriptNames) {
     const drawn = Array.from({ length: 50 }, (_, seed) => drawScenario(seed, { script }));
