@@ -17,7 +17,7 @@ export function registerWatch(server: GrpcServer, member: MemberContext, hub: Wa
 function outputOf(call: StreamCall): WatchOutput {
   return {
     send: (head, body) => call.writeShared(head, body),
-    hasCapacity: () => call.hasRoom(),
+    hasCapacity: () => call.hasCapacity(),
     onDrain: (callback) => call.onDrain(callback),
   };
 }

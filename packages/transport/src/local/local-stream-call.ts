@@ -51,8 +51,12 @@ export class LocalStreamCall extends LocalCall implements StreamCall {
     return this.responses.queuedBytes;
   }
 
-  hasRoom(): boolean {
+  hasCapacity(): boolean {
     return this.finished || this.responses.hasCapacity();
+  }
+
+  hasRoom(): boolean {
+    return this.hasCapacity();
   }
 
   /** A local caller does not get headers. */

@@ -63,6 +63,8 @@ export interface StreamCall extends Call {
   /** Does the same for a message in chunks that the transport owns from then on. */
   writeChunks(chunks: readonly Uint8Array[]): boolean;
   /** Returns what `write` would return now. If it is false, the callback of `onDrain` runs later. */
+  hasCapacity(): boolean;
+  /** @deprecated Use {@link hasCapacity}. */
   hasRoom(): boolean;
   /** Sends the response headers now instead of with the first message. */
   sendHeaders(): void;

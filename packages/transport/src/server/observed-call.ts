@@ -149,8 +149,12 @@ export class ObservedStreamCall extends ObservedCall<StreamCall> implements Stre
     this.ended(GrpcStatus.ok, '');
   }
 
+  hasCapacity(): boolean {
+    return this.inner.hasCapacity();
+  }
+
   hasRoom(): boolean {
-    return this.inner.hasRoom();
+    return this.hasCapacity();
   }
 
   get queuedBytes(): number {

@@ -216,7 +216,7 @@ describe('unread streams', () => {
     for (let hasWritten = true; hasWritten; ) {
       hasWritten = false;
       for (const call of calls) {
-        if (!call.hasRoom()) continue;
+        if (!call.hasCapacity()) continue;
         hasWritten = true;
         call.write(new Uint8Array(responseBytes));
       }
@@ -252,7 +252,7 @@ describe('unread streams', () => {
     let receivedBytes = 0;
     for (let i = 0; i < 100; i++) {
       for (const id of [0, 21]) harness.feed(windowFor(id, 2000));
-      assert.ok(reader.hasRoom());
+      assert.ok(reader.hasCapacity());
       reader.write(new Uint8Array(responseBytes));
       for (const one of harness.frames())
         if (one.type === FrameType.data && one.streamId === 21) receivedBytes += one.payload.length;
