@@ -1,4 +1,4 @@
-// Checks that every later version supports what the first released version exported: each name exists, and a program that uses them
+// Checks that every later version supports what the released versions exported: each name exists, and a program that uses them
 // compiles and runs.
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
@@ -29,7 +29,7 @@ function importAll([entry, { values, types }], index) {
   });
   return `import { ${imports.join(', ')} } from '${entry}';
 for (const value of [${values.map((name) => `v${index}_${name}`).join(', ')}]) if (value === undefined) throw new Error('${entry}');
-export type Types${index} =\n${used.join('\n')};\n`;
+export type Types${index} = never\n${used.join('\n')};\n`;
 }
 
 test('programs written against the released version compile and run', () => {
