@@ -1,7 +1,15 @@
 import assert from 'node:assert/strict';
 import { createHash } from 'node:crypto';
 import { test } from 'node:test';
-import { type CrashMode, MemoryDisk, SeededRandom, silentLogger, utf8ToBytes } from '@quorate/base';
+import {
+  type CrashMode,
+  equalBytes,
+  MemoryDisk,
+  readUint32LE,
+  SeededRandom,
+  silentLogger,
+  utf8ToBytes,
+} from '@quorate/base';
 import { NodeClock } from '@quorate/base/node';
 import { MetricsRegistry } from '@quorate/infrastructure';
 import { noPeers } from '@quorate/replica/core';
@@ -185,4 +193,25 @@ test('a first start does not delete the files in a mistyped directory of the log
   await disk.makeDirectory('/home/photos');
   await assert.rejects(startOnce(disk, configOf('--wal-dir=/home')), /\/home contains photos/);
   assert.deepEqual(await disk.list('/home'), ['photos']);
+});
+
+test('a log whose damage hides applied entries is rejected before its end is cut off', async () => {
+  const disk = new MemoryDisk();
+  await startOnce(disk);
+  const path = '/data/member/wal/0000000000000000-0000000000000000.wal';
+  const file = await disk.open(path, { write: true });
+  await file.truncate(4096);
+  const whole = await disk.readFile(path);
+  let frame = 0;
+  for (let i = 0; i < 4; i++) frame += 8 + 8 * Math.ceil(readUint32LE(whole, frame) / 8);
+  // The first length looks like the end of the log, and the second like a torn record.
+  for (const length of [new Uint8Array(8), Uint8Array.of(0, 0, 0, 1)]) {
+    await file.write([length], frame);
+    const damaged = await disk.readFile(path);
+    await assert.rejects(Member.open(depsOn(disk), configOf()), { code: 'member/database-mismatch' });
+    assert.ok(equalBytes(await disk.readFile(path), damaged));
+  }
+  await file.write([whole], 0);
+  await file.close();
+  await startOnce(disk);
 });

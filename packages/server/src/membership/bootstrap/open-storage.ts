@@ -115,20 +115,18 @@ async function reopenStorage(deps: MemberDeps, config: MemberConfig, files: File
   const found = await findSnapshots(deps, layout.wal, files.snapshots);
   const backend = await databaseAt(deps, config, files, found.record, existing);
   const start = chooseStart(found, backend, deps.logger);
-  const { wal, content } = await Wal.open(deps, walOptionsOf(deps, config, layout), {
-    index: start.index,
-    term: start.term,
-  });
+  const checkEnd = (lastIndex: number) => {
+    if (config.forceNewCluster && backend.consistentIndex > lastIndex) {
+      deps.logger.error('adjusted commit index is ahead of the last WAL entry', {
+        'adjusted-commit-index': backend.consistentIndex,
+        'last-wal-entry-index': lastIndex,
+      });
+    }
+    checkDatabase(layout.database, backend.consistentIndex, start.index, lastIndex);
+  };
+  const { wal, content } = await Wal.open(deps, { ...walOptionsOf(deps, config, layout), checkEnd }, start);
   opened.add(wal);
   const { nodeId: memberId, clusterId } = decodeWalMetadata(wal.metadata);
-  const lastIndex = content.entries.at(-1)?.index ?? start.index;
-  if (config.forceNewCluster && backend.consistentIndex > lastIndex) {
-    deps.logger.error('adjusted commit index is ahead of the last WAL entry', {
-      'adjusted-commit-index': backend.consistentIndex,
-      'last-wal-entry-index': lastIndex,
-    });
-  }
-  checkDatabase(layout.database, backend.consistentIndex, start.index, lastIndex);
   const cluster = new Cluster({ backend, logger: deps.logger }, { learnersMax: config.learnersMax });
   const confState = restoreMembership(start, content.entries, { backend, cluster, learnersMax: config.learnersMax });
   checkMembership(cluster, memberId);
