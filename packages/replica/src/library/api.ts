@@ -128,7 +128,7 @@ export interface Replica<Command = unknown, Result = unknown> extends AsyncDispo
   propose(command: Command, options?: ProposeOptions): Promise<Result>;
   /** Calls `read` once the machine has every command that was acknowledged before, on any node. */
   read<Value>(read: () => Value, options?: CallOptions): Promise<Awaited<Value>>;
-  /** Adds a node as a learner, and resolves when it has caught up and votes. Start the node first. */
+  /** Adds a node as a learner, and resolves when it has caught up and votes. It changes nothing until the node responds at `url`. */
   addMember(id: NodeId, url: string, options?: AddMemberOptions): Promise<void>;
   /** Removes a node, which then stops. Its id cannot be used again. */
   removeMember(id: NodeId, options?: CallOptions): Promise<void>;

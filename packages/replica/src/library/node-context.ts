@@ -26,6 +26,8 @@ export interface NodeDeps {
   readonly sockets: NodeSockets;
   /** The node calls it when it has failed after its start, and has closed everything. */
   readonly onFatal: (error: ReplicaError) => void;
+  /** The node calls it when it has stopped and none of its calls can change the machine any more. */
+  readonly releaseMachine?: () => void;
   /** Simulations set smaller sizes, because they write little. */
   readonly sizes?: { readonly segmentBytes: number; readonly catchUpBytes: number };
 }

@@ -90,7 +90,7 @@ export class NodeParts {
     this.transport = this.makeTransport();
     loop.network = this.transport;
     this.commands = new CommandSender(context, { loop, state, guard });
-    this.changes = new MembershipCalls(context, loop, state);
+    this.changes = new MembershipCalls(context, { loop, state, describe: () => this.describe() });
     this.monitor = new ClusterMonitor(context, {
       describe: () => this.describe(),
       hasLeader: () => loop.leader !== 0n,
@@ -130,7 +130,11 @@ export class NodeParts {
     for (const part of [...this.tasks, this.monitor, this.loop]) part.stop();
     this.connected = undefined;
     this.onReplayed();
-    await Promise.all([this.transport.stop(), this.snapshotter.stop()]);
+    await Promise.allSettled([this.transport.stop(), this.snapshotter.stop(), this.saveAppliedIndex()]);
+  }
+
+  private saveAppliedIndex(): Promise<void> {
+    return this.files.applied.raise(this.state.appliedIndex);
   }
 
   private entriesApplied(): void {
@@ -176,6 +180,7 @@ export class NodeParts {
   }
 
   private tick(): void {
+    this.saveAppliedIndex().catch(this.context.fail);
     if (this.isFlushDue) this.flush();
     this.commands.tick();
     this.changes.tick();
@@ -196,9 +201,10 @@ export class NodeParts {
   }
 
   private describe(): Description {
-    const { cluster, clusterId } = this.files.identity;
+    const { id, url, cluster, clusterId } = this.files.identity;
     const { instance, membership, nodes } = this.state.cluster;
-    return { cluster, clusterId, instance, members: membership.all, served: nodes.all.map(({ member }) => member) };
+    const served = nodes.all.map(({ member }) => member);
+    return { cluster, clusterId, instance, id, url, members: membership.all, served };
   }
 
   private makeNode(): RawNode {

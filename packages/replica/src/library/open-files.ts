@@ -14,6 +14,7 @@ import {
 } from '@quorate/storage';
 import { findSnapshots, raftStorageOf } from '../log/recovery.ts';
 import { type LogStatus, LogStatusFile } from '../lost-log/log-status.ts';
+import { AppliedIndexFile } from './applied-index-file.ts';
 import { findIdentity, type Identity, otherCluster } from './cluster/first-start.ts';
 import { jsonBytes, parseJson } from './format/items.ts';
 import type { NodeContext } from './node-context.ts';
@@ -32,6 +33,7 @@ export interface NodeFiles {
   readonly start: WalSnapshot;
   readonly logStatus: LogStatus;
   readonly logStatusFile: LogStatusFile;
+  readonly applied: AppliedIndexFile;
 }
 
 /** `INDEX.snap.db` is the state itself here, so it is removed only when a newer one is in force, and never by its age. */
@@ -88,18 +90,29 @@ async function openOrCreate(context: NodeContext, opened: CleanupStack): Promise
   const directory = opened.add(await DataDirectory.open({ disk, logger: silentLogger }, layout));
   const snapshots = new StateFiles(deps, layout.snap);
   const logStatusFile = opened.add(new LogStatusFile(disk, layout));
+  const applied = opened.add(await AppliedIndexFile.open(disk, `${layout.member}/applied`));
+  const checkEnd = (lastIndex: number) => {
+    if (lastIndex >= applied.index) return;
+    throw new CodedError(
+      'wal/corrupt',
+      `the log ends at entry ${lastIndex}, but the node has applied entry ${applied.index}`,
+    );
+  };
   const walOptions = {
     directory: layout.wal,
     sharesEntryData: true,
     ...(sizes && { segmentBytes: sizes.segmentBytes }),
   };
   if (!(await hasMemberData(deps, layout))) {
-    const identity = await prepareFirstStart(context, snapshots, logStatusFile);
+    if (applied.index > 0 || (await snapshots.statesExcept(0)).length > 0)
+      throw new CodedError('wal/not-found', `the node has run before, but ${layout.wal} has no log`);
+    const identity = await prepareFirstStart(context, logStatusFile);
     await (await Wal.create(deps, walOptions, jsonBytes(identity))).close();
   }
   const { record: start } = await findSnapshots(deps, layout.wal, snapshots);
-  const { wal, content } = await Wal.open(deps, walOptions, start);
+  const { wal, content } = await Wal.open(deps, { ...walOptions, checkEnd }, start);
   opened.add(wal);
+  if (wal.metadata.length === 0) throw new CodedError('wal/corrupt', 'the beginning of the log is missing');
   const identity = parseJson<Identity>(wal.metadata);
   checkIdentity(identity, settings);
   const logStatus = await logStatusFile.load();
@@ -113,17 +126,11 @@ async function openOrCreate(context: NodeContext, opened: CleanupStack): Promise
   const raftStorage = isEmpty
     ? new MemoryStorage()
     : raftStorageOf({ ...start, confState: start.confState ?? emptyConfState }, content);
-  return { identity, directory, wal, snapshots, raftStorage, start, logStatus, logStatusFile };
+  return { identity, directory, wal, snapshots, raftStorage, start, logStatus, logStatusFile, applied };
 }
 
 /** Writes everything that must be durable before the log exists. */
-async function prepareFirstStart(
-  context: NodeContext,
-  snapshots: StateFiles,
-  logStatusFile: LogStatusFile,
-): Promise<Identity> {
-  if ((await snapshots.statesExcept(0)).length > 0)
-    throw new CodedError('wal/not-found', 'it has a snapshot, but no log');
+async function prepareFirstStart(context: NodeContext, logStatusFile: LogStatusFile): Promise<Identity> {
   const identity = await findIdentity(context);
   await logStatusFile.save({ kind: context.settings.peers.length > 1 ? 'unverified' : 'complete' });
   return identity;
@@ -145,6 +152,10 @@ function checkIdentity({ format, id, url, cluster }: Identity, settings: Setting
       `${dataDir} belongs to the cluster ${JSON.stringify(cluster)}, not ${JSON.stringify(settings.cluster)}`,
     );
   }
+  if (url.startsWith('https:') !== settings.hasTls)
+    throw otherCluster(
+      `${dataDir} belongs to a cluster that runs ${settings.hasTls ? 'without' : 'with'} the option tls`,
+    );
   if (id !== settings.id || url !== settings.url) {
     throw otherCluster(
       `${dataDir} belongs to node ${id} at ${url}, not to node ${settings.id} at ${settings.url}. ${changedUrlAdvice}`,

@@ -15,6 +15,7 @@ import { whenReadable } from './calls/when-readable.ts';
 import { startingHandler } from './cluster/description.ts';
 import { type Item, jsonItem } from './format/items.ts';
 import { encodeValue } from './format/values.ts';
+import { MachineWaits } from './machine-waits.ts';
 import type { NodeContext, NodeDeps } from './node-context.ts';
 import { renamed, setStatusGauges } from './node-metrics.ts';
 import { NodeParts } from './node-parts.ts';
@@ -49,7 +50,15 @@ export class ReplicaNode implements Replica {
     const checkRunning = () => {
       if (this.reason !== undefined) throw this.reason;
     };
-    const user = { clock, disk, machine, codec, checkRunning, slices: new SliceScheduler(clock) };
+    const user = {
+      clock,
+      disk,
+      machine,
+      codec,
+      checkRunning,
+      slices: new SliceScheduler(clock),
+      waits: new MachineWaits(),
+    };
     this.context = { deps, settings, user, metrics: renamed(this.registry), fail: (error) => this.fail(error) };
     this.calls = new Calls(clock, () => this.parts.monitor.explain());
   }
@@ -59,7 +68,7 @@ export class ReplicaNode implements Replica {
     const node = new ReplicaNode(deps, settings);
     try {
       const call = node.calls.begin<void>({ timeoutMs: timeoutMs ?? Number.POSITIVE_INFINITY, signal });
-      call.waitsFor = 'the node still looks for its cluster, or reads its directory';
+      call.waitsFor = 'the node still looks for its cluster, reads its directory, or waits for machine.restore';
       node.opening = node.start().then(() => call.resolve(), node.context.fail);
       await call.promise;
       node.context.user.checkRunning();
@@ -209,13 +218,17 @@ export class ReplicaNode implements Replica {
   }
 
   private async close(reason: ReplicaError): Promise<void> {
-    const { sockets, logger } = this.context.deps;
+    const { sockets, logger, releaseMachine } = this.context.deps;
+    const { waits } = this.context.user;
     this.reason = reason;
     this.calls.failAll(reason);
+    waits.stop(reason);
     this.events.update();
     // The directory stays locked until nothing can write to it.
     await Promise.allSettled([(this.parts as NodeParts | undefined)?.stop(), sockets.close(), this.opening]);
     await this.opened.closeAll((error) => logger.warn('failed to close a file', { error: messageOf(error) }));
+    if (waits.restoring === undefined) releaseMachine?.();
+    else void waits.restoring.then(releaseMachine);
   }
 }
 

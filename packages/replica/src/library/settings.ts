@@ -106,7 +106,7 @@ export function checkInteger(name: string, value: number, min: number, max?: num
 
 export function checkId(id: unknown): string {
   if ((typeof id === 'string' || Number.isSafeInteger(id)) && /^\w[\w.:-]{0,127}$/.test(String(id))) return String(id);
-  throw invalid(`an id must be an integer, or up to 128 letters, digits and _.:- and not ${shown(id)}`);
+  throw invalid(`an id must be an integer from 0 on, or up to 128 letters, digits and _.:- and not ${shown(id)}`);
 }
 
 /** Returns the URL in one spelling. `host:port` is enough. */

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { readFileSync, renameSync, rmSync } from 'node:fs';
 import { get } from 'node:https';
 import { test } from 'node:test';
-import { Authority, CertificateFolder } from '@quorate/infrastructure/testing';
+import { Authority, CertificateFolder, freePorts } from '@quorate/infrastructure/testing';
 import { hasRole, listCluster } from './testing/list-cluster.ts';
 
 test('a named command is applied once, through any node and after a restart', async (t) => {
@@ -39,6 +39,26 @@ test('a node joins as a learner, votes, leads and is removed, and its events tel
   assert.deepEqual(roles, ['joining', 'learner', 'follower', 'leader', 'follower', 'removed']);
   assert.equal(await first.propose('c'), 3);
   await assert.rejects(first.addMember('second', spareUrl), /cannot be used again/);
+});
+
+test('a mistyped id or URL adds nothing, and can be corrected', async (t) => {
+  const { start, peers, spareUrl, pathOf } = await listCluster(t, 1);
+  const first = await start(1);
+  await first.propose('a');
+  const code = 'replica/membership';
+  const stranger = await start(2, { peers: { 2: spareUrl }, dataDir: pathOf('stranger') });
+  await assert.rejects(first.addMember(2, spareUrl), { code, message: /another cluster/ });
+  await stranger.stop();
+  const second = await start(2, { join: true, peers: { ...peers, 2: spareUrl } });
+  await assert.rejects(first.addMember(2, `127.0.0.1:${await freePorts(1)}`, { timeoutMs: 1500 }), {
+    message: /not added until it responds.*ECONNREFUSED/,
+    mayBeApplied: false,
+  });
+  await assert.rejects(first.addMember(3, spareUrl), { code, message: /has the id 2/, mayBeApplied: false });
+  await assert.rejects(first.addMember(2, spareUrl.replace('127.0.0.1', 'localhost')), { code });
+  assert.equal(first.status().members.length, 1);
+  await first.addMember(2, spareUrl);
+  assert.deepEqual(await second.list(), ['a']);
 });
 
 test('a removal that would cost the majority is not made', async (t) => {
@@ -116,4 +136,6 @@ test('with TLS only nodes with a certificate of the authority take part', async 
     });
   assert.equal(await status(authority.issue()), 200);
   await assert.rejects(status({}));
+  await one.stop();
+  await assert.rejects(start(1, { tls: undefined }), /runs with the option tls/);
 });

@@ -8,19 +8,23 @@ export function loggersOf(id: string, user: Logger | undefined): Pick<NodeDeps, 
     process.stderr.write(
       `replica ${id}: ${printable(fields === undefined ? message : `${message} ${JSON.stringify(fields)}`)}\n`,
     );
-  const logger = withoutBigints(user ?? { ...silentLogger, warn: write, error: write });
+  const logger = guarded(user ?? { ...silentLogger, warn: write, error: write });
   return { logger, detailLogger: user === undefined ? silentLogger : logger };
 }
 
-/** Raft's ids are of type bigint, for which `JSON.stringify` throws. */
-function withoutBigints(logger: Logger): Logger {
+/** Converts raft's ids of type bigint, for which `JSON.stringify` throws, and keeps errors of the logger out of the node. */
+function guarded(logger: Logger): Logger {
   const at = (level: LogLevel) => (message: string, fields?: LogFields) => {
-    if (fields === undefined) return logger[level](message);
-    const entries = Object.entries(fields).map(([name, value]) => [
+    const entries = Object.entries(fields ?? {}).map(([name, value]) => [
       name,
       typeof value === 'bigint' ? value.toString(16) : value,
     ]);
-    logger[level](message, Object.fromEntries(entries));
+    try {
+      if (fields === undefined) logger[level](message);
+      else logger[level](message, Object.fromEntries(entries));
+    } catch {
+      // There is no other place to report it.
+    }
   };
   return { debug: at('debug'), info: at('info'), warn: at('warn'), error: at('error') };
 }

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { getEventListeners } from 'node:events';
 import fs from 'node:fs';
 import { test } from 'node:test';
+import { setImmediate } from 'node:timers/promises';
 import { silentLogger } from '@quorate/base';
 import { type ReplicaOptions, structuredCodec } from '../index.ts';
 import { ListMachine, listCluster } from './testing/list-cluster.ts';
@@ -175,7 +176,7 @@ test('a directory that is in use, damaged or deleted is refused', async (t) => {
   await restarted.list();
   fs.rmSync(pathOf('1/replica/wal'), { recursive: true, maxRetries: 5 });
   assert.equal((await restarted.failure).code, 'replica/storage');
-  await assert.rejects(start(1), /a snapshot, but no log/);
+  await assert.rejects(start(1), /has run before, but .* has no log/);
 });
 
 test('a machine serves one replica at a time, and a logger may use JSON', async (t) => {
@@ -194,4 +195,80 @@ test('the snapshot of a machine that has never started is not kept', async (t) =
   const { start } = await listCluster(t, 1);
   await assert.rejects(start(1, { machine: machineWith({ snapshot: () => 5 }) }), /machine.restore has failed/);
   assert.equal(await (await start(1)).propose('a'), 1);
+});
+
+test('a log that has lost applied commands is refused and stays as it is, although its damage looks like a torn end', async (t) => {
+  const { start, pathOf } = await listCluster(t, 1);
+  const node = await start(1);
+  for (let command = 0; command < 30; command++) await node.propose(command);
+  await node.stop();
+  const path = pathOf('1/replica/wal/0000000000000000-0000000000000000.wal');
+  fs.truncateSync(path, 200_000);
+  const whole = fs.readFileSync(path);
+  let frame = 0;
+  for (let i = 0; i < 20; i++) frame += 8 + 8 * Math.ceil(whole.readUInt32LE(frame) / 8);
+  for (const damaged of [
+    whole.with(frame + 2, 1),
+    whole.with(frame + 5, 1),
+    Buffer.from(whole).fill(0, frame, frame + 512),
+    whole.subarray(0, frame),
+    Buffer.alloc(0),
+  ]) {
+    fs.writeFileSync(path, damaged);
+    await assert.rejects(start(1), {
+      code: 'replica/storage',
+      message: /damaged.*has applied.*move the directory aside/,
+    });
+    assert.equal(Buffer.compare(fs.readFileSync(path), damaged), 0);
+  }
+  fs.rmSync(path);
+  await assert.rejects(start(1), /has no log/);
+  fs.writeFileSync(path, whole);
+  // A crash may tear the stored index.
+  fs.writeFileSync(pathOf('1/replica/applied'), Buffer.alloc(12, 1));
+  assert.equal((await (await start(1)).list()).length, 30);
+});
+
+test('a start ends at its signal while restore waits, and the machine is free once that has ended', async (t) => {
+  const { start } = await listCluster(t, 1);
+  const controller = new AbortController();
+  let finish = () => {};
+  const waiting = new Promise<void>((resolve) => {
+    finish = resolve;
+  });
+  const machine: ListMachine = machineWith({
+    async restore(records) {
+      await ListMachine.prototype.restore.call(machine, records);
+      controller.abort();
+      await waiting;
+    },
+  });
+  await assert.rejects(start(1, { machine, signal: controller.signal }), { code: 'replica/aborted' });
+  await assert.rejects(start(1, { machine }), /its restore still runs/);
+  finish();
+  await setImmediate();
+  assert.equal(await (await start(1, { machine })).propose('a'), 1);
+});
+
+test('a node stops while the records of its snapshot never end', async (t) => {
+  const { start } = await listCluster(t, 1, { snapshotEvery: 1 });
+  const machine = new ListMachine();
+  const node = await start(1, { machine });
+  const stalled = new Promise<void>((resolve) => {
+    machine.snapshot = async function* () {
+      yield 'first';
+      await new Promise(() => resolve());
+    };
+  });
+  await node.propose('a');
+  await stalled;
+  await node.stop();
+  assert.deepEqual(await (await start(1)).list(), ['a']);
+});
+
+test('errors of the codec name it, and errors of the logger stop nothing', async (t) => {
+  const broken = () => assert.fail('broken');
+  const { start } = await listCluster(t, 1, { logger: { debug: broken, info: broken, warn: broken, error: broken } });
+  const node = await start(1, { codec: { encode: () => Uint8Array.of(1), decode: broken } });
+  await assert.rejects(node.propose('a'), { code: 'replica/machine', message: /^the codec cannot decode command 1/ });
 });

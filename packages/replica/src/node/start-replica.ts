@@ -24,7 +24,8 @@ export async function startReplica<Command, Result, Snapshot>(
   const settings = settingsOf(options as ReplicaOptions);
   const { machine, onFatal = throwUncaught } = options;
   const { logger, detailLogger } = loggersOf(settings.id, options.logger);
-  if (runningMachines.has(machine)) throw invalid('another replica uses this machine; each needs its own');
+  if (runningMachines.has(machine))
+    throw invalid('another replica uses this machine, or its restore still runs; each replica needs its own');
   runningMachines.add(machine);
   const sockets = await openSockets(settings, options.tls, detailLogger).catch((error: unknown) => {
     runningMachines.delete(machine);
@@ -36,7 +37,8 @@ export async function startReplica<Command, Result, Snapshot>(
     random: new NodeRandom(),
     logger,
     detailLogger,
-    sockets: { ...sockets, close: () => sockets.close().finally(() => runningMachines.delete(machine)) },
+    sockets,
+    releaseMachine: () => void runningMachines.delete(machine),
     onFatal,
   };
   const node = await ReplicaNode.open(deps, { ...settings, dataDir: resolve(settings.dataDir) }, options);

@@ -112,7 +112,8 @@ export class MachineChecker {
   private compare(position: number, seen: Observation): void {
     const first = this.first.get(position) ?? seen;
     this.first.set(position, first);
-    const nodes = [first.node, seen.node];
+    // A node can differ from itself after a restart.
+    const nodes = [...new Set([first.node, seen.node])];
     const cause = first.isRestored || seen.isRestored ? `snapshot may omit a part of the state, or ${impure}` : impure;
     this.expectEqual([first.result, seen.result], { nodes, position, text: `the results differ; ${cause}` });
     this.expectEqual([first.state, seen.state], { nodes, position, text: `the states differ; ${cause}` });

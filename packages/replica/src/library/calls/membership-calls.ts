@@ -1,9 +1,17 @@
 import { readBarrier } from '../../loop/linearizable-reads.ts';
+import type { Description } from '../cluster/description.ts';
 import { ignoreOutcome, type NodeContext, type NodeLoop } from '../node-context.ts';
 import { type Address, confChangeOf, type Member, type Membership, raftIdOf } from '../state/membership.ts';
 import type { UserStateMachine } from '../state/user-state-machine.ts';
 import type { Call } from './calls.ts';
+import { NewNodeProbe } from './new-node-probe.ts';
 import { whenReadable } from './when-readable.ts';
+
+export interface MembershipCallsDeps {
+  readonly loop: NodeLoop;
+  readonly state: UserStateMachine;
+  readonly describe: () => Description;
+}
 
 /** Checks the state for a call. It ends the call, or returns the next step, if there is one. */
 type Goal = () => (() => void) | undefined;
@@ -16,16 +24,18 @@ export class MembershipCalls {
   private readonly context: NodeContext;
   private readonly loop: NodeLoop;
   private readonly state: UserStateMachine;
+  private readonly describe: () => Description;
   private readonly goals = new Map<Call<void>, Goal>();
   private readonly ownRemovals = new WeakSet<Call<void>>();
   private cancels: (() => void)[] = [];
   private ticks = 0;
   private isMeasuring = false;
 
-  constructor(context: NodeContext, loop: NodeLoop, state: UserStateMachine) {
+  constructor(context: NodeContext, { loop, state, describe }: MembershipCallsDeps) {
     this.context = context;
     this.loop = loop;
     this.state = state;
+    this.describe = describe;
   }
 
   private get membership(): Membership {
@@ -34,9 +44,11 @@ export class MembershipCalls {
 
   add(call: Call<void>, address: Address, staysLearner: boolean): void {
     const change: Member = { ...address, stage: staysLearner ? 'learner' : 'catching-up' };
+    const probe = new NewNodeProbe(this.context, call, address);
     this.pursueAfterRead(call, () => {
       const problem = this.membership.problemWith(change);
       if (problem !== undefined) return refuse(call, problem);
+      if (this.membership.get(change.id) === undefined && !probe.poll(this.describe)) return undefined;
       if (!this.membership.hasReached(change)) return () => this.propose(change);
       const isVoter = this.membership.get(change.id)?.stage === 'voter';
       if (staysLearner && isVoter)

@@ -2,10 +2,10 @@ import { utf8FromBytes } from '@quorate/base';
 import type { PeerDialer, PeerHandler, PeerRequest } from '@quorate/rafthttp';
 import { parseJson } from '../format/items.ts';
 import type { NodeDeps } from '../node-context.ts';
-import type { Member } from '../state/membership.ts';
+import type { Address, Member } from '../state/membership.ts';
 
-/** What a node tells others about its cluster. */
-export interface Description {
+/** What a node tells others about itself and its cluster. */
+export interface Description extends Address {
   /** The option `cluster`. */
   readonly cluster: string;
   /** A hash of the options with which the cluster was started, in decimal. */

@@ -9,12 +9,18 @@ export interface Survey {
   readonly problems: readonly string[];
 }
 
+/** With TLS 1.3 a client learns only from the end of the connection that the server has rejected its certificate. */
+const tlsHintFor = (error: unknown): string =>
+  /hang up|ECONNRESET|EPIPE/.test(messageOf(error))
+    ? " (it may have rejected this node's certificate: check its dates and its authority)"
+    : '';
+
 /** Asks the other nodes among these for their clusters. */
 export async function survey({ deps, settings }: NodeContext, nodes: readonly Address[]): Promise<Survey> {
   const ask = ({ id, url }: Address) =>
     fetchDescription(deps, url, settings.electionMs).then(
       (description) => ({ id, url, description }),
-      (error: unknown) => `node ${id} at ${url}: ${messageOf(error)}`,
+      (error: unknown) => `node ${id} at ${url}: ${messageOf(error)}${settings.hasTls ? tlsHintFor(error) : ''}`,
     );
   const results = await Promise.all(nodes.filter(({ id }) => id !== settings.id).map(ask));
   return {

@@ -3,6 +3,7 @@ import type { Codec, Machine } from '../api.ts';
 import { FrameWriter, readFrames } from '../format/frames.ts';
 import { type Item, itemHeaderBytes, jsonItem, parseJson, readItem } from '../format/items.ts';
 import { decodeValue, encodeValue, viewValue } from '../format/values.ts';
+import type { MachineWaits } from '../machine-waits.ts';
 import { messageOf, ReplicaError } from '../replica-error.ts';
 import { ClusterState } from './cluster-state.ts';
 
@@ -14,6 +15,7 @@ export interface SnapshotDeps {
   readonly codec: Codec;
   /** It throws once the node stops, which ends long work. */
   readonly checkRunning: () => void;
+  readonly waits: MachineWaits;
 }
 
 /** The items of a snapshot are those of {@link ClusterState}, this word as JSON, and the machine's value or records. */
@@ -72,7 +74,7 @@ export class SnapshotStream {
 
   /** Yields views that are valid until the next one is requested. */
   async *chunks(): AsyncGenerator<Uint8Array> {
-    const { clock, slices, codec, checkRunning } = this.deps;
+    const { clock, slices, codec, checkRunning, waits } = this.deps;
     const frames = new FrameWriter();
     let takenMs = clock.nowMs();
     const take = () => {
@@ -91,7 +93,7 @@ export class SnapshotStream {
     try {
       let slice = new Slice(clock, 0);
       for (let next = this.first; next !== undefined; next = this.records?.next()) {
-        const { done, value } = isThenable(next) ? await next : next;
+        const { done, value } = isThenable(next) ? await waits.wait(next) : next;
         if (done) break;
         frames.add(viewValue(codec, value, 'snapshot'));
         const nowMs = clock.nowMs();
@@ -154,15 +156,19 @@ async function* readItems(
   }
 }
 
-async function restoreMachine({ machine, codec }: SnapshotDeps, form: Form, items: AsyncIterable<Item>): Promise<void> {
+async function restoreMachine(
+  { machine, codec, waits }: SnapshotDeps,
+  form: Form,
+  items: AsyncIterable<Item>,
+): Promise<void> {
   let isComplete = false;
   async function* records(): AsyncGenerator<unknown> {
     for await (const item of items) yield decodeValue(codec, item, 'snapshot');
     isComplete = true;
   }
   try {
-    if (form === 'records') await machine.restore(records());
-    else for await (const value of records()) await machine.restore(value);
+    if (form === 'records') await waits.waitForRestore(machine.restore(records()));
+    else for await (const value of records()) await waits.waitForRestore(machine.restore(value));
     if (!isComplete) throw new Error('it has ended before the last record; read all of them with `for await`');
   } catch (error) {
     throw machineError('restore', error);

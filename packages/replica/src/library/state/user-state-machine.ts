@@ -2,6 +2,7 @@ import { readUint32BE, type Slice } from '@quorate/base';
 import { decodeConfChange, type Entry, type RawNode, type Snapshot } from '@quorate/raft';
 import type { SnapshotStore } from '@quorate/storage';
 import type { AppliedConfChange, AppliedEntries, StateMachine } from '../../loop/contract.ts';
+import type { Codec } from '../api.ts';
 import {
   type BatchHeader,
   batchHeaderBytes,
@@ -126,8 +127,9 @@ export class UserStateMachine implements StateMachine<true>, AppliedEntries {
   private applyCommand(command: Item): StoredResult {
     const { machine, codec } = this.deps.user;
     const position = this.cluster.position + 1;
+    const value = decodeCommand(codec, command, position);
     try {
-      const result = machine.apply(decodeValue(codec, command, 'command'), position);
+      const result = machine.apply(value, position);
       if (isThenable(result)) throw new TypeError('it must not return a promise');
       this.cluster.position = position;
       return storeResult(codec, result);
@@ -185,6 +187,18 @@ export class UserStateMachine implements StateMachine<true>, AppliedEntries {
 
   whenDiskCaughtUp(): undefined {
     return undefined;
+  }
+}
+
+function decodeCommand(codec: Codec, command: Item, position: number): unknown {
+  try {
+    return decodeValue(codec, command, 'command');
+  } catch (cause) {
+    throw new ReplicaError(
+      'replica/machine',
+      `the codec cannot decode command ${position}: ${messageOf(cause)}. Start again with the codec that has encoded it.`,
+      { cause },
+    );
   }
 }
 
