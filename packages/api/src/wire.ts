@@ -266,7 +266,10 @@ export function varintLength(value: number): number {
   if (value < 0x1000_0000) return 4;
   if (value < 0x8_0000_0000) return 5;
   if (value < 0x400_0000_0000) return 6;
-  return value < 0x2_0000_0000_0000 ? 7 : 8;
+  if (value < 0x2_0000_0000_0000) return 7;
+  if (value < Number.POSITIVE_INFINITY) return 8;
+  // The writer would fill only one of the bytes, and the message would be malformed.
+  throw new TypeError(`${value} is not a finite number`);
 }
 
 /** Returns the length of a bigint as a varint. Negative numbers have 10 bytes. */

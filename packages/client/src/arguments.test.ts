@@ -289,3 +289,23 @@ test('arguments of a wrong type fail with an error of the client', async () => {
   assert.throws(() => json({} as never), invalid);
   await assert.rejects(client.withValues(json()).put('x', 1n), { name: 'InvalidValueError' });
 });
+
+test('a revision that is no number is refused, and a timeout that is none only warns', async () => {
+  for (const wrong of [Number.NaN, Number.POSITIVE_INFINITY, 'abc'] as number[]) {
+    await using lenient = cluster.connect({ onWarning() {}, timeoutMs: wrong });
+    await assert.rejects(lenient.compact(wrong), invalid);
+    await assert.rejects(lenient.get('x', { revision: wrong }), invalid);
+    await lenient.put('number', '1');
+    assert.equal((await lenient.update('number', (old) => `${old}2`, { timeoutMs: wrong })).value, '12');
+  }
+  await using quiet = cluster.connect({ onWarning() {} });
+  assert.throws(() => quiet.watch('x', { fromRevision: Number.POSITIVE_INFINITY }), invalid);
+  await using mirror = await client.mirror('x');
+  await assert.rejects(mirror.waitFor((await client.put('x', '1')) as never), /does not wait without a revision/);
+});
+
+test('the signal of a lock does not cancel its own release', async () => {
+  const lock = await client.lock('own-signal');
+  await lock.release({ signal: lock.signal });
+  assert.equal(await client.count({ prefix: 'own-signal/' }), 0);
+});

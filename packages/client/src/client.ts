@@ -5,7 +5,7 @@ import { PeriodicTask } from '@quorate/infrastructure';
 import { AuthCalls } from './administration/auth.ts';
 import { ClusterCalls } from './administration/cluster.ts';
 import { MaintenanceCalls } from './administration/maintenance.ts';
-import { requireFunction, requireMethod, requireOptions, urlsOf } from './arguments.ts';
+import { requireFunction, requireMethod, requireOptions, timeoutOr, urlsOf } from './arguments.ts';
 import { Closing } from './closing.ts';
 import { Balancer, type BalancerOptions } from './connection/balancer.ts';
 import type { CallOptions, CallPolicy } from './connection/call-types.ts';
@@ -72,13 +72,13 @@ export class Client extends KeySpace implements AsyncDisposable {
 
   constructor(deps: ClientDeps, endpoints: readonly string[], options: ClientOptions = {}) {
     const { clock, random } = deps;
-    const { timeoutMs = 10_000, keepaliveMs = balancerOptions.keepaliveMs } = options;
+    const { timeoutMs, keepaliveMs = balancerOptions.keepaliveMs } = options;
     const settings = { ...balancerOptions, keepaliveMs };
     const balancer = new Balancer(deps, endpoints, settings);
     const warnings = new Warnings(options.onWarning);
     const beginnings = new Beginnings();
     const disconnecting = new Closing();
-    const common = { clock, random, warnings, beginnings, defaultTimeoutMs: timeoutMs };
+    const common = { clock, random, warnings, beginnings, defaultTimeoutMs: timeoutOr(10_000, timeoutMs) };
     const withoutUser = new Caller({ ...common, balancer, tokens: new TokenSource(undefined) });
     const monitor = new TokenMonitor(clock);
     disconnecting.add(() => monitor.close());

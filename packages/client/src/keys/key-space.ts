@@ -1,6 +1,6 @@
 import { services } from '@quorate/api';
 import { emptyBytes, nextBelow } from '@quorate/base';
-import { requireFunction } from '../arguments.ts';
+import { requireFunction, timeoutOr } from '../arguments.ts';
 import { withCallerStack } from '../caller-stack.ts';
 import type { ClientParts } from '../client-parts.ts';
 import type { CallOptions } from '../connection/call-types.ts';
@@ -153,9 +153,9 @@ export class KeySpace<Value = string> {
     requireFunction('the second argument of update', change);
     rejectIfRevision('update', options);
     warnings.checkOptions('update', options, knownOptions.update);
-    const { timeoutMs = defaultTimeoutMs, signal, ttlSeconds, previous, keepLease = true } = options;
+    const { timeoutMs, signal, ttlSeconds, previous, keepLease = true } = options;
     const call = { timeoutMs, signal };
-    const endMs = clock.nowMs() + Number(timeoutMs);
+    const endMs = clock.nowMs() + timeoutOr(defaultTimeoutMs, timeoutMs);
     const given = ttlSeconds === undefined ? options.lease : await this.parts.leases.grantOnce(ttlSeconds, call);
     for (let conflicts = 1; ; conflicts++) {
       const current = await this.get(key, call);

@@ -101,7 +101,8 @@ export class Leases implements LeaseOwner {
     this.renewal.remove(own);
     own.end('the lease was revoked');
     try {
-      await this.sendRevoke(id, options);
+      // The signal of the lease itself is aborted now, and must not cancel its revocation.
+      await this.sendRevoke(id, options?.signal === own.signal ? { ...options, signal: undefined } : options);
       this.abandoned.delete(id);
     } catch (error) {
       this.abandoned.delete(id);

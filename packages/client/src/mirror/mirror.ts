@@ -2,7 +2,7 @@
 
 import { services } from '@quorate/api';
 import { latin1FromBytes, utf8ToBytes } from '@quorate/base';
-import { requireFunction } from '../arguments.ts';
+import { requireFunction, timeoutOr } from '../arguments.ts';
 import { type CancelSignal, SignalSource, whenAborted } from '../cancel-signal.ts';
 import type { ClientParts } from '../client-parts.ts';
 import type { Closing } from '../closing.ts';
@@ -191,8 +191,11 @@ export class Mirror<Value> implements Iterable<KeyValue<Value>>, AsyncDisposable
   async waitFor(revision: number, options: CallOptions = {}): Promise<void> {
     this.parts.warnings.checkOptions('waitFor', options, knownOptions.call);
     const { clock } = this.parts;
-    const { timeoutMs = waitMsDefault, signal } = options;
-    const endMs = clock.nowMs() + Number(timeoutMs);
+    if (Number.isNaN(Number(revision)))
+      this.parts.warnings.once('waitFor does not wait without a revision, such as that of a put');
+    const { signal } = options;
+    const timeoutMs = timeoutOr(waitMsDefault, options.timeoutMs);
+    const endMs = clock.nowMs() + timeoutMs;
     let idleRounds = 0;
     while (this.appliedRevision < revision || this.isRevisionUnverified()) {
       const leftMs = endMs - clock.nowMs();

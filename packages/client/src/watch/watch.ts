@@ -7,7 +7,7 @@ import { withCallerStack } from '../caller-stack.ts';
 import { type CancelSignal, whenAborted } from '../cancel-signal.ts';
 import type { ClientParts } from '../client-parts.ts';
 import { isOutage } from '../connection/failure.ts';
-import { ClusterReplacedError, CompactedError, EtcdError, UnavailableError } from '../errors.ts';
+import { ClusterReplacedError, CompactedError, EtcdError, InvalidRequestError, UnavailableError } from '../errors.ts';
 import type { KeyValueReader } from '../keys/key-value.ts';
 import type { KeySelector } from '../keys/namespace.ts';
 import { RangeQuery } from '../keys/range-query.ts';
@@ -128,6 +128,7 @@ export class Watch<Event> implements AsyncIterable<Event>, AsyncDisposable, Mult
     this.options = options;
     this.filters = options.only === undefined ? [] : [choose('only', options.only, filterTypes)];
     const fromRevision = options.snapshot ? 0 : Number(options.fromRevision) || 0;
+    if (!Number.isFinite(fromRevision)) throw new InvalidRequestError(`fromRevision must not be ${fromRevision}`);
     this.position = new WatchPosition(fromRevision);
     this.takenRevision = this.position.revision;
     this.history = new SeenHistory(parts.caller, this.range);
