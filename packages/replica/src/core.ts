@@ -1,6 +1,7 @@
 /** The parts that the server and the library share. This module is not published. */
 
 export { DirectoryMonitor } from './log/directory-monitor.ts';
+export { GuardedDisk } from './log/guarded-disk.ts';
 export { findSnapshots, type RaftLog, raftStorageOf, type Snapshots } from './log/recovery.ts';
 export { type SnapshotPolicy, Snapshotter } from './log/snapshotter.ts';
 export type { AppliedConfChange, AppliedEntries, RaftStatus, RoleStatus, StateMachine } from './loop/contract.ts';

@@ -1,5 +1,6 @@
 import type { Clock, Disk, Logger, Metrics, Random } from '@quorate/base';
 import type { PeerDialer, PeerHandler } from '@quorate/rafthttp';
+import type { GuardedDisk } from '../log/guarded-disk.ts';
 import type { FailureName } from '../loop/outcomes.ts';
 import type { Replica } from '../loop/replica.ts';
 import type { ReplicaError } from './replica-error.ts';
@@ -34,7 +35,7 @@ export interface NodeDeps {
 
 /** All parts of a node are created from these. */
 export interface NodeContext {
-  readonly deps: NodeDeps;
+  readonly deps: NodeDeps & { readonly disk: GuardedDisk };
   readonly settings: Settings;
   readonly metrics: Metrics;
   readonly user: SnapshotDeps;

@@ -62,7 +62,7 @@ export class NodeParts {
 
   /** @param onChange is called when the role, the leader or the members may have changed */
   constructor(context: NodeContext, files: NodeFiles, onChange: () => void) {
-    const { clock, detailLogger: logger } = context.deps;
+    const { clock, disk, detailLogger: logger } = context.deps;
     const { settings, user, fail: onFatal } = context;
     const { directory, wal, snapshots, raftStorage } = files;
     this.context = context;
@@ -98,7 +98,7 @@ export class NodeParts {
     });
     this.tasks = [
       guard,
-      new DirectoryMonitor({ clock, directory, wal, onFatal }),
+      new DirectoryMonitor({ clock, disk, directory, wal, onFatal }),
       new PeriodicTask(clock, settings.heartbeatMs, () => this.tick()),
       this.makeTickAdvance(),
     ];

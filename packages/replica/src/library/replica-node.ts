@@ -1,5 +1,6 @@
 import { CleanupStack, SliceScheduler } from '@quorate/base';
 import { MetricsRegistry } from '@quorate/infrastructure';
+import { GuardedDisk } from '../log/guarded-disk.ts';
 import type {
   AddMemberOptions,
   CallOptions,
@@ -44,7 +45,8 @@ export class ReplicaNode implements Replica {
   private reason: ReplicaError | undefined;
   private closed: Promise<void> | undefined;
 
-  private constructor(deps: NodeDeps, settings: Settings) {
+  private constructor(environment: NodeDeps, settings: Settings) {
+    const deps = { ...environment, disk: new GuardedDisk(environment.disk) };
     const { clock, disk } = deps;
     const { machine, codec } = settings;
     const checkRunning = () => {

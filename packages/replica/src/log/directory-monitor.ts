@@ -1,8 +1,10 @@
 import { type Clock, CodedError, type Timer } from '@quorate/base';
 import type { DataDirectory, Wal } from '@quorate/storage';
+import type { GuardedDisk } from './guarded-disk.ts';
 
 export interface DirectoryMonitorDeps {
   readonly clock: Clock;
+  readonly disk: GuardedDisk;
   readonly directory: DataDirectory;
   readonly wal: Wal;
   readonly isDatabaseLost?: () => Promise<boolean> | undefined;
@@ -11,41 +13,62 @@ export interface DirectoryMonitorDeps {
 
 const intervalMs = 1_000;
 
-/** Stops the member when its open files lose their paths. Writes to such files succeed, but the next start does not find them. */
+/**
+ * Stops the member when its open files lose their paths. Writes to such files succeed, but the next start does not find them. It checks
+ * regularly, and before each change that names a path.
+ */
 export class DirectoryMonitor {
   private readonly deps: DirectoryMonitorDeps;
   /** It is undefined after the stop. */
   private timer: Timer | undefined;
+  private failure: unknown;
 
   constructor(deps: DirectoryMonitorDeps) {
     this.deps = deps;
   }
 
   start(): void {
-    this.timer = this.deps.clock.setTimer(intervalMs, () => {
-      this.check().then(
-        () => {
-          if (this.timer !== undefined) this.start();
-        },
-        (error: unknown) => {
-          if (this.timer !== undefined) this.deps.onFatal(error);
-        },
-      );
-    });
+    this.deps.disk.guard = () => this.check();
+    this.schedule();
   }
 
   stop(): void {
     this.timer?.cancel();
     this.timer = undefined;
+    // The check needs the open files. A member that has lost them must not change the directory while it stops.
+    if (this.failure === undefined) this.deps.disk.guard = undefined;
+  }
+
+  private schedule(): void {
+    this.timer = this.deps.clock.setTimer(intervalMs, () => {
+      this.check().then(
+        () => {
+          if (this.timer !== undefined) this.schedule();
+        },
+        // The check has reported it.
+        () => {},
+      );
+    });
   }
 
   private async check(): Promise<void> {
-    const path = await this.findLostFile();
-    if (path === undefined) return;
-    throw new CodedError(
-      'member/directory-lost',
-      `the data directory ${this.deps.directory.layout.root} or a part of it was deleted, replaced or unmounted: ${path} is no longer the file that this member has open`,
-    );
+    if (this.failure !== undefined) throw this.failure;
+    try {
+      const path = await this.findLostFile();
+      if (path === undefined) return;
+      throw new CodedError(
+        'member/directory-lost',
+        `the data directory ${this.deps.directory.layout.root} or a part of it was deleted, replaced or unmounted: ${path} is no longer the file that this member has open`,
+      );
+    } catch (error) {
+      // After the stop the files may be closed.
+      if (this.timer === undefined && this.failure === undefined) return;
+      if (this.failure === undefined) {
+        this.failure = error;
+        this.deps.onFatal(error);
+      }
+      throw this.failure;
+    }
   }
 
   private async findLostFile(): Promise<string | undefined> {

@@ -1,6 +1,7 @@
 import type { Clock, Disk, Logger, Random, SliceScheduler } from '@quorate/base';
 import type { MetricsRegistry } from '@quorate/infrastructure';
 import type { PeerClient, PeerSource } from '@quorate/rafthttp';
+import type { GuardedDisk } from '@quorate/replica/core';
 import type { WalOptions } from '@quorate/storage';
 import type { Passwords } from '../auth/passwords.ts';
 import type { TokenProvider } from '../auth/token-provider.ts';
@@ -39,6 +40,7 @@ export interface MemberDeps {
 
 /** The dependencies of a member's parts. */
 export interface PartDeps extends MemberDeps {
+  readonly disk: GuardedDisk;
   /** Divides the time of the event loop among all long operations of this member. */
   readonly slices: SliceScheduler;
 }

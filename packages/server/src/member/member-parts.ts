@@ -71,7 +71,7 @@ export function makeParts(context: PartContext): MemberParts {
   const leadership = makeLeadership(context, replica, { peers, streams, expiry });
   const leases = new LeaderLeases({ clock, peerClient, cluster, replica, lessor, expiry, appliedIndex }, options);
   const isDatabaseLost = () => state.backend.isFileLost?.();
-  const monitor = new DirectoryMonitor({ clock, directory, wal, isDatabaseLost, onFatal });
+  const monitor = new DirectoryMonitor({ clock, disk, directory, wal, isDatabaseLost, onFatal });
   const peerRequestHandler = new PeerRequestHandler({
     ...{ clock, logger, disk, memberId, clusterId, snapshots, raftStorage, state, policy, storageVersion },
     ...{ history: peers.history, replica, leases, changes, access },

@@ -1,6 +1,7 @@
 import { CleanupStack, type Clock, type Logger, SliceScheduler } from '@quorate/base';
 import type { HealthSource, VersionSource } from '@quorate/gateway';
 import { type ConfState, statusToJson } from '@quorate/raft';
+import { GuardedDisk } from '@quorate/replica/core';
 import type { Cluster, MvccStore } from '@quorate/state-machine';
 import type { Backend } from '@quorate/storage';
 import { type CallObserver, type GrpcServer, GrpcStatus } from '@quorate/transport';
@@ -101,6 +102,7 @@ export class Member implements MemberContext, HealthSource, VersionSource {
     let member: Member | undefined;
     const partDeps: PartDeps = {
       ...deps,
+      disk: new GuardedDisk(deps.disk),
       // Small responses and events are sent before long operations continue.
       slices: new SliceScheduler(deps.clock, { beforeWork: () => member?.server?.flush() }),
       onFatal: (error) => {

@@ -4,6 +4,7 @@ import { test } from 'node:test';
 import {
   type CrashMode,
   equalBytes,
+  hasCode,
   MemoryDisk,
   readUint32LE,
   SeededRandom,
@@ -19,7 +20,7 @@ import { parseArguments } from '../../config/parse.ts';
 import { Member } from '../../member/member.ts';
 import type { MemberDeps } from '../../member/member-deps.ts';
 import { noPeerClient } from '../../replica/peer-network.ts';
-import { until } from '../../testing/local-cluster.ts';
+import { put, until } from '../../testing/local-cluster.ts';
 import { authDeps } from '../../testing/plain-passwords.ts';
 import { openMemberStorage } from './open-storage.ts';
 import { FakePeers, listed, noNames } from './testing/peers.ts';
@@ -214,4 +215,31 @@ test('a log whose damage hides applied entries is rejected before its end is cut
   await file.write([whole], 0);
   await file.close();
   await startOnce(disk);
+});
+
+test('a member changes no file of the directory that has replaced its own, and its own one starts again', async () => {
+  // The first run begins a segment after the replacement, and the second one saves a snapshot.
+  for (const [segmentBytes, snapshotCount] of [
+    [4096, 1000],
+    [1_000_000, 1],
+  ] as const) {
+    const disk = new MemoryDisk();
+    await startOnce(disk);
+    await disk.rename('/data', '/other');
+    const listOther = (root: string) => Promise.all(['wal', 'snap'].map((name) => disk.list(`${root}/member/${name}`)));
+    const before = await listOther('/other');
+    const errors: unknown[] = [];
+    const deps = { ...depsOn(disk), walShape: { segmentBytes }, onFatal: (error: unknown) => errors.push(error) };
+    const member = await Member.open(deps, configOf(`--snapshot-count=${snapshotCount}`));
+    await member.start();
+    await disk.rename('/data', '/own');
+    await disk.rename('/other', '/data');
+    while (errors.length === 0) await put(member, 'key', 'x'.repeat(1000)).catch(() => {});
+    await member.stop();
+    assert.ok(hasCode(errors[0], 'member/directory-lost'), String(errors[0]));
+    assert.deepEqual(await listOther('/data'), before);
+    await disk.removeAll('/data');
+    await disk.rename('/own', '/data');
+    await startOnce(disk);
+  }
 });
