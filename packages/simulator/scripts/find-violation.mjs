@@ -1,10 +1,10 @@
 // Runs the simulator with a mutation of the product, on several seeds until one fails, or on one scenario:
 //
-//     node find-violation.mjs NAME --seeds N --from S --operations N [--out FOLDER]
+//     node find-violation.mjs NAME --seeds N --from S --operations N [--first SEED] [--out FOLDER]
 //     node find-violation.mjs NAME --scenario FILE [--seeds N] [--out FOLDER]
 //     node find-violation.mjs NAME --model client|replica --seeds N --from S
 //
-// mutations.mjs runs this script. It prints one line per seed, and finally its result as JSON. With --out it shrinks the failing scenario
+// mutations.mjs runs this script. It prints one line before each seed, and finally its result as JSON. With --out it shrinks the failing scenario
 // and writes it to that folder as a regression scenario.
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { register } from 'node:module';
@@ -14,13 +14,14 @@ import { hasCode } from '@quorate/base';
 import { mutations } from './mutation-table.mjs';
 
 const {
-  values: { seeds, from, operations, scenario: path, out, model },
+  values: { seeds, from, first, operations, scenario: path, out, model },
   positionals: [name],
 } = parseArgs({
   allowPositionals: true,
   options: {
     seeds: { type: 'string', default: '1' },
     from: { type: 'string', default: '1' },
+    first: { type: 'string' },
     operations: { type: 'string', default: '400' },
     scenario: { type: 'string' },
     model: { type: 'string' },
@@ -44,10 +45,10 @@ process.on('unhandledRejection', (error) => {
 
 /** @param {import('../dist/index.js').Scenario} scenario */
 async function run(scenario) {
+  process.stdout.write(`seed ${scenario.seed}\n`);
   const { violations } = await (model
     ? models[model](scenario.seed, makeSimulationDeps())
     : runScenario(scenario, makeSimulationDeps()));
-  process.stdout.write(`seed ${scenario.seed}\n`);
   return violations;
 }
 
@@ -56,9 +57,11 @@ function* scenarios() {
   if (path !== undefined) {
     const { scenario } = readScenarioFile(readFileSync(path, 'utf8'));
     for (let i = 0; i < Number(seeds); i++) yield { ...scenario, seed: scenario.seed + i };
-  } else
-    for (let seed = Number(from); seed < Number(from) + Number(seeds); seed++)
-      yield drawScenario(seed, { operations: Number(operations), script: mutation?.script });
+    return;
+  }
+  const all = Array.from({ length: Number(seeds) }, (_, i) => Number(from) + i);
+  for (const seed of new Set([...all.filter((each) => each === Number(first)), ...all]))
+    yield drawScenario(seed, { operations: Number(operations), script: mutation?.script });
 }
 
 /**
@@ -81,11 +84,11 @@ async function writeFailure(failing, checker, folder) {
 let found = null;
 let runs = 0;
 for (const scenario of scenarios()) {
-  const [first] = await run(scenario);
+  const [violation] = await run(scenario);
   runs++;
-  if (first === undefined) continue;
-  found = { seed: scenario.seed, checker: first.checker, text: first.text };
-  if (out !== undefined) await writeFailure(scenario, first.checker, out);
+  if (violation === undefined) continue;
+  found = { seed: scenario.seed, checker: violation.checker, text: violation.text };
+  if (out !== undefined) await writeFailure(scenario, violation.checker, out);
   break;
 }
 process.stdout.write(`${JSON.stringify({ found, runs })}\n`);

@@ -1,6 +1,6 @@
 // Checks whether the simulator detects the bugs of mutation-table.mjs.
 //
-//     npm run sim:mutations                  runs each with seeds from 1 on, until one fails
+//     npm run sim:mutations                  runs each with its seed in MUTATIONS.md, and then with seeds from 1 on, until one fails
 //     npm run sim:mutations -- lease watch   only those with one of these words in their name
 //     npm run sim:mutations -- --from 1000   starts with another seed
 //     npm run sim:mutations -- --open        those that no known seed detects
@@ -88,7 +88,7 @@ function find(name, what) {
     child.on('close', (code) => {
       clearTimeout(timer);
       const done = output.split('\n').filter((line) => line !== '');
-      const seed = Number(values.from) + done.length;
+      const seed = Number(done.at(-1)?.slice('seed '.length));
       const failed = (text) => resolve({ found: { seed, checker: 'process', text }, runs: done.length });
       if (isHung) failed('hangs');
       else if (errors.includes('stale mutation')) reject(new Error(/stale mutation.*/.exec(errors)?.[0]));
@@ -106,6 +106,20 @@ const log = values.markdown ? console.error : console.log;
 /** @param {number} count */
 const seeds = (count) => ['--seeds', String(count), '--from', values.from, '--operations', values.operations];
 
+const recordedRows = readFileSync(join(dirname(scripts), 'MUTATIONS.md'), 'utf8').split('\n');
+
+/**
+ * The seed that has detected a mutation before usually does so again, which saves the search.
+ * @param {import('./mutations/edit.mjs').Mutation} mutation
+ */
+function seedsOf({ name, seeds: count }) {
+  const recorded = recordedRows
+    .find((row) => row.startsWith(`| ${name} |`))
+    ?.split(' | ')
+    .at(-2);
+  return [...seeds(count), ...(recorded === undefined ? [] : ['--first', recorded])];
+}
+
 /**
  * Runs a mutation. A scenario must pass without it.
  *
@@ -114,8 +128,8 @@ const seeds = (count) => ['--seeds', String(count), '--from', values.from, '--op
  */
 async function runMutation({ mutation, scenario }) {
   const out = values.out === undefined ? [] : ['--out', values.out];
-  if (mutation.model) return find(mutation.name, [...seeds(mutation.seeds), '--model', mutation.model]);
-  if (scenario === undefined) return find(mutation.name, [...seeds(mutation.seeds), ...out]);
+  if (mutation.model) return find(mutation.name, [...seedsOf(mutation), '--model', mutation.model]);
+  if (scenario === undefined) return find(mutation.name, [...seedsOf(mutation), ...out]);
   const { found } = await find('none', ['--scenario', scenario]);
   if (found !== null) throw new Error(`${scenario} fails without any mutation: ${found.checker}: ${found.text}`);
   return find(mutation.name, ['--scenario', scenario, ...out]);
