@@ -32,11 +32,14 @@ if (files.length === 0) {
   process.exit(1);
 }
 const reporter = options.some((option) => option.startsWith('--test-reporter')) ? [] : ['--test-reporter=dot'];
-// Many tests wait for timers and for other processes, so that one file for each processor is not too much.
-const concurrency = `--test-concurrency=${availableParallelism()}`;
+// Many tests wait for timers and for other processes, so that one file for each processor would leave them idle.
+const concurrency = `--test-concurrency=${availableParallelism() + 1}`;
 const args = ['--enable-source-maps', '--test', concurrency, ...reporter, ...options, ...files];
+// No test leaves the machine, and Node.js 20 needs 150 ms to load extra authorities at each of the many starts.
+const { NODE_EXTRA_CA_CERTS: _, ...env } = process.env;
 const result = spawnSync(process.execPath, args, {
   cwd: root,
+  env,
   stdio: 'inherit',
 });
 process.exit(result.status ?? 1);

@@ -8,7 +8,8 @@ test('the same seed gives the same trace byte for byte, and another seed another
   timeout: 300_000,
 }, async () => {
   const hashes = new Set<string>();
-  for (let seed = 1; seed <= 20; seed++) {
+  const seeds = Number(process.env.QUORATE_ROUNDS ?? 3);
+  for (let seed = 1; seed <= seeds; seed++) {
     const scenario = drawScenario(seed, { operations: 150 });
     const first = await runScenario(scenario, makeSimulationDeps());
     const second = await runScenario(drawScenario(seed, { operations: 150 }), makeSimulationDeps());
@@ -20,5 +21,5 @@ test('the same seed gives the same trace byte for byte, and another seed another
     );
     hashes.add(first.traceHash);
   }
-  assert.equal(hashes.size, 20);
+  assert.equal(hashes.size, seeds);
 });

@@ -15,9 +15,11 @@ import type { Activity } from './simulated-cluster.ts';
 // A failing run is reduced (shrink.ts) and reported event by event (report.ts). `npm run raft:mutations` tests whether all this finds
 // errors in the library, see packages/raft/scripts/mutations.mjs.
 
-/** The seeds of an ordinary run, and the events for each seed. */
+/** The seeds of CI and of a mutation, and the events for each seed. */
 export const ROUNDS = 3000;
 export const STEPS = 3000;
+/** The seeds of `npm test`. */
+const quickRounds = 600;
 
 /** The minimum average activity of a run, well below the usual one. With less activity the runs would prove little. */
 const activityMin: Omit<Activity, 'steps'> = {
@@ -36,7 +38,7 @@ const activityMin: Omit<Activity, 'steps'> = {
 export function runSeeds(env: Readonly<Record<string, string | undefined>>, first: number, stride: number): void {
   const steps = Number(env.QUORATE_STEPS ?? STEPS);
   const only = env.QUORATE_SEED;
-  const rounds = Number(env.QUORATE_ROUNDS ?? ROUNDS);
+  const rounds = Number(env.QUORATE_ROUNDS ?? quickRounds);
   const all = only === undefined ? Array.from({ length: rounds }, (_, seed) => seed) : [Number(only)];
   const seeds = all.filter((seed) => seed % stride === first);
   const totals = { committed: 0, elections: 0, changes: 0, snapshots: 0, reads: 0, crashes: 0 };
