@@ -106,6 +106,8 @@ export const peerTarget: Target = {
   coveredPaths: ['/rafthttp/dist/codec/'],
   inputBytesMax: 16 * 1024,
   testRuns: 4000,
+  // Each of the four decoders of an input reserves up to 16 MiB for an announced frame.
+  memoryBytesMax: 80 * 1024 * 1024,
   async seeds(random) {
     const seeds: Uint8Array[] = [];
     for (let i = 0; i < 8; i++) {
