@@ -4,6 +4,7 @@ import { parseArgs } from 'node:util';
 import { type Case, cases, type Figure } from './cases.ts';
 import { compareClients } from './client/compare.ts';
 import { clientCases } from './client-cases.ts';
+import { measureDefragment } from './defragment.ts';
 import { hasEtcdLoad } from './etcd-load.ts';
 import { compareReplicas } from './replica/compare.ts';
 import { formatRow, heading, type Row, rowsBelowGoal, Samples } from './rows.ts';
@@ -17,6 +18,7 @@ const { values: options } = parseArgs({
     rounds: { type: 'string', default: '3' },
     only: { type: 'string' },
     json: { type: 'string' },
+    defragment: { type: 'string' },
     transfer: { type: 'boolean', default: false },
     tools: { type: 'boolean', default: false },
     replica: { type: 'boolean', default: false },
@@ -51,6 +53,10 @@ async function main(): Promise<void> {
     console.log('bench: etcd is not on the PATH, so only Quorate runs (Debian: apt-get install etcd-server)');
   const both: ServerKind[] = etcd === undefined ? ['quorate'] : ['etcd', 'quorate'];
   const kinds = options.only === undefined ? both : both.filter((kind) => kind === options.only);
+  if (options.defragment !== undefined) {
+    for (const kind of kinds) await measureDefragment(kind, Number(options.defragment));
+    return;
+  }
   if (options.transfer) {
     await measureTransfer();
     return;

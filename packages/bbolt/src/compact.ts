@@ -8,8 +8,10 @@ import { bucketElementFlag, elementBytes, type Page, pageHeaderBytes } from './p
 import type { Slice } from './slice.ts';
 
 /** Pages are filled up to this part, except for the last one of a level. */
-const fillPercent = 0.9;
+export const compactFillPercent = 0.9;
 const writeBytesMax = 1024 * 1024;
+/** One sync of a whole large file would delay the syncs of all other files on the same disk. */
+const unsyncedBytesMax = 4 * 1024 * 1024;
 
 /** Receives the finished bytes of the file from front to back. */
 export interface CompactSink {
@@ -61,7 +63,7 @@ export class CompactWriter {
   /** @returns the page id of the root. */
   private async copyTree(bucket: Bucket): Promise<number> {
     const levels: Level[] = [];
-    const threshold = this.pageSize * fillPercent;
+    const threshold = this.pageSize * compactFillPercent;
     let leaf = new Node(true);
     const cursor = bucket.cursor();
     for (let found = cursor.first(); found; found = cursor.next()) {
@@ -108,7 +110,7 @@ export class CompactWriter {
   private splitLevel(levels: Level[], height: number): void {
     const level = levels[height] as Level;
     const { node } = level;
-    if (node.bytes <= this.pageSize * fillPercent || node.count < 4) return;
+    if (node.bytes <= this.pageSize * compactFillPercent || node.count < 4) return;
     const remaining = new Node(false);
     for (let i = node.count - 2; i < node.count; i++) remaining.pushFrom(node, i);
     level.node = remaining;
@@ -148,6 +150,7 @@ export async function compactInto(
   slice: Slice,
 ): Promise<void> {
   let position = 2 * pageSize;
+  let syncedPosition = position;
   let checksum = 0;
   const sink: CompactSink = {
     async append(chunks) {
@@ -156,6 +159,9 @@ export async function compactInto(
         position += chunk.length;
         checksum = crc32c(checksum, chunk);
       }
+      if (position - syncedPosition < unsyncedBytesMax) return;
+      await file.datasync();
+      syncedPosition = position;
     },
   };
   const meta = await new CompactWriter(sink, pageSize, slice).copy(root, txid);

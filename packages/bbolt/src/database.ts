@@ -14,17 +14,19 @@ import { type CheckReport, checkPages } from './check.ts';
 import { compactInto } from './compact.ts';
 import { type FileOptions, initializeFile, isUninitialized, openFile, readMeta } from './database-file.ts';
 import { bboltError } from './errors.ts';
+import { findFreePages } from './find-free-pages.ts';
 import { FreePages } from './free-pages.ts';
-import { encodeFreelist, freelistBytes, readFreelist } from './freelist.ts';
+import { encodeFreelist, freelistBytes } from './freelist.ts';
 import { DatabaseImage } from './image.ts';
 import { encodeMeta, type Meta } from './meta.ts';
-import { corruptPage, Page, PageFlag } from './page.ts';
+import { Page, PageFlag } from './page.ts';
 import { PageBuffers } from './page-buffers.ts';
 import { Pager } from './pager.ts';
-import { reachablePages } from './reachable.ts';
 import { ReadTransaction } from './read-transaction.ts';
+import { ShrinkPass, type ShrinkSteps, shrinkSlackBytesDefault } from './shrink.ts';
 import { Slice } from './slice.ts';
 import { Spill } from './spill.ts';
+import { freeInSteps, truncateStep } from './truncate-in-steps.ts';
 import { writePages } from './write-pages.ts';
 import { type TransactionOwner, WriteTransaction } from './write-transaction.ts';
 
@@ -99,6 +101,9 @@ export class Database {
   private lastCommitTimes: CommitTimes = { rebalanceMs: 0, spillMs: 0, writeMs: 0 };
   private failure: unknown;
   private isReplaced = false;
+  private isShrinking = false;
+  /** Counts the commits that have lowered the high-water mark. */
+  private shrinkCount = 0;
   private onLastRead: (() => void) | undefined;
 
   private constructor(
@@ -124,7 +129,7 @@ export class Database {
       pageToChange: (id) => pager.pageInto(id, this.allocateLeaf),
       allocate: (count, txid) => free.allocate(count, txid) || undefined,
       noteAllocation: (id, txid) => free.recordAllocation(id, txid),
-      commit: (transaction) => this.commit(transaction),
+      commit: (transaction) => this.finishWrite(transaction, () => this.writeCommit(transaction)),
       rollback: () => {
         this.writer = undefined;
         this.leafBuffers.release();
@@ -202,6 +207,8 @@ export class Database {
   }
 
   stats(): DatabaseStats {
+    // Without this, the pages that the last commit has freed would count as in use until the next one.
+    if (this.writer === undefined) this.freePages.releasePending();
     const { pageSize, highWaterMark, txid } = this.meta;
     return {
       pageSize,
@@ -222,21 +229,24 @@ export class Database {
    * @throws CodedError bbolt/closed
    */
   image(): DatabaseImage {
-    return new DatabaseImage(this.pager.file, this.beginRead());
+    const { shrinkCount, pager } = this;
+    // Closing may truncate a replaced file, with pages of the image.
+    return new DatabaseImage(pager.file, this.beginRead(), () => this.shrinkCount > shrinkCount && !pager.isClosed);
   }
 
   /**
-   * Writes the content of the last commit without free pages to a new file at `path`. The file and its directory entry are durable when
-   * this resolves. Writes may continue; the copy does not include them.
+   * Writes the content of `source`, or of the last commit, without free pages to a new file at `path`. The file and its directory entry
+   * are durable when this resolves. Writes may continue; the copy does not include them.
    * @throws CodedError disk/exists, bbolt/closed, bbolt/corrupt, and errors of the disk; the unfinished file is removed
    */
-  async compactTo(path: string): Promise<void> {
-    const transaction = this.beginRead();
+  async compactTo(path: string, source?: ReadTransaction): Promise<void> {
+    const transaction = source ?? this.beginRead();
     try {
       const file = await this.disk.open(path, { write: true, create: true, exclusive: true });
       try {
         await compactInto(file, transaction.root(), this.pageSize, transaction.txid, new Slice(this.clock));
       } catch (error) {
+        await freeInSteps(file);
         await file.close();
         await this.disk.remove(path).catch(() => undefined);
         throw error;
@@ -244,7 +254,32 @@ export class Database {
       await file.close();
       await this.disk.syncDirectory(parentOf(this.disk, path));
     } finally {
-      transaction.close();
+      if (source === undefined) transaction.close();
+    }
+  }
+
+  /**
+   * Returns the steps of one pass that shrinks the file in place. A step counts as a write transaction; others may run between two steps.
+   * The pass needs at most about `slackBytes` of further space, and ends early when old read transactions keep more than that.
+   * @throws CodedError bbolt/transaction-open, bbolt/failed, bbolt/corrupt, bbolt/closed, bbolt/read-only
+   */
+  async *shrink(slackBytes = shrinkSlackBytesDefault): ShrinkSteps {
+    const { file } = this.pager;
+    const owner = {
+      beginWrite: () => this.beginWrite(),
+      stats: () => this.stats(),
+      endsWithFreePage: () => this.freePages.has(this.meta.highWaterMark - 1),
+      isFileTooLong: () => file.size() > this.sizeBytes,
+      // No commit may append pages meanwhile, so this takes the place of the write transaction.
+      truncateStep: () => this.finishWrite(this.beginWrite(), () => truncateStep(file, this.sizeBytes)),
+    };
+    this.isShrinking = true;
+    this.freePages.preferFront(true);
+    try {
+      yield* new ShrinkPass(owner, slackBytes, new Slice(this.clock)).steps();
+    } finally {
+      this.isShrinking = false;
+      this.freePages.preferFront(false);
     }
   }
 
@@ -302,12 +337,15 @@ export class Database {
     if (this.writer !== undefined) throw bboltError('bbolt/transaction-open', 'a write transaction is open');
     this.pager.isClosed = true;
     this.pager.cache.clear();
+    // The destroyed meta pages stay: a Go program would take an empty file for a new database.
+    if (this.isReplaced) await freeInSteps(this.pager.file);
     await this.pager.file.close();
   }
 
-  private async commit(transaction: WriteTransaction): Promise<void> {
+  /** Ends the write transaction with `write`. If that fails, the content of the file is unknown. */
+  private async finishWrite(transaction: WriteTransaction, write: () => Promise<void>): Promise<void> {
     assert(transaction === this.writer, 'a transaction commits that is not the writer');
-    this.committing = this.writeCommit(transaction);
+    this.committing = write();
     try {
       await this.committing;
     } catch (error) {
@@ -332,7 +370,7 @@ export class Database {
       rootId: root.rootId,
       rootSequence: root.sequence,
       freelistId: freelist?.id,
-      highWaterMark: transaction.highWaterMark,
+      highWaterMark: this.highWaterMarkAfter(transaction),
       txid: transaction.txid,
     };
     const spilledMs = this.clock.nowMs();
@@ -349,8 +387,17 @@ export class Database {
     this.publish(transaction, meta, freelist?.slots ?? 0, spill);
   }
 
+  /** Returns the high-water mark for a transaction that has allocated all its pages. */
+  private highWaterMarkAfter({ highWaterMark }: WriteTransaction): number {
+    return this.isShrinking ? this.freePages.endOfUsed(highWaterMark) : highWaterMark;
+  }
+
   private publish(transaction: WriteTransaction, meta: Meta, freelistSlots: number, spill: Spill): void {
     const { cache } = this.pager;
+    if (meta.highWaterMark < transaction.highWaterMark) {
+      this.freePages.removeEnd(meta.highWaterMark, transaction.highWaterMark);
+      this.shrinkCount += 1;
+    }
     this.meta = meta;
     this.freelistSlots = freelistSlots;
     this.pager.highWaterMark = meta.highWaterMark;
@@ -373,7 +420,8 @@ export class Database {
     const countMax = this.freePages.freeCount + this.freePages.pendingCount + freedCount;
     const slots = Math.ceil(freelistBytes(countMax) / this.pageSize);
     const id = transaction.allocate(slots);
-    const ids = this.freePages.ids();
+    const end = this.highWaterMarkAfter(transaction);
+    const ids = this.freePages.ids().filter((free) => free < end);
     for (let i = 0; i < transaction.freed.length; i += 2) {
       const [first, count] = [transaction.freed[i] as number, transaction.freed[i + 1] as number];
       for (let k = 0; k < count; k++) ids.push(first + k);
@@ -407,20 +455,4 @@ function newPage(id: number, bytes: Uint8Array): Page {
   const page = new Page(id, bytes);
   page.prepareSearch();
   return page;
-}
-
-/** Collects the free pages. @returns the number of pages that the stored list occupies, 0 without a list. */
-async function findFreePages(pager: Pager, meta: Meta, free: FreePages, slice: Slice): Promise<number> {
-  const { file, pageSize } = pager;
-  if (meta.freelistId !== undefined) {
-    const { ids, slots } = await readFreelist(file, pageSize, meta.freelistId, meta.highWaterMark);
-    for (const id of ids) {
-      if (free.has(id)) throw corruptPage(meta.freelistId, `lists page ${id} as free twice`);
-      free.add(id, 1);
-    }
-    return slots;
-  }
-  const used = await reachablePages({ file, pageSize, rootId: meta.rootId, highWaterMark: meta.highWaterMark }, slice);
-  for (let id = 2; id < meta.highWaterMark; id++) if (!used.has(id)) free.add(id, 1);
-  return 0;
 }

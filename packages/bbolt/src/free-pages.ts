@@ -20,6 +20,10 @@ export class FreePages {
   private nextWord = 0;
   /** There is no run of this many free pages. */
   private missingRunLength = Number.POSITIVE_INFINITY;
+  /** For each length, the word before which no run of this length begins. */
+  private readonly firstRunWords = new Map<number, number>();
+  /** Single pages are taken from the front as well, instead of after the previous one. */
+  private prefersFront = false;
   private pending: Pending[] = [];
   /** The transaction that allocated each page. It is recorded only while an older read transaction is open. */
   private readonly allocatedBy = new Map<number, number>();
@@ -34,11 +38,33 @@ export class FreePages {
     this.grow(id + count);
     for (let i = id; i < id + count; i++) {
       const bit = 1 << (i & 31);
-      assert(((this.words[i >>> 5] as number) & bit) === 0, `page ${i} is freed twice`);
+      // The message is built only on failure: it costs more than the rest of the loop.
+      if (((this.words[i >>> 5] as number) & bit) !== 0) assert(false, `page ${i} is freed twice`);
       this.words[i >>> 5] = (this.words[i >>> 5] as number) | bit;
     }
     this.freeCount += count;
     this.missingRunLength = Number.POSITIVE_INFINITY;
+    if (this.firstRunWords.size > 0) this.firstRunWords.clear();
+    if (this.prefersFront) this.nextWord = Math.min(this.nextWord, id >>> 5);
+  }
+
+  preferFront(prefersFront: boolean): void {
+    this.prefersFront = prefersFront;
+    if (prefersFront) this.nextWord = 0;
+  }
+
+  /** Returns the id after the last page below `highWaterMark` that is in use or pending. */
+  endOfUsed(highWaterMark: number): number {
+    let end = highWaterMark;
+    while (this.has(end - 1)) end -= end % 32 === 0 && this.words[end / 32 - 1] === 0xffff_ffff ? 32 : 1;
+    return end;
+  }
+
+  /** Forgets the pages from `end` up to `highWaterMark`, which must be the last ones and all free. */
+  removeEnd(end: number, highWaterMark: number): void {
+    this.words[end >>> 5] = (this.words[end >>> 5] as number) & ~(-1 << (end & 31));
+    this.words.fill(0, (end >>> 5) + 1);
+    this.freeCount -= highWaterMark - end;
   }
 
   has(id: number): boolean {
@@ -162,7 +188,7 @@ export class FreePages {
   private findRun(count: number): number {
     const { words } = this;
     let run = 0;
-    for (let word = 0; word < words.length; word++) {
+    for (let word = this.firstRunWords.get(count) ?? 0; word < words.length; word++) {
       const bits = words[word] as number;
       if (bits === 0) {
         run = 0;
@@ -170,7 +196,10 @@ export class FreePages {
       }
       for (let bit = 0; bit < 32; bit++) {
         run = (bits & (1 << bit)) === 0 ? 0 : run + 1;
-        if (run === count) return word * 32 + bit - count + 1;
+        if (run < count) continue;
+        const id = word * 32 + bit - count + 1;
+        this.firstRunWords.set(count, id >>> 5);
+        return id;
       }
     }
     return 0;

@@ -13,10 +13,13 @@ export class DatabaseImage {
   readonly sizeBytes: number;
   readonly transaction: ReadTransaction;
   private readonly file: DiskFile;
+  private readonly hasShrunk: () => boolean;
   private isClosed = false;
 
-  constructor(file: DiskFile, transaction: ReadTransaction) {
+  /** @param hasShrunk tells whether a later commit has lowered the high-water mark. */
+  constructor(file: DiskFile, transaction: ReadTransaction, hasShrunk = () => false) {
     this.file = file;
+    this.hasShrunk = hasShrunk;
     this.transaction = transaction;
     this.sizeBytes = transaction.meta.highWaterMark * transaction.meta.pageSize;
   }
@@ -28,8 +31,12 @@ export class DatabaseImage {
     while (position < this.sizeBytes) {
       if (this.isClosed) throw bboltError('bbolt/transaction-over', 'the image is closed');
       const chunk = allocateUnsafe(Math.min(chunkBytes, this.sizeBytes - position));
-      const count = await this.file.read(chunk, position);
-      if (count === 0) throw bboltError('bbolt/corrupt', 'the file ends before its last page');
+      let count = await this.file.read(chunk, position);
+      if (count === 0) {
+        if (!this.hasShrunk() || this.isClosed) throw bboltError('bbolt/corrupt', 'the file ends before its last page');
+        // Shrinking cuts off only pages that no open transaction reaches.
+        count = chunk.fill(0).length;
+      }
       yield count === chunk.length ? chunk : chunk.subarray(0, count);
       position += count;
     }

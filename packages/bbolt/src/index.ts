@@ -1,10 +1,13 @@
 export { Bucket, type ElementVisitor, type ReadableBucket } from './bucket.ts';
 export type { CheckReport } from './check.ts';
+export { copyChanges } from './copy-changes.ts';
 export { Cursor } from './cursor.ts';
 export { type CommitTimes, Database, type DatabaseDeps, type DatabaseOptions, type DatabaseStats } from './database.ts';
 export type { BboltErrorCode } from './errors.ts';
 export { DatabaseImage } from './image.ts';
 export { ReadTransaction } from './read-transaction.ts';
+export { isWorthShrinking, type ShrinkSteps } from './shrink.ts';
 export { Slice } from './slice.ts';
+export { freeInSteps } from './truncate-in-steps.ts';
 export { defaultFillPercent, WriteBucket } from './write-bucket.ts';
 export { WriteTransaction } from './write-transaction.ts';

@@ -173,6 +173,11 @@ export class Node {
     }
   }
 
+  /** Appends all elements of `other`, which must be of the same kind. */
+  append(other: Node): void {
+    for (let i = 0; i < other.count; i++) this.pushFrom(other, i);
+  }
+
   /** Inserts an element into a leaf before `index`. */
   insert(
     index: number,

@@ -11,6 +11,15 @@ export class PageSet {
     return ((this.words[id >>> 5] as number) & (1 << (id & 31))) !== 0;
   }
 
+  /** Yields the ids in ascending order. */
+  *ids(): Generator<number, void, undefined> {
+    for (let word = 0; word < this.words.length; word++) {
+      for (let bits = this.words[word] as number; bits !== 0; bits &= bits - 1) {
+        yield word * 32 + 31 - Math.clz32(bits & -bits);
+      }
+    }
+  }
+
   /** @returns false when the id was already in the set. */
   add(id: number): boolean {
     if (this.has(id)) return false;

@@ -29,10 +29,12 @@ export interface ScanSource {
 export async function reachablePages(source: ScanSource, slice: Slice): Promise<PageSet> {
   const pages = new PageSet(source.highWaterMark);
   const window = new FileWindow(source.file);
-  let level = [source.rootId];
-  while (level.length > 0) {
-    const next: number[] = [];
-    for (const id of level.sort((a, b) => a - b)) {
+  // A set orders the ids without a sort, which would block the event loop for the leaves of a large file.
+  let level = new PageSet(source.highWaterMark);
+  addReference(level, source.rootId, source.highWaterMark);
+  while (level.size > 0) {
+    const next = new PageSet(source.highWaterMark);
+    for (const id of level.ids()) {
       const { pageSize } = source;
       const head = window.view(id * pageSize, pageSize) ?? (await window.load(id * pageSize, pageSize));
       if (head.length < pageSize) throw corruptPage(id, 'the file ends before it');
@@ -48,6 +50,11 @@ export async function reachablePages(source: ScanSource, slice: Slice): Promise<
     level = next;
   }
   return pages;
+}
+
+function addReference(level: PageSet, id: number, highWaterMark: number): void {
+  if (id >= highWaterMark) throw corruptPage(id, 'it ends behind the last page');
+  if (!level.add(id)) throw corruptPage(id, 'it is used twice');
 }
 
 function markUsed(pages: PageSet, id: number, slots: number, highWaterMark: number): void {
@@ -67,16 +74,16 @@ function bytesToParse(head: Uint8Array, pageBytes: number): number {
 }
 
 /** Adds the page ids to which the page refers to `ids`: children, and the roots of buckets. */
-export function collect(page: Page, ids: number[], highWaterMark: number): void {
+function collect(page: Page, ids: PageSet, highWaterMark: number): void {
   for (let i = 0; i < page.count; i++) {
     if (!page.isLeaf) {
-      ids.push(page.childId(i));
+      addReference(ids, page.childId(i), highWaterMark);
     } else if (page.isBucket(i)) {
       const start = page.valueStart(i);
       const value = page.bytes.subarray(start, start + page.valueLength(i));
       const { rootId } = decodeBucketHeader(value, highWaterMark);
       if (rootId === 0) collect(parseInlinePage(value.subarray(bucketHeaderBytes)), ids, highWaterMark);
-      else ids.push(rootId);
+      else addReference(ids, rootId, highWaterMark);
     }
   }
 }

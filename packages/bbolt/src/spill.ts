@@ -107,8 +107,7 @@ export class Spill {
   /** Appends the elements of child `left + 1` to child `left`. */
   private mergeInto(branch: Node, left: number): void {
     const target = childNode(this.owner, branch, left);
-    const source = childNode(this.owner, branch, left + 1);
-    for (let i = 0; i < source.count; i++) target.pushFrom(source, i);
+    target.append(childNode(this.owner, branch, left + 1));
     branch.remove(left + 1);
     target.shrunk = true;
     // The target may have had only one child, which could not be merged before.

@@ -184,6 +184,30 @@ export class WriteBucket implements ReadableBucket, CursorSource {
     this.changes += 1;
   }
 
+  /** Makes the commit write the leaf of the key and its branches to other pages. Only shrinking calls this. @returns the leaf's bytes */
+  rewriteLeaf(key: Uint8Array): number {
+    return this.leafNode(key, 0, key.length).bytes;
+  }
+
+  /** Joins `count` leaves of one branch, from the leaf of the key on. The commit splits them anew. Only shrinking calls this. */
+  mergeLeaves(key: Uint8Array, count: number): void {
+    let branch = this.rootNode();
+    for (;;) {
+      const index = childIndexOf(branch.search(key, 0, key.length));
+      const child = childNode(this.pages, branch, index);
+      if (child.isLeaf) {
+        for (let i = 1; i < count; i++) {
+          child.append(childNode(this.pages, branch, index + 1));
+          branch.remove(index + 1);
+        }
+        break;
+      }
+      branch = child;
+    }
+    this.lastLeaf = undefined;
+    this.changes += 1;
+  }
+
   /** Writes the element of a child bucket. Only the commit calls this. */
   putHeader(name: Uint8Array, value: Uint8Array): void {
     this.putElement(name, 0, name.length, value, bucketElementFlag);

@@ -30,6 +30,7 @@ export function readOnlyBackend(view: BackendView): Backend {
     openView: refuse,
     snapshot: refuse,
     defragment: refuse,
+    shrink: refuse,
     retire: refuse,
     abandon: refuse,
     close: refuse,

@@ -179,18 +179,7 @@ export const durability = [
     name: 'defragmentation loses the running batch',
     why: 'The new file lacks writes that are committed to the old file during the copy.',
     seeds: 50,
-    edits: [
-      edit(
-        'backend/defragmenter.js',
-        'while (this.host.isCommitting())\n                await this.host.whenCommitted();',
-        '',
-      ),
-      edit(
-        'backend/defragmenter.js',
-        'const startMs = this.clock.nowMs();\n        await this.host.commit();',
-        'const startMs = this.clock.nowMs();',
-      ),
-    ],
+    edits: [edit('backend/bbolt-backend.js', 'await this.frozenCommitted();\n            this.writable();', '')],
   },
   {
     name: 'concurrent defragmentations',
@@ -209,6 +198,6 @@ export const durability = [
     name: 'writes continue during a defragmentation',
     why: 'Commits between the copy and the replacement go to the file that is deleted.',
     seeds: 50,
-    edits: [edit('backend/defragmenter.js', 'this.running = done.promise;', ''), ...withoutCopyChecks],
+    edits: [edit('backend/bbolt-backend.js', 'this.pause = done.promise;', '')],
   },
 ];

@@ -12,9 +12,10 @@ export const edit = (file, from, to) => ({ file, from, to });
 export const withoutCopyChecks = [
   edit(
     'backend/compact-copy.js',
-    'await database.compactTo(',
-    'await removeCompactCopy(deps.disk, path);\n    await database.compactTo(',
+    'await source.compactTo(',
+    'await removeCompactCopy(deps.disk, path);\n    await source.compactTo(',
   ),
-  edit('backend/compact-copy.js', 'const { txid, freePages } = copy.stats();', 'return copy;'),
+  edit('backend/compact-copy.js', 'txid !== copied.txid || freePages > 0', 'false'),
+  edit('backend/defragmenter.js', 'await copy.checkNames();', ''),
   edit('backend/bbolt-backend.js', 'await removeCompactCopy(deps.disk, path);', ';'),
 ];

@@ -133,7 +133,7 @@ class BackendAndModel {
 const optionSets: Partial<BackendOptions>[] = [
   {},
   { batchLimit: 7, batchIntervalMs: 1 },
-  { batchLimit: 50, pendingBytesMax: 4096, pageSize: 1024 },
+  { batchLimit: 50, pendingBytesMax: 4096, pageSize: 1024, shrinkSlackBytes: 4096 },
 ];
 
 for (const [index, options] of optionSets.entries()) {
@@ -143,6 +143,7 @@ for (const [index, options] of optionSets.entries()) {
       try {
         const disk = new MemoryDisk({ settle: () => nextTurn(clock) });
         const both = new BackendAndModel(new SeededRandom(seed), disk, await open(disk, options), options);
+        const passes: Promise<unknown>[] = [];
         for (let step = 0; step < 150; step++) {
           for (let i = nextBelow(both.random, 40); i >= 0; i--) both.write();
           if (step % 5 === 0) both.assertSame();
@@ -152,8 +153,10 @@ for (const [index, options] of optionSets.entries()) {
           else if (dice === 12) await both.reopen();
           else if (dice === 13) assert.equal(await both.backend.hash(), await both.model.hash());
           else if (dice === 14) await defragmentMeanwhile(both);
+          else if (dice < 18) passes.push(both.backend.shrink());
           await both.backend.whenBelow();
         }
+        await Promise.all(passes);
         both.assertSame();
         await both.reopen();
         both.assertSame();

@@ -46,6 +46,12 @@ export interface BackendSnapshot {
   close(): void;
 }
 
+/** The size of the database before and after a pass of {@link Backend.shrink}. */
+export interface ShrinkResult {
+  readonly bytesBefore: number;
+  readonly bytesAfter: number;
+}
+
 export type BackendErrorCode =
   | 'backend/closed'
   | 'backend/failed'
@@ -115,8 +121,15 @@ export interface Backend extends BackendReader {
   openView(): Promise<BackendView>;
   /** Commits, then makes a snapshot of that commit. */
   snapshot(): Promise<BackendSnapshot>;
-  /** Rewrites the file without its free pages. Reads and writes continue meanwhile; only commits wait. */
+  /** Rewrites the file without its free pages. Reads, writes and commits continue meanwhile; commits wait only at the end. */
   defragment(): Promise<void>;
+  /**
+   * Commits, then merges sparse leaves, moves pages to the front of the file and truncates it, in steps between the commits. A call during
+   * a pass joins it. The pass ends early when the backend is defragmented, retired or closed, when it fails, and when a view or snapshot
+   * keeps the pages: `isWorthShrinking` may then still be true, so wait before the next call.
+   * @throws CodedError bbolt/corrupt, and errors of reading the disk
+   */
+  shrink(): Promise<ShrinkResult>;
 
   /**
    * Prepares for another database that gets the name of this file. A defragmentation would take the name back: this waits for the running

@@ -21,17 +21,20 @@ import type {
   BatchOptions,
   PairVisitor,
   RevisionVisitor,
+  ShrinkResult,
 } from './backend.ts';
 import { hashBackend } from './backend-hash.ts';
+import type { BackendHost } from './backend-host.ts';
 import { BackendMetrics } from './backend-metrics.ts';
 import { Batch } from './batch.ts';
 import { BucketId, bucketNameBytes, type PlainBucketId } from './bucket-id.ts';
 import { CommittedReader } from './committed-reader.ts';
 import { removeCompactCopy } from './compact-copy.ts';
 import { Deferred } from './deferred.ts';
-import { type DefragmentationHost, Defragmenter } from './defragmenter.ts';
+import { Defragmenter } from './defragmenter.ts';
 import { rangeMergedPairs, rangeMergedRevisions } from './merged-reader.ts';
 import { revisionCode } from './revision-run.ts';
+import { Shrinker } from './shrinker.ts';
 import { writeBatch } from './write-batch.ts';
 
 export interface BackendDeps {
@@ -46,6 +49,8 @@ export interface BackendOptions
     Pick<DatabaseOptions, 'cacheBytesMax' | 'pageSize' | 'lockTimeoutMs' | 'mustExist'> {
   /** Opens this file of the same directory instead, and renames it to the backend's path once it is locked and has proved readable. */
   readonly replacement?: string;
+  /** The free space that {@link Backend.shrink} tolerates, as the third argument of `isWorthShrinking`. The default is 16 MiB. */
+  readonly shrinkSlackBytes?: number;
   /** The backend calls it once, when a commit has failed. The content of the file is unknown then, and the member must stop. */
   readonly onFatal: (error: unknown) => void;
 }
@@ -85,6 +90,7 @@ class BboltBackend implements Backend {
   private readonly options: BackendOptions;
   private readonly metrics: BackendMetrics;
   private readonly defragmenter: Defragmenter;
+  private readonly shrinker: Shrinker;
   private readonly batchIntervalMs: number;
   private readonly batchLimit: number;
   private readonly pendingBytesMax: number;
@@ -105,6 +111,9 @@ class BboltBackend implements Backend {
   private isRunning = false;
   /** It is true between {@link holdBatch} and {@link releaseBatch}: the current batch contains a part of an entry. */
   private isBatchHeld = false;
+  /** Resolves when the work that has paused the commits ends. */
+  private pause: Promise<void> | undefined;
+  private isClosing = false;
   private belowWaiter: Deferred | undefined;
   private state: 'open' | 'failed' | 'closed' = 'open';
   private failure: unknown;
@@ -119,11 +128,11 @@ class BboltBackend implements Backend {
     this.path = path;
     this.options = options;
     this.metrics = new BackendMetrics(deps.metrics ?? noMetrics);
-    this.defragmenter = new Defragmenter(
-      { database: deps, logger: this.logger, metrics: this.metrics, host: this.defragmentationHost() },
-      path,
-      options,
-    );
+    const host = this.host();
+    const { logger, metrics } = this;
+    this.defragmenter = new Defragmenter({ database: deps, logger, metrics, host }, path, options);
+    const mustEnd = () => this.isClosing || this.defragmenter.running !== undefined || this.defragmenter.isRetired;
+    this.shrinker = new Shrinker({ host, mustEnd }, options.shrinkSlackBytes);
     this.batchIntervalMs = options.batchIntervalMs ?? batchIntervalMsDefault;
     this.batchLimit = options.batchLimit ?? batchLimitDefault;
     this.pendingBytesMax = options.pendingBytesMax ?? pendingBytesMaxDefault;
@@ -289,7 +298,7 @@ class BboltBackend implements Backend {
 
   /** Tells whether the current batch must be closed now, and may be. */
   private mustCloseBatch(): boolean {
-    return this.isCommitDue && !this.isBatchHeld && this.defragmenter.running === undefined && this.state === 'open';
+    return this.isCommitDue && !this.isBatchHeld && this.pause === undefined && this.state === 'open';
   }
 
   /** Closes the current batch and commits it, and repeats this while another batch is due. */
@@ -367,6 +376,8 @@ class BboltBackend implements Backend {
     this.timer?.cancel();
     this.logger.error('failed to commit to the database', { path: this.path, error: String(error) });
     const failed = this.stateError();
+    // The frozen batch stays for reads, so later callers may wait for it too.
+    this.frozenDone ??= new Deferred();
     for (const waiter of [this.frozenDone, this.currentDone, this.belowWaiter]) waiter?.reject(failed);
     this.options.onFatal(error);
   }
@@ -428,14 +439,31 @@ class BboltBackend implements Backend {
     return this.defragmenter.run();
   }
 
-  private defragmentationHost(): DefragmentationHost {
+  shrink(): Promise<ShrinkResult> {
+    return this.shrinker.run();
+  }
+
+  private async withCommitsPaused<Result>(work: () => Promise<Result>): Promise<Result> {
+    while (this.pause !== undefined) await this.pause;
+    const done = new Deferred();
+    this.pause = done.promise;
+    try {
+      await this.frozenCommitted();
+      this.writable();
+      return await work();
+    } finally {
+      this.pause = undefined;
+      done.resolve();
+      this.startCommit();
+    }
+  }
+
+  private host(): BackendHost {
     return {
       database: () => this.database,
       commit: () => this.commit(),
-      isCommitting: () => this.frozen !== undefined,
-      whenCommitted: () => this.frozenCommitted(),
-      resumeCommits: () => this.startCommit(),
-      checkWritable: () => void this.writable(),
+      withCommitsPaused: (work) => this.withCommitsPaused(work),
+      isWritable: () => this.state === 'open',
       markReplaced: () => this.markReplaced(),
       switchTo: (database) => {
         this.database = database;
@@ -457,13 +485,15 @@ class BboltBackend implements Backend {
 
   async close(): Promise<void> {
     if (this.state === 'closed') return;
+    this.isClosing = true;
     // A part of an entry must not become durable. The batch before it may still be in the middle of its commit.
     if (this.isBatchHeld && this.state === 'open') {
       while (this.defragmenter.running !== undefined) await this.defragmenter.running;
-      await this.frozenCommitted();
+      await this.frozenCommitted().catch(() => undefined);
       this.abandon();
     }
     try {
+      while (this.pause !== undefined) await this.pause;
       if (this.state === 'failed') return;
       while (this.defragmenter.running !== undefined) await this.defragmenter.running;
       while (this.frozen !== undefined || !this.isClean()) await this.commit();

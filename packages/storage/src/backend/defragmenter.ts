@@ -1,38 +1,31 @@
 import { type Clock, CodedError, type Logger } from '@quorate/base';
-import type { Database, DatabaseDeps, DatabaseOptions } from '@quorate/bbolt';
+import type { DatabaseDeps, DatabaseOptions } from '@quorate/bbolt';
 import { replaceFile } from '../datadir/replace-file.ts';
 import type { BackendErrorCode } from './backend.ts';
+import type { BackendHost } from './backend-host.ts';
 import type { BackendMetrics } from './backend-metrics.ts';
-import { openCompactCopy } from './compact-copy.ts';
+import { CompactCopy } from './compact-copy.ts';
 import { databaseSizeFields } from './database-size-fields.ts';
 import { Deferred } from './deferred.ts';
 
-/** Describes the part of the backend that a defragmentation uses. */
-export interface DefragmentationHost {
-  database(): Database;
-  commit(): Promise<void>;
-  isCommitting(): boolean;
-  /** Resolves when the running commit has ended. */
-  whenCommitted(): Promise<void>;
-  resumeCommits(): void;
-  /** Throws if the backend has failed or is closed. */
-  checkWritable(): void;
-  markReplaced(): Promise<void>;
-  switchTo(database: Database): void;
-  /** Stops the backend and returns the error for callers. */
-  fail(error: unknown): Error;
-}
+/** Commits pause after a round that has copied no more than this: the next round is then as short as an ordinary commit. */
+const shortRoundBytes = 4 * 1024 * 1024;
+/** Commits also pause after this many rounds, and after a round that was no shorter than the one before. */
+const roundsMax = 10;
 
 interface DefragmenterDeps {
   readonly database: DatabaseDeps;
   readonly logger: Logger;
   readonly metrics: BackendMetrics;
-  readonly host: DefragmentationHost;
+  readonly host: BackendHost;
 }
 
-/** Replaces the file of a backend with a copy that has no free pages. Writes collect in the backend's batch meanwhile. */
+/**
+ * Replaces the file of a backend with a copy that has no free pages. Commits continue during the copy, and rounds copy what they have
+ * changed. Commits pause only for the last round and the rename.
+ */
 export class Defragmenter {
-  /** Resolves when the running defragmentation has ended. The backend must not start a commit until then. */
+  /** Resolves when the running defragmentation has ended. */
   running: Promise<void> | undefined;
   /** It is true after {@link retire}: another database is about to get the name of the file. */
   isRetired = false;
@@ -40,7 +33,7 @@ export class Defragmenter {
   private readonly clock: Clock;
   private readonly logger: Logger;
   private readonly metrics: BackendMetrics;
-  private readonly host: DefragmentationHost;
+  private readonly host: BackendHost;
   private readonly path: string;
   private readonly options: DatabaseOptions;
 
@@ -67,15 +60,12 @@ export class Defragmenter {
     this.running = done.promise;
     this.metrics.defragmentInflight.set(1);
     try {
-      while (this.host.isCommitting()) await this.host.whenCommitted();
-      this.host.checkWritable();
       await this.replaceFile();
       this.metrics.defragmentSeconds.observe((this.clock.nowMs() - startMs) / 1000);
     } finally {
       this.metrics.defragmentInflight.set(0);
       this.running = undefined;
       done.resolve();
-      this.host.resumeCommits();
     }
   }
 
@@ -90,17 +80,18 @@ export class Defragmenter {
     const startMs = this.clock.nowMs();
     const before = { bytes: old.sizeBytes, inUseBytes: old.stats().inUseBytes };
     this.logger.info('defragmenting', { path: this.path, ...databaseSizeFields(before) });
-    const compacted = await openCompactCopy(this.databaseDeps, old, this.path, this.options);
+    const copy = await CompactCopy.create(this.databaseDeps, old, this.path, this.options);
+    const compacted = copy.database;
     try {
-      await replaceFile(this.databaseDeps.disk, compacted.path, this.path);
+      await this.catchUp(copy);
+      await this.host.withCommitsPaused(() => this.switchTo(copy));
     } catch (error) {
-      // It is unknown which of the two files has the name after a crash.
-      const failure = this.host.fail(error);
-      await compacted.close();
-      throw failure;
+      // The first error is the cause, and the next start removes a copy that is left.
+      await copy.discard().catch(() => undefined);
+      throw error;
+    } finally {
+      copy.releaseSource();
     }
-    await this.host.markReplaced();
-    this.host.switchTo(compacted);
     old
       .closeAfterReads()
       .catch((error) => this.logger.warn('failed to close the file before defragmentation', { error: String(error) }));
@@ -112,5 +103,28 @@ export class Defragmenter {
       ...databaseSizeFields(after),
       took: `${(this.clock.nowMs() - startMs).toFixed(1)}ms`,
     });
+  }
+
+  private async catchUp(copy: CompactCopy): Promise<void> {
+    let previousBytes = Number.POSITIVE_INFINITY;
+    for (let round = 0; round < roundsMax; round++) {
+      const bytes = await copy.catchUp();
+      if (bytes <= shortRoundBytes || bytes >= previousBytes) return;
+      previousBytes = bytes;
+    }
+  }
+
+  /** Runs while commits pause, so the copy durably has every commit before it gets the name. */
+  private async switchTo(copy: CompactCopy): Promise<void> {
+    await copy.catchUp();
+    await copy.checkNames();
+    try {
+      await replaceFile(this.databaseDeps.disk, copy.database.path, this.path);
+    } catch (error) {
+      // It is unknown which of the two files has the name after a crash.
+      throw this.host.fail(error);
+    }
+    await this.host.markReplaced();
+    this.host.switchTo(copy.database);
   }
 }

@@ -102,8 +102,13 @@ test('etcd and the backend can each read and continue a database of the other', 
     await backend.close();
     // The checker runs after close(): before it, the checker would wait for our lock, and we for the checker.
     check(path);
-    const again = await openBackend(deps, path, { onFatal: assert.ifError });
+    const again = await openBackend(deps, path, { onFatal: assert.ifError, shrinkSlackBytes: 65_536 });
     await again.defragment();
+    for (let main = 1000; main < 3000; main++) again.putRevision(main, 0, false, new Uint8Array(500));
+    await again.commit();
+    for (let main = 1000; main < 3000; main++) again.deleteRevision(main, 0, false);
+    const { bytesBefore, bytesAfter } = await again.shrink();
+    assert.ok(bytesAfter < bytesBefore - 500_000);
     await again.close();
     check(path);
 

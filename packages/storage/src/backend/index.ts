@@ -1,3 +1,4 @@
+export { isWorthShrinking } from '@quorate/bbolt';
 export * from './backend.ts';
 export { type BackendDeps, type BackendOptions, openBackend } from './bbolt-backend.ts';
 export * from './bucket-id.ts';

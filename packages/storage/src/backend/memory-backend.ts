@@ -6,6 +6,7 @@ import type {
   BackendView,
   PairVisitor,
   RevisionVisitor,
+  ShrinkResult,
 } from './backend.ts';
 import { hashBackend } from './backend-hash.ts';
 import { type BucketId, BucketId as Id, type PlainBucketId } from './bucket-id.ts';
@@ -152,6 +153,11 @@ class MemoryBackend implements Backend {
 
   async defragment(): Promise<void> {
     this.openContent().revisions.removeHoles();
+  }
+
+  async shrink(): Promise<ShrinkResult> {
+    const bytes = this.closed ? 0 : this.size();
+    return { bytesBefore: bytes, bytesAfter: bytes };
   }
 
   async retire(): Promise<void> {}

@@ -1,4 +1,5 @@
 import { CodedError, type DiskFile, type Histogram, hasCode, type Random } from '@quorate/base';
+import { freeInSteps } from '@quorate/bbolt';
 import { purgeFiles, removeFiles } from '../datadir/purge-files.ts';
 import { hex16 } from '../wal/segment-name.ts';
 import type { WalDeps, WalSnapshot } from '../wal/types.ts';
@@ -216,6 +217,7 @@ export class SnapshotStore {
 
   private async discard(file: DiskFile): Promise<void> {
     try {
+      await freeInSteps(file);
       await file.close();
       await this.deps.disk.remove(file.path);
     } catch (error) {
