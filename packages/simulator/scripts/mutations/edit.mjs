@@ -17,5 +17,6 @@ export const withoutCopyChecks = [
   ),
   edit('backend/compact-copy.js', 'txid !== copied.txid || freePages > 0', 'false'),
   edit('backend/defragmenter.js', 'await copy.checkNames();', ''),
+  edit('backend/bbolt-backend.js', 'this.writable();\n            return await work();', 'return await work();'),
   edit('backend/bbolt-backend.js', 'await removeCompactCopy(deps.disk, path);', ';'),
 ];
