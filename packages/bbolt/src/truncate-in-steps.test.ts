@@ -1,0 +1,37 @@
+import assert from 'node:assert/strict';
+import fs from 'node:fs';
+import os from 'node:os';
+import { test } from 'node:test';
+import { MemoryDisk } from '@quorate/base';
+import { NodeClock, NodeDisk } from '@quorate/base/node';
+import { Database } from './database.ts';
+import { freeInSteps } from './truncate-in-steps.ts';
+
+const mebibyte = 1024 * 1024;
+
+test('a large file is freed in steps, each with its own sync', async () => {
+  const disk = new MemoryDisk();
+  const file = await disk.open('/file', { write: true, create: true });
+  await file.truncate(50 * mebibyte);
+  const syncedSizes: number[] = [];
+  disk.onOperation = (operation) => void (operation === 'datasync' && syncedSizes.push(file.size() / mebibyte));
+  await freeInSteps(file);
+  assert.deepEqual(syncedSizes, [34, 18, 16]);
+});
+
+test('closing frees a replaced file, unless a hard link keeps it', async (t) => {
+  const directory = fs.mkdtempSync(`${os.tmpdir()}/quorate-freed-`);
+  t.after(() => fs.rmSync(directory, { recursive: true }));
+  const path = `${directory}/db`;
+  for (const isLinked of [false, true]) {
+    const database = await Database.open({ disk: new NodeDisk(), clock: new NodeClock() }, path);
+    const other = fs.openSync(path, 'r+');
+    fs.ftruncateSync(other, 50 * mebibyte);
+    if (isLinked) fs.linkSync(path, `${directory}/backup`);
+    fs.unlinkSync(path);
+    await database.markReplaced();
+    await database.close();
+    assert.equal(fs.fstatSync(other).size / mebibyte, isLinked ? 50 : 16);
+    fs.closeSync(other);
+  }
+});
