@@ -22,7 +22,7 @@ export class AppliedIndexFile {
   /** The stored index; 0 if there is none. */
   index: number;
   private readonly file: DiskFile;
-  private written: Promise<void> = Promise.resolve();
+  private writing: Promise<void> | undefined;
 
   private constructor(file: DiskFile, index: number) {
     this.file = file;
@@ -36,20 +36,29 @@ export class AppliedIndexFile {
     return new AppliedIndexFile(file, isValid ? readUint64BE(bytes, 0) : 0);
   }
 
-  /** Stores the index if it is higher. */
-  raise(index: number): Promise<void> {
-    if (index <= this.index) return this.written;
+  /** Stores the index if it is higher. While a write is in flight, it returns at once and the newest index follows that write. */
+  async raise(index: number): Promise<void> {
+    if (index <= this.index) return;
     this.index = index;
-    const bytes = new Uint8Array(fileBytes);
-    writeUint64BE(index, bytes, 0);
-    writeUint32BE(crc32c(0, bytes, 0, indexBytes), bytes, indexBytes);
-    this.written = this.written.then(() => this.file.write([bytes], 0));
-    return this.written;
+    if (this.writing !== undefined) return;
+    this.writing = this.writeNewest();
+    await this.writing;
+  }
+
+  private async writeNewest(): Promise<void> {
+    for (let written = 0; written < this.index; ) {
+      written = this.index;
+      const bytes = new Uint8Array(fileBytes);
+      writeUint64BE(written, bytes, 0);
+      writeUint32BE(crc32c(0, bytes, 0, indexBytes), bytes, indexBytes);
+      await this.file.write([bytes], 0);
+    }
+    this.writing = undefined;
   }
 
   /** Waits for the writes in flight. Their callers get the errors. */
   async close(): Promise<void> {
-    await this.written.catch(() => undefined);
+    await this.writing?.catch(() => undefined);
     await this.file.close();
   }
 }

@@ -15,7 +15,7 @@ import type { Activity } from './simulated-cluster.ts';
 // A failing run is reduced (shrink.ts) and reported event by event (report.ts). `npm run raft:mutations` tests whether all this finds
 // errors in the library, see packages/raft/scripts/mutations.mjs.
 
-/** The seeds of CI and of a mutation, and the events for each seed. */
+/** The seeds of a mutation, and the events for each seed. */
 export const ROUNDS = 3000;
 export const STEPS = 3000;
 /** The seeds of `npm test`. */

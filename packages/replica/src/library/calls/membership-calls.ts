@@ -44,11 +44,11 @@ export class MembershipCalls {
 
   add(call: Call<void>, address: Address, staysLearner: boolean): void {
     const change: Member = { ...address, stage: staysLearner ? 'learner' : 'catching-up' };
-    const probe = new NewNodeProbe(this.context, call, address);
+    const probe = new NewNodeProbe(this.context, call, address, this.describe);
     this.pursueAfterRead(call, () => {
       const problem = this.membership.problemWith(change);
       if (problem !== undefined) return refuse(call, problem);
-      if (this.membership.get(change.id) === undefined && !probe.poll(this.describe)) return undefined;
+      if (this.membership.get(change.id) === undefined && !probe.poll()) return undefined;
       if (!this.membership.hasReached(change)) return () => this.propose(change);
       const isVoter = this.membership.get(change.id)?.stage === 'voter';
       if (staysLearner && isVoter)

@@ -12,22 +12,24 @@ export class NewNodeProbe {
   private readonly context: NodeContext;
   private readonly call: Call<void>;
   private readonly address: Address;
+  private readonly describe: () => Description;
   private state: 'due' | 'running' | 'passed' = 'due';
   private attempts = 0;
 
-  constructor(context: NodeContext, call: Call<void>, address: Address) {
+  constructor(context: NodeContext, call: Call<void>, address: Address, describe: () => Description) {
     this.context = context;
     this.call = call;
     this.address = address;
+    this.describe = describe;
   }
 
   /** Tells whether the node has responded, and otherwise asks it again. The call fails if another node responds. */
-  poll(describe: () => Description): boolean {
-    if (this.state === 'due') this.ask(describe).catch(this.context.fail);
+  poll(): boolean {
+    if (this.state === 'due') this.ask().catch(this.context.fail);
     return this.state === 'passed';
   }
 
-  private async ask(describe: () => Description): Promise<void> {
+  private async ask(): Promise<void> {
     const { call, address, context } = this;
     this.state = 'running';
     const { responses, problems } = await survey(context, [address]);
@@ -38,7 +40,7 @@ export class NewNodeProbe {
       if (++this.attempts === warningAttempts) context.deps.logger.warn(call.waitsFor);
       return;
     }
-    const message = problemWith(found, address, describe());
+    const message = problemWith(found, address, this.describe());
     call.waitsFor = undefined;
     if (message === undefined) this.state = 'passed';
     else call.fail({ code: 'replica/membership', message });
