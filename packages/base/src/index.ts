@@ -14,6 +14,7 @@ export { isFileAt, type LockRequest, openLocked } from './locked-file.ts';
 export * from './logger.ts';
 export * from './memory-disk.ts';
 export * from './metrics.ts';
+export { type Buckets, bucketsOf, parseMetrics, quantileBetween, type Sample } from './metrics-text.ts';
 export { parentOf } from './parent-of.ts';
 export * from './random.ts';
 export { Slice, SliceScheduler, type SliceSchedulerOptions, type SliceShare } from './slices.ts';

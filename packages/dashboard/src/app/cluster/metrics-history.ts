@@ -1,5 +1,6 @@
 import { type Signal, signal } from '@preact/signals';
-import { type Buckets, bucketsOf, fetchMetrics, parseMetrics, quantileBetween, type Sample } from './metrics.ts';
+import { type Buckets, bucketsOf, parseMetrics, quantileBetween, type Sample } from '@quorate/base';
+import { fetchMetrics } from './metrics.ts';
 
 /** What happened between two readings. Undefined means that nothing was measured. */
 export interface Measurement {
