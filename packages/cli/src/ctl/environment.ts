@@ -8,7 +8,8 @@ const prefix = 'ETCDCTL_';
 /** These variables belong to the command `watch`. */
 const watchVariables: readonly string[] = ['ETCDCTL_WATCH_KEY', 'ETCDCTL_WATCH_RANGE_END'];
 
-const variableOf = ({ name }: Flag): string => `${prefix}${name.toUpperCase().replaceAll('-', '_')}`;
+export const variableOf = ({ name }: Pick<Flag, 'name'>): string =>
+  `${prefix}${name.toUpperCase().replaceAll('-', '_')}`;
 
 /**
  * Sets the flags that the command line does not contain from the variables ETCDCTL_NAME.

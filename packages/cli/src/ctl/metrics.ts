@@ -11,21 +11,26 @@ const metricsCharactersMax = 16 * 1024 * 1024;
 const contentOf = (pem: TlsOptions['ca']): Buffer | undefined =>
   typeof pem === 'string' ? readFileSync(pem) : pem && Buffer.from(pem as Uint8Array);
 
+/** Tells whether the client connects to an endpoint with TLS. */
+export const usesTls = (endpoint: string, tls: TlsOptions | undefined): boolean =>
+  /^(?:https|unixs):/i.test(endpoint) || (tls !== undefined && !/^(?:http|unix):/i.test(endpoint));
+
+/** Returns the settings of the flags as options of Node.js. */
+export const connectionOptions = (tls: TlsOptions | undefined) => ({
+  ca: contentOf(tls?.ca),
+  cert: contentOf(tls?.cert),
+  key: contentOf(tls?.key),
+  servername: tls?.serverName,
+  rejectUnauthorized: tls?.skipVerification !== true,
+});
+
 /** Returns the text of `/metrics` of an endpoint. */
 export async function readMetrics(endpoint: string, tls: TlsOptions | undefined, timeoutMs: number): Promise<string> {
   const address = endpointAddress(endpoint);
   if (address === undefined || /^unixs?:/i.test(endpoint)) throw new Error(`${endpoint} is not a TCP address`);
-  const isSecure = tls !== undefined && !/^http:/i.test(endpoint);
+  const isSecure = usesTls(endpoint, tls);
   const get = isSecure ? getHttps : getHttp;
-  const options = {
-    agent: false,
-    signal: AbortSignal.timeout(timeoutMs),
-    ca: contentOf(tls?.ca),
-    cert: contentOf(tls?.cert),
-    key: contentOf(tls?.key),
-    servername: tls?.serverName,
-    rejectUnauthorized: tls?.skipVerification !== true,
-  };
+  const options = { agent: false, signal: AbortSignal.timeout(timeoutMs), ...connectionOptions(tls) };
   // An error after the headers also ends the response, which reports it.
   const request = get(`${isSecure ? 'https' : 'http'}://${address}/metrics`, options).on('error', () => {});
   const [response] = (await once(request, 'response')) as [IncomingMessage];
@@ -44,8 +49,14 @@ export async function connectedMembers(
   timeoutMs: number,
 ): Promise<ReadonlySet<bigint> | undefined> {
   const text = await readMetrics(endpoint, tls, timeoutMs).catch(() => '');
-  const samples = [
-    ...text.matchAll(/^etcd_(?:server_id\{server_id|network_active_peers\{.*Remote)="([0-9a-f]+)"\} [1-9]/gm),
-  ];
-  return samples.length === 0 ? undefined : new Set(samples.map(([, id]) => BigInt(`0x${id}`)));
+  const ids = connectedIds(text);
+  return ids.length === 0 ? undefined : new Set(ids);
+}
+
+/** Returns the ids of a member and of its connected peers from the text of its metrics. */
+export function connectedIds(text: string): bigint[] {
+  const samples = text.matchAll(
+    /^etcd_(?:server_id\{server_id|network_active_peers\{.*Remote)="([0-9a-f]+)"\} [1-9]/gm,
+  );
+  return [...samples].map(([, id]) => BigInt(`0x${id}`));
 }

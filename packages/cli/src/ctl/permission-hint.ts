@@ -1,6 +1,7 @@
 import { prefixRangeEnd, services } from '@quorate/api';
 import type { Client, ConnectOptions } from '@quorate/client';
 import { printable } from '@quorate/infrastructure';
+import { shellWord } from '../command-line/shell-word.ts';
 
 const { Range, Put, DeleteRange } = services.KV.methods;
 const rolesTimeoutMs = 1_000;
@@ -35,8 +36,4 @@ function rangeWords({ key, rangeEnd = new Uint8Array(0) }: KeyRequest): string {
   if (end === '') return shellWord(first);
   if (end === '\0') return `${shellWord(first === '\0' ? '' : first)} --from-key`;
   return `${shellWord(first)} ${Buffer.compare(prefixRangeEnd(key), rangeEnd) === 0 ? '--prefix' : shellWord(end)}`;
-}
-
-function shellWord(text: string): string {
-  return /^[\w./:@-]+$/.test(text) ? text : `'${printable(text).replaceAll("'", "'\\''")}'`;
 }

@@ -1,5 +1,13 @@
 import { GrpcStatus, type Method, services } from '@quorate/api';
-import { type CallPolicy, type Client, callPolicies, connect, EtcdError, PermissionDeniedError } from '@quorate/client';
+import {
+  type CallPolicy,
+  type Client,
+  type ConnectOptions,
+  callPolicies,
+  connect,
+  EtcdError,
+  PermissionDeniedError,
+} from '@quorate/client';
 import { ExitError, exitCodes, type Invocation, type Program } from '../command-line/command.ts';
 import type { FlagValues } from '../command-line/flag.ts';
 import { type Format, print, type Rendering, readFormat } from '../command-line/output.ts';
@@ -59,9 +67,9 @@ export class Session {
   }
 
   /** Returns a client for some of the endpoints. It is closed with the session. */
-  connect(endpoints: readonly string[]): Client {
+  connect(endpoints: readonly string[], overrides?: ConnectOptions): Client {
     try {
-      const client = connect(endpoints, this.settings.options);
+      const client = connect(endpoints, { ...this.settings.options, ...overrides });
       this.clients.push(client);
       return client;
     } catch (error) {

@@ -27,6 +27,18 @@ const compare =
 /** Commands without a counterpart in etcdctl. */
 export const extraCommands: readonly Command[] = [
   {
+    name: 'doctor',
+    summary: 'Examines the cluster, and prints each problem with the command that mends it',
+    description: `Examines all members that the endpoints know: quorum, lag, hashes, alarms, space, largest prefixes, disk latency, certificates
+and versions. It changes nothing. The exit code is 0 without a problem, 6 with warnings, and 7 with critical findings.`,
+    group,
+    flags: [
+      { name: 'quick', kind: 'bool', meaning: 'omits the checks that read the database: hashes and largest prefixes' },
+      separator,
+    ],
+    run: async (invocation) => (await import('../doctor/main.ts')).doctor(invocation),
+  },
+  {
     name: 'ls',
     usage: '[prefix]',
     summary: 'Prints keys as a tree with counts',

@@ -6,12 +6,15 @@ import type { Answer } from './endpoints.ts';
 type Status = Answer<etcdserverpb.StatusResponse>;
 
 /** A member that has applied so many entries less than the leader does not keep up. */
-const lagMin = 1_000;
+export const lagMin = 1_000;
 /** From this share of the quota on, the database needs attention. */
-const quotaShareMin = 0.8;
+export const quotaShareMin = 0.8;
 /** Defragmentation is worth it if the file is at least so large, and if so much of it is unused. */
 const unusedBytesMin = 100 * 1024 * 1024;
 const unusedShareMin = 0.5;
+
+export const isFragmented = (bytes: number, bytesInUse: number): boolean =>
+  bytes >= unusedBytesMin && bytes - bytesInUse >= unusedShareMin * bytes;
 
 export interface Membership {
   readonly members: readonly Pick<etcdserverpb.Member, 'id' | 'name' | 'isLearner'>[];
@@ -93,7 +96,7 @@ function problemsOf({ endpoint, response }: Status, leader: Status | undefined):
   if (errors.some((text) => text.includes('CORRUPT'))) {
     problems.push(`${endpoint} has other data than the rest (CORRUPT): replace this member.`);
   }
-  if (dbSize >= unusedBytesMin && dbSize - dbSizeInUse >= unusedShareMin * dbSize) {
+  if (isFragmented(dbSize, dbSizeInUse)) {
     problems.push(
       `${humanBytes(dbSize - dbSizeInUse)} of the database of ${endpoint} are unused: defrag releases them.`,
     );

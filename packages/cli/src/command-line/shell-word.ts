@@ -1,0 +1,6 @@
+import { printable } from '@quorate/infrastructure';
+
+/** Quotes text as one word of a POSIX shell. Control characters become text such as `\x1b`. */
+export function shellWord(text: string): string {
+  return /^[\w.,/:@-]+$/.test(text) ? text : `'${printable(text).replaceAll("'", "'\\''")}'`;
+}

@@ -1,0 +1,242 @@
+import { idsOf, isSameAddress, type ViewedMember } from '../cluster-view.ts';
+import { counted, type Finding, groupsOf, listed, type Result, step } from '../finding.ts';
+import { isFailure, type Reading, type Responder, statusOf } from '../observations.ts';
+import { type Context, removeWords, replaceCommands, restartText } from './context.ts';
+import { isLagging } from './lag.ts';
+import { recovery } from './recovery.ts';
+
+export function checkQuorum(context: Context): Result[] {
+  const { view } = context;
+  const agreement = [...clusterIds(context), ...leaders(context), ...memberLists(context)];
+  const common = [...agreement, ...failedEndpoints(context), ...missingList(context)];
+  if (view.hasLostMajority) return [...common, lostMajority(context)];
+  if (!view.hasLeader) return [...common, noLeader(context), ...view.members.flatMap((one) => absence(context, one))];
+  return [
+    ...common,
+    ...view.members.flatMap((member) => [...absence(context, member), ...learner(context, member)]),
+    ...withoutLeader(context),
+    ...voterCount(context),
+  ];
+}
+
+function missingList({ view }: Context): Result[] {
+  const members = view.responders[0]?.members;
+  if (view.members.length > 0 || members === undefined || !isFailure(members)) return [];
+  return [{ check: 'quorum', reason: `only the endpoints were examined, without the member list: ${members.problem}` }];
+}
+
+function lostMajority(context: Context): Finding {
+  const { view } = context;
+  const missing = view.voters.filter((member) => !view.running.includes(member));
+  const problems = missing.map((member) => `${view.nameOf(member.id)} (${view.problemOf(member)})`);
+  const { steps, ...source } = recovery(context);
+  const needed = view.majority - view.running.length;
+  return {
+    code: 'majority-lost',
+    severity: 'critical',
+    summary: `The majority is lost, so writes fail. Missing: ${listed(problems)}.`,
+    members: missing.map(({ id }) => id),
+    steps: [
+      step(`Start or reconnect ${needed} of them, with the data directory unchanged. That loses nothing.`),
+      ...steps,
+    ],
+    ...source,
+  };
+}
+
+function noLeader(context: Context): Finding {
+  const { view } = context;
+  const finding = { code: 'no-leader', severity: 'critical', members: idsOf(view.responders) } as const;
+  if (view.members.length === 0) {
+    const { steps, ...source } = recovery(context);
+    const first = step(
+      'Start or reconnect the missing members, with their data directories unchanged. That loses nothing.',
+    );
+    return { ...finding, summary: 'No endpoint has a leader, so writes fail.', steps: [first, ...steps], ...source };
+  }
+  const urls = view.voters.flatMap(({ peerUrls }) => peerUrls).join(', ');
+  return {
+    ...finding,
+    summary: 'A majority runs, but no member that responds has a leader, so writes fail.',
+    steps: [step(`An election takes seconds. If this lasts, check the network and the peer certificates for ${urls}.`)],
+  };
+}
+
+/** Reports a member that has not responded. */
+function absence(context: Context, member: ViewedMember): Finding[] {
+  const { view, command } = context;
+  const { id, presence, clientUrls, peerUrls } = member;
+  if (presence === 'responds') return [];
+  const name = view.nameOf(id);
+  const about = { members: [id], severity: 'warning' } as const;
+  if (clientUrls.length === 0 && presence !== 'connected') {
+    const summary = `Member ${name} (${peerUrls.join(', ')}) was added, but has never started.`;
+    const text = 'Start it with --initial-cluster-state=existing, or remove it:';
+    const steps = [step(text, command(view.endpointsWithout(id), removeWords(id)))];
+    return [{ ...about, code: 'member-not-started', summary, steps }];
+  }
+  const problem = view.problemOf(member);
+  if (presence === 'down') {
+    const summary = `${name} is down: its peers are not connected to it (${problem}).`;
+    const replace = `Only if its data is lost, replace it, and start it ${restartText}:`;
+    const steps = [step('Start it, or repair its network.'), step(replace, ...replaceCommands(context, id))];
+    return [{ ...about, code: 'member-down', summary, steps }];
+  }
+  const isGiven = view.failed.some(
+    ({ endpoint, isGiven }) => isGiven && clientUrls.some((url) => isSameAddress(url, endpoint)),
+  );
+  const peers = presence === 'connected' ? 'Its peers are connected to it.' : 'It may be down.';
+  return [
+    {
+      code: 'member-not-examined',
+      severity: presence === 'connected' && !isGiven ? 'note' : 'warning',
+      summary: `${name} cannot be reached from here (${problem}). ${peers}`,
+      members: [id],
+      steps: [step('Check that it serves clients. If it has another address from here, add that to --endpoints.')],
+    },
+  ];
+}
+
+function learner({ view, command }: Context, { id, isLearner, presence, clientUrls }: ViewedMember): Finding[] {
+  if (!isLearner || clientUrls.length === 0 || presence === 'down') return [];
+  const responder = view.responderOf(id);
+  if (responder !== undefined && (!responder.now.hasLeader || isLagging(view, responder))) return [];
+  return [
+    {
+      code: 'learner-not-promoted',
+      severity: 'warning',
+      summary: `${view.nameOf(id)} is a learner, so it does not count for the majority.`,
+      members: [id],
+      steps: [step('Promote it:', command(view.endpointsWithout(id), `member promote ${id.toString(16)}`))],
+    },
+  ];
+}
+
+function withoutLeader({ view }: Context): Finding[] {
+  const members = idsOf(view.responders.filter(({ now }) => !now.hasLeader));
+  if (members.length === 0) return [];
+  const urls = view.members.filter(({ id }) => members.includes(id)).flatMap(({ peerUrls }) => peerUrls);
+  return [
+    {
+      code: 'member-without-leader',
+      severity: 'warning',
+      summary: `The leader does not reach ${view.namesOf(members)}, where requests fail.`,
+      members,
+      steps: [step(`Check the network and the peer certificates for ${urls.join(', ') || 'the peer URLs'}.`)],
+    },
+  ];
+}
+
+function voterCount({ view }: Context): Finding[] {
+  const { voters, working, majority } = view;
+  const findings: Finding[] = [];
+  const isKnown = voters.length > 0 && voters.every(({ presence }) => presence !== 'unknown');
+  const add = 'Add a member with "member add NAME --learner --peer-urls=URL".';
+  if (isKnown && working.length <= majority) {
+    const missing = voters.filter((member) => !working.includes(member)).map(({ id }) => id);
+    findings.push({
+      code: 'no-failure-tolerated',
+      severity: voters.length === 1 ? 'note' : 'warning',
+      summary: `One more failure stops the cluster: it needs ${majority} of ${counted(voters.length, 'voter')}.`,
+      members: missing,
+      steps: [
+        step(
+          missing.length > 0
+            ? `Restart no other member before ${view.namesOf(missing)} is back.`
+            : `Three voters tolerate a failure. ${add}`,
+        ),
+      ],
+    });
+  }
+  if (voters.length > 2 && voters.length % 2 === 0) {
+    const summary = `${voters.length} voters tolerate no more failures than ${voters.length - 1}.`;
+    findings.push({
+      code: 'even-voters',
+      severity: 'note',
+      summary,
+      members: [],
+      steps: [step(`${add} Or remove one.`)],
+    });
+  }
+  return findings;
+}
+
+/** Reports the user's endpoints that have failed, unless a finding about their member does. */
+function failedEndpoints({ view }: Context): Finding[] {
+  const reported = view.members
+    .filter(({ presence }) => presence !== 'responds')
+    .flatMap(({ clientUrls }) => clientUrls);
+  return view.failed
+    .filter(({ endpoint, isGiven }) => isGiven && !reported.some((url) => isSameAddress(url, endpoint)))
+    .map(({ endpoint, problem, hint }) => ({
+      code: 'endpoint-unreachable',
+      severity: 'warning',
+      summary: `The endpoint ${endpoint} cannot be examined: ${problem}.`,
+      members: [],
+      steps: [step(hint ?? 'Check that its member runs, or remove it from --endpoints.')],
+    }));
+}
+
+function clusterIds({ view }: Context): Finding[] {
+  const foreign = view.foreign.filter(({ isGiven }) => isGiven);
+  if (foreign.length === 0) return [];
+  const clusters = foreign.map(
+    ({ endpoint, now }) => `${endpoint} belongs to ${statusOf(now)?.clusterId.toString(16)}`,
+  );
+  return [
+    {
+      code: 'cluster-id-mismatch',
+      severity: 'critical',
+      summary: `The endpoints belong to different clusters. This report is about ${view.clusterId?.toString(16)}, but ${listed(clusters)}.`,
+      members: idsOf(foreign),
+      steps: [
+        step(
+          'Correct --endpoints. If they should be one cluster, clients may have written to both: save a snapshot of each before you replace members.',
+        ),
+      ],
+    },
+  ];
+}
+
+/** Members disagree for a moment after each election, so only those count whose leader is the same in both readings. */
+function leaders({ view }: Context): Finding[] {
+  const leaderIn = (reading: Reading | undefined): bigint => (reading && statusOf(reading)?.leader) ?? 0n;
+  const settled = view.responders.filter(
+    ({ now, before }) => leaderIn(now) !== 0n && leaderIn(now) === leaderIn(before),
+  );
+  const groups = groupsOf(settled, ({ now }) => leaderIn(now));
+  if (groups.length < 2) return [];
+  const opinions = groups.map((group) => `${view.nameOf(leaderIn(group[0].now))} for ${view.namesOf(idsOf(group))}`);
+  return [
+    {
+      code: 'leader-mismatch',
+      severity: 'warning',
+      summary: `The members disagree on the leader: it is ${opinions.join(', but ')}.`,
+      members: idsOf(groups.slice(1).flat()),
+      steps: [
+        step('If this lasts, check the network between them, and whether one was started with --force-new-cluster.'),
+      ],
+    },
+  ];
+}
+
+function memberLists({ view }: Context): Finding[] {
+  const textOf = (members: readonly { id: bigint; isLearner: boolean }[]): string =>
+    String(members.map(({ id, isLearner }) => `${id} ${isLearner}`).sort());
+  const differs = ({ members }: Responder) => !isFailure(members) && textOf(members) !== textOf(view.members);
+  const members = idsOf(view.responders.filter(differs));
+  if (members.length === 0) return [];
+  return [
+    {
+      code: 'member-list-mismatch',
+      severity: 'warning',
+      summary: `The member list of ${view.namesOf(members)} differs from that of the member with the newest log.`,
+      members,
+      steps: [
+        step(
+          'A change of members takes seconds. If this lasts, stop the members that were removed, and replace the others.',
+        ),
+      ],
+    },
+  ];
+}

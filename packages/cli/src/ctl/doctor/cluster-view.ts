@@ -1,0 +1,142 @@
+import { endpointAddress } from '@quorate/infrastructure';
+import { shownName } from '../../command-line/go-text.ts';
+import { groupsOf, listed } from './finding.ts';
+import {
+  type FailedEndpoint,
+  isFailure,
+  type ListedMember,
+  metricsOf,
+  type Responder,
+  statusOf,
+} from './observations.ts';
+
+/**
+ * What is known about a member:
+ * - `responds`: the doctor has examined it
+ * - `connected`: only its peers reach it
+ * - `down`: neither the doctor nor its peers reach it
+ * - `unknown`: the doctor does not reach it, and no metrics tell whether its peers do
+ */
+export type Presence = 'responds' | 'connected' | 'down' | 'unknown';
+
+export interface ViewedMember extends ListedMember {
+  readonly presence: Presence;
+}
+
+export const isSameAddress = (a: string, b: string): boolean => (endpointAddress(a) ?? a) === (endpointAddress(b) ?? b);
+
+/** Relates the responses of the endpoints to the members of one cluster. */
+export class ClusterView {
+  readonly clusterId: bigint | undefined;
+  /** One responder for each member, with the newest log first. */
+  readonly responders: readonly Responder[];
+  /** These responders belong to other clusters. */
+  readonly foreign: readonly Responder[];
+  readonly leader: Responder | undefined;
+  /** Is empty if no member list could be read. */
+  readonly members: readonly ViewedMember[];
+  readonly failed: readonly FailedEndpoint[];
+  private readonly all: readonly Responder[];
+
+  constructor(all: readonly Responder[], failed: readonly FailedEndpoint[]) {
+    this.all = all;
+    this.failed = failed;
+    const clusterOf = ({ now }: Responder) => statusOf(now)?.clusterId;
+    // An advertised URL such as localhost may lead to another cluster, so only the user's endpoints choose it.
+    const given = all.filter((responder) => responder.isGiven && clusterOf(responder) !== undefined);
+    this.clusterId = groupsOf(given, clusterOf).map(([first]) => clusterOf(first))[0];
+    this.foreign = all.filter((responder) => (clusterOf(responder) ?? this.clusterId) !== this.clusterId);
+    const own = all.filter((responder) => !this.foreign.includes(responder));
+    this.responders = groupsOf(own, ({ now }) => now.id)
+      .map(([first]) => first)
+      .sort(newestFirst);
+    this.leader = this.responders.find(({ now }) => now.isLeader);
+    const [list = []] = this.responders.flatMap(({ members }) => (isFailure(members) ? [] : [members]));
+    this.members = list
+      .map((member) => ({ ...member, presence: this.presenceOf(member.id) }))
+      .sort((a, b) => Number(a.name > b.name) - Number(a.name < b.name));
+  }
+
+  private presenceOf(id: bigint): Presence {
+    if (this.responderOf(id) !== undefined) return 'responds';
+    const metrics = this.responders.flatMap(({ now }) => metricsOf(now) ?? []);
+    if (metrics.some(({ connected }) => connected.includes(id))) return 'connected';
+    return metrics.length > 0 ? 'down' : 'unknown';
+  }
+
+  get voters(): readonly ViewedMember[] {
+    return this.members.filter(({ isLearner }) => !isLearner);
+  }
+
+  get majority(): number {
+    return Math.floor(this.voters.length / 2) + 1;
+  }
+
+  /** The voters that are known to run. */
+  get running(): readonly ViewedMember[] {
+    return this.voters.filter(({ presence }) => presence === 'responds' || presence === 'connected');
+  }
+
+  /** The running voters without those that have lost the leader. */
+  get working(): readonly ViewedMember[] {
+    return this.running.filter(({ id }) => this.responderOf(id)?.now.hasLeader !== false);
+  }
+
+  get hasLeader(): boolean {
+    return this.responders.some(({ now }) => now.hasLeader);
+  }
+
+  /** A leader keeps its role for an election timeout after its majority has failed, so it does not outweigh members that are down. */
+  get hasLostMajority(): boolean {
+    if (this.members.length === 0) return false;
+    const possible = this.hasLeader ? this.voters.filter(({ presence }) => presence !== 'down') : this.running;
+    // The peers of a follower say little about those of the leader.
+    return possible.length < this.majority && (!this.hasLeader || this.leader !== undefined);
+  }
+
+  responderOf(id: bigint): Responder | undefined {
+    return this.responders.find(({ now }) => now.id === id);
+  }
+
+  /** Returns the name of a member, escaped for terminals, or its id if it has no name. */
+  nameOf(id: bigint): string {
+    return shownName(Buffer.from(this.members.find((member) => member.id === id)?.name ?? '')) || id.toString(16);
+  }
+
+  namesOf(ids: readonly bigint[]): string {
+    return listed(ids.map((id) => this.nameOf(id)).sort());
+  }
+
+  /** Returns the endpoints for a command that changes the cluster. They avoid the members that the command is about. */
+  endpointsWithout(...ids: readonly bigint[]): string[] {
+    const usable = this.responders.filter(({ now }) => now.hasLeader && !now.isLearner);
+    const others = usable.filter(({ now }) => !ids.includes(now.id));
+    const chosen = [others, usable].find(({ length }) => length > 0) ?? this.responders;
+    return chosen.map(({ endpoint }) => endpoint).sort();
+  }
+
+  /** Tells why the client URLs of a member have not led to it. */
+  problemOf({ clientUrls }: ListedMember): string {
+    const problems = clientUrls.map((url) => {
+      const isAtUrl = ({ endpoint }: { endpoint: string }) => isSameAddress(endpoint, url);
+      const other = this.all.find(isAtUrl);
+      if (other === undefined) return `${url}: ${this.failed.find(isAtUrl)?.problem ?? 'not tried'}`;
+      return `${url} leads to ${this.foreign.includes(other) ? 'another cluster' : this.nameOf(other.now.id)}`;
+    });
+    return problems.join('; ') || 'it has no client URL';
+  }
+}
+
+export const idsOf = (responders: readonly Responder[]): bigint[] => responders.map(({ now }) => now.id);
+
+/**
+ * A higher commit index includes all entries of a lower one. The term only breaks ties, because an isolated member without pre-vote raises
+ * its term without receiving entries.
+ */
+function newestFirst({ now: a }: Responder, { now: b }: Responder): number {
+  return (
+    b.committedIndex - a.committedIndex ||
+    (statusOf(b)?.term ?? 0) - (statusOf(a)?.term ?? 0) ||
+    Number(b.isLeader) - Number(a.isLeader)
+  );
+}

@@ -1,0 +1,44 @@
+import type { Invocation } from '../../command-line/command.ts';
+import { shellWord } from '../../command-line/shell-word.ts';
+import { variableOf } from '../environment.ts';
+
+/** Returns a command line of ctl for some endpoints. The words must be quoted already. */
+export type CommandWriter = (endpoints: readonly string[], words: string, options?: { isSlow: boolean }) => string;
+
+const copiedFlags = [
+  'cacert',
+  'cert',
+  'key',
+  'insecure-transport',
+  'insecure-skip-tls-verify',
+  'user',
+  'password-file',
+];
+const slowTimeout = '10m';
+
+/** Writes commands that connect as this invocation does. They never contain a password or a token. */
+export function commandWriter({ program, flags, tree }: Invocation): CommandWriter {
+  const isVariable = (name: string): boolean => (program.env[variableOf({ name })] ?? '') !== '';
+  const settings = new Map<string, string>();
+  for (const name of copiedFlags) {
+    if (!flags.isSet(name) || isVariable(name)) continue;
+    const text = flags.text(name);
+    // The name may contain a colon if the password is given apart.
+    const hasPassword = name === 'user' && flags.text('password') === '' && flags.text('password-file') === '';
+    settings.set(name, hasPassword ? text.replace(/:.*/s, '') : text);
+  }
+  if (flags.isSet('auth-jwt-token') && !isVariable('auth-jwt-token')) settings.set('auth-jwt-token', 'TOKEN');
+  // Discovered endpoints would replace those of the command.
+  if (isVariable('discovery-srv')) settings.set('discovery-srv', '');
+  return (endpoints, words, options) => {
+    const all = new Map([['endpoints', endpoints.join(',')], ...settings]);
+    if (options?.isSlow === true) all.set('command-timeout', slowTimeout);
+    const [before, after]: [string[], string[]] = [[], []];
+    for (const [name, value] of all) {
+      // ctl rejects a flag whose variable is set.
+      if (isVariable(name)) before.push(`${variableOf({ name })}=${shellWord(value)}`);
+      else after.push(`--${name}=${shellWord(value)}`);
+    }
+    return [...before, tree.program, ...after, words].join(' ');
+  };
+}

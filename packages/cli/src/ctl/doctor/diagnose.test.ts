@@ -1,0 +1,240 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { ByteText } from '../../command-line/output.ts';
+import { type Diagnosis, diagnose } from './diagnose.ts';
+import type {
+  Hash,
+  ListedMember,
+  MetricsDetails,
+  Observations,
+  Reading,
+  Responder,
+  StatusDetails,
+} from './observations.ts';
+import { reportRendering } from './report.ts';
+
+const dayMs = 86_400_000;
+const unreadable = { problem: 'rejected' };
+
+function listed(id: bigint, changes: Partial<ListedMember> = {}): ListedMember {
+  return {
+    id,
+    name: `m${id}`,
+    peerUrls: [`http://p${id}:1`],
+    clientUrls: [`http://c${id}:1`],
+    isLearner: false,
+    ...changes,
+  };
+}
+
+const three = [1n, 2n, 3n].map((id) => listed(id));
+
+type Changes = Partial<Reading & StatusDetails & MetricsDetails & Pick<Responder, 'members' | 'isGiven' | 'endpoint'>>;
+
+/** Returns a member of a healthy cluster that m1 leads. @param earlier what differs in the first reading */
+function responder(id: bigint, changes: Changes = {}, earlier: Changes = {}): Responder {
+  const readingWith = (all: Changes): Reading => {
+    const { leader = 1n } = all;
+    const metrics = { isQuorate: false, connected: [1n, 2n, 3n], compactRevision: 5, keys: 10 };
+    return {
+      ...{ id, version: '3.7.0', hasLeader: leader !== 0n, isLeader: leader === id, isLearner: false },
+      ...{ committedIndex: 5_000, appliedIndex: 5_000, revision: 40, bytes: 1e6, bytesInUse: 1e6, quotaBytes: 1e9 },
+      status: { clusterId: 0xcn, leader, term: 4, alarms: [], downgradeTarget: undefined, ...all },
+      metrics: { ...metrics, walFsync: new Map(), backendCommit: new Map(), ...all },
+      ...all,
+    };
+  };
+  const { endpoint = `c${id}:1`, isGiven = true, members = three } = changes;
+  return { endpoint, isGiven, members, now: readingWith(changes), before: readingWith({ ...changes, ...earlier }) };
+}
+
+const all = (changes: Changes = {}, ids = [1n, 2n, 3n]): Responder[] => ids.map((id) => responder(id, changes));
+const withThird = (changes: Changes, earlier?: Changes) => [...all({}, [1n, 2n]), responder(3n, changes, earlier)];
+
+function examine(responders: readonly Responder[], others: Partial<Observations> = {}): Diagnosis {
+  const prefixes = { largest: [], keys: 10, isPartial: false };
+  const observations = { nowMs: 0, responders, failed: [], hashes: new Map(), prefixes, certificates: [], ...others };
+  return diagnose(observations, (endpoints, words) => `${endpoints} ${words}`);
+}
+
+const codes = ({ findings }: Diagnosis): string[] =>
+  findings.map(({ severity, code, members }) => `${severity} ${code} ${members}`.trim());
+const commands = ({ findings }: Diagnosis) => findings[0]?.steps.flatMap((step) => step.commands);
+
+function hashes(...list: readonly Partial<Hash>[]): Partial<Observations> {
+  return {
+    hashes: new Map(list.map((one, i) => [BigInt(i + 1), { revision: 40, compactRevision: 5, hash: 1, ...one }])),
+  };
+}
+
+function textOf(diagnosis: Diagnosis): string {
+  const out = new ByteText();
+  reportRendering(diagnosis).simple?.(out);
+  return Buffer.from(out.toBytes()).toString();
+}
+
+test('a healthy cluster gets one line', () => {
+  assert.equal(
+    textOf(examine(all(), hashes({}, {}, {}))),
+    'Healthy. Examined 3 of 3 members, leader m1, revision 40, 1.0 MB.\n',
+  );
+});
+
+test('a member that cannot be reached is down only if its peers have lost it too', () => {
+  assert.deepEqual(codes(examine(all({}, [1n, 2n]))), ['note member-not-examined 3']);
+  assert.deepEqual(codes(examine(all({ metrics: unreadable }, [1n]))), [
+    'warning member-not-examined 2',
+    'warning member-not-examined 3',
+  ]);
+  assert.deepEqual(codes(examine(all({ connected: [1n, 2n] }, [1n, 2n]))), [
+    'warning member-down 3',
+    'warning no-failure-tolerated 3',
+  ]);
+});
+
+test('another cluster is critical at an endpoint of the user, but not at an advertised URL', () => {
+  const foreign = (isGiven: boolean) =>
+    responder(9n, { clusterId: 0xdn, committedIndex: 1e6, endpoint: 'http://c3:1', isGiven });
+  assert.equal(codes(examine([foreign(true), ...all({}, [1n, 2n])]))[0], 'critical cluster-id-mismatch 9');
+  const advertised = examine([foreign(false), ...all({}, [1n, 2n])]);
+  assert.equal(advertised.status, 'healthy');
+  assert.match(textOf(advertised), /c3:1 leads to another cluster/);
+});
+
+test('members that disagree are reported, except during an election', () => {
+  assert.deepEqual(codes(examine(withThird({ leader: 2n }))), ['warning leader-mismatch 3']);
+  assert.deepEqual(codes(examine(withThird({ leader: 2n }, { leader: 1n }))), []);
+  assert.deepEqual(codes(examine(withThird({ members: three.slice(1) }))), ['warning member-list-mismatch 3']);
+  assert.deepEqual(codes(examine(withThird({ leader: 0n }))), [
+    'warning member-without-leader 3',
+    'warning no-failure-tolerated 3',
+  ]);
+});
+
+test('a majority without a leader gets no advice to force a new cluster', () => {
+  const diagnosis = examine(all({ leader: 0n }));
+  assert.deepEqual(codes(diagnosis), ['critical no-leader 1,2,3']);
+  assert.doesNotMatch(textOf(diagnosis), /force/);
+});
+
+test('recovery starts from the voter with the newest log, and warns about unseen members', () => {
+  const members = [...three, listed(4n), listed(5n), listed(6n, { isLearner: true })];
+  const lost = { members, leader: 0n, connected: [] };
+  const responders = [
+    responder(1n, { ...lost, term: 90 }),
+    responder(2n, { ...lost, committedIndex: 5_001 }),
+    responder(6n, { ...lost, committedIndex: 5_002, isLearner: true }),
+  ];
+  const diagnosis = examine(responders);
+  assert.deepEqual(codes(diagnosis), ['critical majority-lost 3,4,5']);
+  assert.equal(diagnosis.findings[0]?.recoverFrom, 2n);
+  assert.equal(commands(diagnosis)?.[0], 'etcd --force-new-cluster --name=m2 <its other flags>');
+  assert.match(
+    textOf(diagnosis),
+    /1\. Start or reconnect 1 of them.*\n.*log of m6 is newer.* m3, m4 and m5 could not be examined/,
+  );
+  const alarms = [{ name: 'CORRUPT', memberId: 2n }];
+  const corrupt = examine([
+    ...responders.slice(0, 2),
+    responder(6n, { ...lost, committedIndex: 5_002, isLearner: true, alarms }),
+  ]);
+  assert.equal(corrupt.findings[0]?.recoverFrom, 1n);
+});
+
+test('members that were added get the command that completes or undoes it', () => {
+  const members = [...three, listed(0xan, { isLearner: true })];
+  const learner = (appliedIndex: number) =>
+    examine([...all({ members }), responder(0xan, { members, isLearner: true, appliedIndex })]);
+  assert.deepEqual(commands(learner(5_000)), ['c1:1,c2:1,c3:1 member promote a']);
+  assert.deepEqual(codes(learner(10)), ['warning member-lagging 10']);
+  const unstarted = examine(all({ members: [...three, listed(4n, { name: '', clientUrls: [] })] }));
+  assert.deepEqual(codes(unstarted), [
+    'warning member-not-started 4',
+    'warning no-failure-tolerated 4',
+    'note even-voters',
+  ]);
+  assert.deepEqual(commands(unstarted), ['c1:1,c2:1,c3:1 member remove 4']);
+});
+
+test('writes during the examination are no lag', () => {
+  const busy = responder(1n, { committedIndex: 9_000, appliedIndex: 9_000 }, { committedIndex: 5_000 });
+  assert.deepEqual(codes(examine([busy, ...all({}, [2n, 3n])])), []);
+});
+
+test('hashes name the minority, and are compared only after the same compaction', () => {
+  const differing = examine(all(), hashes({ hash: 2 }, {}, {}));
+  assert.deepEqual(codes(differing), ['critical hash-mismatch 1']);
+  assert.deepEqual(commands(differing), [
+    'c1:1 snapshot save member-1.db',
+    'c2:1,c3:1 member remove 1',
+    'c2:1,c3:1 member add --learner --peer-urls=http://p1:1 m1',
+  ]);
+  assert.doesNotMatch(textOf(examine(all(), hashes({ hash: 2 }, { hash: 3 }, {}))), /member remove/);
+  const compacted = examine(all(), hashes({ hash: 2, compactRevision: 9 }, {}, {}));
+  assert.match(textOf(compacted), /^No problem found, but.*Skipped hashes: m1: no other member/s);
+});
+
+test('different revisions at one index are critical, unless the member is applying entries', () => {
+  assert.deepEqual(codes(examine(withThird({ revision: 2 }))), ['critical revision-mismatch 3']);
+  assert.deepEqual(codes(examine(withThird({ revision: 41 }, { revision: 40 }))), []);
+});
+
+test('a full database is compacted, defragmented with the leader last, and disarmed', () => {
+  const full = { bytes: 1e9, alarms: [{ name: 'NOSPACE', memberId: 1n }] };
+  const rest = ['c2:1,c3:1,c1:1 defrag', 'c1:1,c2:1,c3:1 alarm disarm'];
+  assert.deepEqual(commands(examine(all(full))), ['c1:1,c2:1,c3:1 compaction --physical 40', ...rest]);
+  assert.deepEqual(commands(examine(all({ ...full, compactRevision: 40 }))), rest);
+});
+
+test('space is reported before it runs out', () => {
+  assert.deepEqual(codes(examine(withThird({ bytes: 8e8 }))), ['warning quota-near 3']);
+  assert.deepEqual(codes(examine(withThird({ bytes: 9.6e8 }))), ['critical quota-near 3']);
+  assert.deepEqual(commands(examine(withThird({ bytes: 3e8 }))), ['c3:1 defrag']);
+  assert.deepEqual(codes(examine(all({ revision: 2e5, compactRevision: -1 }))), ['warning never-compacted']);
+  assert.deepEqual(codes(examine(all({ revision: 2e5 }))), []);
+});
+
+test('a disk that has just become slow is found, and its leader is moved', () => {
+  const buckets = (slow: number) =>
+    new Map([
+      [0.002, 1e6],
+      [0.256, 1e6],
+      [0.512, 1e6 + slow],
+      [Number.POSITIVE_INFINITY, 1e6 + slow],
+    ]);
+  const leader = (earlier: number) => [
+    responder(1n, { walFsync: buckets(9) }, { walFsync: buckets(earlier) }),
+    ...all({}, [2n, 3n]),
+  ];
+  assert.deepEqual(codes(examine(leader(0))), ['warning disk-slow 1']);
+  assert.deepEqual(commands(examine(leader(0))), ['c1:1 move-leader 2']);
+  assert.deepEqual(codes(examine(leader(9))), []);
+});
+
+test('a certificate is reported near its end, relative to its lifetime', () => {
+  const valid = (fromDay: number, toDay: number) => {
+    const validity = { notBeforeMs: fromDay * dayMs, notAfterMs: toDay * dayMs };
+    return codes(examine(all(), { certificates: [{ endpoint: 'c2:1', subject: '', isIssuer: false, ...validity }] }));
+  };
+  assert.deepEqual([valid(-300, 31), valid(-1, 1)], [[], []]);
+  assert.deepEqual(valid(-300, 29), ['warning certificate-expiring 2']);
+  assert.deepEqual(
+    [...valid(-9, -1), ...valid(1, 9)],
+    ['critical certificate-invalid 2', 'critical certificate-invalid 2'],
+  );
+});
+
+test('versions may differ in their patch level', () => {
+  assert.deepEqual(codes(examine(withThird({ version: '3.7.1' }))), ['note version-skew 3']);
+  assert.deepEqual(codes(examine(withThird({ version: '3.6.0' }))), ['warning version-skew 3']);
+  assert.deepEqual(codes(examine(withThird({ version: '3.6.0', downgradeTarget: '3.6.0' }))), [
+    'warning downgrade-in-progress',
+  ]);
+});
+
+test('names cannot control the terminal or the shell', () => {
+  const members = [listed(1n), listed(2n), listed(3n, { name: "-$(x)'\x1b\n" })];
+  const text = textOf(examine(all({ members, connected: [] }, [1n, 2n])));
+  assert.ok(text.includes(String.raw`--peer-urls=http://p3:1 -- '-$(x)'\''\x1b\x0a'`), text);
+  assert.ok(!text.includes('\x1b'));
+});

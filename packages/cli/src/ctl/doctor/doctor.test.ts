@@ -1,0 +1,126 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { MemoryDisk } from '@quorate/base';
+import { Authority, CertificateFolder, freePorts } from '@quorate/infrastructure/testing';
+import { startTestCluster } from '@quorate/testing';
+import { waitUntil } from '@quorate/testing/network';
+import { startQuorate } from 'quorate';
+import { runProgram } from '../../command-line/testing/run-program.ts';
+import { runCtl } from '../main.ts';
+
+interface Report {
+  readonly exitCode: number;
+  readonly findings: { code: string; members: string[]; recoverFrom?: string; steps: { commands: string[] }[] }[];
+  readonly skipped: { check: string; reason: string }[];
+  readonly members: { presence: string }[];
+  readonly prefixes?: { largest: { prefix: string; keys: number }[] };
+}
+
+const ctl = (line: string, env = {}) => runProgram((program) => runCtl('ctl', line.split(' '), program), { env });
+
+async function doctor(flags: string, env = {}): Promise<Report> {
+  const { code, stdout, stderr } = await ctl(`doctor -w json ${flags}`, env);
+  assert.equal(stderr, '');
+  return { ...JSON.parse(stdout), exitCode: code };
+}
+
+const codesOf = ({ findings }: Report): string[] => findings.map(({ code }) => code);
+const commandsOf = ({ findings }: Report): string[] => findings[0]?.steps.flatMap(({ commands }) => commands) ?? [];
+
+test('one endpoint leads to all members, and the survivor of a lost majority is named', async (t) => {
+  const cluster = await startTestCluster({ members: 3, flags: { 'election-timeout': 500 } });
+  t.after(() => cluster.stop());
+  await cluster.connect().put('app/a', '1');
+  const survivor = await cluster.leader();
+  const healthy = await doctor(`--endpoints=${survivor.endpoint}`);
+  assert.deepEqual([codesOf(healthy), healthy.skipped], [[], []]);
+  assert.deepEqual(
+    healthy.members.map(({ presence }) => presence),
+    ['responds', 'responds', 'responds'],
+  );
+
+  const [killed, hanging] = cluster.members.filter((member) => member !== survivor);
+  await killed?.kill();
+  await hanging?.kill();
+  hanging?.cutOff();
+  await waitUntil('no leader', 10_000, () => !survivor.isLeader);
+  const lost = await doctor(`--endpoints=${survivor.endpoint} --command-timeout=1s`);
+  assert.deepEqual([lost.exitCode, codesOf(lost)], [7, ['majority-lost']]);
+  assert.equal(lost.findings[0]?.recoverFrom, survivor.id.toString(16));
+  assert.equal(commandsOf(lost)[0], `quorate --force-new-cluster --name=${survivor.name} <its other flags>`);
+});
+
+test('the member with other data is named', async (t) => {
+  const ports = await freePorts(3);
+  const peerUrls = ports.map((port) => `http://127.0.0.1:${port}`);
+  const cluster = peerUrls.map((url, i) => `m${i}=${url}`).join(',');
+  const start = (i: number, disk: MemoryDisk) =>
+    startQuorate({
+      disk,
+      dataDir: 'data',
+      sharesProcess: true,
+      peerUrls: peerUrls.slice(i, i + 1),
+      flags: { name: `m${i}`, 'initial-cluster': cluster, 'heartbeat-interval': 20, 'election-timeout': 500 },
+    });
+  const disk = new MemoryDisk();
+  const [first, second, damaged] = await Promise.all([
+    start(0, new MemoryDisk()),
+    start(1, new MemoryDisk()),
+    start(2, disk),
+  ]);
+  t.after(() => Promise.all([first.stop(), second.stop()]));
+  await ctl(`--endpoints=${damaged.clientUrls} put app/key original`);
+  await damaged.stop();
+  const path = 'data/member/snap/db';
+  const database = Buffer.from(await disk.readFile(path));
+  for (let at = database.indexOf('original'); at >= 0; at = database.indexOf('original', at + 1)) disk.rot(path, at, 1);
+  const restarted = await start(2, disk);
+  t.after(() => restarted.stop());
+  const report = await doctor(`--endpoints=${first.clientUrls},${second.clientUrls},${restarted.clientUrls}`);
+  assert.deepEqual([report.exitCode, codesOf(report)], [7, ['hash-mismatch']]);
+  assert.deepEqual(report.findings[0]?.members, [damaged.memberId.toString(16)]);
+});
+
+test('checks without permission are skipped, and the commands work without showing the password', async (t) => {
+  const member = await startQuorate({ inMemory: true, flags: { 'bcrypt-cost': 4 } });
+  t.after(() => member.stop());
+  const endpoints = `--endpoints=${member.clientUrls}`;
+  const setup = [
+    'put app/a 1',
+    'user add root:secret',
+    'user grant-role root root',
+    'user add app:secret',
+    'auth enable',
+  ];
+  for (const line of setup) assert.equal((await ctl(`${endpoints} ${line}`)).code, 0);
+  const reasons = async (flags: string) =>
+    (await doctor(flags)).skipped.map(({ check, reason }) => `${check}: ${reason}`);
+  assert.deepEqual(await reasons(`${endpoints} --user=app:secret`), [
+    'prefixes: permission denied; use a user with the role root',
+  ]);
+  assert.ok((await reasons(endpoints)).includes('alarms: authentication is on; name a user with --user'));
+  assert.equal((await ctl(`${endpoints} --user=root:wrong doctor`)).code, 2);
+
+  await ctl(
+    `${endpoints} --user=root:secret member add new --learner --peer-urls=http://127.0.0.1:${await freePorts(1)}`,
+  );
+  const report = await doctor('--user=root:secret', { ETCDCTL_ENDPOINTS: member.clientUrls[0] });
+  assert.deepEqual([report.exitCode, report.prefixes?.largest[0]?.prefix], [6, 'app/']);
+  const [, url, line] =
+    /^ETCDCTL_ENDPOINTS=(\S+) ctl (--user=root member remove \w+)$/.exec(commandsOf(report)[0] ?? '') ?? [];
+  await ctl(`${line} --password=secret`, { ETCDCTL_ENDPOINTS: url });
+  assert.equal((await doctor(`${endpoints} --user=root:secret`)).exitCode, 0);
+});
+
+test('an expired certificate is named although it prevents all calls', async (t) => {
+  const [authority, folder] = [new Authority(), new CertificateFolder()];
+  t.after(() => folder.remove());
+  const validity = { notBefore: new Date('2020-01-01'), notAfter: new Date('2021-01-01') };
+  const clientTls = authority.issueFiles(folder, validity);
+  const member = await startQuorate({ inMemory: true, clientUrls: ['https://127.0.0.1:0'], clientTls });
+  t.after(() => member.stop());
+  const flags = `--endpoints=${member.clientUrls} --cacert=${folder.write(authority.certificate)}`;
+  assert.deepEqual(codesOf(await doctor(flags)), ['cluster-unreachable', 'certificate-invalid']);
+  const unverified = await doctor(`${flags} --insecure-skip-tls-verify`);
+  assert.deepEqual([codesOf(unverified), unverified.skipped], [['certificate-invalid', 'no-failure-tolerated'], []]);
+});

@@ -1,0 +1,78 @@
+/** The severities, worst first. A note does not change the exit code. */
+export const severities = ['critical', 'warning', 'note'] as const;
+export type Severity = (typeof severities)[number];
+
+/** Scripts depend on these codes. Findings of equal severity are printed in this order. */
+export const findingCodes = [
+  'cluster-unreachable',
+  'cluster-id-mismatch',
+  'majority-lost',
+  'no-leader',
+  'hash-mismatch',
+  'revision-mismatch',
+  'alarm-corrupt',
+  'alarm-nospace',
+  'certificate-invalid',
+  'member-down',
+  'member-not-started',
+  'member-without-leader',
+  'no-failure-tolerated',
+  'leader-mismatch',
+  'member-list-mismatch',
+  'quota-near',
+  'member-lagging',
+  'disk-slow',
+  'certificate-expiring',
+  'endpoint-unreachable',
+  'member-not-examined',
+  'learner-not-promoted',
+  'even-voters',
+  'never-compacted',
+  'fragmented',
+  'downgrade-in-progress',
+  'version-skew',
+] as const;
+
+/** An instruction, with the commands that carry it out. */
+export interface Step {
+  readonly text: string;
+  readonly commands: readonly string[];
+}
+
+export interface Finding {
+  readonly code: (typeof findingCodes)[number];
+  readonly severity: Severity;
+  readonly summary: string;
+  /** The members that the finding is about. */
+  readonly members: readonly bigint[];
+  readonly steps: readonly Step[];
+  /** The member to recover from after a lost majority. */
+  readonly recoverFrom?: bigint;
+}
+
+/** A check that could not be made, for all members or for some. */
+export interface Skipped {
+  readonly check: 'quorum' | 'lag' | 'hashes' | 'alarms' | 'space' | 'prefixes' | 'disk';
+  readonly reason: string;
+}
+
+export type Result = Finding | Skipped;
+
+export const step = (text: string, ...commands: string[]): Step => ({ text, commands });
+
+/** Returns `a`, `a and b`, or `a, b and c`. */
+export const listed = (names: readonly string[]): string =>
+  names.length < 2 ? names.join('') : `${names.slice(0, -1).join(', ')} and ${names.at(-1)}`;
+
+export const counted = (count: number, noun: string): string => `${count} ${noun}${count === 1 ? '' : 's'}`;
+
+/** Groups items by a key. The largest group is the first. */
+export function groupsOf<Item>(items: readonly Item[], keyOf: (item: Item) => unknown): [Item, ...Item[]][] {
+  const groups = new Map<unknown, [Item, ...Item[]]>();
+  for (const item of items) {
+    const group = groups.get(keyOf(item));
+    if (group === undefined) groups.set(keyOf(item), [item]);
+    else group.push(item);
+  }
+  return [...groups.values()].sort((a, b) => b.length - a.length);
+}

@@ -1,0 +1,119 @@
+import type { etcdserverpb } from '@quorate/api';
+import type { Buckets } from '@quorate/base';
+
+export type ListedMember = Pick<etcdserverpb.Member, 'id' | 'name' | 'peerUrls' | 'clientUrls' | 'isLearner'>;
+
+/** The reason why something could not be read. */
+export interface Failure {
+  readonly problem: string;
+  /** Tells a person what to do. */
+  readonly hint?: string | undefined;
+}
+
+export const isFailure = (result: object): result is Failure => 'problem' in result;
+
+export interface Alarm {
+  readonly name: string;
+  readonly memberId: bigint;
+}
+
+/** The state of a member at one moment. It comes from Status, or from the metrics if the member rejects that call. */
+export interface Reading {
+  readonly id: bigint;
+  readonly version: string;
+  readonly hasLeader: boolean;
+  readonly isLeader: boolean;
+  readonly isLearner: boolean;
+  readonly committedIndex: number;
+  readonly appliedIndex: number;
+  readonly revision: number;
+  readonly bytes: number;
+  readonly bytesInUse: number;
+  /** Is 0 if the quota is unknown, and negative if the member has none. */
+  readonly quotaBytes: number;
+  readonly status: StatusDetails | Failure;
+  readonly metrics: MetricsDetails | Failure;
+}
+
+/** The facts that only Status has. */
+export interface StatusDetails {
+  readonly clusterId: bigint;
+  readonly leader: bigint;
+  readonly term: number;
+  readonly alarms: readonly Alarm[];
+  readonly downgradeTarget: string | undefined;
+}
+
+/** The facts that only the metrics have. */
+export interface MetricsDetails {
+  readonly isQuorate: boolean;
+  readonly connected: readonly bigint[];
+  readonly compactRevision: number | undefined;
+  readonly keys: number;
+  readonly walFsync: Buckets;
+  readonly backendCommit: Buckets;
+}
+
+export const statusOf = ({ status }: Reading): StatusDetails | undefined => (isFailure(status) ? undefined : status);
+export const metricsOf = ({ metrics }: Reading): MetricsDetails | undefined =>
+  isFailure(metrics) ? undefined : metrics;
+
+/** An endpoint at which a member has responded. */
+export interface Responder {
+  readonly endpoint: string;
+  /** The user has named the endpoint. Other endpoints come from the member list. */
+  readonly isGiven: boolean;
+  readonly now: Reading;
+  /** The reading from the start of the examination; undefined if the member has responded only once. */
+  readonly before?: Reading | undefined;
+  readonly members: readonly ListedMember[] | Failure;
+}
+
+export interface FailedEndpoint extends Failure {
+  readonly endpoint: string;
+  readonly isGiven: boolean;
+}
+
+export interface Hash {
+  readonly revision: number;
+  readonly compactRevision: number;
+  readonly hash: number;
+}
+
+export interface PrefixSize {
+  readonly prefix: Uint8Array;
+  readonly keys: number;
+  /** The size of the current keys and values, without their history. */
+  readonly bytes: number;
+  readonly isEstimate: boolean;
+  readonly children: readonly PrefixSize[];
+}
+
+export interface Prefixes {
+  /** The prefixes of the first level, largest first. The empty prefix has all keys that belong to no other one. */
+  readonly largest: readonly PrefixSize[];
+  readonly keys: number;
+  /** A limit has ended the search, so that a large prefix may be missing. */
+  readonly isPartial: boolean;
+}
+
+export interface Certificate {
+  /** The endpoint that presents the certificate; undefined for that of the client. */
+  readonly endpoint: string | undefined;
+  readonly subject: string;
+  /** The certificate belongs to an authority in the chain. */
+  readonly isIssuer: boolean;
+  readonly notBeforeMs: number;
+  readonly notAfterMs: number;
+}
+
+/** Everything that the doctor has read. The findings are a pure function of it. */
+export interface Observations {
+  readonly nowMs: number;
+  readonly responders: readonly Responder[];
+  readonly failed: readonly FailedEndpoint[];
+  /** The hashes by the ids of the members. */
+  readonly hashes: ReadonlyMap<bigint, Hash | Failure> | Failure;
+  readonly prefixes: Prefixes | Failure;
+  readonly certificates: readonly Certificate[];
+}

@@ -1,0 +1,111 @@
+import { services } from '@quorate/api';
+import type { Session } from '../../session.ts';
+import { ClusterView, isSameAddress } from '../cluster-view.ts';
+import {
+  type Certificate,
+  type FailedEndpoint,
+  type Failure,
+  isFailure,
+  type Observations,
+  type Prefixes,
+  type Responder,
+} from '../observations.ts';
+import { ownCertificates, presentedCertificates } from './certificates.ts';
+import { readHashes } from './hashes.ts';
+import { surveyPrefixes } from './prefixes.ts';
+import { Prober } from './prober.ts';
+
+const { MemberList } = services.Cluster.methods;
+const { Range } = services.KV.methods;
+
+/** The doctor tries at most so many advertised URLs. */
+const advertisedUrlsMax = 64;
+/** The search for large prefixes ends at these limits, or after `--command-timeout`. */
+const surveyRequestsMax = 500;
+const surveyBytesMax = 64 * 1024 * 1024;
+/** A request cannot limit the size of its response, so pages are short unless the whole database is small. */
+const shortPageKeys = 32;
+const longPageKeys = 10_000;
+const smallDatabaseBytes = 16 * 1024 * 1024;
+
+export interface ObserveOptions {
+  readonly separator: Buffer;
+  readonly isQuick: boolean;
+}
+
+/** Reads everything that the checks need. A fixed number of phases follow each other, and each ends within `--command-timeout`. */
+export async function observe(session: Session, { separator, isQuick }: ObserveOptions): Promise<Observations> {
+  const { tls } = session.settings.options;
+  // This rejects endpoints that are no addresses, as other commands do. It opens no connection.
+  session.connect(session.endpoints);
+  const prober = new Prober(session);
+  await prober.logIn();
+  const found: Responder[] = [];
+  const failed: FailedEndpoint[] = [];
+  const certificates: Certificate[] = ownCertificates(tls);
+  const visit = async (endpoints: readonly string[], isGiven: boolean): Promise<void> => {
+    const visits = [...new Set(endpoints)].map(async (endpoint) => {
+      const [now, list, chain] = await Promise.all([
+        prober.read(endpoint),
+        prober.call(endpoint, MemberList, { linearizable: false }),
+        presentedCertificates(endpoint, tls, prober.timeoutMs),
+      ]);
+      return { endpoint, now, members: isFailure(list) ? list : list.members, chain };
+    });
+    for (const { endpoint, now, members, chain } of await Promise.all(visits)) {
+      certificates.push(...chain);
+      if (isFailure(now)) failed.push({ ...now, endpoint, isGiven });
+      else found.push({ endpoint, isGiven, now, members });
+    }
+  };
+  await visit(session.endpoints, true);
+  await visit(advertisedUrls(new ClusterView(found, failed), session.endpoints), false);
+  const { responders: examined } = new ClusterView(found, failed);
+  const omitted = { problem: '--quick is set' };
+  const hashes = isQuick ? omitted : await readHashes(prober, examined);
+  const prefixes = isQuick ? omitted : await readPrefixes(prober, examined, separator);
+  const responders = await Promise.all(found.map((one) => (examined.includes(one) ? readAgain(prober, one) : one)));
+  return { nowMs: Date.now(), responders, failed, hashes, prefixes, certificates };
+}
+
+/** Returns the URLs of the members that have not responded at an endpoint of the user. */
+function advertisedUrls({ members }: ClusterView, tried: readonly string[]): string[] {
+  return members
+    .flatMap(({ presence, clientUrls }) => (presence === 'responds' ? [] : clientUrls))
+    .filter((url) => !tried.some((endpoint) => isSameAddress(endpoint, url)))
+    .slice(0, advertisedUrlsMax);
+}
+
+/** A second reading tells lasting states from momentary ones. */
+async function readAgain(prober: Prober, responder: Responder): Promise<Responder> {
+  const now = await prober.read(responder.endpoint);
+  return isFailure(now) || now.id !== responder.now.id ? responder : { ...responder, now, before: responder.now };
+}
+
+async function readPrefixes(
+  prober: Prober,
+  responders: readonly Responder[],
+  separator: Buffer,
+): Promise<Prefixes | Failure> {
+  // A follower takes the load if there is one.
+  const source = responders.find(({ now }) => now.hasLeader && !now.isLeader && !now.isLearner) ?? responders[0];
+  if (source === undefined) return { problem: 'no member responds' };
+  const startMs = performance.now();
+  let [requests, bytes, revision] = [0, 0, 0];
+  const elapsedMs = (): number => performance.now() - startMs;
+  return surveyPrefixes({
+    separator,
+    pageKeys: source.now.bytesInUse <= smallDatabaseBytes ? longPageKeys : shortPageKeys,
+    spent: () => Math.max(requests / surveyRequestsMax, bytes / surveyBytesMax, elapsedMs() / prober.timeoutMs),
+    read: async (range, limit) => {
+      const request = Range.request.create({ ...range, limit, revision, serializable: true });
+      const leftMs = Math.max(1, Math.ceil(prober.timeoutMs - elapsedMs()));
+      const page = await prober.call(source.endpoint, Range, request, leftMs);
+      requests++;
+      if (isFailure(page)) return page;
+      revision ||= page.header?.revision ?? 0;
+      for (const { key, value } of page.kvs) bytes += key.length + value.length;
+      return page;
+    },
+  });
+}

@@ -1,0 +1,122 @@
+import { type Method, services } from '@quorate/api';
+import { type CallPolicy, type Client, type Credentials, callPolicies, EtcdError } from '@quorate/client';
+import { formatDuration } from '@quorate/infrastructure';
+import { describeFailure } from '../../call-failure.ts';
+import { readMetrics, usesTls } from '../../metrics.ts';
+import type { Session } from '../../session.ts';
+import { type Failure, isFailure, type Reading } from '../observations.ts';
+import { readingOf } from './reading.ts';
+
+const { Authenticate } = services.Auth.methods;
+const { Status } = services.Maintenance.methods;
+
+/** An error of a member is an observation, so the client does not wait for a better response. */
+const policy: CallPolicy = { ...callPolicies.localRead, acceptsErrors: true };
+
+export interface CallProblem extends Failure {
+  /** The name of etcd's error, if the member has sent one. */
+  readonly symbol?: string | undefined;
+}
+
+/** Makes calls to single members. Each call ends within the timeout, and returns its error. */
+export class Prober {
+  readonly timeoutMs: number;
+  private readonly session: Session;
+  private readonly clients = new Map<string, Client>();
+  private credentials: Credentials | undefined;
+  private loginProblem: string | undefined;
+
+  constructor(session: Session) {
+    this.session = session;
+    this.timeoutMs = Math.max(1, Math.ceil(session.timeoutMs));
+  }
+
+  /**
+   * Gets one token for all members. That needs a leader; without one, the calls have no token.
+   * @throws ExitError for a wrong password
+   */
+  async logIn(): Promise<void> {
+    const { session, timeoutMs } = this;
+    const { credentials } = session.settings.options;
+    if (credentials === undefined || 'token' in credentials) {
+      this.credentials = credentials;
+      return;
+    }
+    const request = { name: credentials.user, password: credentials.password };
+    const attempts = session.endpoints.map((endpoint) =>
+      session
+        .connect([endpoint], { credentials: undefined })
+        .call(Authenticate, request, { timeoutMs, policy: { ...policy, needsLeader: true } })
+        .catch((error: unknown) => {
+          if (error instanceof EtcdError && error.symbol === 'ErrGRPCAuthNotEnabled') return undefined;
+          throw error;
+        }),
+    );
+    try {
+      const response = await Promise.any(attempts);
+      this.credentials = response && { token: response.token };
+    } catch (error) {
+      const { errors } = error as AggregateError;
+      const rejection = errors.find((one) => describeFailure(one).isLogin);
+      if (rejection !== undefined) throw session.failure(rejection);
+      const problems = errors.map((one) => this.problemOf(one));
+      this.loginProblem = (problems.find(({ symbol }) => symbol !== undefined) ?? problems[0])?.problem;
+    }
+  }
+
+  async call<Request, Response extends object>(
+    endpoint: string,
+    method: Method<Request, Response>,
+    request: Request,
+    timeoutMs = this.timeoutMs,
+  ): Promise<Response | CallProblem> {
+    try {
+      return await this.clientOf(endpoint).call(method, request, { timeoutMs, policy });
+    } catch (error) {
+      return this.problemOf(error);
+    }
+  }
+
+  async read(endpoint: string): Promise<Reading | Failure> {
+    const page = readMetrics(endpoint, this.session.settings.options.tls, this.timeoutMs).then(
+      (text) => ({ text }),
+      (error: Error) => ({ problem: `/metrics cannot be read: ${error.message}` }),
+    );
+    const status = await this.call(endpoint, Status, {});
+    // The metrics replace a status that the member rejects. They must not hide that it serves no clients.
+    if (isFailure(status) && status.symbol === undefined) return page.then(() => status);
+    return readingOf(status, await page);
+  }
+
+  private clientOf(endpoint: string): Client {
+    const { endpoints, options } = this.session.settings;
+    // A token that the user sends only with TLS must not reach an advertised URL without it.
+    const isSafe = usesTls(endpoint, options.tls) || endpoints.some((given) => !usesTls(given, options.tls));
+    const client =
+      this.clients.get(endpoint) ??
+      this.session.connect([endpoint], { credentials: isSafe ? this.credentials : undefined });
+    this.clients.set(endpoint, client);
+    return client;
+  }
+
+  private problemOf(error: unknown): CallProblem {
+    const { text, status, hint, isTimeout, isUnreachable } = describeFailure(error);
+    const symbol = error instanceof EtcdError ? error.symbol : undefined;
+    if (isUnreachable) return { problem: connectionProblem(status), hint };
+    if (isTimeout) return { problem: `no response within ${formatDuration(this.timeoutMs)} (--command-timeout)` };
+    if (symbol === 'ErrGRPCPermissionDenied')
+      return { problem: 'permission denied; use a user with the role root', symbol };
+    if (symbol !== 'ErrGRPCUserEmpty') return { problem: text, hint, symbol };
+    if (this.loginProblem !== undefined) return { problem: `the login has failed (${this.loginProblem})`, symbol };
+    return { problem: 'authentication is on; name a user with --user', symbol };
+  }
+}
+
+/** Removes the layers that gRPC and the client put around the reason. */
+function connectionProblem(status: string): string {
+  if (status.includes('ECONNREFUSED')) return 'connection refused';
+  return status
+    .replace(/^.*desc = (?:\S+: )?(?:connection error: )?/s, '')
+    .replace(/^"|"$/g, '')
+    .trim();
+}
