@@ -14,10 +14,11 @@ import {
  * What is known about a member:
  * - `responds`: the doctor has examined it
  * - `connected`: only its peers reach it
+ * - `hangs`: it accepts connections but does not respond, and its peers may not have noticed yet
  * - `down`: neither the doctor nor its peers reach it
  * - `unknown`: the doctor does not reach it, and no metrics tell whether its peers do
  */
-export type Presence = 'responds' | 'connected' | 'down' | 'unknown';
+export type Presence = 'responds' | 'connected' | 'hangs' | 'down' | 'unknown';
 
 export interface ViewedMember extends ListedMember {
   readonly presence: Presence;
@@ -53,15 +54,18 @@ export class ClusterView {
     this.leader = this.responders.find(({ now }) => now.isLeader);
     const [list = []] = this.responders.flatMap(({ members }) => (isFailure(members) ? [] : [members]));
     this.members = list
-      .map((member) => ({ ...member, presence: this.presenceOf(member.id) }))
+      .map((member) => ({ ...member, presence: this.presenceOf(member) }))
       .sort((a, b) => Number(a.name > b.name) - Number(a.name < b.name));
   }
 
-  private presenceOf(id: bigint): Presence {
+  private presenceOf({ id, clientUrls }: ListedMember): Presence {
     if (this.responderOf(id) !== undefined) return 'responds';
     const metrics = this.responders.flatMap(({ now }) => metricsOf(now) ?? []);
-    if (metrics.some(({ connected }) => connected.includes(id))) return 'connected';
-    return metrics.length > 0 ? 'down' : 'unknown';
+    const isConnected = metrics.some(({ connected }) => connected.includes(id));
+    if (metrics.length > 0 && !isConnected) return 'down';
+    if (this.failed.some(({ endpoint, hangs }) => hangs && clientUrls.some((url) => isSameAddress(url, endpoint))))
+      return 'hangs';
+    return isConnected ? 'connected' : 'unknown';
   }
 
   get voters(): readonly ViewedMember[] {
@@ -98,9 +102,10 @@ export class ClusterView {
     return this.responders.find(({ now }) => now.id === id);
   }
 
-  /** Returns the name of a member, escaped for terminals, or its id if it has no name. */
+  /** Returns the name of a member, escaped for terminals. A member without a known name has its endpoint or its id. */
   nameOf(id: bigint): string {
-    return shownName(Buffer.from(this.members.find((member) => member.id === id)?.name ?? '')) || id.toString(16);
+    const name = this.members.find((member) => member.id === id)?.name ?? '';
+    return shownName(Buffer.from(name || (this.responderOf(id)?.endpoint ?? id.toString(16))));
   }
 
   namesOf(ids: readonly bigint[]): string {

@@ -92,6 +92,13 @@ test('a member that cannot be reached is down only if its peers have lost it too
   ]);
 });
 
+test('a member that hangs is a warning before its peers notice, unlike one behind a firewall', () => {
+  const silent = (hangs: boolean) =>
+    codes(examine(all({}, [1n, 2n]), { failed: [{ endpoint: 'http://c3:1', isGiven: false, problem: '', hangs }] }));
+  assert.deepEqual(silent(true), ['warning member-hangs 3', 'warning no-failure-tolerated 3']);
+  assert.deepEqual(silent(false), ['note member-not-examined 3']);
+});
+
 test('another cluster is critical at an endpoint of the user, but not at an advertised URL', () => {
   const foreign = (isGiven: boolean) =>
     responder(9n, { clusterId: 0xdn, committedIndex: 1e6, endpoint: 'http://c3:1', isGiven });

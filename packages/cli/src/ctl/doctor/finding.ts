@@ -14,6 +14,7 @@ export const findingCodes = [
   'alarm-nospace',
   'certificate-invalid',
   'member-down',
+  'member-hangs',
   'member-not-started',
   'member-without-leader',
   'no-failure-tolerated',

@@ -8,6 +8,7 @@ export interface Failure {
   readonly problem: string;
   /** Tells a person what to do. */
   readonly hint?: string | undefined;
+  readonly isTimeout?: boolean;
 }
 
 export const isFailure = (result: object): result is Failure => 'problem' in result;
@@ -72,6 +73,8 @@ export interface Responder {
 export interface FailedEndpoint extends Failure {
   readonly endpoint: string;
   readonly isGiven: boolean;
+  /** The endpoint accepts connections but does not respond. Behind a firewall it would accept none. */
+  readonly hangs: boolean;
 }
 
 export interface Hash {

@@ -8,6 +8,8 @@ import type { Diagnosis } from './diagnose.ts';
 import { counted, type Finding, groupsOf, listed } from './finding.ts';
 import { type Prefixes, type PrefixSize, statusOf } from './observations.ts';
 
+const spaceCodes: readonly Finding['code'][] = ['alarm-nospace', 'quota-near'];
+
 export function reportRendering(diagnosis: Diagnosis): Rendering {
   return {
     simple: (out) => {
@@ -23,17 +25,20 @@ function reportLines(diagnosis: Diagnosis): string[] {
   const skippedLines = groupsOf(skipped, ({ reason }) => reason).map(
     (group) => `Skipped ${listed(group.map(({ check }) => check))}: ${group[0].reason}`,
   );
+  // The prefixes would distract from other problems.
+  const showsPrefixes = diagnosis.status === 'healthy' || findings.some(({ code }) => spaceCodes.includes(code));
   const sections = [
     [[verdictText(diagnosis), ...clusterSentences(view)].join(' ')],
     ...findings.map(findingLines),
-    prefixes === undefined ? [] : prefixLines(prefixes),
+    prefixes !== undefined && showsPrefixes ? prefixLines(prefixes) : [],
     skippedLines,
   ];
   return sections.flatMap((lines) => (lines.length === 0 ? [] : ['', ...lines])).slice(1);
 }
 
-function verdictText({ status, findings, skipped }: Diagnosis): string {
-  if (status === 'healthy') return skipped.length === 0 ? 'Healthy.' : 'No problem found, but checks were skipped.';
+function verdictText({ status, findings, skipped, view }: Diagnosis): string {
+  const isComplete = skipped.length === 0 && view.members.every(({ presence }) => presence === 'responds');
+  if (status === 'healthy') return isComplete ? 'Healthy.' : 'No problem found, but not everything was checked.';
   const count = (severity: string): number => findings.filter((finding) => finding.severity === severity).length;
   const counts = [counted(count('critical'), 'critical finding'), counted(count('warning'), 'warning')];
   return `${counts.filter((text) => !text.startsWith('0')).join(', ')}.`;

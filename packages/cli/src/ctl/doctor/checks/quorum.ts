@@ -82,6 +82,11 @@ function absence(context: Context, member: ViewedMember): Finding[] {
     const steps = [step('Start it, or repair its network.'), step(replace, ...replaceCommands(context, id))];
     return [{ ...about, code: 'member-down', summary, steps }];
   }
+  if (presence === 'hangs') {
+    const summary = `${name} accepts connections, but does not respond (${problem}).`;
+    const text = 'Check its log, disk and memory. A defragmentation or a start ends by itself; otherwise restart it.';
+    return [{ ...about, code: 'member-hangs', summary, steps: [step(text)] }];
+  }
   const isGiven = view.failed.some(
     ({ endpoint, isGiven }) => isGiven && clientUrls.some((url) => isSameAddress(url, endpoint)),
   );
@@ -131,7 +136,8 @@ function voterCount({ view }: Context): Finding[] {
   const { voters, working, majority } = view;
   const findings: Finding[] = [];
   const isKnown = voters.length > 0 && voters.every(({ presence }) => presence !== 'unknown');
-  const add = 'Add a member with "member add NAME --learner --peer-urls=URL".';
+  const hasLearner = view.members.length > voters.length;
+  const add = hasLearner ? 'Promote a learner.' : 'Add a member with "member add NAME --learner --peer-urls=URL".';
   if (isKnown && working.length <= majority) {
     const missing = voters.filter((member) => !working.includes(member)).map(({ id }) => id);
     findings.push({
@@ -142,7 +148,7 @@ function voterCount({ view }: Context): Finding[] {
       steps: [
         step(
           missing.length > 0
-            ? `Restart no other member before ${view.namesOf(missing)} is back.`
+            ? `Bring back ${view.namesOf(missing)} before you restart any other member.`
             : `Three voters tolerate a failure. ${add}`,
         ),
       ],
@@ -155,7 +161,7 @@ function voterCount({ view }: Context): Finding[] {
       severity: 'note',
       summary,
       members: [],
-      steps: [step(`${add} Or remove one.`)],
+      steps: [step(`${add} Or remove a voter.`)],
     });
   }
   return findings;

@@ -33,7 +33,7 @@ export function recovery(context: Context): Pick<Finding, 'steps' | 'recoverFrom
   return { steps, recoverFrom: id };
 }
 
-function choiceText({ view }: Context, { now, endpoint }: Responder): string {
+function choiceText({ view }: Context, { now }: Responder): string {
   const term = statusOf(now)?.term;
   const position = `${term === undefined ? '' : `term ${term}, `}index ${now.committedIndex}`;
   const newer = view.responders.filter((other) => other.now.committedIndex > now.committedIndex);
@@ -41,7 +41,7 @@ function choiceText({ view }: Context, { now, endpoint }: Responder): string {
   const others = view.members.length === 0 ? 'Members outside --endpoints' : view.namesOf(unseen.map(({ id }) => id));
   const newerNames = view.namesOf(newer.map((other) => other.now.id));
   return [
-    `${view.nameOf(now.id)} (${endpoint}, ${position}).`,
+    `${view.nameOf(now.id)} (${position}).`,
     newer.length === 0
       ? 'No member that responds has a newer log.'
       : `The log of ${newerNames} is newer, but a learner or a member with other data is no source.`,

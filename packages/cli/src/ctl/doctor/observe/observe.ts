@@ -10,7 +10,7 @@ import {
   type Prefixes,
   type Responder,
 } from '../observations.ts';
-import { ownCertificates, presentedCertificates } from './certificates.ts';
+import { handshake, ownCertificates } from './handshake.ts';
 import { readHashes } from './hashes.ts';
 import { surveyPrefixes } from './prefixes.ts';
 import { Prober } from './prober.ts';
@@ -45,16 +45,16 @@ export async function observe(session: Session, { separator, isQuick }: ObserveO
   const certificates: Certificate[] = ownCertificates(tls);
   const visit = async (endpoints: readonly string[], isGiven: boolean): Promise<void> => {
     const visits = [...new Set(endpoints)].map(async (endpoint) => {
-      const [now, list, chain] = await Promise.all([
+      const [now, list, connection] = await Promise.all([
         prober.read(endpoint),
         prober.call(endpoint, MemberList, { linearizable: false }),
-        presentedCertificates(endpoint, tls, prober.timeoutMs),
+        handshake(endpoint, tls, prober.timeoutMs),
       ]);
-      return { endpoint, now, members: isFailure(list) ? list : list.members, chain };
+      return { endpoint, now, members: isFailure(list) ? list : list.members, ...connection };
     });
-    for (const { endpoint, now, members, chain } of await Promise.all(visits)) {
+    for (const { endpoint, now, members, chain, isAccepted } of await Promise.all(visits)) {
       certificates.push(...chain);
-      if (isFailure(now)) failed.push({ ...now, endpoint, isGiven });
+      if (isFailure(now)) failed.push({ ...now, endpoint, isGiven, hangs: isAccepted && now.isTimeout === true });
       else found.push({ endpoint, isGiven, now, members });
     }
   };

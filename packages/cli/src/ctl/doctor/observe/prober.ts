@@ -11,7 +11,13 @@ const { Authenticate } = services.Auth.methods;
 const { Status } = services.Maintenance.methods;
 
 /** An error of a member is an observation, so the client does not wait for a better response. */
-const policy: CallPolicy = { ...callPolicies.localRead, acceptsErrors: true };
+const policy: CallPolicy = { ...callPolicies.localRead, isRepeatable: false, acceptsErrors: true };
+
+/** The maintenance service of etcd 3.4 sends these errors without translating them to those of the API. */
+const untranslated = new Map([
+  ['auth: user name is empty', 'ErrGRPCUserEmpty'],
+  ['auth: permission denied', 'ErrGRPCPermissionDenied'],
+]);
 
 export interface CallProblem extends Failure {
   /** The name of etcd's error, if the member has sent one. */
@@ -101,22 +107,28 @@ export class Prober {
 
   private problemOf(error: unknown): CallProblem {
     const { text, status, hint, isTimeout, isUnreachable } = describeFailure(error);
-    const symbol = error instanceof EtcdError ? error.symbol : undefined;
-    if (isUnreachable) return { problem: connectionProblem(status), hint };
-    if (isTimeout) return { problem: `no response within ${formatDuration(this.timeoutMs)} (--command-timeout)` };
+    if (isUnreachable) return connectionFailure(status, hint);
+    if (isTimeout)
+      return { problem: `no response within ${formatDuration(this.timeoutMs)} (--command-timeout)`, isTimeout };
+    // The client takes a call that it must not repeat for a write.
+    const problem = text.replace(/^.*the outcome of the write is unknown: /s, '');
+    const symbol = untranslated.get(problem) ?? (error instanceof EtcdError ? error.symbol : undefined);
     if (symbol === 'ErrGRPCPermissionDenied')
       return { problem: 'permission denied; use a user with the role root', symbol };
-    if (symbol !== 'ErrGRPCUserEmpty') return { problem: text, hint, symbol };
+    if (symbol !== 'ErrGRPCUserEmpty') return { problem, hint, symbol };
     if (this.loginProblem !== undefined) return { problem: `the login has failed (${this.loginProblem})`, symbol };
     return { problem: 'authentication is on; name a user with --user', symbol };
   }
 }
 
 /** Removes the layers that gRPC and the client put around the reason. */
-function connectionProblem(status: string): string {
-  if (status.includes('ECONNREFUSED')) return 'connection refused';
-  return status
+function connectionFailure(status: string, hint: string | undefined): Failure {
+  if (status.includes('ECONNREFUSED')) return { problem: 'connection refused', hint };
+  const problem = status
     .replace(/^.*desc = (?:\S+: )?(?:connection error: )?/s, '')
     .replace(/^"|"$/g, '')
     .trim();
+  if (status.includes('desc = https:') && /closed|reset/i.test(problem))
+    return { problem, hint: 'The member may want a valid certificate of this client: --cert and --key.' };
+  return { problem, hint, isTimeout: problem.includes('timed out') };
 }

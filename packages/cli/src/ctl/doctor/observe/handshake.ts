@@ -1,0 +1,71 @@
+import { X509Certificate } from 'node:crypto';
+import { once } from 'node:events';
+import { connect, isIP, type Socket } from 'node:net';
+import { connect as connectWithTls, type DetailedPeerCertificate, TLSSocket } from 'node:tls';
+import type { TlsOptions } from '@quorate/client';
+import { endpointAddress } from '@quorate/infrastructure';
+import { connectionOptions, usesTls } from '../../metrics.ts';
+import type { Certificate } from '../observations.ts';
+
+const chainLengthMax = 8;
+
+export interface Handshake {
+  readonly isAccepted: boolean;
+  /** Is empty without TLS. */
+  readonly chain: readonly Certificate[];
+}
+
+/** Connects to an endpoint and reads its certificates. It accepts invalid ones, and sends no request. */
+export async function handshake(endpoint: string, tls: TlsOptions | undefined, timeoutMs: number): Promise<Handshake> {
+  const address = endpointAddress(endpoint);
+  if (address === undefined) return { isAccepted: false, chain: [] };
+  const cut = address.lastIndexOf(':');
+  const host = address.slice(0, cut).replace(/^\[|\]$/g, '');
+  const isUnix = /^unixs?:/i.test(endpoint);
+  const target = isUnix ? { path: address.slice('unix:'.length) } : { host, port: Number(address.slice(cut + 1)) };
+  const servername = tls?.serverName ?? (isUnix || isIP(host) !== 0 ? undefined : host);
+  const signal = AbortSignal.timeout(timeoutMs);
+  let socket: Socket | undefined;
+  let isAccepted = false;
+  try {
+    socket = usesTls(endpoint, tls)
+      ? connectWithTls({ ...target, ...connectionOptions(tls), servername, rejectUnauthorized: false })
+      : connect(target);
+    await once(
+      socket.on('error', () => {}),
+      'connect',
+      { signal },
+    );
+    isAccepted = true;
+    if (!(socket instanceof TLSSocket)) return { isAccepted, chain: [] };
+    await once(socket, 'secureConnect', { signal });
+    return { isAccepted, chain: chainOf(socket).map(({ raw }, i) => certificateOf(raw, endpoint, i > 0)) };
+  } catch {
+    // The call Status fails too, and reports the reason.
+    return { isAccepted, chain: [] };
+  } finally {
+    socket?.destroy();
+  }
+}
+
+function chainOf(socket: TLSSocket): DetailedPeerCertificate[] {
+  const chain: DetailedPeerCertificate[] = [];
+  let next: DetailedPeerCertificate | undefined = socket.getPeerCertificate(true);
+  // A root is its own issuer.
+  while (next?.raw !== undefined && !chain.includes(next) && chain.length < chainLengthMax) {
+    chain.push(next);
+    next = next.issuerCertificate;
+  }
+  return chain;
+}
+
+export function ownCertificates(tls: TlsOptions | undefined): Certificate[] {
+  const { cert } = connectionOptions(tls);
+  return cert === undefined ? [] : [certificateOf(cert, undefined, false)];
+}
+
+function certificateOf(content: Buffer, endpoint: string | undefined, isIssuer: boolean): Certificate {
+  const { subject = '', validFrom, validTo } = new X509Certificate(content);
+  const validity = { notBeforeMs: Date.parse(validFrom), notAfterMs: Date.parse(validTo) };
+  return { endpoint, isIssuer, subject: subject.replaceAll('\n', ', '), ...validity };
+}
