@@ -6,6 +6,7 @@ x-member: &member
   read_only: true
   stop_grace_period: 30s
 x-environment: &environment
+  ETCD_AUTOPILOT: "true"
   ETCD_LISTEN_CLIENT_URLS: http://0.0.0.0:2379
   ETCD_LISTEN_PEER_URLS: http://0.0.0.0:2380
   ETCD_INITIAL_CLUSTER: m1=http://m1:2380,m2=http://m2:2380,m3=http://m3:2380

@@ -75,11 +75,13 @@ spec:
             - name: ETCD_NAME
               valueFrom: { fieldRef: { fieldPath: metadata.name } }
             - { name: ETCD_DATA_DIR, value: /var/lib/quorate/data }
+            - { name: ETCD_AUTOPILOT, value: "true" }
             - { name: ETCD_LISTEN_CLIENT_URLS, value: "https://0.0.0.0:2379" }
             - { name: ETCD_LISTEN_PEER_URLS, value: "https://0.0.0.0:2380" }
             - { name: ETCD_LISTEN_METRICS_URLS, value: "http://0.0.0.0:2381" }
             - { name: ETCD_ADVERTISE_CLIENT_URLS, value: "https://$(ETCD_NAME).quorate-members:2379" }
             - { name: ETCD_INITIAL_ADVERTISE_PEER_URLS, value: "https://$(ETCD_NAME).quorate-members:2380" }
+            # Further replicas join these three, so the list never changes.
             - name: ETCD_INITIAL_CLUSTER
               value: quorate-0=https://quorate-0.quorate-members:2380,quorate-1=https://quorate-1.quorate-members:2380,quorate-2=https://quorate-2.quorate-members:2380
             - { name: ETCD_CERT_FILE, value: /tls/tls.crt }

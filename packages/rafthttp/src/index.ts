@@ -19,14 +19,17 @@ export type {
   PeerStreamEvents,
 } from './peer-http.ts';
 export {
+  type AutopilotHandler,
   isMisdirected,
   type MemberPeerSource,
   type OutgoingSnapshot,
   type PeerSource,
   type PeerTransport,
   type RaftPeerSource,
+  type WaitingPeerSource,
 } from './peer-source.ts';
 export { storeErrorText } from './protocol/error-text.ts';
+export { makeWaitingHandler } from './routes/autopilot-route.ts';
 export {
   type ListeningPeerTransport,
   makePeerTransport,

@@ -51,4 +51,6 @@ export interface PeerClient {
   /** Renews the lease and returns its TTL in seconds. */
   renewLease(url: string, id: bigint, timeoutMs: number): Promise<PeerLeaseResult<number>>;
   leaseTimeToLive(url: string, id: bigint, wantsKeys: boolean, timeoutMs: number): Promise<PeerLeaseResult<PeerLease>>;
+  /** Sends a request to the autopilot of the member. Returns undefined if it has none. */
+  autopilot?(url: string, request: string, timeoutMs: number): Promise<string | undefined>;
 }

@@ -62,6 +62,18 @@ export interface MemberPeerSource {
    */
   renewLease(id: bigint): Promise<number>;
   leaseTimeToLive(id: bigint, wantsKeys: boolean): Promise<PeerLease>;
+  /** It is undefined on a member without an autopilot. */
+  readonly autopilot?: AutopilotHandler | undefined;
+}
+
+/** Answers a request of another member's autopilot. @throws CodedError for an invalid one */
+export type AutopilotHandler = (request: string) => Promise<string>;
+
+/** A process that has bound its peer URLs and is no member yet. */
+export interface WaitingPeerSource {
+  readonly autopilot: AutopilotHandler;
+  /** A member with these peer URLs has sent a request for raft. */
+  contacted(peerUrls: readonly string[]): void;
 }
 
 /** Everything that the peer port needs from an etcd member. */

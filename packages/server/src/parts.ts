@@ -23,6 +23,7 @@ export { parseArguments } from './config/parse.ts';
 export type { HostResolver } from './config/url-match.ts';
 export { Member } from './member/member.ts';
 export type { MemberDeps } from './member/member-deps.ts';
+export { openPilotedMember, type PilotedMemberDeps } from './member/open-piloted-member.ts';
 export { describeNewCluster } from './membership/bootstrap/first-start.ts';
 export type { PeerNetwork } from './replica/peer-network.ts';
 export type { NewMember } from './restore/new-member.ts';

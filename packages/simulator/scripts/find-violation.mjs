@@ -2,7 +2,7 @@
 //
 //     node find-violation.mjs NAME --seeds N --from S --operations N [--first SEED] [--out FOLDER]
 //     node find-violation.mjs NAME --scenario FILE [--seeds N] [--out FOLDER]
-//     node find-violation.mjs NAME --model client|replica --seeds N --from S
+//     node find-violation.mjs NAME --model client|replica|autopilot --seeds N --from S
 //
 // mutations.mjs runs this script. It prints one line before each seed, and finally its result as JSON. With --out it shrinks the failing scenario
 // and writes it to that folder as a regression scenario.

@@ -3,6 +3,7 @@
 //
 // `edits` replace text in a module of the build. The text must occur exactly once. When it does not, the product has changed and the
 // mutation needs an update.
+import { autopilotModel } from './mutations/autopilot-model.mjs';
 import { client } from './mutations/client.mjs';
 import { clientModel } from './mutations/client-model.mjs';
 import { consensus } from './mutations/consensus.mjs';
@@ -34,4 +35,5 @@ export const mutations = [
   ...client,
   ...clientModel,
   ...replicaModel,
+  ...autopilotModel,
 ];

@@ -11,6 +11,7 @@ import {
   encodeTimeToLiveRequest,
 } from '../protocol/lease-codec.ts';
 import { errorText } from '../protocol/responses.ts';
+import { autopilotPath } from '../routes/autopilot-route.ts';
 import { LeaseRenewals } from './lease-renewals.ts';
 
 export interface PeerClientDeps {
@@ -117,6 +118,12 @@ class HttpPeerClient implements PeerClient {
     const request = post(url, '/leases/internal', protobuf, encodeTimeToLiveRequest(id, wantsKeys));
     const reply = await this.request(request, timeoutMs);
     return leaseResult(reply, () => decodeTimeToLiveResponse(reply.body, id));
+  }
+
+  async autopilot(url: string, request: string, timeoutMs: number): Promise<string | undefined> {
+    const headers = { 'Content-Type': 'application/json' };
+    const reply = await this.request(post(url, autopilotPath, headers, utf8ToBytes(request)), timeoutMs);
+    return reply.status === 404 ? undefined : utf8FromBytes(checkStatus(reply).body);
   }
 
   private async request(request: PeerRequest, timeoutMs: number): Promise<PeerResponse> {

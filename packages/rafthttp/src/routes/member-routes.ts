@@ -22,10 +22,8 @@ import {
   type WholeResponse,
 } from '../protocol/responses.ts';
 import type { PeerContext } from '../transport/peer-context.ts';
-import { readWhole, withStallTimeout } from './body.ts';
-
-/** The maximum body size of a request about leases or hashes. */
-const requestBytesMax = 64 * 1024;
+import { serveAutopilot } from './autopilot-route.ts';
+import { readSmallBody } from './small-body.ts';
 
 /** A response about several leases does not wait longer for those that cannot be renewed yet, such as expired ones. */
 const renewTogetherMs = 20;
@@ -172,16 +170,12 @@ export class MemberRoutes {
     }
   }
 
-  private async readBody(request: IncomingPeerRequest): Promise<Uint8Array | HandlerResponse> {
-    const { clock, limits } = this.context;
-    try {
-      return await readWhole(withStallTimeout(clock, request.body, limits.stallMs), requestBytesMax);
-    } catch (error) {
-      const response = hasCode(error, 'peer/too-large')
-        ? plainError(413, 'request body too large')
-        : plainError(400, 'error reading body');
-      return { ...response, isLast: true };
-    }
+  autopilot(request: IncomingPeerRequest): Promise<HandlerResponse> {
+    return serveAutopilot(this.context.clock, request, this.source.autopilot);
+  }
+
+  private readBody(request: IncomingPeerRequest): Promise<Uint8Array | HandlerResponse> {
+    return readSmallBody(this.context.clock, request, this.context.limits.stallMs);
   }
 
   private clusterHeader(): Headers {

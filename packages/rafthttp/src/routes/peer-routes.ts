@@ -3,6 +3,7 @@ import type { MemberPeerSource } from '../peer-source.ts';
 import { internalError, notFound, reasonOf } from '../protocol/responses.ts';
 import type { PeerContext } from '../transport/peer-context.ts';
 import type { PeerRegistry } from '../transport/peer-registry.ts';
+import { autopilotPath } from './autopilot-route.ts';
 import { MemberRoutes } from './member-routes.ts';
 import { RaftRoutes } from './raft-routes.ts';
 
@@ -24,6 +25,7 @@ const memberPaths = (member: MemberRoutes): Routes => [
   ['/version', (request) => member.version(request)],
   ['/leases', (request) => member.renewLease(request)],
   ['/quorate/leases', (request) => member.renewLeases(request)],
+  [autopilotPath, (request) => member.autopilot(request)],
   ['/leases/internal', (request) => member.leaseTimeToLive(request)],
   ['/downgrade/enabled', (request) => member.isDowngradeEnabled(request)],
 ];

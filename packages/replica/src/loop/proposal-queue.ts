@@ -9,6 +9,8 @@ export interface Batch {
 export interface QueuedConfChange {
   readonly sequence: number;
   readonly change: ConfChange;
+  /** If it is set, the change is valid only while this member is the leader in that term. */
+  readonly term: number | undefined;
 }
 
 /** A proposal that is valid only while this member is the leader in that term. */
@@ -44,8 +46,8 @@ export class ProposalQueue {
     this.leaderProposals.push(proposal);
   }
 
-  addConfChange(sequence: number, change: ConfChange): void {
-    this.confChanges.push({ sequence, change });
+  addConfChange(sequence: number, change: ConfChange, term?: number): void {
+    this.confChanges.push({ sequence, change, term });
   }
 
   /** Returns whether the queue still holds this proposal. */

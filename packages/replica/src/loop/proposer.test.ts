@@ -74,10 +74,11 @@ test("a leader's own proposal reaches raft only while the member leads in the sa
     Object.assign(node, { state, term });
     proposer.add(9, new Uint8Array(3), call('revoke'), 0, undefined, 2);
     proposer.add(4, new Uint8Array(3), call('put'), 0);
+    proposer.addConfChange({ type: 1, nodeId: 2n, context: new Uint8Array(0) }, call('remove'), 2);
     assert.equal(proposer.isEmpty, false);
     proposer.proposeAll(node.asNode);
-    assert.equal(node.entries.length, isProposed ? 2 : 1);
-    assert.deepEqual(log, isProposed ? [] : ['revoke: dropped']);
+    assert.deepEqual([node.entries.length, node.changes.length], isProposed ? [2, 1] : [1, 0]);
+    assert.deepEqual(log, isProposed ? [] : ['revoke: dropped', 'remove: dropped']);
     assert.deepEqual([proposer.pending, proposer.isEmpty], [isProposed ? 2 : 1, true]);
   }
 });

@@ -138,14 +138,18 @@ export class Proposer<Result, Failure, Author> {
    * Queues a membership change, or fails the call.
    * @returns a function that stops waiting for the result; undefined when the call has failed.
    */
-  addConfChange(change: Omit<ConfChange, 'id'>, call: ProposalOutcome<Result, Failure>): (() => void) | undefined {
+  addConfChange(
+    change: Omit<ConfChange, 'id'>,
+    call: ProposalOutcome<Result, Failure>,
+    term?: number,
+  ): (() => void) | undefined {
     if (this.confChanges.size >= waitingChangesMax) {
       call.failed(this.failures.overloaded);
       return undefined;
     }
     const sequence = this.ids.nextSequence();
     this.confChanges.set(sequence, call);
-    this.queue.addConfChange(sequence, { ...change, id: this.idOf(sequence) });
+    this.queue.addConfChange(sequence, { ...change, id: this.idOf(sequence) }, term);
     return () => this.confChanges.delete(sequence);
   }
 
@@ -159,9 +163,10 @@ export class Proposer<Result, Failure, Author> {
       this.deps.logger.debug('proposals dropped', { reason: refused.message });
       for (const sequence of sequences) this.pendingCalls.fail(sequence, this.failures.dropped);
     }
-    for (const { sequence, change } of this.queue.drainConfChanges()) {
+    for (const { sequence, change, term } of this.queue.drainConfChanges()) {
       const call = this.confChanges.get(sequence);
-      if (call === undefined || node.proposeConfChange(change) === undefined) continue;
+      if (call === undefined) continue;
+      if ((term === undefined || leadsIn(node, term)) && node.proposeConfChange(change) === undefined) continue;
       this.confChanges.delete(sequence);
       call.failed(this.failures.dropped);
     }
@@ -169,12 +174,9 @@ export class Proposer<Result, Failure, Author> {
 
   /** Adds the leader's own proposals to the batch. Those of an earlier term fail: no other leader may receive them. */
   private addLeaderProposals(node: RawNode, { entries, sequences }: Batch): void {
-    const proposals = this.queue.drainLeaderProposals();
-    if (proposals.length === 0) return;
-    const { softState, hardState } = node.basicStatus();
-    for (const { sequence, entry, term } of proposals) {
+    for (const { sequence, entry, term } of this.queue.drainLeaderProposals()) {
       if (!this.pendingCalls.has(sequence)) continue;
-      if (softState.state === StateType.Leader && hardState.term === term) {
+      if (leadsIn(node, term)) {
         entries.push(entry);
         sequences.push(sequence);
       } else this.pendingCalls.fail(sequence, this.failures.dropped);
@@ -223,4 +225,9 @@ export class Proposer<Result, Failure, Author> {
     for (const call of this.confChanges.values()) call.failed(failure);
     this.confChanges.clear();
   }
+}
+
+function leadsIn(node: RawNode, term: number): boolean {
+  const { softState, hardState } = node.basicStatus();
+  return softState.state === StateType.Leader && hardState.term === term;
 }

@@ -206,15 +206,16 @@ export class Replica<Result, Failure, Author = never> {
   }
 
   /**
-   * Proposes a membership change. It has no timeout here, and no result when raft ignores it because another change is pending.
+   * Proposes a membership change. It has no timeout here, and no result when raft ignores it because another change is pending. With
+   * `term` it fails unless this member leads in that term when raft receives it.
    * @returns a function that stops waiting for the result.
    */
-  proposeConfChange(change: Omit<ConfChange, 'id'>, call: ProposalOutcome<Result, Failure>): () => void {
+  proposeConfChange(change: Omit<ConfChange, 'id'>, call: ProposalOutcome<Result, Failure>, term?: number): () => void {
     if (this.state === 'stopped') {
       call.failed(this.failures.stopped);
       return () => {};
     }
-    const cancel = this.proposer.addConfChange(change, call);
+    const cancel = this.proposer.addConfChange(change, call, term);
     this.schedule();
     return cancel ?? (() => {});
   }

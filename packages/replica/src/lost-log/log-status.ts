@@ -1,5 +1,5 @@
 import { type Disk, utf8FromBytes, utf8ToBytes } from '@quorate/base';
-import type { DataDirectoryLayout } from '@quorate/storage';
+import { type DataDirectoryLayout, writeFileDurably } from '@quorate/storage';
 
 /** Tells whether the log has all entries and votes that were acknowledged under this member's id. */
 export type LogStatus =
@@ -49,20 +49,12 @@ export class LogStatusFile {
 
   private async write(status: LogStatus): Promise<void> {
     const { disk, path } = this;
-    if (status.kind === 'complete') {
-      if (!(await disk.exists(path))) return;
-      await disk.remove(path);
-    } else {
+    if (status.kind !== 'complete') {
       const line = status.kind === 'recovering' ? `recovering ${status.lostTerm}` : status.kind;
-      const file = await disk.open(`${path}.tmp`, { write: true, create: true });
-      try {
-        await file.truncate(0);
-        await file.writeAndDatasync([utf8ToBytes(`${line}\n`)], 0);
-      } finally {
-        await file.close();
-      }
-      await disk.rename(file.path, path);
+      await writeFileDurably(disk, path, utf8ToBytes(`${line}\n`));
+    } else if (await disk.exists(path)) {
+      await disk.remove(path);
+      await disk.syncDirectory(this.directory);
     }
-    await disk.syncDirectory(this.directory);
   }
 }

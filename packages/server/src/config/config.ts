@@ -6,6 +6,7 @@ import {
   problemWithVersions,
   type TlsSettings,
 } from '@quorate/infrastructure';
+import { type AutopilotConfig, problemWithAutopilot, readAutopilot } from './autopilot-config.ts';
 import { type CompactionPolicy, parseCompactionPolicy } from './compaction-policy.ts';
 import { type DiscoveryConfig, readDiscovery } from './discovery-config.ts';
 import { readFeatureGates } from './feature-gates.ts';
@@ -56,6 +57,8 @@ export interface MemberConfig extends HttpSettings {
   readonly initialClusterToken: string;
   /** The member uses discovery if the configuration does not have the initial cluster. */
   readonly discovery: DiscoveryConfig;
+  /** The settings of the autopilot, or undefined if it is off. */
+  readonly autopilot?: AutopilotConfig | undefined;
   /** Restarts the data directory as a cluster with one member, and removes the other members. */
   readonly forceNewCluster: boolean;
   /** The cluster may have up to this number of learners. */
@@ -157,9 +160,9 @@ function readInitialCluster(
   }
 }
 
-/** Returns an empty text if the member finds the cluster by discovery. */
+/** Returns an empty text if the member finds the cluster by discovery, or joins one. */
 function initialClusterText(read: SettingReader): string {
-  const isDiscovered = ['discovery-srv', 'discovery-srv-name', 'discovery-endpoints'].some(
+  const isDiscovered = ['discovery-srv', 'discovery-srv-name', 'discovery-endpoints', 'join'].some(
     (key) => read.text(key) !== '',
   );
   return isDiscovered && !read.isSet('initial-cluster') ? '' : read.text('initial-cluster');
@@ -261,6 +264,7 @@ export function makeConfig(settings: RawSettings, extra: ConfigExtra = {}): Memb
     initialClusterState: read.text('initial-cluster-state') as 'new' | 'existing',
     initialClusterToken: read.text('initial-cluster-token'),
     discovery,
+    autopilot: readAutopilot(read),
     forceNewCluster: read.bool('force-new-cluster'),
     learnersMax: read.number('max-learners'),
     downgradeCheckMs: read.durationMs('downgrade-check-time'),
@@ -320,8 +324,8 @@ function verify(config: MemberConfig, read: SettingReader, { warnings }: RawSett
   ) {
     refuse(advertiseMissing);
   }
-  const tracingProblem = problemWithTracing(config.tracing);
-  if (tracingProblem !== undefined) refuse(tracingProblem);
+  const partProblem = problemWithTracing(config.tracing) ?? problemWithAutopilot(read);
+  if (partProblem !== undefined) refuse(partProblem);
   verifyGates(config, warnings);
   const hashCheckMs = read.durationMs('compact-hash-check-time');
   if (hashCheckMs <= 0) refuse(`--compact-hash-check-time must be >0 (set to ${formatDuration(hashCheckMs)})`);

@@ -1,11 +1,34 @@
+import type { HistorySize } from '@quorate/autopilot';
 import { humanBytes, type Logger, type Metrics } from '@quorate/base';
 import { Quota } from '@quorate/state-machine';
+import type { Backend } from '@quorate/storage';
+import type { MemberConfig } from '../config/config.ts';
 
 /** A larger quota logs a warning, as in etcd. */
 const suggestedBytesMax = 8 * 1024 * 1024 * 1024;
 
 /** The `quota-name` field. Quorate has one quota; in etcd several parts have their own object. */
 const quotaName = { 'quota-name': 'v3-applier' };
+
+/** Creates the quotas for new requests and for committed entries. They differ only while the autopilot compacts. */
+export function makeQuotas(
+  deps: { readonly logger: Logger; readonly metrics: Metrics },
+  { quotaBytes, autopilot }: MemberConfig,
+  backend: () => Backend,
+  history: HistorySize | undefined,
+): { readonly quota: Quota; readonly applyQuota: Quota } {
+  if (history === undefined) {
+    // The autopilot gives free pages back, so they do not count.
+    const quota = makeQuota(deps, autopilot ? () => backend().sizeInUse() : () => backend().size(), quotaBytes);
+    return { quota, applyQuota: quota };
+  }
+  // If compactions cannot keep up, requests fail at twice the quota. A member that catches up may exceed that, and must raise no alarm.
+  const limited = (inUseBytes: number) => Math.max(history.liveBytes(inUseBytes), inUseBytes / 2);
+  return {
+    quota: makeQuota(deps, () => limited(backend().sizeInUse()), quotaBytes),
+    applyQuota: new Quota(() => history.liveBytes(backend().sizeInUse()), quotaBytes),
+  };
+}
 
 /** Creates the quota of a member and logs its size. */
 export function makeQuota(

@@ -1,3 +1,4 @@
+import type { JoinToken } from '@quorate/autopilot';
 import type { Clock, Disk, Logger, Random, SliceScheduler } from '@quorate/base';
 import type { MetricsRegistry } from '@quorate/infrastructure';
 import type { PeerClient, PeerSource } from '@quorate/rafthttp';
@@ -21,6 +22,8 @@ export interface MemberDeps {
   /** Creates the network to the other members. Their requests go to `source`. The member calls it once, before it joins raft. */
   readonly connect: (source: PeerSource) => PeerNetwork;
   readonly peerClient: PeerClient;
+  /** The autopilot signs and checks requests with it. */
+  readonly joinToken?: JoinToken | undefined;
   readonly resolver: HostResolver;
   readonly tokens: TokenProvider;
   readonly passwords: Passwords;

@@ -1,8 +1,9 @@
+import { type Autopilot, HistorySize } from '@quorate/autopilot';
 import type { RawNode } from '@quorate/raft';
 import { DirectoryMonitor } from '@quorate/replica/core';
 import { type LeaseCheckpoint, LeaseExpiry, WatchHub } from '@quorate/state-machine';
 import { Maintenance } from '../maintenance/maintenance.ts';
-import { makeQuota } from '../maintenance/make-quota.ts';
+import { makeQuotas } from '../maintenance/make-quota.ts';
 import { NoSpaceAlarm } from '../maintenance/no-space-alarm.ts';
 import { SlowRequests } from '../maintenance/slow-requests.ts';
 import { ClusterPeers } from '../membership/cluster-peers.ts';
@@ -16,6 +17,7 @@ import { HeaderBytes } from '../services/header-bytes.ts';
 import { LeaderLeases } from '../services/leader-leases.ts';
 import { OpenStreams } from '../services/member-context.ts';
 import { checkpointLeases, Leadership, type LeadershipDeps, revokeLeases } from './leadership.ts';
+import { makeAutopilot } from './make-autopilot.ts';
 import { makeLostLogGuard } from './make-lost-log-guard.ts';
 import { makeReplica, type ReplicaParts } from './make-replica.ts';
 import { openAccess } from './member-auth.ts';
@@ -38,6 +40,7 @@ export interface MemberParts {
   readonly leadership: Leadership;
   readonly maintenance: Maintenance;
   readonly versions: ClusterVersions;
+  readonly autopilot: Autopilot | undefined;
   /** Handles the requests of the other members. */
   readonly peerRequestHandler: PeerRequestHandler;
   readonly services: Omit<ServiceParts, 'member' | 'serving'>;
@@ -51,8 +54,10 @@ export function makeParts(context: PartContext): MemberParts {
   const { cluster, alarms, lessor } = state;
   const options = { ...config, requestTimeoutMs };
   const slow = new SlowRequests(deps, config);
-  const quota = makeQuota(deps, () => state.backend.size(), config.quotaBytes);
-  const replicaParts = makeReplica(context, quota, slow);
+  const store = () => state.store;
+  const history = config.autopilot?.compacts === true ? new HistorySize(clock, store) : undefined;
+  const { quota, applyQuota } = makeQuotas(deps, config, () => state.backend, history);
+  const replicaParts = makeReplica(context, applyQuota, slow);
   const { node, machine, policy, snapshotter, replica } = replicaParts;
   const appliedIndex = () => machine.appliedIndex;
   const storageVersion = () => storageVersionOf(state.backend);
@@ -61,12 +66,12 @@ export function makeParts(context: PartContext): MemberParts {
   const expiry = makeExpiry(context, replica);
   const access = openAccess(deps, config, state.auth, replica, appliedIndex);
   const noSpace = new NoSpaceAlarm({ logger, memberId, alarms, quota, proposals: replica });
-  const store = () => state.store;
   const maintenance = new Maintenance(
     { clock, logger, spans, peerClient, memberId, clusterId, cluster, replica, alarms, quota, store },
     options,
   );
   const { peers, changes, guard, versions } = makeMembership(context, replicaParts);
+  const autopilot = makeAutopilot(context, { replica, changes, quota, history, appliedIndex });
   const streams = new OpenStreams();
   const leadership = makeLeadership(context, replica, { peers, streams, expiry });
   const leases = new LeaderLeases({ clock, peerClient, cluster, replica, lessor, expiry, appliedIndex }, options);
@@ -74,7 +79,7 @@ export function makeParts(context: PartContext): MemberParts {
   const monitor = new DirectoryMonitor({ clock, disk, directory, wal, isDatabaseLost, onFatal });
   const peerRequestHandler = new PeerRequestHandler({
     ...{ clock, logger, disk, memberId, clusterId, snapshots, raftStorage, state, policy, storageVersion },
-    ...{ history: peers.history, replica, leases, changes, access },
+    ...{ history: peers.history, replica, leases, changes, access, autopilot },
     deliver: (message) => guard.receive(message),
     onRemoved: () => peers.stopAfterRemoval(0),
   });
@@ -87,9 +92,22 @@ export function makeParts(context: PartContext): MemberParts {
     stop: () => hub.close(),
   };
   const data = [watches, { stop: () => state.close() }, snapshotter];
+  const tasks = [maintenance, noSpace, ...(autopilot === undefined ? [] : [autopilot])];
   return {
-    all: [monitor, access, peers, guard, leadership, versions, maintenance, noSpace, replica, replica.network, ...data],
-    ...{ node, machine, replica, slow, streams, access, leadership, maintenance, versions, peerRequestHandler },
+    all: [monitor, access, peers, guard, leadership, versions, ...tasks, replica, replica.network, ...data],
+    ...{
+      node,
+      machine,
+      replica,
+      slow,
+      streams,
+      access,
+      leadership,
+      maintenance,
+      versions,
+      autopilot,
+      peerRequestHandler,
+    },
     services: {
       ...{ random, tokens, passwords, sha256 },
       ...{ config, state, replica, quota, header, hub, expiry, leases, changes, appliedIndex, storageVersion },

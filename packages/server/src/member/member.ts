@@ -8,6 +8,7 @@ import { type CallObserver, type GrpcServer, GrpcStatus } from '@quorate/transpo
 import type { MemberConfig } from '../config/config.ts';
 import { requestTimeoutMs } from '../config/request-timeout.ts';
 import type { SlowRequests } from '../maintenance/slow-requests.ts';
+import type { FirstStart } from '../membership/bootstrap/first-start-contract.ts';
 import type { MemberStorage } from '../membership/bootstrap/member-storage.ts';
 import { openMemberStorage } from '../membership/bootstrap/open-storage.ts';
 import { storageVersionOf } from '../membership/versions/storage-version.ts';
@@ -96,9 +97,10 @@ export class Member implements MemberContext, HealthSource, VersionSource {
 
   /**
    * Opens the member's files and restores its state from them. It joins raft once {@link start} is called.
+   * @param first the identity for an empty directory; by default the configuration decides
    * @throws CodedError, UsageError
    */
-  static async open(deps: MemberDeps, config: MemberConfig): Promise<Member> {
+  static async open(deps: MemberDeps, config: MemberConfig, first?: FirstStart): Promise<Member> {
     let member: Member | undefined;
     const partDeps: PartDeps = {
       ...deps,
@@ -110,7 +112,7 @@ export class Member implements MemberContext, HealthSource, VersionSource {
         deps.onFatal(error);
       },
     };
-    const storage = await openMemberStorage(partDeps, config);
+    const storage = await openMemberStorage(partDeps, config, first);
     try {
       member = new Member(partDeps, config, storage, await MemberState.open(partDeps, config, storage));
       return member;
@@ -144,6 +146,7 @@ export class Member implements MemberContext, HealthSource, VersionSource {
     });
     for (const part of this.parts.all) part.start?.();
     await this.parts.versions.published;
+    if (this.parts.autopilot !== undefined) await this.parts.autopilot.whenUsable();
     this.serving.begin();
   }
 

@@ -1,7 +1,9 @@
 import { errors } from '@quorate/api';
+import type { Autopilot } from '@quorate/autopilot';
 import { CodedError, type Disk } from '@quorate/base';
 import type { MemoryStorage, Message, RawNode } from '@quorate/raft';
 import {
+  type AutopilotHandler,
   type OutgoingSnapshot,
   type PeerHash,
   type PeerLease,
@@ -40,18 +42,21 @@ export interface PeerRequestHandlerDeps extends Pick<MemberDeps, 'clock' | 'logg
   readonly access: Pick<Access, 'refuseAdmin'>;
   readonly storageVersion: () => string | undefined;
   readonly onRemoved: () => void;
+  readonly autopilot: Pick<Autopilot, 'handle' | 'isDisputed'> | undefined;
 }
 
 /** Handles the requests that other members send to the peer port. */
 export class PeerRequestHandler implements PeerSource {
   readonly memberId: bigint;
   readonly clusterId: bigint;
+  readonly autopilot: AutopilotHandler | undefined;
   private readonly deps: PeerRequestHandlerDeps;
 
   constructor(deps: PeerRequestHandlerDeps) {
     this.deps = deps;
     this.memberId = deps.memberId;
     this.clusterId = deps.clusterId;
+    this.autopilot = deps.autopilot?.handle.bind(deps.autopilot);
   }
 
   private get cluster(): Cluster {
@@ -96,7 +101,9 @@ export class PeerRequestHandler implements PeerSource {
 
   /** Opens a snapshot of the current database, with the membership at the same index. */
   async openSnapshot(message: Message): Promise<OutgoingSnapshot> {
-    const { state, policy, history, raftStorage } = this.deps;
+    const { state, policy, history, raftStorage, autopilot } = this.deps;
+    if (autopilot?.isDisputed === true)
+      throw new CodedError('peer/no-snapshot', 'the keys of this member differ from those of another one');
     const releaseEntries = policy.retainEntries();
     try {
       const image = await state.backend.snapshot();

@@ -40,7 +40,7 @@ export interface MembershipChangesDeps {
     readonly leader: bigint;
     readonly isLeader: boolean;
     readonly committedIndex: number;
-    proposeConfChange(change: Omit<ConfChange, 'id'>, outcome: ProposalOutcome): () => void;
+    proposeConfChange(change: Omit<ConfChange, 'id'>, outcome: ProposalOutcome, term?: number): () => void;
   };
   readonly appliedIndex: () => number;
   /** Returns the index up to which a member's log matches the leader's; undefined when raft does not know the member. */
@@ -235,23 +235,45 @@ export class MembershipChanges {
       .length;
   }
 
-  private propose(change: Omit<ConfChange, 'id'>, onCancel: OnCancel): Promise<MembershipResult> {
+  /** Proposes a change that the leader of `term` has decided and checked. Resolves with true if it is applied within `timeoutMs`. */
+  proposeAsLeader(change: Omit<ConfChange, 'id'>, term: number, timeoutMs: number): Promise<boolean> {
+    return new Promise((resolve) => {
+      let cancel = () => {};
+      const timer = this.deps.clock.setTimer(timeoutMs, () => {
+        cancel();
+        resolve(false);
+      });
+      const onCancel: OnCancel = (callback) => {
+        cancel = callback;
+      };
+      void this.propose(change, onCancel, term).then(({ kind }) => {
+        timer.cancel();
+        resolve(kind === 'changed');
+      });
+    });
+  }
+
+  private propose(change: Omit<ConfChange, 'id'>, onCancel: OnCancel, term?: number): Promise<MembershipResult> {
     const { logger, memberId } = this.deps;
     return new Promise((resolve) => {
-      const cancel = this.deps.replica.proposeConfChange(change, {
-        applied: (result) => {
-          if (result.kind !== 'membership') return;
-          const { outcome, members } = result;
-          logger.info('applied a configuration change through raft', {
-            'local-member-id': memberId,
-            'raft-conf-change': changeNames[change.type],
-            'raft-conf-change-node-id': change.nodeId,
-          });
-          if (outcome.kind === 'refused') resolve(failed(refusalSymbols[outcome.code]));
-          else resolve({ kind: 'changed', id: change.nodeId, members });
+      const cancel = this.deps.replica.proposeConfChange(
+        change,
+        {
+          applied: (result) => {
+            if (result.kind !== 'membership') return;
+            const { outcome, members } = result;
+            logger.info('applied a configuration change through raft', {
+              'local-member-id': memberId,
+              'raft-conf-change': changeNames[change.type],
+              'raft-conf-change-node-id': change.nodeId,
+            });
+            if (outcome.kind === 'refused') resolve(failed(refusalSymbols[outcome.code]));
+            else resolve({ kind: 'changed', id: change.nodeId, members });
+          },
+          failed: (symbol) => resolve(failed(symbol)),
         },
-        failed: (symbol) => resolve(failed(symbol)),
-      });
+        term,
+      );
       onCancel(cancel);
     });
   }

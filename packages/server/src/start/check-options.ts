@@ -22,6 +22,7 @@ const readers: Readonly<Record<keyof QuorateOptions | 'worker', Reader>> = {
   dataDir: readPath,
   inMemory: ofType('boolean', 'true or false'),
   sharesProcess: ofType('boolean', 'true or false'),
+  autopilot: ofType('boolean', 'true or false'),
   disk: ofType('object', 'a disk, for example a MemoryDisk'),
   clientUrls: readUrls,
   peerUrls: readUrls,

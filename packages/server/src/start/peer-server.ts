@@ -1,5 +1,12 @@
 import type { Clock, Logger, Metrics } from '@quorate/base';
-import { makePeerClient, makePeerTransport, type PeerClient, type PeerSource } from '@quorate/rafthttp';
+import {
+  makePeerClient,
+  makePeerTransport,
+  makeWaitingHandler,
+  type PeerClient,
+  type PeerSource,
+  type WaitingPeerSource,
+} from '@quorate/rafthttp';
 import { listenPeers, NodePeerDialer } from '@quorate/rafthttp/node';
 import { noPeers } from '@quorate/replica/core';
 import type { MemberConfig } from '../config/config.ts';
@@ -13,6 +20,8 @@ export interface PeerServer {
   readonly client: PeerClient;
   /** Creates the transport to the other members. `source` is the local member. */
   connect(source: PeerSource): PeerNetwork;
+  /** Lets the autopilot answer until {@link serve}. */
+  serveWaiting(source: WaitingPeerSource): void;
   /** Starts to serve requests of other members. Until then they wait. */
   serve(): void;
   /** Stops serving other members. Further calls have no effect. */
@@ -25,6 +34,7 @@ const dialExtraMs = 1_000;
 const withoutPeers: PeerServer = {
   client: noPeerClient,
   connect: () => noPeers,
+  serveWaiting() {},
   serve() {},
   close: () => Promise.resolve(),
 };
@@ -60,6 +70,7 @@ export async function openPeerServer(
       serve = () => listener.serve(transport.handler);
       return transport;
     },
+    serveWaiting: (source) => listener.serve(makeWaitingHandler(clock, source)),
     serve: () => {
       serve();
       logForEach(logger, listener.urls, 'serving peer traffic');

@@ -28,6 +28,8 @@ export interface QuorateOptions {
   readonly clientTls?: Partial<TlsSettings>;
   /** `https` URLs in `peerUrls` and connections to other members use these settings. */
   readonly peerTls?: Partial<TlsSettings>;
+  /** Forms, joins and repairs the cluster, and keeps the database within its quota, as the flag `--autopilot` does. */
+  readonly autopilot?: boolean;
   /** Sets any flag of the server by its name without dashes, for example `{ 'snapshot-count': '5000' }`. */
   readonly flags?: Readonly<Record<string, string | number | boolean>>;
   /** The default logs nothing. Warnings about these options are then warnings of the process. */

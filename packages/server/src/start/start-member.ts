@@ -11,69 +11,43 @@ import { Passwords } from '../auth/passwords.ts';
 import type { MemberConfig } from '../config/config.ts';
 import { requestTimeoutMs } from '../config/request-timeout.ts';
 import type { TracingConfig } from '../config/tracing-config.ts';
-import { Member } from '../member/member.ts';
+import type { Member } from '../member/member.ts';
+import { openPilotedMember, type PilotedMemberDeps } from '../member/open-piloted-member.ts';
 import { registerAbsentParts } from '../metrics/absent-parts.ts';
 import { callObserver, clientRequests } from '../metrics/call-metrics.ts';
 import { AuditLog } from '../services/audit/audit-log.ts';
-import type { RequestSpans } from '../services/request-spans.ts';
 import { type AuditFile, openAuditFile } from './audit-file.ts';
 import { combineWrappers } from './call-wrappers.ts';
 import { ClientListeners } from './client-listeners.ts';
 import { findByRegistry, findBySrvRecords, isMemberInitialized } from './find-cluster.ts';
 import { hostResolver } from './host-resolver.ts';
 import { makeHttpServices } from './http-services.ts';
+import { readJoinToken } from './join-token.ts';
 import { monitorLoopDelay } from './loop-delay.ts';
 import { openClientTls } from './open-tls.ts';
 import { openPeerServer, type PeerServer } from './peer-server.ts';
 import { registerProcessMetrics } from './process-metrics.ts';
+import type { RunningMember, StartOptions, StopOptions } from './running-member.ts';
 import { logClosing, logConfiguration, logServing } from './start-log.ts';
+import { superviseMember } from './supervise-member.ts';
 import type { Tracing } from './tracing/open-tracing.ts';
 
-export interface StartOptions {
-  readonly logger: Logger;
-  /** The member calls this when it has failed and no longer takes part in the cluster. The program should end the process. */
-  readonly onFatal: (error: unknown) => void;
-  /** The member calls this just before it logs that it is ready. Whoever reads that may send a signal at once. */
-  readonly onReady?: (member: RunningMember) => void;
-  /** Each client listener accepts up to this number of connections, and closes further ones immediately. There is no limit by default. */
-  readonly connectionsMax?: number;
-  /** The default is the file system, or a new disk in memory if the configuration says so. */
-  readonly disk?: Disk;
-  /** Ends a start that waits for a quorum. */
-  readonly signal?: AbortSignal | undefined;
-}
-
-export interface StopOptions {
-  /**
-   * False closes all connections at once, without moving the leadership and without waiting for active requests, as if the process were
-   * killed. The default is true.
-   */
-  readonly graceful?: boolean;
-}
-
-/** The member serves clients until it is stopped. */
-export interface RunningMember {
-  readonly memberId: bigint;
-  readonly clusterId: bigint;
-  /** Clients can use these URLs, which have the bound ports. */
-  readonly clientUrls: readonly string[];
-  readonly member: Member;
-  /** Waits for active requests up to a time limit, and then closes the member. Resolves when all its files and connections are closed. */
-  stop(options?: StopOptions): Promise<void>;
-}
+export type { RunningMember, StartOptions, StopOptions };
 
 const grpcExtraBytes = 512 * 1024;
 
 /** Starts a member in this process. Resolves when it serves clients. @throws CodedError, UsageError */
 export async function startMember(config: MemberConfig, options: StartOptions): Promise<RunningMember> {
+  const disk =
+    options.disk ?? (config.inMemory ? new MemoryDisk() : new NodeDisk({ unsafeNoSync: config.unsafeNoFsync }));
+  const start = startOnce.bind(undefined, disk);
+  return config.autopilot === undefined ? start(config, options) : superviseMember(start, config, options);
+}
+
+async function startOnce(disk: Disk, config: MemberConfig, options: StartOptions): Promise<RunningMember> {
   const { logger } = options;
   options.signal?.throwIfAborted();
-  const platform: Platform = {
-    clock: new NodeClock(),
-    disk: options.disk ?? (config.inMemory ? new MemoryDisk() : new NodeDisk({ unsafeNoSync: config.unsafeNoFsync })),
-    logger,
-    metrics: new MetricsRegistry(),
-  };
+  const platform: Platform = { clock: new NodeClock(), disk, logger, metrics: new MetricsRegistry() };
   const cleanup = new CleanupStack();
   try {
     return await openAndServe(platform, cleanup, config, options);
@@ -118,7 +92,8 @@ async function openAndServe(
   // A member registers for discovery only after it has bound its ports.
   const config = await findByRegistry(platform, sha1, resolvedConfig);
   const fatal = new FatalErrorReporter(onFatal);
-  const member = cleanup.add(await openMember(platform, peers, config, tracing?.spans, fatal.report), async (one) => {
+  const hooks = { spans: tracing?.spans, onFatal: fatal.report, checkWanted: () => signal?.throwIfAborted() };
+  const member = cleanup.add(await openMember(platform, peers, config, hooks), async (one) => {
     // The member stops serving other members before it stops itself.
     const peersClosed = peers.close();
     await one.stop();
@@ -216,30 +191,30 @@ function sha1(bytes: Uint8Array): Uint8Array {
   return createHash('sha1').update(bytes).digest();
 }
 
-function openMember(
+async function openMember(
   platform: Platform,
   peers: PeerServer,
   config: MemberConfig,
-  spans: RequestSpans | undefined,
-  onFatal: (error: unknown) => void,
+  hooks: Pick<PilotedMemberDeps, 'spans' | 'onFatal' | 'checkWanted'>,
 ): Promise<Member> {
   const random = new NodeRandom();
-  return Member.open(
+  return openPilotedMember(
     {
       ...platform,
+      ...hooks,
       random,
       tokens: makeTokenProvider({ ...platform, random }, config.authToken, config.authTokenTtlSeconds),
       passwords: new Passwords(makeBcryptHashing(config.bcryptCost, platform.logger)),
       connect: (source) => peers.connect(source),
       peerClient: peers.client,
       resolver: hostResolver,
-      spans,
+      joinToken: await readJoinToken(config.autopilot?.joinTokenFile ?? ''),
+      serveWaiting: (source) => peers.serveWaiting(source),
       sha1,
       sha256: () => {
         const hash = createHash('sha256');
         return { update: (bytes) => void hash.update(bytes), finish: () => hash.digest() };
       },
-      onFatal,
     },
     config,
   );

@@ -68,8 +68,11 @@ function settingsOf(options: CheckedOptions): RawSettings {
   }
   if (options.dataDir !== undefined) set('data-dir', options.dataDir);
   else if (options.inMemory || options.disk !== undefined) set('data-dir', '/data');
+  if (options.autopilot !== undefined) set('autopilot', String(options.autopilot));
   for (const [name, value] of Object.entries(options.flags)) set(name, checkFlag(name, value));
-  const isFound = ['initial-cluster', 'discovery-srv', 'discovery-endpoints'].some((name) => settings.values.has(name));
+  const isFound = ['initial-cluster', 'discovery-srv', 'discovery-endpoints', 'join'].some((name) =>
+    settings.values.has(name),
+  );
   if (options.peerUrls !== undefined && !isFound) {
     // The default of the flag has the default peer URL, which would be wrong here.
     const name = settings.values.get('name') || 'default';

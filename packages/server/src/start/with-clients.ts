@@ -24,8 +24,7 @@ export function withClients(running: Omit<RunningMember, 'member'>, tls: TlsSett
     if (closing.length > 0 && options?.graceful !== false) await Promise.allSettled(closing);
     await Promise.all([running.stop(options), ...closing]);
   };
-  return {
-    ...running,
+  const added: Omit<EmbeddedMember, keyof typeof running> & Pick<EmbeddedMember, 'stop'> = {
     client(options = {}) {
       const needsCa = options.tls?.ca === undefined && endpoints.some((url) => /^\w+s:/.test(url));
       const client = connect(
@@ -38,6 +37,8 @@ export function withClients(running: Omit<RunningMember, 'member'>, tls: TlsSett
     stop,
     [Symbol.asyncDispose]: () => stop(),
   };
+  // A repair gives the member another id, so the getters must stay getters.
+  return Object.assign(Object.create(Object.prototype, Object.getOwnPropertyDescriptors(running)), added);
 }
 
 /** Without a file the member has generated its certificate, which no authority has signed. */

@@ -1,5 +1,6 @@
 import { CodedError, type CrashMode, type Logger, type SeededRandom, type Timer } from '@quorate/base';
 import { MetricsRegistry } from '@quorate/infrastructure';
+import type { WaitingPeerSource } from '@quorate/rafthttp';
 import type { Scheduler, Trace } from '@quorate/simulation';
 import {
   type ClockSkew,
@@ -10,7 +11,14 @@ import {
   sourceOf,
 } from '@quorate/simulation';
 import { createGrpcServer, type GrpcServer } from '@quorate/transport';
-import { Member, type MemberConfig, type MemberDeps, makeConfig, parseArguments } from 'quorate/parts';
+import {
+  type Member,
+  type MemberConfig,
+  type MemberDeps,
+  makeConfig,
+  openPilotedMember,
+  parseArguments,
+} from 'quorate/parts';
 
 /** The buffer of a stream. It is small, so that a slow watcher falls behind. */
 const streamHighWaterBytes = 300;
@@ -86,6 +94,9 @@ export class SimulatedNode implements ProcessScheduler {
   failureCode: string | undefined;
   /** The flags of every start. */
   flags: readonly string[] = [];
+  joinToken: MemberDeps['joinToken'];
+  /** The autopilot answers other members through it, until the member is open. */
+  waiting: WaitingPeerSource | undefined;
 
   constructor(deps: SimulatedNodeDeps, settings: SimulatedNodeSettings) {
     this.deps = deps;
@@ -206,11 +217,16 @@ export class SimulatedNode implements ProcessScheduler {
     const random = sourceOf(seed, `member ${this.name} ${processNumber}`);
     const logger = this.loggerOf(processNumber);
     const metrics = new MetricsRegistry();
-    const member = await Member.open(
+    const member = await openPilotedMember(
       {
         ...memberDepsOf(this, clock, random),
         ...{ clock, random, logger, metrics },
         disk: this.disk.disk,
+        joinToken: this.joinToken,
+        serveWaiting: (source) => {
+          if (this.isCurrentProcess(processNumber)) this.waiting = source;
+        },
+        checkWanted: () => {},
         onFatal: (error) => this.memberFailed(processNumber, error),
       },
       this.config(),
@@ -221,6 +237,7 @@ export class SimulatedNode implements ProcessScheduler {
     await member.checkInitially();
     if (!this.isCurrentProcess(processNumber)) return;
     this.running = { member, grpc };
+    this.waiting = undefined;
     this.deps.onMemberOpen(this);
     trace.add(this.name, `open, applied ${member.appliedIndex()} revision ${member.revision()}`);
     await member.start();
@@ -269,6 +286,7 @@ export class SimulatedNode implements ProcessScheduler {
     this.isUp = false;
     this.isServing = false;
     this.running = undefined;
+    this.waiting = undefined;
     this.pausedUntilMs = 0;
     this.disk.disk.stop();
     // The trace omits the stack, because it must not depend on the location of the program.

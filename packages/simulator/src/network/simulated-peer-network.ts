@@ -121,6 +121,7 @@ export class SimulatedPeerNetwork implements PeerNetwork {
   /** Runs on the node of the receiver, as its peer handler does. */
   private arrive(peer: SimulatedNode, message: Message, from: bigint): void {
     const handler = peer.member?.peerRequestHandler;
+    peer.waiting?.contacted([this.node.url]);
     if (handler === undefined || isMisdirected(message, handler.memberId)) return;
     if (!handler.isRemoved(from)) {
       // rafthttp learns the URLs of a sender from its headers: a member with an empty log knows no other members.
@@ -160,13 +161,20 @@ function describe({ type, term, index, commit, entries, reject }: Message): stri
 /** The other requests between members, which real members send over HTTP. */
 export function peerClientOf(network: Network, node: SimulatedNode, nodeAt: NodeByUrl): PeerClient {
   const call = <Response>(url: string, timeoutMs: number, request: (member: Member) => Promise<Response> | Response) =>
-    callPeer(network, node, nodeAt(url), timeoutMs, request);
+    callPeer(network, node, nodeAt(url), timeoutMs, ({ member }) => {
+      if (member === undefined) throw new CodedError('peer/bad-answer', 'this process is no member yet');
+      return request(member);
+    });
   return {
     members: (url, timeoutMs) =>
       call(url, timeoutMs, ({ peerRequestHandler: handler, clusterId }) => ({
         clusterId,
         members: [...handler.members()],
       })),
+    autopilot: (url, request, timeoutMs) =>
+      callPeer(network, node, nodeAt(url), timeoutMs, ({ member, waiting }) =>
+        (member?.peerRequestHandler ?? waiting)?.autopilot?.(request),
+      ),
     version: (url, timeoutMs) =>
       call(url, timeoutMs, ({ peerRequestHandler: handler }) => ({
         server: etcdVersion,
@@ -202,7 +210,7 @@ function callPeer<Response>(
   node: SimulatedNode,
   peer: SimulatedNode | undefined,
   timeoutMs: number,
-  request: (member: Member) => Promise<Response> | Response,
+  request: (process: Pick<SimulatedNode, 'member' | 'waiting'>) => Promise<Response> | Response,
 ): Promise<Response> {
   return new Promise((resolve, reject) => {
     const { scheduler } = network;
@@ -217,14 +225,14 @@ function callPeer<Response>(
     network.sendSegment(node.name, peer.name, () => {
       if (!peer.isAlive) return settleLater(() => fail('connection refused'));
       peer.at(scheduler.nowMs, () => {
-        const { member, processNumber } = peer;
-        if (member === undefined) return;
+        const { member, waiting, processNumber } = peer;
+        if (member === undefined && waiting === undefined) return;
         const respond = (settle: () => void) => {
           if (peer.isCurrentProcess(processNumber))
             network.sendSegment(peer.name, node.name, () => settleLater(settle));
         };
         Promise.resolve()
-          .then(() => request(member))
+          .then(() => request({ member, waiting }))
           .then((found) => respond(() => resolve(found)))
           .catch((error: unknown) => respond(() => reject(error)));
       });

@@ -90,7 +90,8 @@ async function runCrashes(drawn: Scenario, stride: number): Promise<boolean> {
 }
 
 function run(): Promise<boolean> {
-  if (options.client || options.replica) return runModelSeeds(options.client ? 'client' : 'replica', options);
+  const model = (['client', 'replica', 'autopilot'] as const).find((name) => options[name]);
+  if (model !== undefined) return runModelSeeds(model, options);
   const { scenario, seed, everyCrash, from, seeds } = options;
   if (scenario !== undefined) return runOne(readScenario(scenario), options.trace);
   if (seed === undefined) {

@@ -4,6 +4,7 @@ import { type ScriptName, scriptNames } from '../faults/named-scripts.ts';
 export const usage = `npm run sim -- [options]
   --client         runs the model test of the client library instead of scenarios
   --replica        runs the model test of the replica library
+  --autopilot      runs the model test of the autopilot
   --seeds N        number of seeds to run (100)
   --from S         first seed (1)
   --minutes M      runs further seeds for M minutes instead of --seeds
@@ -22,6 +23,7 @@ Exit code: 0 without violations, 1 with violations, 2 for invalid options.`;
 export interface Options {
   readonly client: boolean;
   readonly replica: boolean;
+  readonly autopilot: boolean;
   readonly seeds: number;
   readonly from: number;
   readonly minutes: number | undefined;
@@ -39,6 +41,7 @@ export interface Options {
 
 const options = {
   replica: { type: 'boolean', default: false },
+  autopilot: { type: 'boolean', default: false },
   client: { type: 'boolean', default: false },
   seeds: { type: 'string', default: '100' },
   from: { type: 'string', default: '1' },
@@ -60,8 +63,8 @@ export function readOptions(args: readonly string[]): Options {
   const { values } = parseArgs({ args: [...args], options });
   const { seed, minutes, scenario, trace, 'every-crash': everyCrash, ...rest } = values;
   if (seed !== undefined && scenario !== undefined) throw new Error('--seed and --scenario cannot be used together');
-  if ((values.client || values.replica) && (scenario ?? everyCrash ?? values.script) !== undefined)
-    throw new Error('--replica or --client cannot be used with --scenario, --every-crash or --script');
+  if ((values.client || values.replica || values.autopilot) && (scenario ?? everyCrash ?? values.script) !== undefined)
+    throw new Error('--autopilot, --replica or --client cannot be used with --scenario, --every-crash or --script');
   if (trace && seed === undefined && scenario === undefined) throw new Error('--trace requires --seed or --scenario');
   if (everyCrash !== undefined && (seed === undefined || trace))
     throw new Error('--every-crash requires --seed, without --trace');

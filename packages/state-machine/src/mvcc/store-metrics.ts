@@ -19,7 +19,8 @@ export class StoreMetrics {
   readonly lastCompaction: Gauge;
   readonly compactedRevisions: Counter;
   private readonly putBytes: Gauge;
-  private putBytesTotal = 0;
+  /** The bytes of all keys and values that this store has put. */
+  putBytesTotal = 0;
 
   constructor(metrics: Metrics) {
     this.ranges = metrics.counter('etcd_mvcc_range_total', 'Ranges executed');

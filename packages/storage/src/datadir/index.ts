@@ -2,3 +2,4 @@ export * from './data-directory.ts';
 export type { DirectoryUse, LockWait } from './directory-lock.ts';
 export * from './layout.ts';
 export * from './purge-files.ts';
+export * from './write-file-durably.ts';

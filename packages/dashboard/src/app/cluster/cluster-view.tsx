@@ -2,6 +2,7 @@ import { useDashboard } from '../shell/context.ts';
 import { formatId, formatMilliseconds } from '../shell/format.ts';
 import { Loaded, useLoad } from '../shell/load.tsx';
 import { Alarms } from './alarms.tsx';
+import { Autopilot } from './autopilot.tsx';
 import { type ClusterState, readCluster } from './cluster-state.ts';
 import { Health } from './health.tsx';
 import { Maintenance } from './maintenance.tsx';
@@ -52,6 +53,7 @@ export function ClusterView() {
             <Alarms cluster={cluster} onDone={loading.reload} />
             <Maintenance revision={cluster.revision} onDone={loading.reload} />
             <Members cluster={cluster} onDone={loading.reload} />
+            <Autopilot />
             <Plots cluster={cluster} />
           </>
         )}

@@ -1,5 +1,6 @@
 import { type Signal, signal } from '@preact/signals';
 import { type Buckets, bucketsOf, parseMetrics, quantileBetween, type Sample } from '@quorate/base';
+import { type AutopilotAction, autopilotActions } from './autopilot-actions.ts';
 import { fetchMetrics } from './metrics.ts';
 
 /** What happened between two readings. Undefined means that nothing was measured. */
@@ -15,6 +16,8 @@ export interface MetricsState {
   /** The id of the measured member in hexadecimal digits. */
   readonly memberId: string;
   readonly measurements: readonly Measurement[];
+  /** It is undefined for a member without an autopilot. */
+  readonly actions?: readonly AutopilotAction[] | undefined;
   /** The last reading has failed. */
   readonly isUnavailable: boolean;
 }
@@ -89,7 +92,12 @@ export class MetricsHistory {
       ...kept.filter((measurement) => measurement.timeMs > timeMs - historyMs),
       ...(isSame ? [measure(last, reading)] : []),
     ];
-    this.state.value = { memberId: reading.memberId, measurements, isUnavailable: false };
+    this.state.value = {
+      memberId: reading.memberId,
+      measurements,
+      actions: autopilotActions(text),
+      isUnavailable: false,
+    };
   }
 
   /** Reads the metrics until the page is closed. */

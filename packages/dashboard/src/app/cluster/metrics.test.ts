@@ -20,3 +20,21 @@ test('the history has rates of one member for an hour', () => {
   assert.deepEqual(history.state.value.measurements, []);
   assert.equal(history.state.value.memberId, 'b');
 });
+
+test('the actions of an autopilot are listed with the latest first', () => {
+  const history = new MetricsHistory();
+  history.add('etcd_server_id{server_id="a"} 1', 0);
+  assert.equal(history.state.value.actions, undefined);
+  const lines = [
+    'quorate_autopilot_enabled 1',
+    'quorate_autopilot_actions_total{action="form"} 1',
+    'quorate_autopilot_actions_total{action="shrink"} 3',
+    'quorate_autopilot_last_action_timestamp_seconds{action="form"} 5',
+    'quorate_autopilot_last_action_timestamp_seconds{action="shrink"} 7',
+  ];
+  history.add(lines.join('\n'), 1);
+  assert.deepEqual(history.state.value.actions, [
+    { text: 'Shrank the database file', count: 3, lastMs: 7_000 },
+    { text: 'Formed the cluster', count: 1, lastMs: 5_000 },
+  ]);
+});

@@ -13,10 +13,14 @@ const bootstrappedCheckMs = 1_000;
  * @throws CodedError `bootstrap/...` with etcd's text
  */
 export async function prepareFirstStart(deps: FirstStartDeps, config: MemberConfig): Promise<FirstStart> {
-  if (config.initialClusterProblem !== '') {
-    throw new CodedError('config/start', `error setting up initial cluster: ${config.initialClusterProblem}`);
-  }
+  checkInitialCluster(config);
   return config.initialClusterState === 'new' ? startNewCluster(deps, config) : joinCluster(deps, config);
+}
+
+/** @throws CodedError config/start if the text of the initial cluster is invalid */
+export function checkInitialCluster({ initialClusterProblem }: MemberConfig): void {
+  if (initialClusterProblem !== '')
+    throw new CodedError('config/start', `error setting up initial cluster: ${initialClusterProblem}`);
 }
 
 async function startNewCluster(deps: FirstStartDeps, config: MemberConfig): Promise<FirstStart> {

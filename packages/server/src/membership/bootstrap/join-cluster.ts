@@ -152,5 +152,6 @@ function describe({ clusterId, members }: ExistingCluster): string {
 
 /** Returns the sorted peer URLs of all configured members except this one. */
 export function otherPeerUrls(config: MemberConfig): string[] {
-  return sortedUrls([...config.initialCluster].flatMap(([name, urls]) => (name === config.name ? [] : urls)));
+  const listed = [...config.initialCluster].flatMap(([name, urls]) => (name === config.name ? [] : urls));
+  return sortedUrls([...listed, ...(config.autopilot?.joinUrls ?? [])]);
 }

@@ -31,13 +31,18 @@ import { chooseStart, restoreMembership } from './start-point.ts';
 
 /**
  * Opens the files of a member, or creates them at its first start in a new or a running cluster.
+ * @param given the identity for a first start, if the caller has found it
  * @throws CodedError, UsageError
  */
-export async function openMemberStorage(deps: MemberDeps, config: MemberConfig): Promise<MemberStorage> {
+export async function openMemberStorage(
+  deps: MemberDeps,
+  config: MemberConfig,
+  given?: FirstStart,
+): Promise<MemberStorage> {
   const layout = layoutOf(config.dataDir, config.walDir);
   const isRestart = await hasMemberData(deps, layout);
   // This comes before any write to disk, so that a failed start leaves nothing behind.
-  const first = isRestart ? undefined : await prepareFirstStart(deps, config);
+  const first = isRestart ? undefined : (given ?? (await prepareFirstStart(deps, config)));
   // If a later step fails, a program that embeds the member may try again.
   const opened = new CleanupStack();
   try {
@@ -253,6 +258,9 @@ async function repeatFirstStart(
   memberId: bigint,
   clusterId: bigint,
 ): Promise<Pick<FirstStart, 'bootstrap' | 'firstPeers'>> {
+  // The autopilot does not take the identity from the flags.
+  if (config.autopilot !== undefined)
+    throw new CodedError('member/unfinished-bootstrap', 'the first start of this member was interrupted');
   const isNew = config.initialClusterState === 'new';
   let first: FirstStart;
   try {

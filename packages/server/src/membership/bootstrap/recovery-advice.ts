@@ -1,3 +1,4 @@
+import { DecodeError } from '@quorate/api';
 import { CodedError } from '@quorate/base';
 import { memberIdText } from '@quorate/state-machine';
 import { layoutOf } from '@quorate/storage';
@@ -10,6 +11,25 @@ const damagedDatabase =
   /^(member\/no-database|bbolt\/(invalid|version|checksum|corrupt)|backend\/(corrupt|not-a-store))$/;
 const damagedLog = /^wal\/(not-found|unexpected-eof|crc-mismatch|corrupt|metadata-conflict|snapshot-|slice-)/;
 
+const otherDamage =
+  /^(member\/(database-mismatch|stale-log|old-cluster|inconsistent)|snap\/|membership\/bad-|apply\/bad-entry|mvcc\/)/;
+
+const replaceIntroduction = 'If the other members have a leader, replace this one';
+const restoreIntroduction = 'To restore the cluster';
+
+/**
+ * Returns the finding without the advice, if an error or its cause shows that the files of this member are damaged or outdated. A failing
+ * system call does not.
+ */
+export function describeDamage(error: unknown): string | undefined {
+  if (error instanceof DecodeError) return error.message;
+  if (!(error instanceof CodedError)) return undefined;
+  const isDamage = [damagedDatabase, damagedLog, otherDamage].some((codes) => codes.test(error.code));
+  if (!isDamage) return describeDamage(error.cause);
+  const [finding] = error.message.split(new RegExp(` (?:${replaceIntroduction}|${restoreIntroduction})`), 1);
+  return error.code.startsWith('bbolt/') ? `member/snap/db: ${finding}` : finding;
+}
+
 /** Quotes a word for a POSIX shell if it needs that. */
 const quote = (word: string): string => (/^[\w@%+=:,./-]+$/.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`);
 
@@ -21,7 +41,7 @@ export function replaceAdvice({ name, dataDir, walDir, advertisePeerUrls }: Advi
       ? '`quorate ctl member remove ID` (`quorate ctl member list` shows the id)'
       : `\`quorate ctl member remove ${memberIdText(id)}\``;
   return (
-    `If the other members have a leader, replace this one: run ${remove} and \`quorate ctl member add ${quote(name)} --peer-urls=${urls}\` ` +
+    `${replaceIntroduction}: run ${remove} and \`quorate ctl member add ${quote(name)} --peer-urls=${urls}\` ` +
     `with their --endpoints, move ${walDir === '' ? dataDir : `${dataDir} and ${walDir}`} aside, and start with the settings that the last command prints.`
   );
 }
@@ -61,7 +81,7 @@ export function staleLogError(finding: string, config: AdviceConfig, id: bigint,
 export function oldClusterError({ dataDir }: AdviceConfig): CodedError {
   return new CodedError(
     'member/old-cluster',
-    `${dataDir} was restored from a backup, but other members still run with the data from before. To restore the cluster, stop all members ` +
+    `${dataDir} was restored from a backup, but other members still run with the data from before. ${restoreIntroduction}, stop all members ` +
       'and restore each from the same file. To repair only this member, start it with an empty directory and --initial-cluster-state=existing.',
   );
 }

@@ -1,0 +1,117 @@
+import { PeriodicTask } from '@quorate/infrastructure';
+import type { Quota } from '@quorate/state-machine';
+import { ActionLog } from './actions.ts';
+import type { AutopilotDeps, PilotedMember } from './contract.ts';
+import { Admissions, type AdmissionsOptions } from './members/admissions.ts';
+import { awaitPromotion } from './members/await-promotion.ts';
+import { HashComparison } from './members/hash-comparison.ts';
+import { AutopilotClient, decodeRequest, encodeMessage } from './protocol.ts';
+import type { HistorySize } from './space/history-size.ts';
+import { SpaceKeeper } from './space/space-keeper.ts';
+import { lostMajorityAdvice } from './start/decide-start.ts';
+
+export interface RunningAutopilotDeps extends AutopilotDeps {
+  readonly member: PilotedMember;
+  readonly quota: Quota;
+  /** It is undefined if the operator has configured the retention. */
+  readonly history: HistorySize | undefined;
+}
+
+/** The part of a running member that keeps its space, compares its data and admits other members. */
+export class Autopilot {
+  private readonly deps: RunningAutopilotDeps & {
+    readonly log: ActionLog;
+    readonly client: AutopilotClient;
+    readonly isStopped: () => boolean;
+  };
+  private readonly options: AdmissionsOptions;
+  private readonly admissions: Admissions;
+  private readonly comparison: HashComparison;
+  private readonly tasks: PeriodicTask[] = [];
+  private hasLeader = true;
+  private isStopped = false;
+
+  constructor(deps: RunningAutopilotDeps, options: AdmissionsOptions) {
+    const client = new AutopilotClient(deps.peerClient, deps.joinToken);
+    this.deps = { ...deps, client, log: new ActionLog(deps), isStopped: () => this.isStopped };
+    this.options = options;
+    this.comparison = new HashComparison(this.deps, options);
+    this.admissions = new Admissions(this.deps, options);
+    deps.metrics.gauge('quorate_autopilot_enabled', 'It is 1 on a member that runs the autopilot.').set(1);
+  }
+
+  start(): void {
+    const { history } = this.deps;
+    const { electionMs } = this.options;
+    const space = new SpaceKeeper(this.deps, this.options);
+    if (history !== undefined) {
+      history.sample();
+      history.settle(-1);
+      this.every(electionMs / 4, () => history.sample());
+      this.every(electionMs / 10, () => space.compact(history));
+    }
+    this.every(5 * electionMs, () => this.warnWithoutLeader());
+    this.every(electionMs, () => space.shrink());
+    this.every(electionMs / 2, () => space.handleNoSpace());
+  }
+
+  stop(): void {
+    this.isStopped = true;
+    for (const task of this.tasks) task.stop();
+  }
+
+  /**
+   * Starts the comparisons and the promotion. Call it when the member has caught up with the cluster. Resolves when clients can use the
+   * member: no majority has other data, and it is a voter or cannot become one by itself.
+   */
+  async whenUsable(): Promise<void> {
+    const { comparison } = this;
+    const compare = () => comparison.runIfDue();
+    void this.guarded(compare).then(() => this.every(this.options.electionMs, compare));
+    await comparison.passed;
+    await new Promise<void>((resolve) => {
+      const deps = { ...this.deps, isVerified: () => comparison.verdict === 'agrees', onRefused: resolve };
+      void this.guarded(() => awaitPromotion(deps, this.options).then(resolve));
+    });
+  }
+
+  /** Tells whether another voter has other keys and no majority decides. A snapshot would then make a majority of data that may be wrong. */
+  get isDisputed(): boolean {
+    return this.comparison.verdict === 'disputed';
+  }
+
+  /** Handles a request of another autopilot. @throws CodedError peer/bad-message */
+  async handle(text: string): Promise<string> {
+    const request = decodeRequest(text);
+    if (request.kind !== 'status') return encodeMessage(await this.admissions.handle(request));
+    const { member } = this.deps;
+    const progress = { appliedIndex: member.appliedIndex(), revision: member.store().currentRevision };
+    return encodeMessage({ kind: 'member', id: member.memberId, leader: member.raft.leader, ...progress });
+  }
+
+  private warnWithoutLeader(): void {
+    const { member, log } = this.deps;
+    const hadLeader = this.hasLeader;
+    this.hasLeader = member.raft.leader !== 0n;
+    if (!hadLeader && !this.hasLeader)
+      log.warn('waits for a majority', { entry: member.appliedIndex(), advice: lostMajorityAdvice });
+  }
+
+  private every(pauseMs: number, step: () => Promise<void> | void): void {
+    if (this.isStopped) return;
+    const task = new PeriodicTask(this.deps.clock, pauseMs, () => this.guarded(step));
+    this.tasks.push(task);
+    task.start();
+  }
+
+  /** A step also fails when the member stops, or when a snapshot replaces the database that it uses. */
+  private async guarded(step: () => Promise<void> | void): Promise<void> {
+    const { member, onFatal } = this.deps;
+    const store = member.store();
+    try {
+      await step();
+    } catch (error) {
+      if (!this.isStopped && store === member.store()) onFatal(error);
+    }
+  }
+}

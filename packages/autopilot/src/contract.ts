@@ -1,0 +1,48 @@
+import type { ErrorSymbol } from '@quorate/api';
+import type { Clock, Logger, Metrics } from '@quorate/base';
+import type { ConfChange } from '@quorate/raft';
+import type { PeerClient } from '@quorate/rafthttp';
+import type { Cluster, MvccStore } from '@quorate/state-machine';
+import type { JoinToken } from './protocol.ts';
+
+/** What every part of the autopilot needs from its environment. */
+export interface AutopilotDeps {
+  readonly clock: Clock;
+  readonly logger: Logger;
+  readonly metrics: Metrics;
+  readonly peerClient: PeerClient;
+  readonly joinToken?: JoinToken | undefined;
+  readonly onFatal: (error: unknown) => void;
+}
+
+export interface AutopilotOptions {
+  readonly electionMs: number;
+  /**
+   * Tells who can connect to the peer URLs: anyone, anyone with a certificate that clients have too, or only those with a certificate for
+   * members.
+   */
+  readonly peerAccess: 'open' | 'shared-authority' | 'members';
+}
+
+/** The running member, as its autopilot sees it. */
+export interface PilotedMember {
+  readonly memberId: bigint;
+  readonly clusterId: bigint;
+  readonly cluster: Pick<Cluster, 'members' | 'voters' | 'member' | 'isRemoved' | 'version'>;
+  readonly raft: { readonly leader: bigint; readonly isLeader: boolean; readonly term: number };
+  /** Returns the current store. A snapshot from the leader replaces it. */
+  store(): MvccStore;
+  appliedIndex(): number;
+  isAuthEnabled(): boolean;
+  /** Resolves with true once this member has applied all that was committed before the call, which proves that a majority runs. */
+  catchUp(): Promise<boolean>;
+  /**
+   * Proposes a change that raft gets only while this member leads in `term`.
+   * @returns whether it was applied in time
+   */
+  changeAsLeader(change: Omit<ConfChange, 'id'>, term: number): Promise<boolean>;
+  compact(revision: number): Promise<ErrorSymbol | undefined>;
+  /** Returns the members that have the alarm NOSPACE. */
+  noSpaceIds(): readonly bigint[];
+  disarmNoSpace(id: bigint): Promise<ErrorSymbol | undefined>;
+}

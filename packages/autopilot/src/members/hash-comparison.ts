@@ -1,0 +1,141 @@
+import type { MemberInfo } from '@quorate/api';
+import { CodedError, delay, hasCode } from '@quorate/base';
+import { type PeerHash, storeErrorText } from '@quorate/rafthttp';
+import { compareVersions, hashKeys, type KeyHashResult, memberIdText } from '@quorate/state-machine';
+import type { ActionLog } from '../actions.ts';
+import { catchUpPeer } from '../catch-up-peer.ts';
+import type { AutopilotDeps, AutopilotOptions, PilotedMember } from '../contract.ts';
+import { type Finding, judgeHashes, type Verdict } from './judge-hashes.ts';
+
+export interface HashComparisonDeps extends AutopilotDeps {
+  readonly member: PilotedMember;
+  readonly log: ActionLog;
+}
+
+const versionMin = '3.6.0';
+/** A cluster has this version until its leader has seen all members. */
+const undecidedVersion = '3.0.0';
+/** Every member hashes once for each member of the cluster. Together this takes at most this share of its time. */
+const timeShare = 0.01;
+const pauseElectionsMin = 60;
+/** The other members get this time for each byte of the database, beyond the time of a request. */
+const hashMsPerByte = 50 / 1e6;
+
+/** Compares the keys of this member with those of the voters, and fails if a majority has other ones. */
+export class HashComparison {
+  /** The result of the last comparison. It is `agrees` in a cluster that cannot compare. */
+  verdict: Verdict = 'unknown';
+  /** Resolves when the first comparison has found no majority with other keys. */
+  readonly passed: Promise<void>;
+  private onPassed = () => {};
+  private dueMs = Number.NEGATIVE_INFINITY;
+  private readonly deps: HashComparisonDeps;
+  private readonly options: AutopilotOptions;
+  /** The duration of this member's last hash. */
+  private hashMs = 0;
+
+  constructor(deps: HashComparisonDeps, options: AutopilotOptions) {
+    this.deps = deps;
+    this.options = options;
+    this.passed = new Promise((resolve) => {
+      this.onPassed = resolve;
+    });
+  }
+
+  /** @throws CodedError member/inconsistent */
+  async runIfDue(): Promise<void> {
+    const { clock, member, log } = this.deps;
+    if (clock.nowMs() < this.dueMs) return;
+    const { electionMs } = this.options;
+    let { verdict, details } = await this.compare();
+    if (verdict === 'outvoted') {
+      await delay(clock, electionMs / 10);
+      ({ verdict, details } = await this.compare());
+    }
+    if (verdict === 'outvoted')
+      throw new CodedError(
+        'member/inconsistent',
+        `the keys of this member differ from those of a majority: ${details}`,
+      );
+    if (details !== '') log.warn('finds members with other keys; run `quorate ctl doctor`', { verdict, details });
+    this.verdict = verdict;
+    this.onPassed();
+    const pauseMs =
+      verdict === 'agrees'
+        ? Math.max(pauseElectionsMin * electionMs, (member.cluster.members.length * this.hashMs) / timeShare)
+        : 10 * this.hashMs;
+    this.dueMs = clock.nowMs() + pauseMs;
+  }
+
+  private async compare(): Promise<{ readonly verdict: Verdict; readonly details: string }> {
+    const { member, log } = this.deps;
+    if (!(await member.catchUp())) return { verdict: 'unknown', details: '' };
+    const { voters, version = undecidedVersion } = member.cluster;
+    const isOwn = ({ id }: MemberInfo) => id === member.memberId;
+    if (voters.every(isOwn)) return { verdict: 'agrees', details: '' };
+    if (version !== undecidedVersion && compareVersions(version, versionMin) < 0) {
+      log.warn('compares no hashes, because releases before etcd 3.6 compute them in different ways', { version });
+      return { verdict: 'agrees', details: '' };
+    }
+    const { currentRevision, compactRevision } = member.store();
+    // At the revision of a compaction a member would return a stored hash. 0 makes it read its file.
+    const revision = currentRevision === compactRevision ? 0 : currentRevision;
+    const own = this.hashOwn(revision);
+    const findings = voters.map((voter): Finding => (isOwn(voter) ? 'same' : 'unknown'));
+    const ask = async (voter: MemberInfo, i: number) => {
+      if (isOwn(voter)) return;
+      findings[i] = await this.findingOf(await this.fetchHash(voter, revision), await own);
+      // A voter that is down must not delay the start.
+      if (judgeHashes(findings) === 'agrees') this.pass();
+    };
+    await Promise.all([own, ...voters.map(ask)]);
+    const details = voters.flatMap(({ id }, i) =>
+      findings[i] === 'same' || findings[i] === 'unknown' ? [] : `${memberIdText(id)} has ${findings[i]}`,
+    );
+    const at = details.length === 0 ? '' : `at revision ${currentRevision}, `;
+    return { verdict: judgeHashes(findings), details: at + details.join(', ') };
+  }
+
+  private pass(): void {
+    this.verdict = 'agrees';
+    this.onPassed();
+  }
+
+  private async hashOwn(revision: number): Promise<KeyHashResult | undefined> {
+    const { clock, member } = this.deps;
+    const startMs = clock.nowMs();
+    const hash = await hashKeys(member.store(), revision);
+    this.hashMs = clock.nowMs() - startMs;
+    return typeof hash === 'string' ? undefined : hash;
+  }
+
+  private async fetchHash({ peerUrls }: MemberInfo, revision: number): Promise<PeerHash | Finding> {
+    const { peerClient, member } = this.deps;
+    const timeoutMs = 3 * this.options.electionMs;
+    const hashTimeoutMs = timeoutMs + hashMsPerByte * member.store().backend.sizeInUse();
+    for (const url of peerUrls) {
+      try {
+        await catchUpPeer(peerClient, url, timeoutMs, versionMin);
+        return await peerClient.hashKeys(url, revision, member.clusterId, hashTimeoutMs);
+      } catch (error) {
+        const isFuture = (error as Error).message.includes(storeErrorText('ErrGRPCFutureRev'));
+        if (isFuture && hasCode(error, 'peer/refused')) return 'fewer revisions';
+      }
+    }
+    return 'unknown';
+  }
+
+  /** The other member has caught up after this one, and this one catches up again. So equal members have their revisions in that order. */
+  private async findingOf(theirs: PeerHash | Finding, own: KeyHashResult | undefined): Promise<Finding> {
+    const { member } = this.deps;
+    if (typeof theirs === 'string') return theirs;
+    if (own === undefined) return 'unknown';
+    if (theirs.revision < own.hashRevision) return 'fewer revisions';
+    if (theirs.revision > member.store().currentRevision) {
+      if (!(await member.catchUp())) return 'unknown';
+      if (theirs.revision > member.store().currentRevision) return 'more revisions';
+    }
+    if (theirs.hashRevision !== own.hashRevision || theirs.compactRevision !== own.compactRevision) return 'unknown';
+    return theirs.hash === own.hash || theirs.hash === own.otherHash ? 'same' : `hash ${theirs.hash}`;
+  }
+}

@@ -1,0 +1,151 @@
+/*
+ * The requests between autopilots, as JSON on the peer port (docs/spec/peer-protocol.md#autopilot). Ids are hexadecimal texts, and a member
+ * list is etcd's JSON in a text.
+ */
+import { checkPeerUrls, decodeMembers, type MemberInfo, membersJson } from '@quorate/api';
+import { CodedError, utf8ToBytes } from '@quorate/base';
+import type { PeerClient } from '@quorate/rafthttp';
+import { memberIdFromText, memberIdText } from '@quorate/state-machine';
+
+/** Proves that the sender of a request has the join token, without sending the token. */
+export interface JoinToken {
+  sign(text: string): string;
+  verify(text: string, signature: string): boolean;
+}
+
+/** A process without an open member. `id` is the id that it asks for. */
+export interface WaitingStatus {
+  readonly kind: 'empty' | 'damaged' | 'starting';
+  readonly id: bigint;
+}
+
+export interface MemberStatus {
+  readonly kind: 'member';
+  readonly id: bigint;
+  readonly leader: bigint;
+  readonly appliedIndex: number;
+  readonly revision: number;
+}
+
+/** Asks the leader to add a learner, in place of the member `replaces` unless that is 0. */
+export interface AdmitRequest {
+  readonly kind: 'admit';
+  readonly clusterId: bigint;
+  readonly id: bigint;
+  readonly replaces: bigint;
+  readonly name: string;
+  readonly peerUrls: readonly string[];
+  /** The leader logs it. */
+  readonly reason: string;
+}
+
+export interface PromoteRequest {
+  readonly kind: 'promote';
+  readonly clusterId: bigint;
+  readonly id: bigint;
+}
+
+export type ChangeRequest = AdmitRequest | PromoteRequest;
+
+export type ChangeResponse =
+  | { readonly kind: 'done'; readonly members: readonly MemberInfo[] }
+  /** After `later` the sender repeats the request. `forbidden` means that its credentials are not enough. */
+  | { readonly kind: 'later' | 'forbidden'; readonly reason: string };
+
+type Message = { readonly kind: 'status' } | WaitingStatus | MemberStatus | ChangeRequest | ChangeResponse;
+type Fields = Readonly<Record<string, unknown>>;
+
+const reasonLengthMax = 1_000;
+
+export function encodeMessage(message: Message, signature?: string): string {
+  return JSON.stringify({ ...message, signature }, (key, value) => {
+    if (key === 'members') return membersJson(value);
+    if (key === 'reason') return value.slice(0, reasonLengthMax);
+    return typeof value === 'bigint' ? memberIdText(value) : value;
+  });
+}
+
+/** Returns the text that the signature of a request covers. */
+export function signedText(request: ChangeRequest): string {
+  const details = request.kind === 'admit' ? [request.replaces, request.name, ...request.peerUrls] : [];
+  return JSON.stringify([request.kind, request.clusterId, request.id, ...details].map(String));
+}
+
+function invalid(what: string): never {
+  throw new CodedError('peer/bad-message', `a message of the autopilot has no valid ${what}`);
+}
+
+function parseFields(text: string): Fields {
+  try {
+    return { ...JSON.parse(text) };
+  } catch {
+    return invalid('JSON');
+  }
+}
+
+const textOf = (fields: Fields, key: string): string => (typeof fields[key] === 'string' ? fields[key] : invalid(key));
+const idOf = (fields: Fields, key: string): bigint => memberIdFromText(textOf(fields, key)) ?? invalid(key);
+const countOf = (fields: Fields, key: string): number =>
+  Number.isSafeInteger(fields[key]) ? (fields[key] as number) : invalid(key);
+
+/** @throws CodedError peer/bad-message */
+export function decodeRequest(
+  text: string,
+): { readonly kind: 'status' } | (ChangeRequest & { readonly signature: string }) {
+  const fields = parseFields(text);
+  const { kind, peerUrls } = fields;
+  if (kind === 'status') return { kind };
+  const common = {
+    clusterId: idOf(fields, 'clusterId'),
+    id: idOf(fields, 'id') || invalid('id'),
+    signature: textOf(fields, 'signature'),
+  };
+  if (kind === 'promote') return { kind, ...common };
+  if (kind !== 'admit') return invalid('kind');
+  const isList = Array.isArray(peerUrls) && peerUrls.every((url) => typeof url === 'string');
+  return {
+    ...{ kind, ...common },
+    replaces: idOf(fields, 'replaces'),
+    name: textOf(fields, 'name'),
+    peerUrls: (isList ? checkPeerUrls(peerUrls) : undefined) ?? invalid('peerUrls'),
+    reason: textOf(fields, 'reason'),
+  };
+}
+
+/** Sends requests to other autopilots. A result is undefined if the member runs without one, as a Go member does. */
+export class AutopilotClient {
+  private readonly client: Pick<PeerClient, 'autopilot'>;
+  private readonly token: JoinToken | undefined;
+
+  constructor(client: Pick<PeerClient, 'autopilot'>, token: JoinToken | undefined) {
+    this.client = client;
+    this.token = token;
+  }
+
+  async status(url: string, timeoutMs: number): Promise<WaitingStatus | MemberStatus | undefined> {
+    const text = await this.client.autopilot?.(url, encodeMessage({ kind: 'status' }), timeoutMs);
+    if (text === undefined) return undefined;
+    const fields = parseFields(text);
+    const { kind } = fields;
+    const id = idOf(fields, 'id');
+    if (kind === 'empty' || kind === 'damaged' || kind === 'starting') return { kind, id };
+    if (kind !== 'member') return invalid('kind');
+    const [appliedIndex, revision] = [countOf(fields, 'appliedIndex'), countOf(fields, 'revision')];
+    return { kind, id, leader: idOf(fields, 'leader'), appliedIndex, revision };
+  }
+
+  /** Never rejects: a failure has the result `later`. */
+  async change(url: string, request: ChangeRequest, timeoutMs: number): Promise<ChangeResponse | undefined> {
+    try {
+      const body = encodeMessage(request, this.token?.sign(signedText(request)) ?? '');
+      const text = await this.client.autopilot?.(url, body, timeoutMs);
+      if (text === undefined) return undefined;
+      const fields = parseFields(text);
+      const { kind } = fields;
+      if (kind === 'done') return { kind, members: decodeMembers(utf8ToBytes(textOf(fields, 'members'))) };
+      return { kind: kind === 'forbidden' ? kind : 'later', reason: textOf(fields, 'reason') };
+    } catch (error) {
+      return { kind: 'later', reason: `the leader at ${url} has not responded: ${(error as Error).message}` };
+    }
+  }
+}

@@ -1,0 +1,243 @@
+import { CodedError, type Disk, delay, hasCode, nextUint64, type Random } from '@quorate/base';
+import { formatDuration } from '@quorate/infrastructure';
+import type { WaitingPeerSource } from '@quorate/rafthttp';
+import { LogStatusFile } from '@quorate/replica/core';
+import { type DataDirectoryLayout, hasMemberData, inspectDatabase } from '@quorate/storage';
+import { ActionLog } from '../actions.ts';
+import { catchUpPeer } from '../catch-up-peer.ts';
+import type { AutopilotDeps, AutopilotOptions } from '../contract.ts';
+import { missingCredentials } from '../members/credentials.ts';
+import { AutopilotClient } from '../protocol.ts';
+import { decideStart, isLeader, memberAt, type Resume, type StartDecision } from './decide-start.ts';
+import { RepairJournal, repairPauseMs } from './repair-journal.ts';
+import { type Peer, survey } from './survey.ts';
+import { WaitingPeer } from './waiting-peer.ts';
+
+export interface MemberStartDeps extends AutopilotDeps {
+  readonly disk: Disk;
+  readonly random: Random;
+  /** Lets `source` answer on the peer URLs until the member does. */
+  readonly serveWaiting: (source: WaitingPeerSource) => void;
+  /** Returns the finding if an error of the member means that its files are damaged or outdated. */
+  readonly describeDamage: (error: unknown) => string | undefined;
+  /** Throws once the start is no longer wanted. */
+  readonly checkWanted: () => void;
+}
+
+export interface MemberStartOptions extends AutopilotOptions {
+  readonly name: string;
+  readonly layout: DataDirectoryLayout;
+  readonly ownUrls: readonly string[];
+  /** The configured URLs of the other members. */
+  readonly peerUrls: readonly string[];
+  readonly hasPeerPort: boolean;
+  readonly isFounder: boolean;
+  readonly forceNewCluster: boolean;
+}
+
+/** The identity with which a member creates its files. */
+export type Identity = Extract<StartDecision, { kind: 'form' | 'resume' }>;
+
+interface FailedMember {
+  readonly id: bigint;
+  /** The peer URLs of the members that it knew last. */
+  readonly knownUrls: readonly string[];
+}
+
+/** A member that fails with this code starts again, and the start repairs it. */
+export const restartCode = 'member/needs-repair';
+
+/** A crash during the first start can leave a database of up to this size half written. The next start writes it again. */
+const newDatabaseBytes = 16 * 1024;
+
+const messageOf = (error: unknown): string => (error instanceof Error ? error.message : String(error));
+
+/** Opens a member with the files that it has, or finds out whether to form the cluster, join it, or replace its former self. */
+export class MemberStart {
+  private readonly deps: MemberStartDeps;
+  private readonly options: MemberStartOptions;
+  private readonly client: AutopilotClient;
+  private readonly journal: RepairJournal;
+  private readonly log: ActionLog;
+
+  constructor(deps: MemberStartDeps, options: MemberStartOptions) {
+    this.deps = deps;
+    this.options = options;
+    this.client = new AutopilotClient(deps.peerClient, deps.joinToken);
+    this.journal = new RepairJournal(deps, options.layout);
+    this.log = new ActionLog(deps);
+  }
+
+  /** @param openMember gets an identity only if the directory has no files of a member */
+  async open<Member>(openMember: (identity?: Identity) => Promise<Member>): Promise<Member> {
+    const { journal, deps, options } = this;
+    const repairs = await journal.load();
+    let { damage } = repairs;
+    let failure: unknown;
+    if (repairs.isMoving === true) await journal.withLock(() => journal.moveAside());
+    const hasLog = await hasMemberData(deps, options.layout);
+    if (options.forceNewCluster && hasLog) {
+      if (await this.hasMajority(await this.survey([], options.ownUrls))) {
+        const text =
+          'the cluster has a majority, whose members --force-new-cluster would remove: start without that flag';
+        throw new CodedError('config/start', text);
+      }
+      if (damage !== undefined) await journal.withLock(() => journal.markDamage(undefined));
+      return openMember();
+    }
+    if (damage === undefined && hasLog) {
+      try {
+        return await openMember();
+      } catch (error) {
+        failure = error;
+        // Such a log has no entry and no vote.
+        if (!hasCode(error, 'member/unfinished-bootstrap')) damage = await this.damageOf(error);
+        else await journal.withLock(() => deps.disk.removeAll(options.layout.wal));
+      }
+    }
+    return openMember(await this.findIdentity(damage ?? (await this.findDatabaseWithoutLog()), failure));
+  }
+
+  /**
+   * Prepares the repair of a member that has failed while it ran.
+   * @returns the error to report, which has {@link restartCode} if the member should start again
+   */
+  async explainFailure(error: unknown, failed: FailedMember): Promise<unknown> {
+    try {
+      // The paths may name the files of another member now.
+      const isLost = hasCode(error, 'member/directory-lost');
+      const damage = isLost ? messageOf(error) : await this.damageOf(error, failed);
+      if (!isLost) await this.journal.markDamage(damage);
+      this.log.record('stop', damage);
+      return new CodedError(restartCode, damage, { cause: error });
+    } catch (other) {
+      return other;
+    }
+  }
+
+  /** Returns the text of an error that a repair mends, and throws any other. */
+  private async damageOf(error: unknown, failed?: FailedMember): Promise<string> {
+    const { deps, options } = this;
+    const askOthers = () => this.survey(failed?.knownUrls ?? [], options.ownUrls);
+    // Without a majority of the old cluster, an operator is in the middle of a restore.
+    if (hasCode(error, 'member/old-cluster') && !(await this.hasMajority(await askOthers()))) throw error;
+    const damage = deps.describeDamage(error);
+    if (damage !== undefined) return damage;
+    if (!hasCode(error, 'member/removed')) throw error;
+    // A member that an operator has removed stays away. These two have an id that an earlier repair has replaced.
+    const { kind } = await new LogStatusFile(deps.disk, options.layout).load();
+    if (kind !== 'complete') return 'this member has started under an id that the cluster no longer has';
+    const leader = (await askOthers()).filter((peer) => peer.kind === 'member').find(isLeader);
+    const listed = memberAt(leader?.members ?? [], options.ownUrls);
+    if (listed === undefined || listed.id === failed?.id) throw error;
+    return 'the directory is from before an earlier repair of this member';
+  }
+
+  private async findDatabaseWithoutLog(): Promise<string | undefined> {
+    const { database, wal } = this.options.layout;
+    if (!(await this.deps.disk.exists(database))) return undefined;
+    const file = await this.deps.disk.open(database);
+    const isSmall = file.size() <= newDatabaseBytes;
+    await file.close();
+    try {
+      if ((await inspectDatabase(this.deps, database)).consistentIndex === 0) return undefined;
+      return `${database} has entries, but ${wal} has no log`;
+    } catch (error) {
+      return isSmall ? undefined : this.damageOf(error);
+    }
+  }
+
+  private survey(moreUrls: readonly string[], skippedUrls: readonly string[] = []): Promise<Peer[]> {
+    const { peerUrls, electionMs } = this.options;
+    const deps = { peerClient: this.deps.peerClient, client: this.client, skippedUrls, timeoutMs: 2 * electionMs };
+    return survey(deps, [...peerUrls, ...moreUrls]);
+  }
+
+  /** @param failure has the advice for the case that no other member has the data */
+  private async findIdentity(damage: string | undefined, failure: unknown): Promise<Identity> {
+    const { deps, options, journal, log } = this;
+    const { clock } = deps;
+    const id = nextUint64(deps.random) || 1n;
+    const waiting = new WaitingPeer(clock, { kind: damage === undefined ? 'empty' : 'damaged', id });
+    deps.serveWaiting(waiting);
+    const startMs = clock.nowMs();
+    for (; ; await delay(clock, options.electionMs / 5)) {
+      deps.checkWanted();
+      const contacts = waiting.contacts();
+      // A machine may not reach its own address. Any other answer from there is that of a second process.
+      const isSelf = (peer: Peer) =>
+        peer.kind === 'silent' ? options.ownUrls.includes(peer.url) : 'id' in peer && peer.id === id;
+      const peers = (await this.survey([...options.ownUrls, ...contacts])).filter((peer) => !isSelf(peer));
+      // Members that the flags do not name need this time to connect.
+      const hasListened = !options.hasPeerPort || clock.nowMs() - startMs >= options.electionMs;
+      if (damage !== undefined && hasListened && peers.length === 0)
+        throw (
+          failure ??
+          new CodedError('member/no-repair', `no other member is known that could repair this one: ${damage}`)
+        );
+      const decision = await this.decide(peers, id, damage);
+      if (decision.kind === 'wait') {
+        const fields = { reason: decision.reason, ...(damage === undefined ? {} : { damage }) };
+        if (hasListened) log.warn('waits, and changes nothing', fields);
+        continue;
+      }
+      const isComplete = hasListened && waiting.contacts().every((url) => contacts.includes(url));
+      if (decision.kind === 'form' && !isComplete) continue;
+      deps.checkWanted();
+      waiting.kind = 'starting';
+      if (damage !== undefined) {
+        const ending = await journal.withLock(() => journal.moveAside());
+        log.record('repair', damage, { database: options.layout.snap + ending, log: options.layout.wal + ending });
+      }
+      if (decision.kind === 'form') log.record('form', decision.reason);
+      else log.record('join', decision.reason, { 'local-member-id': decision.id });
+      return decision;
+    }
+  }
+
+  /** Carries out the requests that a decision needs. */
+  private async decide(
+    peers: readonly Peer[],
+    id: bigint,
+    damage: string | undefined,
+    forbidden = missingCredentials(this.deps, this.options),
+  ): Promise<Exclude<StartDecision, { kind: 'ask' }>> {
+    const { name, ownUrls, isFounder, electionMs } = this.options;
+    const { journal, deps } = this;
+    const repairs = await journal.load();
+    const pauseMs = damage === undefined ? 0 : repairPauseMs(repairs.timesMs, deps.clock.wallMs());
+    if (pauseMs > 0) {
+      const next = `the next one is in ${formatDuration(1000 * Math.ceil(pauseMs / 1000))}, or after ${journal.path} is deleted`;
+      return { kind: 'wait', reason: `this member has needed too many repairs, so its disk may be failing; ${next}` };
+    }
+    const decision = decideStart({ ownUrls, isFounder, isDamaged: damage !== undefined, forbidden, peers });
+    if (decision.kind === 'wait' || decision.kind === 'form') return decision;
+    if (damage !== undefined && !(await this.hasMajority(peers)))
+      return { kind: 'wait', reason: 'no member confirms that the cluster has a majority' };
+    if (decision.kind === 'resume') return decision;
+    // Once the leader has the request, the old id may be gone.
+    if (damage !== undefined && repairs.damage === undefined) await journal.withLock(() => journal.markDamage(damage));
+    const { leader, replaces } = decision;
+    const { clusterId } = leader;
+    const reason = damage ?? 'its directory is empty';
+    const request = { kind: 'admit', clusterId, id, replaces, name, peerUrls: ownUrls.toSorted(), reason } as const;
+    const response = await this.client.change(leader.url, request, 10 * electionMs);
+    if (response?.kind === 'forbidden') return this.decide(peers, id, damage, response.reason);
+    if (response?.kind !== 'done') return { kind: 'wait', reason: response?.reason ?? 'the leader has changed' };
+    const admitted: Omit<Resume, 'reason'> = {
+      kind: 'resume',
+      clusterId,
+      id,
+      members: response.members,
+      isForming: false,
+    };
+    return { ...admitted, reason: 'the leader has added this member as a learner' };
+  }
+
+  private hasMajority(peers: readonly Peer[]): Promise<boolean> {
+    const { peerClient } = this.deps;
+    const timeoutMs = 2 * this.options.electionMs;
+    const confirm = ({ url }: Peer) => catchUpPeer(peerClient, url, timeoutMs).then(() => true);
+    return Promise.any(peers.filter(({ kind }) => kind === 'member').map(confirm)).catch(() => false);
+  }
+}

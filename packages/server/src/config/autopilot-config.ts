@@ -1,0 +1,30 @@
+import type { SettingReader } from './setting-reader.ts';
+
+export interface AutopilotConfig {
+  /** The peer URLs of the cluster to join, besides those of the initial cluster. */
+  readonly joinUrls: readonly string[];
+  /** It is empty if there is no token. */
+  readonly joinTokenFile: string;
+  /** No retention is configured, so the autopilot compacts. */
+  readonly compacts: boolean;
+  /** The member never forms a cluster. */
+  readonly onlyJoins: boolean;
+}
+
+/** Returns undefined if the autopilot is off. */
+export function readAutopilot(read: SettingReader): AutopilotConfig | undefined {
+  if (!read.bool('autopilot')) return undefined;
+  const joinUrls = read.urls('join').map(({ href }) => href);
+  const hasFounders = ['initial-cluster', 'discovery-srv', 'discovery-endpoints'].some((name) => read.isSet(name));
+  return {
+    joinUrls,
+    joinTokenFile: read.text('join-token-file'),
+    compacts: !read.isSet('auto-compaction-retention'),
+    onlyJoins: read.text('initial-cluster-state') === 'existing' || (joinUrls.length > 0 && !hasFounders),
+  };
+}
+
+export function problemWithAutopilot(read: SettingReader): string | undefined {
+  const flag = ['join', 'join-token-file'].find((name) => read.text(name) !== '');
+  return flag === undefined || read.bool('autopilot') ? undefined : `--${flag} needs --autopilot`;
+}

@@ -1,0 +1,56 @@
+import { etcdserverpb } from '@quorate/api';
+import { Autopilot, type AutopilotOptions, type HistorySize, type PilotedMember } from '@quorate/autopilot';
+import { isSecure } from '@quorate/infrastructure';
+import { readBarrier } from '@quorate/replica/core';
+import type { Quota } from '@quorate/state-machine';
+import type { MemberConfig } from '../config/config.ts';
+import { encodeAlarm } from '../maintenance/alarm-request.ts';
+import type { MembershipChanges } from '../membership/membership-changes.ts';
+import type { MemberReplica } from '../replica/member-replica.ts';
+import { proposeRequest, RequestField } from '../replica/proposals.ts';
+import type { PartContext } from './part-context.ts';
+
+interface AutopilotParts {
+  readonly replica: MemberReplica;
+  readonly changes: MembershipChanges;
+  readonly quota: Quota;
+  readonly history: HistorySize | undefined;
+  readonly appliedIndex: () => number;
+}
+
+const { CompactionRequest, AlarmType } = etcdserverpb;
+
+/** Returns undefined if the autopilot is off. */
+export function makeAutopilot(
+  { deps, config, storage, state }: PartContext,
+  { replica, changes, quota, history, appliedIndex }: AutopilotParts,
+): Autopilot | undefined {
+  if (config.autopilot === undefined) return undefined;
+  const { memberId, clusterId, cluster } = storage;
+  const member: PilotedMember = {
+    ...{ memberId, clusterId, cluster, appliedIndex },
+    raft: replica,
+    store: () => state.store,
+    isAuthEnabled: () => state.auth.isEnabled,
+    catchUp: async () => (await readBarrier(replica)) === undefined,
+    changeAsLeader: (change, term) => changes.proposeAsLeader(change, term, config.electionMs),
+    compact: (revision) =>
+      proposeRequest(
+        replica,
+        RequestField.compaction,
+        CompactionRequest.encode(CompactionRequest.create({ revision })),
+      ),
+    noSpaceIds: () => state.alarms.list(AlarmType.NOSPACE).map((alarm) => alarm.memberId),
+    disarmNoSpace: (id) => proposeRequest(replica, RequestField.alarm, encodeAlarm(id, AlarmType.NOSPACE, false)),
+  };
+  const options = { ...autopilotOptions(config), learnersMax: config.learnersMax };
+  return new Autopilot({ ...deps, member, quota, history }, options);
+}
+
+export function autopilotOptions({ electionMs, listenPeerUrls, peerTls, clientTls }: MemberConfig): AutopilotOptions {
+  // Without a file of authorities, every public certificate would be enough.
+  if (!listenPeerUrls.every(isSecure) || peerTls.trustedCaFile === '') return { electionMs, peerAccess: 'open' };
+  const namesPeers = peerTls.allowedCommonNames.length + peerTls.allowedHostnames.length > 0;
+  const isShared = peerTls.trustedCaFile === clientTls.trustedCaFile && !namesPeers;
+  return { electionMs, peerAccess: isShared ? 'shared-authority' : 'members' };
+}

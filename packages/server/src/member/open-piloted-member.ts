@@ -1,0 +1,68 @@
+import { type Identity, MemberStart } from '@quorate/autopilot';
+import type { WaitingPeerSource } from '@quorate/rafthttp';
+import { hasMemberData, layoutOf } from '@quorate/storage';
+import type { MemberConfig } from '../config/config.ts';
+import { checkInitialCluster, describeNewCluster } from '../membership/bootstrap/first-start.ts';
+import type { FirstStart } from '../membership/bootstrap/first-start-contract.ts';
+import { otherPeerUrls } from '../membership/bootstrap/join-cluster.ts';
+import { describeDamage } from '../membership/bootstrap/recovery-advice.ts';
+import { autopilotOptions } from './make-autopilot.ts';
+import { Member } from './member.ts';
+import type { MemberDeps } from './member-deps.ts';
+
+export interface PilotedMemberDeps extends MemberDeps {
+  /** Lets `source` answer on the peer URLs until the member does. */
+  readonly serveWaiting: (source: WaitingPeerSource) => void;
+  /** Throws once the start is no longer wanted. */
+  readonly checkWanted: () => void;
+}
+
+/**
+ * Opens a member like `Member.open`, but lets the autopilot, if it is on, find the cluster and repair the files. When such a member fails
+ * with the code `member/needs-repair`, the caller closes it and opens it again.
+ */
+export async function openPilotedMember(deps: PilotedMemberDeps, config: MemberConfig): Promise<Member> {
+  const { autopilot, name, forceNewCluster } = config;
+  if (autopilot === undefined) return Member.open(deps, config);
+  const layout = layoutOf(config.dataDir, config.walDir);
+  const isFounder = !autopilot.onlyJoins && (config.initialCluster.has(name) || config.initialCluster.size === 0);
+  const describeFounder = () => describeNewCluster(deps, config);
+  // A mistake in the flags must not look like a wait for the others.
+  if (!(await hasMemberData(deps, layout))) {
+    checkInitialCluster(config);
+    if (isFounder) await describeFounder();
+  }
+  const ownUrls = config.advertisePeerUrls.map(({ href }) => href);
+  const start = new MemberStart(
+    { ...deps, describeDamage },
+    {
+      ...{ ...autopilotOptions(config), name, layout, isFounder, forceNewCluster },
+      ownUrls: isFounder ? (config.initialCluster.get(name) ?? ownUrls) : ownUrls,
+      peerUrls: otherPeerUrls(config),
+      hasPeerPort: config.listenPeerUrls.length > 0,
+    },
+  );
+  const firstStartOf = async (identity: Identity): Promise<FirstStart> => {
+    if (identity.kind === 'form') return describeFounder();
+    const { id: memberId, clusterId, members, isForming } = identity;
+    const founder = isFounder && isForming ? await describeFounder() : undefined;
+    if (founder?.memberId === memberId && founder.clusterId === clusterId) return founder;
+    return { memberId, clusterId, bootstrap: undefined, firstPeers: members.filter(({ id }) => id !== memberId) };
+  };
+  return start.open(async (identity) => {
+    let member: Member | undefined;
+    let hasFailed = false;
+    const onFatal = (error: unknown) => {
+      // An open that fails also rejects.
+      if (member === undefined || hasFailed) return;
+      hasFailed = true;
+      const { cluster, memberId } = member;
+      const isAlone = cluster.members.length === 1 && cluster.members[0]?.id === memberId;
+      const knownUrls = cluster.members.flatMap(({ peerUrls }) => peerUrls);
+      if (isAlone) deps.onFatal(error);
+      else void start.explainFailure(error, { id: memberId, knownUrls }).then(deps.onFatal);
+    };
+    member = await Member.open({ ...deps, onFatal }, config, identity && (await firstStartOf(identity)));
+    return member;
+  });
+}

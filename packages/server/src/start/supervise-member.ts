@@ -1,0 +1,73 @@
+import { restartCode } from '@quorate/autopilot';
+import { hasCode } from '@quorate/base';
+import { parseMemberUrl } from '@quorate/infrastructure';
+import type { MemberConfig } from '../config/config.ts';
+import type { RunningMember, StartOptions, StopOptions } from './running-member.ts';
+
+type Start = (config: MemberConfig, options: StartOptions) => Promise<RunningMember>;
+
+/** Starts a member, and starts it again in this process whenever it needs a repair. The result always stands for the current one. */
+export async function superviseMember(
+  start: Start,
+  config: MemberConfig,
+  options: StartOptions,
+): Promise<RunningMember> {
+  const stopping = new AbortController();
+  let current: RunningMember;
+  let isReady = false;
+  let restarting: Promise<void> | undefined;
+  const supervised: RunningMember = {
+    get memberId() {
+      return current.memberId;
+    },
+    get clusterId() {
+      return current.clusterId;
+    },
+    get clientUrls() {
+      return current.clientUrls;
+    },
+    get member() {
+      return current.member;
+    },
+    async stop(how?: StopOptions) {
+      stopping.abort();
+      await (restarting ?? current.stop(how));
+    },
+  };
+  const onFatal = (error: unknown) => {
+    if (!hasCode(error, restartCode)) options.onFatal(error);
+    else if (isReady && !stopping.signal.aborted) restarting = restart();
+  };
+  const startUntilReady = async (settings: MemberConfig, signal: AbortSignal | undefined, then: () => void) => {
+    const onReady = (member: RunningMember) => {
+      [current, isReady, restarting] = [member, true, undefined];
+      then();
+    };
+    for (;;) {
+      try {
+        return await start(settings, { ...options, signal, onFatal, onReady });
+      } catch (error) {
+        if (!hasCode(error, restartCode)) throw error;
+      }
+    }
+  };
+  const restart = async () => {
+    isReady = false;
+    await current.stop({ graceful: false }).catch((error: unknown) => {
+      options.logger.warn('failed to close what was open', { error: String(error) });
+    });
+    // Clients know the ports that were bound for port 0.
+    const listenClientUrls = current.clientUrls.map(parseMemberUrl);
+    // This process knows that the cluster exists, even if all directories are gone.
+    const autopilot = config.autopilot && { ...config.autopilot, onlyJoins: true };
+    const settings = { ...config, listenClientUrls, autopilot, forceNewCluster: false };
+    try {
+      const member = await startUntilReady(settings, stopping.signal, () => {});
+      if (stopping.signal.aborted) await member.stop();
+    } catch (error) {
+      if (!stopping.signal.aborted) options.onFatal(error);
+    }
+  };
+  await startUntilReady(config, options.signal, () => options.onReady?.(supervised));
+  return supervised;
+}

@@ -1,0 +1,59 @@
+// Bugs of the autopilot, which its model test detects.
+import { edit } from './edit.mjs';
+
+/** @type {import('./edit.mjs').Mutation[]} */
+export const autopilotModel = [
+  {
+    name: 'silent peers count as empty',
+    why: 'A wiped member that is cut off forms a second cluster.',
+    edits: [edit('start/decide-start.js', "kind === 'empty'", "kind === 'empty' || kind === 'silent'")],
+  },
+  {
+    name: 'sender is not looked for at its URLs',
+    why: 'A second process with the flags of a running member removes that member.',
+    edits: [
+      edit('members/decide-change.js', '!view.isSenderAtUrls', 'false'),
+      edit('start/decide-start.js', 'twin !== undefined', 'false'),
+      edit('start/member-start.js', '[...options.ownUrls, ...contacts]', 'contacts'),
+    ],
+  },
+  {
+    name: 'token is not checked',
+    why: 'Anyone who reaches the peer port gets all data.',
+    edits: [edit('members/credentials.js', 'deps.joinToken.verify(signedText(request), request.signature)', 'true')],
+  },
+  {
+    name: 'one other hash outvotes a member',
+    why: 'Healthy members stop beside a damaged one.',
+    edits: [
+      edit(
+        'members/judge-hashes.js',
+        "if (hasMajority('same'))",
+        "if (findings.some((each) => each.startsWith('hash'))) return 'outvoted';\n    if (hasMajority('same'))",
+      ),
+    ],
+  },
+  {
+    name: 'outvoted member continues',
+    why: 'It serves a damaged value for ever.',
+    edits: [edit('members/judge-hashes.js', 'others.some(hasMajority)', 'false')],
+  },
+  {
+    name: 'disputed member sends a snapshot',
+    why: 'Its damage becomes the majority.',
+    edits: [edit('member/peer-request-handler.js', 'autopilot?.isDisputed === true', 'false')],
+  },
+  {
+    name: 'repair deletes its own copy',
+    why: 'The files of the damaged member are gone.',
+    edits: [
+      edit('start/repair-journal.js', 'of before.timesMs)', 'of timesMs)'),
+      edit('start/repair-journal.js', 'timeMs !== timesMs.at(-1)', 'true'),
+    ],
+  },
+  {
+    name: 'history is not compacted early',
+    why: 'Overwritten values fill the quota.',
+    edits: [edit('space/space-keeper.js', 'compaction === undefined', 'true')],
+  },
+].map((mutation) => ({ ...mutation, name: `autopilot: ${mutation.name}`, seeds: 200, model: 'autopilot' }));

@@ -1,0 +1,210 @@
+import { latin1FromBytes, latin1ToBytes, type MemoryDisk, nextBelow } from '@quorate/base';
+import { between, chance, pick } from '@quorate/simulation';
+import type { SimulatedNode } from '../cluster/simulated-node.ts';
+import { databaseOf } from '../faults/corrupt-files.ts';
+import type { PilotedCluster } from './piloted-cluster.ts';
+
+/** The value of a key that is written once, before all faults. */
+export const marker = 'a value that rots on one disk';
+
+type Image = ReadonlyMap<string, Uint8Array>;
+
+const memberDirectory = ({ name }: SimulatedNode): string => `${name}.etcd/member`;
+/** A member finds the damage that it can find within this time. */
+const detectionMs = 5_000;
+
+/** Loses and damages the data of members, never of so many that no majority has it. */
+export class DataFaults {
+  private readonly piloted: PilotedCluster;
+  private readonly images = new Map<SimulatedNode, Image>();
+  /** A member makes two repairs of its files without a pause. */
+  private readonly damageCounts = new Map<SimulatedNode, number>();
+
+  constructor(piloted: PilotedCluster) {
+    this.piloted = piloted;
+  }
+
+  /** Copies the files of a member, as a snapshot of its volume does. */
+  async takeImage(node: SimulatedNode): Promise<void> {
+    const disk = this.stop(node);
+    const image = new Map<string, Uint8Array>();
+    for (const folder of ['snap', 'wal']) {
+      const directory = `${memberDirectory(node)}/${folder}`;
+      for (const name of await disk.list(directory))
+        image.set(`${directory}/${name}`, await disk.readFile(`${directory}/${name}`));
+    }
+    this.images.set(node, image);
+    this.piloted.cluster.startNode(node);
+  }
+
+  /** Empties the disks of a minority. A cluster cannot tell all its founders without data from new ones. */
+  async wipe(): Promise<void> {
+    const { members, founders, random, cluster, hasToken } = this.piloted;
+    const count = members.length === 5 && hasToken && chance(random, 0.5) ? 2 : 1;
+    const chosen = new Set(Array.from({ length: count }, () => pick(random, members)));
+    if (founders.every((node) => chosen.has(node))) return;
+    for (const node of chosen) {
+      cluster.elections.forgetCandidacies(node.member?.memberId ?? 0n);
+      cluster.leavingNodes.add(node);
+      this.replaceDisk(node);
+      if (chance(random, 0.3)) this.piloted.crashAtDisk(node, 80);
+      cluster.scheduler.after(between(random, 0, 2_000), () => cluster.startNode(node));
+    }
+    await this.recover();
+  }
+
+  /** Sets a disk back to its image. The others have all its entries, because nothing can detect that loss once the leader changes. */
+  async rollBack(): Promise<void> {
+    const { piloted } = this;
+    const { cluster, members } = piloted;
+    const [node, image] = [...this.images][0] ?? [];
+    if (node === undefined || image === undefined || !this.mayDamage(node)) return;
+    const indexes = () => members.flatMap((other) => (other === node ? [] : (other.member?.appliedIndex() ?? 0)));
+    this.replaceDisk(node);
+    this.damageCounts.set(node, 1);
+    await cluster.scheduler.delay(300);
+    const reached = Math.max(...indexes());
+    await piloted.until(() => indexes().every((index) => index > reached));
+    const { disk } = node.disk;
+    for (const [path, content] of image) {
+      await disk.makeDirectory(path.slice(0, path.lastIndexOf('/')));
+      const file = await disk.open(path, { write: true, create: true });
+      await file.writeAndDatasync([content], 0);
+      await file.close();
+    }
+    const directory = memberDirectory(node);
+    for (const path of [`${directory}/snap`, `${directory}/wal`, directory, `${node.name}.etcd`, '.'])
+      await disk.syncDirectory(path);
+    cluster.corruptedNodes.add(node);
+    cluster.startNode(node);
+    await this.recover();
+  }
+
+  /** Damages files in a way that the member must find. It keeps one copy of them. */
+  async damage(kind: 'value' | 'database header' | 'log header' | 'no log'): Promise<void> {
+    const { piloted } = this;
+    const node = pick(piloted.random, piloted.members);
+    if (!this.mayDamage(node)) return;
+    const disk = this.stop(node);
+    const wal = `${memberDirectory(node)}/wal`;
+    const before = await this.asideNames(node);
+    if (kind === 'no log') await disk.removeAll(wal);
+    else if (kind === 'log header') {
+      for (const name of await disk.list(wal)) if (name.endsWith('.wal')) disk.rot(`${wal}/${name}`, 32, 0x55);
+    } else if (kind === 'value') await rotMarker(node);
+    else for (const position of [16, 4112]) disk.rot(databaseOf(node), position, 1);
+    await disk.syncDirectory(memberDirectory(node));
+    if (chance(piloted.random, 0.5)) piloted.crashAtDisk(node, 80, 'quorate.repairs.tmp');
+    piloted.cluster.corruptedNodes.add(node);
+    piloted.cluster.startNode(node);
+    // Damage that a snapshot spreads before any comparison cannot be told from the right data.
+    if (kind !== 'value' || !piloted.hasShortLogs) void piloted.disturb();
+    const isMoved = async () => (await this.asideNames(node)).some((name) => !before.includes(name));
+    while (!(await isMoved())) await piloted.cluster.scheduler.delay(500);
+    await this.recover();
+    const names = await this.asideNames(node);
+    const isKept = names.length === 1 && (await disk.exists(`${memberDirectory(node)}/${names[0]}/db`));
+    piloted.check('copy', isKept, `${node.name} has these copies of its database after the repair: ${names}`);
+  }
+
+  /** Damages a value on one of three members while another lags. Only the member with the right value may send that one a snapshot. */
+  async dispute(): Promise<void> {
+    const { piloted } = this;
+    const { cluster, members, random } = piloted;
+    const [lagging, node, other] = [...members, ...members].slice(nextBelow(random, 3)) as [
+      SimulatedNode,
+      SimulatedNode,
+      SimulatedNode,
+    ];
+    if (!this.mayDamage(node) || node === piloted.founders[0]) return;
+    for (const { disk } of members) disk.plannedFaults.length = 0;
+    const index = lagging.member?.appliedIndex() ?? 0;
+    cluster.stopNode(lagging);
+    lagging.recover('process');
+    await piloted.until(() => (other.member?.appliedIndex() ?? 0) > index + 20);
+    this.stop(node);
+    await rotMarker(node);
+    cluster.corruptedNodes.add(node);
+    cluster.startNode(node);
+    await piloted.until(() => node.isServing);
+    cluster.startNode(lagging);
+    const isCaughtUp = await piloted.until(() => lagging.isServing, detectionMs);
+    const value = latin1FromBytes(lagging.member?.store.get(latin1ToBytes('marker')) ?? new Uint8Array(0));
+    piloted.check('dispute', value.endsWith(marker), `${lagging.name} has got the damaged value`);
+    // No majority decides while the damaged member leads, so an operator does.
+    if (!isCaughtUp) {
+      this.replaceDisk(node);
+      cluster.startNode(node);
+    }
+    await piloted.until(() => !node.isServing);
+    await this.recover();
+  }
+
+  /** Inverts a bit anywhere in the database. If that has no effect that a member can find, the disk is replaced later. */
+  async rot(): Promise<void> {
+    const { piloted } = this;
+    const { random, cluster } = piloted;
+    const node = pick(random, piloted.members);
+    if (!this.mayDamage(node) || node === piloted.founders[0]) return;
+    const id = node.member?.memberId;
+    cluster.markSuspect(node);
+    const disk = this.stop(node);
+    const bytes = await disk.readFile(databaseOf(node));
+    const used = [...bytes.keys()].filter((position) => bytes[position] !== 0);
+    disk.rot(databaseOf(node), pick(random, used), 1 << nextBelow(random, 8));
+    cluster.startNode(node);
+    const isRepaired = () => (node.member?.memberId ?? id) !== id;
+    if (await piloted.until(isRepaired, detectionMs)) piloted.check('rot repaired', true, '');
+    else {
+      piloted.check(`rot ${node.failureCode ?? 'not found'}`, true, '');
+      this.replaceDisk(node);
+      cluster.startNode(node);
+    }
+    cluster.suspectNodes.remove(node);
+    await this.recover();
+  }
+
+  private mayDamage(node: SimulatedNode): boolean {
+    const count = (this.damageCounts.get(node) ?? 0) + 1;
+    if (this.piloted.members.length < 3 || count > 2) return false;
+    this.damageCounts.set(node, count);
+    return true;
+  }
+
+  /** A stopped disk rejects all operations. */
+  private async asideNames(node: SimulatedNode): Promise<string[]> {
+    const names = await Promise.race([
+      node.disk.disk.list(memberDirectory(node)).catch(() => undefined),
+      this.piloted.cluster.scheduler.delay(200).then(() => undefined),
+    ]);
+    if (names !== undefined) return names.filter((name) => name.startsWith('snap.aside'));
+    await this.piloted.cluster.scheduler.delay(200);
+    return this.asideNames(node);
+  }
+
+  private stop(node: SimulatedNode): MemoryDisk {
+    this.piloted.cluster.stopNode(node);
+    node.recover('synced');
+    return node.disk.disk;
+  }
+
+  private replaceDisk(node: SimulatedNode): void {
+    this.piloted.cluster.stopNode(node);
+    node.wipe();
+    this.damageCounts.delete(node);
+  }
+
+  private async recover(): Promise<void> {
+    const { piloted } = this;
+    await piloted.disturb();
+    await piloted.settle();
+    piloted.cluster.corruptedNodes.clear();
+    piloted.cluster.leavingNodes.clear();
+  }
+}
+
+async function rotMarker(node: SimulatedNode): Promise<void> {
+  const { disk } = node.disk;
+  const text = latin1FromBytes(await disk.readFile(databaseOf(node)));
+  for (const { index } of text.matchAll(new RegExp(marker, 'g'))) disk.rot(databaseOf(node), index, 1);
+}

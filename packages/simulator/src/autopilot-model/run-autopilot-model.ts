@@ -1,0 +1,160 @@
+import { errors, etcdserverpb, services } from '@quorate/api';
+import { latin1FromBytes, latin1ToBytes } from '@quorate/base';
+import { between, chance, pick } from '@quorate/simulation';
+import type { ModelResult } from '../client-model/run-client-model.ts';
+import { RpcClient } from '../clients/rpc-client.ts';
+import type { SimulationDeps } from '../cluster/simulated-cluster.ts';
+import type { SimulatedNode } from '../cluster/simulated-node.ts';
+import { DataFaults, marker } from './data-faults.ts';
+import { electionMs, PilotedCluster, quotaBytes } from './piloted-cluster.ts';
+
+const limitMs = 150_000;
+const operationCount = 3;
+const votersMax = 5;
+
+/** Wipes, damages and adds members of a cluster that gets no command, and checks that it keeps every write and becomes whole again. */
+export function runAutopilotModel(seed: number, deps: SimulationDeps): Promise<ModelResult> {
+  return new AutopilotModel(seed, deps).run();
+}
+
+class AutopilotModel {
+  private readonly piloted: PilotedCluster;
+  private readonly faults: DataFaults;
+  private readonly rpc: RpcClient;
+  private readonly acknowledged = new Map<string, string>();
+  private operation = 'form';
+
+  constructor(seed: number, deps: SimulationDeps) {
+    const onTrace = (line: string) => {
+      deps.onTrace?.(line);
+      if (line.includes('autopilot forms'))
+        this.piloted.check('one cluster', this.acknowledged.size === 0, `after the first write: ${line}`);
+    };
+    this.piloted = new PilotedCluster(seed, { ...deps, onTrace });
+    this.faults = new DataFaults(this.piloted);
+    this.rpc = new RpcClient('writer', this.piloted.cluster.network);
+  }
+
+  async run(): Promise<ModelResult> {
+    const { piloted } = this;
+    const { cluster } = piloted;
+    const lists = [cluster.violations, cluster.agreement.violations, cluster.elections.violations];
+    let isOver = false;
+    void this.work()
+      .catch((error: Error) => piloted.check('simulator', false, String(error.stack)))
+      .then(() => {
+        isOver = true;
+      });
+    const hasEnded = await cluster.scheduler.run(() => isOver || lists.some((list) => list.length > 0), limitMs);
+    piloted.check('liveness', hasEnded, `not whole after the operation ${this.operation}: ${cluster.describe()}`);
+    return { violations: lists.flat(), checks: piloted.checks };
+  }
+
+  private async work(): Promise<void> {
+    const { piloted, faults } = this;
+    const { cluster, random } = piloted;
+    for (const node of piloted.founders) {
+      if (chance(random, 0.2)) piloted.crashAtDisk(node, 60);
+      cluster.scheduler.after(between(random, 0, 2_000), () => cluster.startNode(node));
+    }
+    await piloted.disturb();
+    await piloted.settle();
+    while (!(await this.put('marker', marker))) await cluster.scheduler.delay(100);
+    await piloted.settle();
+    const writing = this.write();
+    if (piloted.members.length >= 3) await faults.takeImage(pick(random, piloted.members));
+    await piloted.settle();
+    for (let i = 0; i < operationCount; i++) await this.operate();
+    piloted.isCalm = true;
+    await writing;
+    for (const { disk } of piloted.members) disk.plannedFaults.length = 0;
+    await piloted.settle();
+    for (const node of piloted.members) this.checkKeys(node);
+  }
+
+  private async operate(): Promise<void> {
+    const { piloted, faults } = this;
+    const { members, random, hasToken } = piloted;
+    const operations = {
+      wipe: () => faults.wipe(),
+      'roll back': () => faults.rollBack(),
+      'rot a value': () => (piloted.hasShortLogs && members.length === 3 ? faults.dispute() : faults.damage('value')),
+      damage: () => faults.damage(pick(random, ['database header', 'log header', 'no log'] as const)),
+      ...(hasToken ? { rot: () => faults.rot(), grow: () => this.grow(), intrude: () => this.intrude() } : {}),
+    };
+    const entries = Object.entries(operations);
+    // Only three members can have a dispute, and a smaller cluster allows few faults.
+    const likely =
+      members.length < 3 ? 'grow' : members.length === 3 && chance(random, 0.3) ? 'rot a value' : undefined;
+    const [name, run] = (chance(random, 0.7) && entries.find(([each]) => each === likely)) || pick(random, entries);
+    this.operation = name;
+    piloted.cluster.trace.add('operator', name);
+    await run();
+    piloted.check(name, true, '');
+  }
+
+  private async grow(): Promise<void> {
+    const { piloted } = this;
+    const { members, cluster, random } = piloted;
+    const added = cluster.nodes.slice(members.length, Math.min(votersMax, members.length + pick(random, [1, 2, 2])));
+    members.push(...added);
+    for (const node of added) {
+      if (chance(random, 0.3)) piloted.crashAtDisk(node, 80);
+      cluster.startNode(node);
+    }
+    await piloted.disturb();
+    await piloted.settle();
+  }
+
+  /** Starts a process with another token, or one with the flags of a running member. The members stay as they are. */
+  private async intrude(): Promise<void> {
+    const { piloted } = this;
+    const { members, cluster, random } = piloted;
+    const node = cluster.nodes.at(-1) as SimulatedNode;
+    const { name, url } = pick(random, members);
+    const ids = () => String(members.map(({ member }) => member?.memberId));
+    const before = ids();
+    if (chance(random, 0.5)) piloted.configure(node, 'another secret');
+    else {
+      const twin = [`--name=${name}`, `--initial-advertise-peer-urls=${url}`, '--initial-cluster-state=existing'];
+      piloted.configure(node, 'secret', twin);
+    }
+    cluster.startNode(node);
+    await cluster.scheduler.delay(4 * electionMs);
+    piloted.check('intruder', node.member === undefined, `${node.flags} has become a member`);
+    cluster.stopNode(node);
+    node.wipe();
+    await piloted.settle();
+    piloted.check('intruder', ids() === before, 'the members have changed');
+  }
+
+  /** Writes new keys, and overwrites one so often that its history exceeds the quota. */
+  private async write(): Promise<void> {
+    const { piloted } = this;
+    const filler = 'x'.repeat(pick(piloted.random, [10, quotaBytes / 24]));
+    for (let count = 0; !piloted.isCalm; count++) {
+      await this.put(`key ${count}`, `value ${count}`);
+      await this.put('overwritten', filler);
+      await piloted.cluster.scheduler.delay(between(piloted.random, 0, 400));
+    }
+  }
+
+  private async put(key: string, value: string): Promise<boolean> {
+    const { piloted } = this;
+    const node = pick(piloted.random, piloted.members);
+    if (!node.isServing) return false;
+    const request = etcdserverpb.PutRequest.create({ key: latin1ToBytes(key), value: latin1ToBytes(value) });
+    const outcome = await this.rpc.call(node, services.KV.methods.Put, request, { timeoutMs: 500 });
+    if (outcome.kind === 'ok') this.acknowledged.set(key, value);
+    const isFull = outcome.kind !== 'ok' && outcome.text === errors.ErrGRPCNoSpace.message;
+    piloted.check('space', !isFull, `${node.name} has no space`);
+    return outcome.kind === 'ok';
+  }
+
+  private checkKeys({ name, member }: SimulatedNode): void {
+    for (const [key, value] of this.acknowledged) {
+      const record = latin1FromBytes(member?.store.get(latin1ToBytes(key)) ?? new Uint8Array(0));
+      this.piloted.check('writes', record.endsWith(value), `${name} has lost the write of ${key}`);
+    }
+  }
+}
