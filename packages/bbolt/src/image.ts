@@ -3,7 +3,8 @@ import { encodeMetaPages } from './compact.ts';
 import { bboltError } from './errors.ts';
 import type { ReadTransaction } from './read-transaction.ts';
 
-const chunkBytesDefault = 256 * 1024;
+/** A busy member moves one chunk in a turn of its event loop, which takes some milliseconds. */
+const chunkBytesDefault = 2 * 1024 * 1024;
 
 /**
  * A complete database file at the commit of a read transaction, which stays open until the image is closed. Pages that this commit uses do
