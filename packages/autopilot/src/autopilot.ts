@@ -68,11 +68,11 @@ export class Autopilot {
     const { comparison } = this;
     const compare = () => comparison.runIfDue();
     void this.guarded(compare).then(() => this.every(this.options.electionMs, compare));
-    await comparison.passed;
-    await new Promise<void>((resolve) => {
+    const promotion = new Promise<void>((resolve) => {
       const deps = { ...this.deps, isVerified: () => comparison.verdict === 'agrees', onRefused: resolve };
       void this.guarded(() => awaitPromotion(deps, this.options).then(resolve));
     });
+    await Promise.all([comparison.passed, promotion]);
   }
 
   /** Tells whether another voter has other keys and no majority decides. A snapshot would then make a majority of data that may be wrong. */
