@@ -9,6 +9,8 @@ export interface AutopilotConfig {
   readonly compacts: boolean;
   /** The member never forms a cluster. */
   readonly onlyJoins: boolean;
+  /** This process has run the member before, so the cluster exists even if all directories are gone. */
+  readonly hasRun?: boolean;
 }
 
 /** Returns undefined if the autopilot is off. */

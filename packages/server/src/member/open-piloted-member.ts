@@ -25,7 +25,10 @@ export async function openPilotedMember(deps: PilotedMemberDeps, config: MemberC
   const { autopilot, name, forceNewCluster } = config;
   if (autopilot === undefined) return Member.open(deps, config);
   const layout = layoutOf(config.dataDir, config.walDir);
-  const isFounder = !autopilot.onlyJoins && (config.initialCluster.has(name) || config.initialCluster.size === 0);
+  const isFounder =
+    !autopilot.onlyJoins &&
+    autopilot.hasRun !== true &&
+    (config.initialCluster.has(name) || config.initialCluster.size === 0);
   const describeFounder = () => describeNewCluster(deps, config);
   // A mistake in the flags must not look like a wait for the others.
   if (!(await hasMemberData(deps, layout))) {
@@ -37,7 +40,8 @@ export async function openPilotedMember(deps: PilotedMemberDeps, config: MemberC
     { ...deps, describeDamage },
     {
       ...{ ...autopilotOptions(config), name, layout, isFounder, forceNewCluster },
-      ownUrls: isFounder ? (config.initialCluster.get(name) ?? ownUrls) : ownUrls,
+      // The cluster knows a founder under the spelling of `--initial-cluster`.
+      ownUrls: (autopilot.onlyJoins ? undefined : config.initialCluster.get(name)) ?? ownUrls,
       peerUrls: otherPeerUrls(config),
       hasPeerPort: config.listenPeerUrls.length > 0,
     },

@@ -6,6 +6,12 @@ import type { RunningMember, StartOptions, StopOptions } from './running-member.
 
 type Start = (config: MemberConfig, options: StartOptions) => Promise<RunningMember>;
 
+const afterFailure = (config: MemberConfig): MemberConfig => ({
+  ...config,
+  autopilot: config.autopilot && { ...config.autopilot, hasRun: true },
+  forceNewCluster: false,
+});
+
 /** Starts a member, and starts it again in this process whenever it needs a repair. The result always stands for the current one. */
 export async function superviseMember(
   start: Start,
@@ -43,9 +49,9 @@ export async function superviseMember(
       [current, isReady, restarting] = [member, true, undefined];
       then();
     };
-    for (;;) {
+    for (let next = settings; ; next = afterFailure(next)) {
       try {
-        return await start(settings, { ...options, signal, onFatal, onReady });
+        return await start(next, { ...options, signal, onFatal, onReady });
       } catch (error) {
         if (!hasCode(error, restartCode)) throw error;
       }
@@ -58,11 +64,8 @@ export async function superviseMember(
     });
     // Clients know the ports that were bound for port 0.
     const listenClientUrls = current.clientUrls.map(parseMemberUrl);
-    // This process knows that the cluster exists, even if all directories are gone.
-    const autopilot = config.autopilot && { ...config.autopilot, onlyJoins: true };
-    const settings = { ...config, listenClientUrls, autopilot, forceNewCluster: false };
     try {
-      const member = await startUntilReady(settings, stopping.signal, () => {});
+      const member = await startUntilReady(afterFailure({ ...config, listenClientUrls }), stopping.signal, () => {});
       if (stopping.signal.aborted) await member.stop();
     } catch (error) {
       if (!stopping.signal.aborted) options.onFatal(error);
