@@ -7,7 +7,7 @@ import { setTimeout } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 import { freePorts } from '@quorate/infrastructure/testing';
 
-const command = fileURLToPath(new URL('../../packages/cli/dist/main.js', import.meta.url));
+const quorate = fileURLToPath(new URL('../../packages/cli/dist/main.js', import.meta.url));
 const wholeTimeoutMs = 300_000;
 
 /** @typedef {{ ID: string, isLearner?: boolean, clientURLs?: string[] }} Listed */
@@ -20,19 +20,20 @@ export class Members {
   /** The id that must be gone before the cluster counts as whole. @type {string | undefined} */
   lostId;
 
-  /** @param {string} folder @param {number} quotaBytes @param {string[]} urls */
-  constructor(folder, quotaBytes, urls) {
+  /** @param {string} folder @param {number} quotaBytes @param {string[]} urls @param {string} [etcd] runs instead of Quorate */
+  constructor(folder, quotaBytes, urls, etcd) {
     this.folder = folder;
+    this.command = etcd === undefined ? [process.execPath, quorate, '--autopilot', '--join-token-file=token'] : [etcd];
     this.quotaBytes = quotaBytes;
     this.clientUrls = urls.slice(0, 5);
     this.peerUrls = urls.slice(5);
   }
 
-  /** @param {string} folder @param {number} quotaBytes */
-  static async create(folder, quotaBytes) {
+  /** @param {string} folder @param {number} quotaBytes @param {string} [etcd] */
+  static async create(folder, quotaBytes, etcd) {
     writeFileSync(join(folder, 'token'), crypto.randomUUID());
     const urls = (await freePorts(10)).map((port) => `http://127.0.0.1:${port}`);
-    return new Members(folder, quotaBytes, urls);
+    return new Members(folder, quotaBytes, urls, etcd);
   }
 
   get count() {
@@ -48,14 +49,15 @@ export class Members {
   start(index) {
     const [client, peer] = [this.clientUrls[index], this.peerUrls[index]];
     const flags = [
-      ...['--autopilot', '--join-token-file=token', `--name=m${index}`, `--data-dir=m${index}`],
+      ...[`--name=m${index}`, `--data-dir=m${index}`],
       ...[`--listen-client-urls=${client}`, `--advertise-client-urls=${client}`],
       ...[`--listen-peer-urls=${peer}`, `--initial-advertise-peer-urls=${peer}`],
       `--initial-cluster=${this.peerUrls.slice(0, 3).map((url, i) => `m${i}=${url}`)}`,
       `--quota-backend-bytes=${this.quotaBytes}`,
     ];
     const log = openSync(join(this.folder, `m${index}.log`), 'a');
-    this.children[index] = spawn(process.execPath, [command, ...flags], {
+    const [program = '', ...first] = this.command;
+    this.children[index] = spawn(program, [...first, ...flags], {
       cwd: this.folder,
       stdio: ['ignore', log, log],
     });
