@@ -12,6 +12,8 @@ export interface AutopilotDeps {
   readonly metrics: Metrics;
   readonly peerClient: PeerClient;
   readonly joinToken?: JoinToken | undefined;
+  /** The database was opened with this option. */
+  readonly shrinkSlackBytes?: number | undefined;
   readonly onFatal: (error: unknown) => void;
 }
 

@@ -18,3 +18,6 @@ export class CodedError<Code extends string = string, Data = unknown> extends Er
 export function hasCode(error: unknown, code: string): boolean {
   return error instanceof CodedError && error.code === code;
 }
+
+/** Returns the message of any thrown value. */
+export const messageOf = (error: unknown): string => (error instanceof Error ? error.message : String(error));

@@ -1,4 +1,4 @@
-import { copyBytes, type DiskFile, readUint16LE, readUint32LE } from '@quorate/base';
+import { copyBytes, type DiskFile, messageOf, readUint16LE, readUint32LE } from '@quorate/base';
 import { bucketHeaderBytes, decodeBucketHeader } from './bucket-header.ts';
 import { FileWindow } from './file-window.ts';
 import { compareSpans, type Page, PageFlag, parseInlinePage, parsePage } from './page.ts';
@@ -107,7 +107,7 @@ class Check {
       const isLeaf = readUint16LE(bytes, 8) === PageFlag.leaf;
       this.visitElements(parsePage(id, isLeaf ? bytes : copyBytes(bytes), highWaterMark), visit);
     } catch (error) {
-      this.error(error instanceof Error ? error.message : String(error));
+      this.error(messageOf(error));
     }
   }
 

@@ -180,6 +180,11 @@ export class Database {
     return this.meta.highWaterMark * this.meta.pageSize;
   }
 
+  /** The size without the free pages. */
+  get inUseBytes(): number {
+    return this.sizeBytes - this.freePages.freeCount * this.meta.pageSize;
+  }
+
   /** Begins a read transaction on the last commit. @throws CodedError bbolt/closed */
   beginRead(): ReadTransaction {
     if (this.pager.isClosed) throw bboltError('bbolt/closed', 'the database is closed');
@@ -207,8 +212,6 @@ export class Database {
   }
 
   stats(): DatabaseStats {
-    // Without this, the pages that the last commit has freed would count as in use until the next one.
-    if (this.writer === undefined) this.freePages.releasePending();
     const { pageSize, highWaterMark, txid } = this.meta;
     return {
       pageSize,
@@ -216,7 +219,7 @@ export class Database {
       freePages: this.freePages.freeCount,
       pendingPages: this.freePages.pendingCount,
       sizeBytes: highWaterMark * pageSize,
-      inUseBytes: (highWaterMark - this.freePages.freeCount) * pageSize,
+      inUseBytes: this.inUseBytes,
       cacheBytes: this.pager.cache.bytes,
       cacheMisses: this.pager.cache.misses,
       openReads: this.freePages.readerCount,
@@ -439,6 +442,8 @@ export class Database {
 
   private readClosed(transaction: ReadTransaction): void {
     this.freePages.closeReader(transaction.txid);
+    // Otherwise its pages would count as in use until the next commit.
+    if (this.writer === undefined) this.freePages.releasePending();
     if (this.freePages.readerCount === 0) this.onLastRead?.();
   }
 

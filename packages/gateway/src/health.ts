@@ -1,6 +1,5 @@
-import type { Logger, Metrics } from '@quorate/base';
+import { type Logger, type Metrics, messageOf } from '@quorate/base';
 import {
-  errorText,
   failOnError,
   type HttpRequest,
   type HttpResponse,
@@ -104,7 +103,7 @@ export class Health {
       await source.checkRead(serializable);
       return '';
     } catch (error) {
-      return `RANGE ERROR:${errorText(error)}`;
+      return `RANGE ERROR:${messageOf(error)}`;
     }
   }
 
@@ -131,7 +130,7 @@ export class Health {
       return { line: `[+]${name} ok`, failed: false };
     } catch (error) {
       this.count(probe, name, false);
-      return { line: `[-]${name} failed: ${errorText(error)}`, failed: true };
+      return { line: `[-]${name} failed: ${messageOf(error)}`, failed: true };
     }
   }
 

@@ -1,3 +1,4 @@
+import { messageOf } from '@quorate/base';
 import type { CallBudget } from '@quorate/transport';
 /** The names of response headers have the case of HTTP/1, and HTTP/2 converts them to lower case. The values are latin1 text. */
 export type HeaderList = readonly (readonly [name: string, value: string])[];
@@ -79,9 +80,7 @@ export function rejectUnlessGet(request: HttpRequest, response: HttpResponse): b
   return true;
 }
 
-export const errorText = (error: unknown): string => (error instanceof Error ? error.message : String(error));
-
 /** Sends an error response if the handler fails, which can happen while the member stops. */
 export function failOnError(handled: Promise<void>, response: HttpResponse): void {
-  handled.catch((error: unknown) => sendError(response, 500, errorText(error)));
+  handled.catch((error: unknown) => sendError(response, 500, messageOf(error)));
 }

@@ -93,7 +93,7 @@ export class SpaceKeeper {
     // A compaction leaves pages half empty, which count as in use.
     const mayMerge =
       store.compactRevision !== this.shrunk.revision && clock.nowMs() - this.shrunk.timeMs >= mergePauseMs;
-    if (!mayMerge && !isWorthShrinking(backend.size(), inUseBytes)) return;
+    if (!mayMerge && !isWorthShrinking(backend.size(), inUseBytes, this.deps.shrinkSlackBytes)) return;
     this.shrunk = { revision: store.compactRevision, timeMs: clock.nowMs() };
     const { bytesBefore, bytesAfter } = await backend.shrink();
     if (bytesAfter >= bytesBefore) return;

@@ -1,5 +1,5 @@
 import type { MemberInfo } from '@quorate/api';
-import { memberIdText } from '@quorate/state-machine';
+import { hasServed, memberIdText } from '@quorate/state-machine';
 import type { MemberPeer, Peer } from './survey.ts';
 
 /** What a member without usable files knows. */
@@ -36,7 +36,6 @@ export const lostMajorityAdvice =
   'If a majority is lost for good, start the member with the highest entry once with --force-new-cluster';
 
 const wait = (reason: string): StartDecision => ({ kind: 'wait', reason });
-const hasServed = ({ clientUrls }: MemberInfo): boolean => clientUrls.length > 0;
 export const isLeader = ({ status }: MemberPeer): boolean => status !== undefined && status.leader === status.id;
 
 export const memberAt = (members: readonly MemberInfo[], urls: readonly string[]): MemberInfo | undefined =>

@@ -1,35 +1,26 @@
-import { CodedError, type Disk, delay, hasCode, nextUint64, type Random } from '@quorate/base';
+import { CodedError, delay, hasCode, messageOf, nextUint64, type Random } from '@quorate/base';
 import { formatDuration } from '@quorate/infrastructure';
 import type { WaitingPeerSource } from '@quorate/rafthttp';
-import { LogStatusFile } from '@quorate/replica/core';
-import { type DataDirectoryLayout, hasMemberData, inspectDatabase } from '@quorate/storage';
+import { hasMemberData } from '@quorate/storage';
 import { ActionLog } from '../actions.ts';
-import { catchUpPeer } from '../catch-up-peer.ts';
-import type { AutopilotDeps, AutopilotOptions } from '../contract.ts';
 import { missingCredentials } from '../members/credentials.ts';
 import { AutopilotClient } from '../protocol.ts';
-import { decideStart, isLeader, memberAt, type Resume, type StartDecision } from './decide-start.ts';
+import { decideStart, type Resume, type StartDecision } from './decide-start.ts';
+import { Diagnosis, type DiagnosisDeps, type DiagnosisOptions, type FailedMember } from './diagnosis.ts';
 import { RepairJournal, repairPauseMs } from './repair-journal.ts';
-import { type Peer, survey } from './survey.ts';
+import type { Peer } from './survey.ts';
 import { WaitingPeer } from './waiting-peer.ts';
 
-export interface MemberStartDeps extends AutopilotDeps {
-  readonly disk: Disk;
+export interface MemberStartDeps extends DiagnosisDeps {
   readonly random: Random;
   /** Lets `source` answer on the peer URLs until the member does. */
   readonly serveWaiting: (source: WaitingPeerSource) => void;
-  /** Returns the finding if an error of the member means that its files are damaged or outdated. */
-  readonly describeDamage: (error: unknown) => string | undefined;
   /** Throws once the start is no longer wanted. */
   readonly checkWanted: () => void;
 }
 
-export interface MemberStartOptions extends AutopilotOptions {
+export interface MemberStartOptions extends DiagnosisOptions {
   readonly name: string;
-  readonly layout: DataDirectoryLayout;
-  readonly ownUrls: readonly string[];
-  /** The configured URLs of the other members. */
-  readonly peerUrls: readonly string[];
   readonly hasPeerPort: boolean;
   readonly isFounder: boolean;
   readonly forceNewCluster: boolean;
@@ -38,25 +29,15 @@ export interface MemberStartOptions extends AutopilotOptions {
 /** The identity with which a member creates its files. */
 export type Identity = Extract<StartDecision, { kind: 'form' | 'resume' }>;
 
-interface FailedMember {
-  readonly id: bigint;
-  /** The peer URLs of the members that it knew last. */
-  readonly knownUrls: readonly string[];
-}
-
 /** A member that fails with this code starts again, and the start repairs it. */
 export const restartCode = 'member/needs-repair';
-
-/** A crash during the first start can leave a database of up to this size half written. The next start writes it again. */
-const newDatabaseBytes = 16 * 1024;
-
-const messageOf = (error: unknown): string => (error instanceof Error ? error.message : String(error));
 
 /** Opens a member with the files that it has, or finds out whether to form the cluster, join it, or replace its former self. */
 export class MemberStart {
   private readonly deps: MemberStartDeps;
   private readonly options: MemberStartOptions;
   private readonly client: AutopilotClient;
+  private readonly diagnosis: Diagnosis;
   private readonly journal: RepairJournal;
   private readonly log: ActionLog;
 
@@ -64,6 +45,7 @@ export class MemberStart {
     this.deps = deps;
     this.options = options;
     this.client = new AutopilotClient(deps.peerClient, deps.joinToken);
+    this.diagnosis = new Diagnosis(deps, options, this.client);
     this.journal = new RepairJournal(deps, options.layout);
     this.log = new ActionLog(deps);
   }
@@ -77,7 +59,7 @@ export class MemberStart {
     if (repairs.isMoving === true) await journal.withLock(() => journal.moveAside());
     const hasLog = await hasMemberData(deps, options.layout);
     if (options.forceNewCluster && hasLog) {
-      if (await this.hasMajority(await this.survey([], options.ownUrls))) {
+      if (await this.diagnosis.hasMajority(await this.diagnosis.survey([], options.ownUrls))) {
         const text =
           'the cluster has a majority, whose members --force-new-cluster would remove: start without that flag';
         throw new CodedError('config/start', text);
@@ -91,11 +73,11 @@ export class MemberStart {
       } catch (error) {
         failure = error;
         // Such a log has no entry and no vote.
-        if (!hasCode(error, 'member/unfinished-bootstrap')) damage = await this.damageOf(error);
+        if (!hasCode(error, 'member/unfinished-bootstrap')) damage = await this.diagnosis.damageOf(error);
         else await journal.withLock(() => deps.disk.removeAll(options.layout.wal));
       }
     }
-    return openMember(await this.findIdentity(damage ?? (await this.findDatabaseWithoutLog()), failure));
+    return openMember(await this.findIdentity(damage ?? (await this.diagnosis.findDatabaseWithoutLog()), failure));
   }
 
   /**
@@ -106,51 +88,13 @@ export class MemberStart {
     try {
       // The paths may name the files of another member now.
       const isLost = hasCode(error, 'member/directory-lost');
-      const damage = isLost ? messageOf(error) : await this.damageOf(error, failed);
+      const damage = isLost ? messageOf(error) : await this.diagnosis.damageOf(error, failed);
       if (!isLost) await this.journal.markDamage(damage);
       this.log.record('stop', damage);
       return new CodedError(restartCode, damage, { cause: error });
     } catch (other) {
       return other;
     }
-  }
-
-  /** Returns the text of an error that a repair mends, and throws any other. */
-  private async damageOf(error: unknown, failed?: FailedMember): Promise<string> {
-    const { deps, options } = this;
-    const askOthers = () => this.survey(failed?.knownUrls ?? [], options.ownUrls);
-    // Without a majority of the old cluster, an operator is in the middle of a restore.
-    if (hasCode(error, 'member/old-cluster') && !(await this.hasMajority(await askOthers()))) throw error;
-    const damage = deps.describeDamage(error);
-    if (damage !== undefined) return damage;
-    if (!hasCode(error, 'member/removed')) throw error;
-    // A member that an operator has removed stays away. These two have an id that an earlier repair has replaced.
-    const { kind } = await new LogStatusFile(deps.disk, options.layout).load();
-    if (kind !== 'complete') return 'this member has started under an id that the cluster no longer has';
-    const leader = (await askOthers()).filter((peer) => peer.kind === 'member').find(isLeader);
-    const listed = memberAt(leader?.members ?? [], options.ownUrls);
-    if (listed === undefined || listed.id === failed?.id) throw error;
-    return 'the directory is from before an earlier repair of this member';
-  }
-
-  private async findDatabaseWithoutLog(): Promise<string | undefined> {
-    const { database, wal } = this.options.layout;
-    if (!(await this.deps.disk.exists(database))) return undefined;
-    const file = await this.deps.disk.open(database);
-    const isSmall = file.size() <= newDatabaseBytes;
-    await file.close();
-    try {
-      if ((await inspectDatabase(this.deps, database)).consistentIndex === 0) return undefined;
-      return `${database} has entries, but ${wal} has no log`;
-    } catch (error) {
-      return isSmall ? undefined : this.damageOf(error);
-    }
-  }
-
-  private survey(moreUrls: readonly string[], skippedUrls: readonly string[] = []): Promise<Peer[]> {
-    const { peerUrls, electionMs } = this.options;
-    const deps = { peerClient: this.deps.peerClient, client: this.client, skippedUrls, timeoutMs: 2 * electionMs };
-    return survey(deps, [...peerUrls, ...moreUrls]);
   }
 
   /** @param failure has the advice for the case that no other member has the data */
@@ -167,7 +111,7 @@ export class MemberStart {
       // A machine may not reach its own address. Any other answer from there is that of a second process.
       const isSelf = (peer: Peer) =>
         peer.kind === 'silent' ? options.ownUrls.includes(peer.url) : 'id' in peer && peer.id === id;
-      const peers = (await this.survey([...options.ownUrls, ...contacts])).filter((peer) => !isSelf(peer));
+      const peers = (await this.diagnosis.survey([...options.ownUrls, ...contacts])).filter((peer) => !isSelf(peer));
       // Members that the flags do not name need this time to connect.
       const hasListened = !options.hasPeerPort || clock.nowMs() - startMs >= options.electionMs;
       if (damage !== undefined && hasListened && peers.length === 0)
@@ -212,7 +156,7 @@ export class MemberStart {
     }
     const decision = decideStart({ ownUrls, isFounder, isDamaged: damage !== undefined, forbidden, peers });
     if (decision.kind === 'wait' || decision.kind === 'form') return decision;
-    if (damage !== undefined && !(await this.hasMajority(peers)))
+    if (damage !== undefined && !(await this.diagnosis.hasMajority(peers)))
       return { kind: 'wait', reason: 'no member confirms that the cluster has a majority' };
     if (decision.kind === 'resume') return decision;
     // Once the leader has the request, the old id may be gone.
@@ -232,12 +176,5 @@ export class MemberStart {
       isForming: false,
     };
     return { ...admitted, reason: 'the leader has added this member as a learner' };
-  }
-
-  private hasMajority(peers: readonly Peer[]): Promise<boolean> {
-    const { peerClient } = this.deps;
-    const timeoutMs = 2 * this.options.electionMs;
-    const confirm = ({ url }: Peer) => catchUpPeer(peerClient, url, timeoutMs).then(() => true);
-    return Promise.any(peers.filter(({ kind }) => kind === 'member').map(confirm)).catch(() => false);
   }
 }

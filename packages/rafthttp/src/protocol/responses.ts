@@ -34,8 +34,3 @@ export function internalError(headers: Headers = noHeaders): WholeResponse {
 export function errorText(body: Uint8Array): string {
   return utf8FromBytes(body).replace(/\n$/, '');
 }
-
-/** Returns the message of any thrown value. */
-export function reasonOf(error: unknown): string {
-  return error instanceof Error ? error.message : String(error);
-}

@@ -1,5 +1,5 @@
 import { membersJson } from '@quorate/api';
-import { CodedError, hasCode } from '@quorate/base';
+import { CodedError, hasCode, messageOf } from '@quorate/base';
 import type { HandlerResponse, IncomingPeerRequest } from '../peer-http.ts';
 import type { MemberPeerSource } from '../peer-source.ts';
 import { hashJson, parseHashRequest, versionJson } from '../protocol/documents.ts';
@@ -18,7 +18,6 @@ import {
   jsonResponse,
   methodNotAllowed,
   plainError,
-  reasonOf,
   type WholeResponse,
 } from '../protocol/responses.ts';
 import type { PeerContext } from '../transport/peer-context.ts';
@@ -108,7 +107,7 @@ export class MemberRoutes {
         body: `${isEnabled}`,
       };
     } catch (error) {
-      return plainError(500, `failed linearized read: ${reasonOf(error)}`, headers);
+      return plainError(500, `failed linearized read: ${messageOf(error)}`, headers);
     }
   }
 

@@ -1,6 +1,7 @@
+import { messageOf } from '@quorate/base';
 import type { HandlerResponse, IncomingPeerRequest, PeerHandler } from '../peer-http.ts';
 import type { MemberPeerSource } from '../peer-source.ts';
-import { internalError, notFound, reasonOf } from '../protocol/responses.ts';
+import { internalError, notFound } from '../protocol/responses.ts';
 import type { PeerContext } from '../transport/peer-context.ts';
 import type { PeerRegistry } from '../transport/peer-registry.ts';
 import { autopilotPath } from './autopilot-route.ts';
@@ -52,7 +53,7 @@ export function makePeerRoutes(
       try {
         return (await routeOf(request.path)?.(request)) ?? notFound();
       } catch (error) {
-        context.logger.error('a request on the peer port failed', { path: request.path, error: reasonOf(error) });
+        context.logger.error('a request on the peer port failed', { path: request.path, error: messageOf(error) });
         return { ...internalError(), isLast: true };
       }
     },

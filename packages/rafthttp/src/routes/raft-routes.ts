@@ -1,11 +1,11 @@
-import { readUint64BE } from '@quorate/base';
+import { messageOf, readUint64BE } from '@quorate/base';
 import { type Message, MessageType } from '@quorate/raft';
 import { decodeMessage } from '../codec/message-codec.ts';
 import { messageBytesMax } from '../codec/message-stream-codec.ts';
 import type { HandlerResponse, IncomingPeerRequest } from '../peer-http.ts';
 import { probeJson } from '../protocol/documents.ts';
 import { checkSender, idFromText, idText, PeerHeader, senderOf } from '../protocol/headers.ts';
-import { type Headers, methodNotAllowed, plainError, reasonOf } from '../protocol/responses.ts';
+import { type Headers, methodNotAllowed, plainError } from '../protocol/responses.ts';
 import type { PeerContext } from '../transport/peer-context.ts';
 import { isForRaft, type PeerRegistry } from '../transport/peer-registry.ts';
 import { isStreamKind } from '../transport/stream-kind.ts';
@@ -71,7 +71,7 @@ export class RaftRoutes {
     try {
       body = await readWhole(withStallTimeout(clock, request.body, limits.stallMs), messageBytesMax);
     } catch (error) {
-      warnings.warn('', 'failed to read Raft message', { remote: request.remote, error: reasonOf(error) });
+      warnings.warn('', 'failed to read Raft message', { remote: request.remote, error: messageOf(error) });
       metrics.receivedFailures(request.remote).add(1);
       return { ...plainError(400, 'error reading raft message', headers), isLast: true };
     }
@@ -79,7 +79,7 @@ export class RaftRoutes {
     try {
       message = decodeMessage(body);
     } catch (error) {
-      warnings.warn('', 'failed to unmarshal Raft message', { remote: request.remote, error: reasonOf(error) });
+      warnings.warn('', 'failed to unmarshal Raft message', { remote: request.remote, error: messageOf(error) });
       metrics.receivedFailures(request.remote).add(1);
       return plainError(400, 'error unmarshalling raft message', headers);
     }
@@ -117,7 +117,7 @@ export class RaftRoutes {
       message = await this.readSnapshotMessage(reader);
     } catch (error) {
       await reader.close();
-      return fail(400, `failed to decode raft message (${reasonOf(error)})`);
+      return fail(400, `failed to decode raft message (${messageOf(error)})`);
     }
     const reason = message.type === MessageType.MsgSnap ? this.registry.rejectionReason(message) : undefined;
     if (message.type !== MessageType.MsgSnap || reason !== undefined) {
@@ -169,7 +169,7 @@ export class RaftRoutes {
       await source.receiveSnapshot(message, counted());
     } catch (error) {
       await reader.close();
-      const text = `failed to save KV snapshot (${reasonOf(error)})`;
+      const text = `failed to save KV snapshot (${messageOf(error)})`;
       return fail(500, text, 'failed to save incoming database snapshot');
     } finally {
       cells.inflight.add(-1);

@@ -1,8 +1,8 @@
-import { type Counter, concatBytes, hasCode, type Timer } from '@quorate/base';
+import { type Counter, concatBytes, hasCode, messageOf, type Timer } from '@quorate/base';
 import type { Message } from '@quorate/raft';
 import type { StreamDecoder } from '../codec/stream-codec.ts';
 import { idText, PeerHeader, type ReadHeader, raftRequestHeaders, supportsStreams } from '../protocol/headers.ts';
-import { errorText, reasonOf } from '../protocol/responses.ts';
+import { errorText } from '../protocol/responses.ts';
 import type { Activity } from './activity.ts';
 import type { PeerContext } from './peer-context.ts';
 import { newDecoder, type StreamKind, streamName } from './stream-kind.ts';
@@ -118,7 +118,7 @@ export class IncomingStream {
     } catch (error) {
       if (!hasCode(error, 'peer/bad-message')) throw error;
       metrics.receivedFailures(this.id).add(1);
-      this.fail(reasonOf(error));
+      this.fail(messageOf(error));
     }
   }
 

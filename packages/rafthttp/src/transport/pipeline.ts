@@ -1,8 +1,9 @@
+import { messageOf } from '@quorate/base';
 import type { Message } from '@quorate/raft';
 import { encodeMessage } from '../codec/message-codec.ts';
 import type { PeerExchange, PeerResponse } from '../peer-http.ts';
 import { raftRequestHeaders } from '../protocol/headers.ts';
-import { errorText, reasonOf } from '../protocol/responses.ts';
+import { errorText } from '../protocol/responses.ts';
 import type { Activity } from './activity.ts';
 import type { PeerContext } from './peer-context.ts';
 import type { UrlPicker } from './url-picker.ts';
@@ -52,7 +53,7 @@ export class Pipeline {
     this.inflight.add(exchange);
     exchange.reply.then(
       (reply) => this.onEnd(exchange, url, body.length, failureOf(this.context, this.id, reply)),
-      (error: unknown) => this.onEnd(exchange, url, body.length, reasonOf(error)),
+      (error: unknown) => this.onEnd(exchange, url, body.length, messageOf(error)),
     );
   }
 

@@ -1,7 +1,6 @@
-import type { Timer } from '@quorate/base';
+import { messageOf, type Timer } from '@quorate/base';
 import type { PeerExchange, PeerResponse } from '../peer-http.ts';
 import { parseProbeJson } from '../protocol/documents.ts';
-import { reasonOf } from '../protocol/responses.ts';
 import type { PeerContext } from './peer-context.ts';
 import { UrlPicker } from './url-picker.ts';
 
@@ -59,7 +58,7 @@ export class Prober {
     this.exchange = exchange;
     exchange.reply.then(
       (reply) => this.onResponse(exchange, reply, clock.nowMs() - startedMs),
-      (error: unknown) => this.onFailure(exchange, reasonOf(error)),
+      (error: unknown) => this.onFailure(exchange, messageOf(error)),
     );
   }
 
@@ -73,7 +72,7 @@ export class Prober {
       this.failure = '';
       this.exchange = undefined;
     } catch (error) {
-      this.onFailure(exchange, reasonOf(error));
+      this.onFailure(exchange, messageOf(error));
     }
   }
 

@@ -1,9 +1,9 @@
+import { messageOf } from '@quorate/base';
 import type { Message } from '@quorate/raft';
 import { encodeSizedMessage } from '../codec/message-stream-codec.ts';
 import type { PeerExchange } from '../peer-http.ts';
 import type { OutgoingSnapshot } from '../peer-source.ts';
 import { raftRequestHeaders } from '../protocol/headers.ts';
-import { reasonOf } from '../protocol/responses.ts';
 import type { Activity } from './activity.ts';
 import type { PeerContext } from './peer-context.ts';
 import { failureOf } from './pipeline.ts';
@@ -79,7 +79,7 @@ export class SnapshotSender {
       cells.seconds.observe((clock.nowMs() - startedMs) / 1000);
       return undefined;
     } catch (error) {
-      const reason = reasonOf(error);
+      const reason = messageOf(error);
       if (this.isStopped) return reason;
       logger.warn('failed to send database snapshot', { ...fields, error: reason });
       cells.failures.add(1);
@@ -102,7 +102,7 @@ export class SnapshotSender {
       if (failure !== undefined) throw new Error(failure);
     } catch (error) {
       this.picker.onFailure(url);
-      if (!this.isStopped) this.activity.deactivate('post', 'snapshot', reasonOf(error));
+      if (!this.isStopped) this.activity.deactivate('post', 'snapshot', messageOf(error));
       throw error;
     }
     metrics.sentBytes(this.id).add(head.length + snapshot.sizeBytes);

@@ -1,4 +1,4 @@
-import { CodedError } from '@quorate/base';
+import { CodedError, messageOf } from '@quorate/base';
 
 /** The README describes each code. */
 export type ReplicaErrorCode =
@@ -32,8 +32,6 @@ export class ReplicaError extends CodedError<ReplicaErrorCode> {
 }
 
 export const invalid = (message: string): ReplicaError => new ReplicaError('replica/invalid-argument', message);
-
-export const messageOf = (error: unknown): string => (error instanceof Error ? error.message : String(error));
 
 /** Gives a code to an error of a lower layer. */
 export function withCode(code: ReplicaErrorCode, cause: unknown): ReplicaError {

@@ -1,4 +1,4 @@
-import { CleanupStack, SliceScheduler } from '@quorate/base';
+import { CleanupStack, messageOf, SliceScheduler } from '@quorate/base';
 import { MetricsRegistry } from '@quorate/infrastructure';
 import { GuardedDisk } from '../log/guarded-disk.ts';
 import type {
@@ -21,7 +21,7 @@ import type { NodeContext, NodeDeps } from './node-context.ts';
 import { renamed, setStatusGauges } from './node-metrics.ts';
 import { NodeParts } from './node-parts.ts';
 import { openFiles } from './open-files.ts';
-import { invalid, messageOf, ReplicaError, withCode } from './replica-error.ts';
+import { invalid, ReplicaError, withCode } from './replica-error.ts';
 import { checkCallOptions, checkId, checkInteger, checkType, checkUrl, type Settings } from './settings.ts';
 import { StatusEvents } from './status-events.ts';
 

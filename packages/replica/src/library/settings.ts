@@ -1,7 +1,8 @@
+import { messageOf } from '@quorate/base';
 import { parseMemberUrl } from '@quorate/infrastructure';
 import type { CallOptions, Codec, Machine, ReplicaOptions } from './api.ts';
 import { jsonCodec } from './format/json-codec.ts';
-import { invalid, messageOf } from './replica-error.ts';
+import { invalid } from './replica-error.ts';
 import type { Address } from './state/membership.ts';
 
 /** The checked options, with their defaults. */

@@ -1,11 +1,11 @@
-import { type Counter, emptyBytes } from '@quorate/base';
+import { type Counter, emptyBytes, messageOf } from '@quorate/base';
 import { createConfState, type Message, type RawNode, StateType } from '@quorate/raft';
 import type { OutgoingSnapshot } from '@quorate/rafthttp';
 import type { SnapshotStore } from '@quorate/storage';
 import type { SnapshotPolicy } from '../log/snapshotter.ts';
 import type { AppliedEntries } from '../loop/contract.ts';
 import type { NodeContext } from './node-context.ts';
-import { messageOf, ReplicaError } from './replica-error.ts';
+import { ReplicaError } from './replica-error.ts';
 import { raftIdOf } from './state/membership.ts';
 import { SnapshotStream, verifySnapshot } from './state/snapshot-stream.ts';
 import type { UserStateMachine } from './state/user-state-machine.ts';

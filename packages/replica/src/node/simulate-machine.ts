@@ -1,10 +1,11 @@
 import { performance } from 'node:perf_hooks';
 import { inspect, isDeepStrictEqual } from 'node:util';
+import { messageOf } from '@quorate/base';
 import { between, type RunSteps, sourceOf } from '@quorate/simulation';
 import { runSteps } from '@quorate/simulation/node';
 import type { Codec, Machine } from '../library/api.ts';
 import { jsonCodec } from '../library/format/json-codec.ts';
-import { invalid, messageOf } from '../library/replica-error.ts';
+import { invalid } from '../library/replica-error.ts';
 import { checkInteger, checkType } from '../library/settings.ts';
 import { type Finding, MachineChecker } from '../simulation/machine-checker.ts';
 import { proposeUnderFaults } from '../simulation/propose-under-faults.ts';

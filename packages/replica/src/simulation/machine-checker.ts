@@ -1,7 +1,6 @@
-import { type Clock, delay } from '@quorate/base';
+import { type Clock, delay, messageOf } from '@quorate/base';
 import type { Codec, CodecUse, Machine } from '../library/api.ts';
 import { decodeValue, viewValue } from '../library/format/values.ts';
-import { messageOf } from '../library/replica-error.ts';
 import { isThenable, recordsOf } from '../library/state/snapshot-stream.ts';
 
 /** A fault of a machine. */

@@ -1,5 +1,5 @@
 import { isIP } from 'node:net';
-import { type Clock, delay, type Logger } from '@quorate/base';
+import { type Clock, delay, type Logger, messageOf } from '@quorate/base';
 import { canonicalAddress, parseMemberUrl } from '@quorate/infrastructure';
 
 /** Resolves host names. */
@@ -67,7 +67,7 @@ export class UrlMatcher {
         logger.info('resolved URL Host', { url, host, 'resolved-addr': address });
         return { url: urlOf(scheme, address, port) };
       } catch (error) {
-        const reason = error instanceof Error ? error.message : String(error);
+        const reason = messageOf(error);
         logger.warn('failed to resolve URL Host', { url, host, 'retry-interval': '1s', error: reason });
         if (clock.nowMs() + retryMs > this.deadlineMs) return { reason };
         await delay(clock, retryMs);

@@ -2,7 +2,7 @@ import { errors, etcdserverpb } from '@quorate/api';
 import type { Clock, Logger } from '@quorate/base';
 import { formatDuration, PeriodicTask } from '@quorate/infrastructure';
 import type { CompactionPolicy } from '../config/compaction-policy.ts';
-import { type Proposals, proposeRequest, RequestField } from '../replica/proposals.ts';
+import { type Proposals, proposeCompaction } from '../replica/proposals.ts';
 import { compactAttributes, type RequestSpans } from '../services/request-spans.ts';
 
 export interface AutoCompactionDeps {
@@ -131,9 +131,8 @@ async function compact(
   logger.info(`starting auto ${mode} compaction`, fields);
   const startedMs = clock.nowMs();
   const request = etcdserverpb.CompactionRequest.create({ revision });
-  const bytes = etcdserverpb.CompactionRequest.encode(request);
   const span = spans?.begin(undefined, 'compact', request, compactAttributes);
-  const error = await proposeRequest(proposals, RequestField.compaction, bytes);
+  const error = await proposeCompaction(proposals, revision);
   span?.end();
   if (error === undefined || error === 'ErrGRPCCompacted') {
     logger.info(`completed auto ${mode} compaction`, { ...fields, took: formatDuration(clock.nowMs() - startedMs) });

@@ -1,5 +1,5 @@
 import { errors, etcdserverpb } from '@quorate/api';
-import { type Clock, CodedError, type Logger } from '@quorate/base';
+import { type Clock, CodedError, type Logger, messageOf } from '@quorate/base';
 import { formatDuration, PeriodicTask } from '@quorate/infrastructure';
 import type { PeerClient } from '@quorate/rafthttp';
 import { readBarrier } from '@quorate/replica/core';
@@ -72,7 +72,7 @@ export class Maintenance {
     try {
       await this.check.initialCheck();
     } catch (error) {
-      deps.logger.error('checkInitialHashKV failed', { error: error instanceof Error ? error.message : String(error) });
+      deps.logger.error('checkInitialHashKV failed', { error: messageOf(error) });
       throw error;
     }
   }

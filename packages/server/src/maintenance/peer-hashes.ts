@@ -1,4 +1,4 @@
-import { hasCode, type Logger } from '@quorate/base';
+import { hasCode, type Logger, messageOf } from '@quorate/base';
 import { type PeerClient, type PeerHash, storeErrorText } from '@quorate/rafthttp';
 import { type Cluster, type MemberInfo, memberIdText } from '@quorate/state-machine';
 
@@ -45,7 +45,7 @@ async function fetchPeerHash(
         'local-member-id': memberIdText(memberId),
         'requested-revision': revision,
         'remote-peer-endpoint': url,
-        error: error instanceof Error ? error.message : String(error),
+        error: messageOf(error),
       });
     }
   }

@@ -7,7 +7,7 @@ import type { MemberConfig } from '../config/config.ts';
 import { encodeAlarm } from '../maintenance/alarm-request.ts';
 import type { MembershipChanges } from '../membership/membership-changes.ts';
 import type { MemberReplica } from '../replica/member-replica.ts';
-import { proposeRequest, RequestField } from '../replica/proposals.ts';
+import { proposeCompaction, proposeRequest, RequestField } from '../replica/proposals.ts';
 import type { PartContext } from './part-context.ts';
 
 interface AutopilotParts {
@@ -18,7 +18,7 @@ interface AutopilotParts {
   readonly appliedIndex: () => number;
 }
 
-const { CompactionRequest, AlarmType } = etcdserverpb;
+const { AlarmType } = etcdserverpb;
 
 /** Returns undefined if the autopilot is off. */
 export function makeAutopilot(
@@ -34,12 +34,7 @@ export function makeAutopilot(
     isAuthEnabled: () => state.auth.isEnabled,
     catchUp: async () => (await readBarrier(replica)) === undefined,
     changeAsLeader: (change, term) => changes.proposeAsLeader(change, term, config.electionMs),
-    compact: (revision) =>
-      proposeRequest(
-        replica,
-        RequestField.compaction,
-        CompactionRequest.encode(CompactionRequest.create({ revision })),
-      ),
+    compact: (revision) => proposeCompaction(replica, revision),
     noSpaceIds: () => state.alarms.list(AlarmType.NOSPACE).map((alarm) => alarm.memberId),
     disarmNoSpace: (id) => proposeRequest(replica, RequestField.alarm, encodeAlarm(id, AlarmType.NOSPACE, false)),
   };

@@ -1,12 +1,9 @@
 import { type ListedMember, LostLogGuard } from '@quorate/replica/core';
-import type { MemberInfo } from '@quorate/state-machine';
+import { hasServed, type MemberInfo } from '@quorate/state-machine';
 import { otherPeerUrls } from '../membership/bootstrap/join-cluster.ts';
 import { oldClusterError, replaceAdvice, staleLogError } from '../membership/bootstrap/recovery-advice.ts';
 import type { MemberReplica } from '../replica/member-replica.ts';
 import type { PartContext } from './part-context.ts';
-
-/** A member publishes its client URLs through the log before it serves for the first time. */
-export const hasServed = (member: MemberInfo | undefined): boolean => (member?.clientUrls.length ?? 0) > 0;
 
 const listed = (member: MemberInfo): ListedMember => ({ ...member, hasServed: hasServed(member) });
 

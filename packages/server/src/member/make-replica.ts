@@ -1,7 +1,7 @@
 import { ConfChangeType, type ConfState, createConfChange, type RawNode } from '@quorate/raft';
 import { entryBytesMax } from '@quorate/rafthttp';
 import { makeRaftNode, Proposer, Replica, RequestIds, Snapshotter } from '@quorate/replica/core';
-import { Applier, type Quota } from '@quorate/state-machine';
+import { Applier, hasServed, type Quota } from '@quorate/state-machine';
 import type { SlowRequests } from '../maintenance/slow-requests.ts';
 import { checkClusterVersion } from '../membership/bootstrap/cluster-version-check.ts';
 import { RequestMetrics } from '../metrics/request-metrics.ts';
@@ -9,7 +9,6 @@ import { EntryBuilder } from '../replica/entry-builder.ts';
 import { failures, type MemberProposer, type MemberReplica } from '../replica/member-replica.ts';
 import { RequestField } from '../replica/proposals.ts';
 import { DatabaseSnapshots } from './database-snapshots.ts';
-import { hasServed } from './make-lost-log-guard.ts';
 import { MemberStateMachine } from './member-state-machine.ts';
 import { observeStateMachine } from './observed-state-machine.ts';
 import type { PartContext } from './part-context.ts';

@@ -37,6 +37,8 @@ export interface MemberDeps {
   readonly walShape?: Pick<WalOptions, 'segmentBytes' | 'preallocation'>;
   /** Compacts the log in memory after this number of applied entries. Simulations set it, because they apply fewer entries. */
   readonly compactEveryEntries?: number;
+  /** The free space in the database that is not worth shrinking. Simulations set it, because their files are small. */
+  readonly shrinkSlackBytes?: number;
   /** The member calls it after each applied entry. Simulations use it to compare the members. */
   readonly onApplied?: AppliedObserver;
 }

@@ -1,4 +1,4 @@
-import type { ErrorSymbol } from '@quorate/api';
+import { type ErrorSymbol, etcdserverpb } from '@quorate/api';
 import type * as core from '@quorate/replica/core';
 import type { ApplyResult, Identity } from '@quorate/state-machine';
 
@@ -71,4 +71,13 @@ export function proposeRequest(
       failed: resolve,
     });
   });
+}
+
+export function proposeCompaction(proposals: Proposals, revision: number): Promise<ErrorSymbol | undefined> {
+  const { CompactionRequest } = etcdserverpb;
+  return proposeRequest(
+    proposals,
+    RequestField.compaction,
+    CompactionRequest.encode(CompactionRequest.create({ revision })),
+  );
 }

@@ -1,5 +1,5 @@
 import { type ErrorSymbol, encodeBase64, etcdserverpb, GrpcStatus, type MessageCodec, services } from '@quorate/api';
-import { copyBytes, type Logger, utf8FromBytes, utf8ToBytes } from '@quorate/base';
+import { copyBytes, type Logger, messageOf, utf8FromBytes, utf8ToBytes } from '@quorate/base';
 import type { ApplyResult, AuthStore } from '@quorate/state-machine';
 import type { GrpcServer, UnaryCall } from '@quorate/transport';
 import type { HashResult, Passwords } from '../auth/passwords.ts';
@@ -186,7 +186,7 @@ function preparePassword(
 }
 
 function failUnexpectedly(call: UnaryCall): (error: unknown) => void {
-  return (error) => call.fail(GrpcStatus.Unknown, error instanceof Error ? error.message : String(error));
+  return (error) => call.fail(GrpcStatus.Unknown, messageOf(error));
 }
 
 function serveAuthenticate(call: UnaryCall, bytes: Uint8Array, member: MemberContext, source: AuthSource): void {

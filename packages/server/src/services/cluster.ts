@@ -1,4 +1,5 @@
 import { etcdserverpb, GrpcStatus, services } from '@quorate/api';
+import { messageOf } from '@quorate/base';
 import { checkPeerUrls, type MemberInfo, memberMessage } from '@quorate/state-machine';
 import type { GrpcServer, UnaryCall } from '@quorate/transport';
 import type { MembershipChanges, MembershipResult } from '../membership/membership-changes.ts';
@@ -102,7 +103,7 @@ function onCancel(call: UnaryCall): (callback: () => void) => void {
 function respondWith(call: UnaryCall, change: Promise<MembershipResult>, reply: (result: Changed) => void): void {
   change.then(
     (result) => (result.kind === 'changed' ? reply(result) : failCall(call, result.symbol)),
-    (error: unknown) => call.fail(GrpcStatus.Unknown, error instanceof Error ? error.message : String(error)),
+    (error: unknown) => call.fail(GrpcStatus.Unknown, messageOf(error)),
   );
 }
 

@@ -1,5 +1,5 @@
 import { type ErrorSymbol, etcdserverpb, GrpcStatus, services } from '@quorate/api';
-import { nextUint64, type Random } from '@quorate/base';
+import { messageOf, nextUint64, type Random } from '@quorate/base';
 import {
   type ApplyResult,
   type Identity,
@@ -143,6 +143,6 @@ function replyTimeToLive(
       }
       replyMessage(call, etcdserverpb.LeaseTimeToLiveResponse, response);
     },
-    (error: unknown) => call.fail(GrpcStatus.Unknown, error instanceof Error ? error.message : String(error)),
+    (error: unknown) => call.fail(GrpcStatus.Unknown, messageOf(error)),
   );
 }

@@ -1,5 +1,5 @@
 import { type ErrorSymbol, etcdserverpb, GrpcStatus, services } from '@quorate/api';
-import { copyBytes } from '@quorate/base';
+import { copyBytes, messageOf } from '@quorate/base';
 import type { ApplyResult, DowngradeInfo } from '@quorate/state-machine';
 import type { Backend } from '@quorate/storage';
 import type { Call, GrpcServer, StreamCall, UnaryCall } from '@quorate/transport';
@@ -126,7 +126,7 @@ async function serveHashKeys(
 }
 
 function failUnexpectedly(call: Call, member: MemberContext, error: unknown): void {
-  const text = error instanceof Error ? error.message : String(error);
+  const text = messageOf(error);
   member.logger.error('request failed', { path: call.path, error: text });
   call.fail(GrpcStatus.Unknown, text);
 }

@@ -1,5 +1,5 @@
 import { etcdserverpb, GrpcStatus, services } from '@quorate/api';
-import { copyBytes } from '@quorate/base';
+import { copyBytes, messageOf } from '@quorate/base';
 import {
   checkRangeRequest,
   checkRangeStreamRequest,
@@ -145,7 +145,7 @@ async function finishLongRange(
 }
 
 function failRange(call: UnaryCall | StreamCall, member: MemberContext, error: unknown): void {
-  const text = error instanceof Error ? error.message : String(error);
+  const text = messageOf(error);
   member.logger.error('range failed', { error: text });
   call.fail(GrpcStatus.Unknown, text);
 }

@@ -24,7 +24,15 @@ export {
   membershipRefusals,
 } from './cluster.ts';
 export { type ConfStateJsonError, decodeConfStateJson, encodeConfStateJson } from './conf-state.ts';
-export { isStarted, makeClusterId, makeMemberId, memberIdFromText, memberMessage, type Sha1 } from './member.ts';
+export {
+  hasServed,
+  isStarted,
+  makeClusterId,
+  makeMemberId,
+  memberIdFromText,
+  memberMessage,
+  type Sha1,
+} from './member.ts';
 export { decodeMember, decodeMembers, type MemberJsonError } from './member-json.ts';
 export * from './reconfiguration.ts';
 export { encodeV2Attributes, encodeV2Version } from './v2-request.ts';

@@ -20,6 +20,9 @@ export function isStarted(member: MemberInfo): boolean {
   return member.name !== '';
 }
 
+/** A member publishes its client URLs through the log before it serves for the first time. */
+export const hasServed = (member: MemberInfo | undefined): boolean => (member?.clientUrls.length ?? 0) > 0;
+
 /** Parses such an id. Returns undefined when the text is not an id. */
 export function memberIdFromText(text: string): bigint | undefined {
   return /^[0-9a-f]{1,16}$/i.test(text) ? BigInt(`0x${text}`) : undefined;

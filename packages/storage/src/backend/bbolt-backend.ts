@@ -50,7 +50,7 @@ export interface BackendOptions
   /** Opens this file of the same directory instead, and renames it to the backend's path once it is locked and has proved readable. */
   readonly replacement?: string;
   /** The free space that {@link Backend.shrink} tolerates, as the third argument of `isWorthShrinking`. The default is 16 MiB. */
-  readonly shrinkSlackBytes?: number;
+  readonly shrinkSlackBytes?: number | undefined;
   /** The backend calls it once, when a commit has failed. The content of the file is unknown then, and the member must stop. */
   readonly onFatal: (error: unknown) => void;
 }
@@ -391,7 +391,7 @@ class BboltBackend implements Backend {
 
   sizeInUse(): number {
     this.checkReadable();
-    return this.database.stats().inUseBytes;
+    return this.database.inUseBytes;
   }
 
   openReads(): number {

@@ -78,7 +78,7 @@ export class Defragmenter {
   private async replaceFile(): Promise<void> {
     const old = this.host.database();
     const startMs = this.clock.nowMs();
-    const before = { bytes: old.sizeBytes, inUseBytes: old.stats().inUseBytes };
+    const before = { bytes: old.sizeBytes, inUseBytes: old.inUseBytes };
     this.logger.info('defragmenting', { path: this.path, ...databaseSizeFields(before) });
     const copy = await CompactCopy.create(this.databaseDeps, old, this.path, this.options);
     const compacted = copy.database;
@@ -95,7 +95,7 @@ export class Defragmenter {
     old
       .closeAfterReads()
       .catch((error) => this.logger.warn('failed to close the file before defragmentation', { error: String(error) }));
-    const after = { bytes: compacted.sizeBytes, inUseBytes: compacted.stats().inUseBytes };
+    const after = { bytes: compacted.sizeBytes, inUseBytes: compacted.inUseBytes };
     this.logger.info('finished defragmenting directory', {
       path: this.path,
       'current-db-size-bytes-diff': after.bytes - before.bytes,

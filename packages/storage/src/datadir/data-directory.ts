@@ -6,6 +6,7 @@ import {
   hasCode,
   isFileAt,
   type Logger,
+  messageOf,
   parentOf,
 } from '@quorate/base';
 import { walExists } from '../wal/read-wal.ts';
@@ -120,7 +121,7 @@ async function checkAccess(kind: 'data' | 'member', access: () => Promise<void>)
     await access();
   } catch (error) {
     if (hasCode(error, 'io/stopped')) throw error;
-    const what = error instanceof Error ? error.message : String(error);
+    const what = messageOf(error);
     throw new CodedError('datadir/not-writable', `cannot access ${kind} directory: ${what}`);
   }
 }

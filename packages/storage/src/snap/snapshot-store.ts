@@ -1,4 +1,4 @@
-import { CodedError, type DiskFile, type Histogram, hasCode, type Random } from '@quorate/base';
+import { CodedError, type DiskFile, type Histogram, hasCode, messageOf, type Random } from '@quorate/base';
 import { freeInSteps } from '@quorate/bbolt';
 import { purgeFiles, removeFiles } from '../datadir/purge-files.ts';
 import { hex16 } from '../wal/segment-name.ts';
@@ -118,7 +118,7 @@ export class SnapshotStore {
     } catch (error) {
       logger.warn('failed to read a snap file', {
         path,
-        error: error instanceof Error ? error.message : String(error),
+        error: messageOf(error),
       });
       await disk.rename(path, `${path}.broken`);
       logger.warn('renamed to a broken snap file', { path, 'broken-path': `${path}.broken` });

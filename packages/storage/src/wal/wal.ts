@@ -6,6 +6,7 @@ import {
   type Histogram,
   hasCode,
   isFileAt,
+  messageOf,
   parentOf,
 } from '@quorate/base';
 import { encodeWalSnapshot } from './raft-codec.ts';
@@ -390,7 +391,7 @@ export class Wal {
   /** Makes all later calls fail. @returns the error that they throw. */
   private fail(error: unknown): WalError {
     if (this.failure === undefined) {
-      const what = error instanceof Error ? error.message : String(error);
+      const what = messageOf(error);
       this.failure = walError('wal/failed', `wal: ${this.directory}: ${what}`, { cause: error });
       this.deps.logger.error('WAL failed', { path: this.directory, error: what });
     }

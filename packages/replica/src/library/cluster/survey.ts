@@ -1,5 +1,5 @@
+import { messageOf } from '@quorate/base';
 import type { NodeContext } from '../node-context.ts';
-import { messageOf } from '../replica-error.ts';
 import type { Address } from '../state/membership.ts';
 import { type Description, fetchDescription } from './description.ts';
 

@@ -1,7 +1,7 @@
 import { allocate } from '@quorate/api';
-import { copyBytes, emptyBytes, latin1FromBytes, latin1ToBytes } from '@quorate/base';
+import { copyBytes, emptyBytes, latin1FromBytes, latin1ToBytes, messageOf } from '@quorate/base';
 import type { Codec, CodecUse } from '../api.ts';
-import { messageOf, ReplicaError, type ReplicaErrorCode } from '../replica-error.ts';
+import { ReplicaError, type ReplicaErrorCode } from '../replica-error.ts';
 import { type Item, ItemTag, jsonBytes, jsonItem, parseJson } from './items.ts';
 import { jsonCodec } from './json-codec.ts';
 

@@ -1,10 +1,10 @@
-import { type Clock, type Disk, Slice, type SliceScheduler } from '@quorate/base';
+import { type Clock, type Disk, messageOf, Slice, type SliceScheduler } from '@quorate/base';
 import type { Codec, Machine } from '../api.ts';
 import { FrameWriter, readFrames } from '../format/frames.ts';
 import { type Item, itemHeaderBytes, jsonItem, parseJson, readItem } from '../format/items.ts';
 import { decodeValue, encodeValue, viewValue } from '../format/values.ts';
 import type { MachineWaits } from '../machine-waits.ts';
-import { messageOf, ReplicaError } from '../replica-error.ts';
+import { ReplicaError } from '../replica-error.ts';
 import { ClusterState } from './cluster-state.ts';
 
 export interface SnapshotDeps {

@@ -1,4 +1,4 @@
-import { readUint32BE, type Slice } from '@quorate/base';
+import { messageOf, readUint32BE, type Slice } from '@quorate/base';
 import { decodeConfChange, type Entry, type RawNode, type Snapshot } from '@quorate/raft';
 import type { SnapshotStore } from '@quorate/storage';
 import type { AppliedConfChange, AppliedEntries, StateMachine } from '../../loop/contract.ts';
@@ -13,7 +13,7 @@ import {
 } from '../format/entries.ts';
 import { type Item, ItemTag, itemHeaderBytes, parseJson, readItem } from '../format/items.ts';
 import { decodeValue, type StoredResult, storeResult } from '../format/values.ts';
-import { messageOf, ReplicaError } from '../replica-error.ts';
+import { ReplicaError } from '../replica-error.ts';
 import { ClusterState } from './cluster-state.ts';
 import type { Member } from './membership.ts';
 import { type NodeSession, recordBatch } from './node-sessions.ts';

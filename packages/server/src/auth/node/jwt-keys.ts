@@ -8,7 +8,7 @@ import {
   timingSafeEqual,
   verify,
 } from 'node:crypto';
-import { CodedError } from '@quorate/base';
+import { CodedError, messageOf } from '@quorate/base';
 import type { JwtKeys } from '../jwt-tokens.ts';
 
 /** The contents of the PEM files; empty if there is none. */
@@ -97,7 +97,7 @@ function parseKey(method: Method, pem: string, make: (text: string) => KeyObject
   try {
     key = make(pem);
   } catch (error) {
-    throw new CodedError('auth/token-keys', `auth: ${error instanceof Error ? error.message : String(error)}`);
+    throw new CodedError('auth/token-keys', `auth: ${messageOf(error)}`);
   }
   const { asymmetricKeyType: type = '', asymmetricKeyDetails: details } = key;
   if (!method.keyTypes.includes(type) || (method.curve !== undefined && details?.namedCurve !== method.curve)) {

@@ -1,5 +1,5 @@
 import { readFileSync } from 'node:fs';
-import { type Clock, CodedError, emptyBytes, type Logger, type Random } from '@quorate/base';
+import { type Clock, CodedError, emptyBytes, type Logger, messageOf, type Random } from '@quorate/base';
 import { parseDurationMs } from '@quorate/infrastructure';
 import { JwtTokens } from '../jwt-tokens.ts';
 import { SimpleTokens } from '../simple-tokens.ts';
@@ -65,7 +65,7 @@ function makeJwtTokens(deps: TokenDeps, options: ReadonlyMap<string, string>): J
     try {
       return readFileSync(path);
     } catch (error) {
-      throw fail(error instanceof Error ? error.message : String(error));
+      throw fail(messageOf(error));
     }
   };
   const ttl = options.get('ttl') ?? '';

@@ -29,6 +29,7 @@ export async function openDatabase(
     ...file,
     batchIntervalMs: config.backendBatchIntervalMs,
     batchLimit: config.backendBatchLimit,
+    shrinkSlackBytes: deps.shrinkSlackBytes,
     onFatal: deps.onFatal,
   });
   deps.logger.info('opened backend db', { path, took: formatDuration(deps.clock.nowMs() - sinceMs) });

@@ -14,8 +14,15 @@ const damagedLog = /^wal\/(not-found|unexpected-eof|crc-mismatch|corrupt|metadat
 const otherDamage =
   /^(member\/(database-mismatch|stale-log|old-cluster|inconsistent)|snap\/|membership\/bad-|apply\/bad-entry|mvcc\/)/;
 
-const replaceIntroduction = 'If the other members have a leader, replace this one';
-const restoreIntroduction = 'To restore the cluster';
+/** The message has the finding and then the way out, which an autopilot does not need. */
+class AdvisedError extends CodedError {
+  readonly finding: string;
+
+  constructor(code: string, finding: string, advice: string, options?: { data: unknown; cause: unknown }) {
+    super(code, `${finding} ${advice}`, options);
+    this.finding = finding;
+  }
+}
 
 /**
  * Returns the finding without the advice, if an error or its cause shows that the files of this member are damaged or outdated. A failing
@@ -26,7 +33,7 @@ export function describeDamage(error: unknown): string | undefined {
   if (!(error instanceof CodedError)) return undefined;
   const isDamage = [damagedDatabase, damagedLog, otherDamage].some((codes) => codes.test(error.code));
   if (!isDamage) return describeDamage(error.cause);
-  const [finding] = error.message.split(new RegExp(` (?:${replaceIntroduction}|${restoreIntroduction})`), 1);
+  const finding = error instanceof AdvisedError ? error.finding : error.message;
   return error.code.startsWith('bbolt/') ? `member/snap/db: ${finding}` : finding;
 }
 
@@ -41,7 +48,7 @@ export function replaceAdvice({ name, dataDir, walDir, advertisePeerUrls }: Advi
       ? '`quorate ctl member remove ID` (`quorate ctl member list` shows the id)'
       : `\`quorate ctl member remove ${memberIdText(id)}\``;
   return (
-    `${replaceIntroduction}: run ${remove} and \`quorate ctl member add ${quote(name)} --peer-urls=${urls}\` ` +
+    `If the other members have a leader, replace this one: run ${remove} and \`quorate ctl member add ${quote(name)} --peer-urls=${urls}\` ` +
     `with their --endpoints, move ${walDir === '' ? dataDir : `${dataDir} and ${walDir}`} aside, and start with the settings that the last command prints.`
   );
 }
@@ -65,23 +72,24 @@ export function withAdvice(error: unknown, config: AdviceConfig): unknown {
   } else if (damagedDatabase.test(code) || isMismatch) alone = `restore a backup: ${restoreCommand(config, 'BACKUP')}`;
   else return error;
   const advice = `${replaceAdvice(config)} If no other member has the data, ${alone}`;
-  return new CodedError(code, `${message}${message.endsWith('?') ? '' : '.'} ${advice}`, { data, cause });
+  return new AdvisedError(code, message.endsWith('?') ? message : `${message}.`, advice, { data, cause });
 }
 
 /** Returns the error with which a member refuses to run on a stale log. */
 export function staleLogError(finding: string, config: AdviceConfig, id: bigint, statusPath: string): CodedError {
-  return new CodedError(
+  return new AdvisedError(
     'member/stale-log',
-    `${finding} This member lacks entries that it has acknowledged, for example because its disk is from an old image. ` +
-      `${replaceAdvice(config, id)} To set the whole cluster back instead, stop all members first, and delete ${statusPath} if it exists.`,
+    `${finding} This member lacks entries that it has acknowledged, for example because its disk is from an old image.`,
+    `${replaceAdvice(config, id)} To set the whole cluster back instead, stop all members first, and delete ${statusPath} if it exists.`,
   );
 }
 
 /** Returns the error of a restored member that meets the cluster from before the restore, which has the same ids and another history. */
 export function oldClusterError({ dataDir }: AdviceConfig): CodedError {
-  return new CodedError(
+  return new AdvisedError(
     'member/old-cluster',
-    `${dataDir} was restored from a backup, but other members still run with the data from before. ${restoreIntroduction}, stop all members ` +
-      'and restore each from the same file. To repair only this member, start it with an empty directory and --initial-cluster-state=existing.',
+    `${dataDir} was restored from a backup, but other members still run with the data from before.`,
+    'To restore the cluster, stop all members and restore each from the same file. ' +
+      'To repair only this member, start it with an empty directory and --initial-cluster-state=existing.',
   );
 }
