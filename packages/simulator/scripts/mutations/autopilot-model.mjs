@@ -52,6 +52,29 @@ export const autopilotModel = [
     ],
   },
   {
+    name: 'former leader forwards its decision',
+    why: 'The next leader carries out a change that was decided on an old view.',
+    edits: [edit('member/make-autopilot.js', 'proposeAsLeader(change, term,', 'proposeAsLeader(change, undefined,')],
+  },
+  {
+    name: 'repairs overlap',
+    why: 'A member is removed although its successor cannot be added.',
+    edits: [edit('members/decide-change.js', 'blocking.length > 0', '(former === undefined && blocking.length > 0)')],
+  },
+  {
+    name: 'files are moved without a majority',
+    why: 'A damaged member gives up files that a recovery may need.',
+    edits: [
+      edit('start/member-start.js', '!(await this.diagnosis.hasMajority(peers))', 'false'),
+      edit('start/decide-start.js', 'isOneOfTwo && !view.isDamaged', 'isOneOfTwo || !isLeader(newest)'),
+    ],
+  },
+  {
+    name: 'repairs have no limit',
+    why: 'A failing disk makes a member fetch all data again and again.',
+    edits: [edit('start/member-start.js', 'pauseMs > 0', 'false')],
+  },
+  {
     name: 'history is not compacted early',
     why: 'Overwritten values fill the quota.',
     edits: [edit('space/space-keeper.js', 'compaction === undefined', 'true')],

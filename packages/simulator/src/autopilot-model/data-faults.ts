@@ -38,10 +38,10 @@ export class DataFaults {
   }
 
   /** Empties the disks of a minority. A cluster cannot tell all its founders without data from new ones. */
-  async wipe(): Promise<void> {
-    const { members, founders, random, cluster, hasToken } = this.piloted;
-    const count = members.length === 5 && hasToken && chance(random, 0.5) ? 2 : 1;
-    const chosen = new Set(Array.from({ length: count }, () => pick(random, members)));
+  async wipe(voters: readonly SimulatedNode[] = this.piloted.members): Promise<void> {
+    const { founders, random, cluster, hasToken } = this.piloted;
+    const count = voters.length === 5 && hasToken && chance(random, 0.5) ? 2 : 1;
+    const chosen = new Set(Array.from({ length: count }, () => pick(random, voters)));
     if (founders.every((node) => chosen.has(node))) return;
     for (const node of chosen) {
       cluster.elections.forgetCandidacies(node.member?.memberId ?? 0n);
@@ -92,19 +92,49 @@ export class DataFaults {
     else if (kind === 'log header') {
       for (const name of await disk.list(wal)) if (name.endsWith('.wal')) disk.rot(`${wal}/${name}`, 32, 0x55);
     } else if (kind === 'value') await rotMarker(node);
-    else for (const position of [16, 4112]) disk.rot(databaseOf(node), position, 1);
+    else rotHeader(node);
     await disk.syncDirectory(memberDirectory(node));
     if (chance(piloted.random, 0.5)) piloted.crashAtDisk(node, 80, 'quorate.repairs.tmp');
     piloted.cluster.corruptedNodes.add(node);
     piloted.cluster.startNode(node);
     // Damage that a snapshot spreads before any comparison cannot be told from the right data.
     if (kind !== 'value' || !piloted.hasShortLogs) void piloted.disturb();
-    const isMoved = async () => (await this.asideNames(node)).some((name) => !before.includes(name));
-    while (!(await isMoved())) await piloted.cluster.scheduler.delay(500);
+    await this.whenMoved(node, before);
     await this.recover();
     const names = await this.asideNames(node);
     const isKept = names.length === 1 && (await disk.exists(`${memberDirectory(node)}/${names[0]}/db`));
     piloted.check('copy', isKept, `${node.name} has these copies of its database after the repair: ${names}`);
+  }
+
+  /** Damages a member while so many others are down that no majority runs. Its files must stay until they return. */
+  async damageWithoutMajority(): Promise<void> {
+    const { piloted } = this;
+    const { cluster, members, random } = piloted;
+    const node = pick(random, members);
+    if (!this.mayDamage(node)) return;
+    const down = members.filter((other) => other !== node).slice(Math.floor(members.length / 2));
+    for (const other of down) this.stop(other);
+    const before = await this.damageHeader(node);
+    piloted.check('files stay', !(await this.whenMoved(node, before, 2_000)), `${node.name} has moved its files`);
+    for (const other of down) cluster.startNode(other);
+    await this.whenMoved(node, before);
+    await this.recover();
+  }
+
+  /** Damages a member after each repair, until it waits for a new disk. */
+  async damageAgainAndAgain(): Promise<void> {
+    const { piloted } = this;
+    const { cluster } = piloted;
+    const node = pick(piloted.random, piloted.members);
+    if (!this.mayDamage(node)) return;
+    cluster.elections.forgetCandidacies(node.member?.memberId ?? 0n);
+    for (let count = 1; await this.whenMoved(node, await this.damageHeader(node), detectionMs); count++) {
+      piloted.check('repair limit', count <= 2, `${node.name} was repaired ${count} times in a row`);
+      await piloted.settle();
+    }
+    this.replaceDisk(node);
+    cluster.startNode(node);
+    await this.recover();
   }
 
   /** Damages a value on one of three members while another lags. Only the member with the right value may send that one a snapshot. */
@@ -171,6 +201,30 @@ export class DataFaults {
     return true;
   }
 
+  /** @returns the copies of the database that the member had before */
+  private async damageHeader(node: SimulatedNode): Promise<string[]> {
+    const { cluster } = this.piloted;
+    this.stop(node);
+    const before = await this.asideNames(node);
+    rotHeader(node);
+    cluster.corruptedNodes.add(node);
+    cluster.startNode(node);
+    return before;
+  }
+
+  /** @returns false if the member has not moved its files aside within the time limit */
+  private async whenMoved(
+    node: SimulatedNode,
+    before: readonly string[],
+    limitMs = Number.POSITIVE_INFINITY,
+  ): Promise<boolean> {
+    for (let waitedMs = 0; waitedMs <= limitMs; waitedMs += 500) {
+      if ((await this.asideNames(node)).some((name) => !before.includes(name))) return true;
+      await this.piloted.cluster.scheduler.delay(500);
+    }
+    return false;
+  }
+
   /** A stopped disk rejects all operations. */
   private async asideNames(node: SimulatedNode): Promise<string[]> {
     const names = await Promise.race([
@@ -201,6 +255,10 @@ export class DataFaults {
     piloted.cluster.corruptedNodes.clear();
     piloted.cluster.leavingNodes.clear();
   }
+}
+
+function rotHeader(node: SimulatedNode): void {
+  for (const position of [16, 4112]) node.disk.disk.rot(databaseOf(node), position, 1);
 }
 
 async function rotMarker(node: SimulatedNode): Promise<void> {

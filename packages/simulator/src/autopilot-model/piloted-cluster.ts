@@ -20,6 +20,7 @@ export class PilotedCluster {
   readonly hasToken: boolean;
   /** A member that lags needs a snapshot. */
   readonly hasShortLogs: boolean;
+  readonly learnersMax: number;
   readonly checks: Record<string, number> = {};
   isCalm = false;
   private readonly commonFlags: readonly string[];
@@ -36,9 +37,10 @@ export class PilotedCluster {
     this.founders = this.cluster.nodes.slice(0, pick(random, [1, 2, 3, 3, 3, 3, 4]));
     this.members = [...this.founders];
     this.hasToken = this.founders.length < 3 || chance(random, 0.85);
+    this.learnersMax = pick(random, [1, 2]);
     this.commonFlags = [
       ...['--autopilot', '--heartbeat-interval=100', `--election-timeout=${electionMs}`],
-      ...[`--quota-backend-bytes=${quotaBytes}`, `--max-learners=${pick(random, [1, 2])}`],
+      ...[`--quota-backend-bytes=${quotaBytes}`, `--max-learners=${this.learnersMax}`],
       ...[`--snapshot-count=${this.hasShortLogs ? 20 : 10_000}`, '--snapshot-catchup-entries=5'],
     ];
     for (const node of this.cluster.nodes) this.configure(node, this.hasToken ? 'secret' : undefined);

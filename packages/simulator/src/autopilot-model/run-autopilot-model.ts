@@ -1,5 +1,6 @@
 import { errors, etcdserverpb, services } from '@quorate/api';
 import { latin1FromBytes, latin1ToBytes } from '@quorate/base';
+import { EntryType, MessageType } from '@quorate/raft';
 import { between, chance, pick } from '@quorate/simulation';
 import type { ModelResult } from '../client-model/run-client-model.ts';
 import { RpcClient } from '../clients/rpc-client.ts';
@@ -27,10 +28,14 @@ class AutopilotModel {
   constructor(seed: number, deps: SimulationDeps) {
     const onTrace = (line: string) => {
       deps.onTrace?.(line);
-      if (line.includes('autopilot forms'))
-        this.piloted.check('one cluster', this.acknowledged.size === 0, `after the first write: ${line}`);
+      if (line.includes(': autopilot ')) this.observeAction(line);
     };
     this.piloted = new PilotedCluster(seed, { ...deps, onTrace });
+    this.piloted.cluster.onSent = ({ type, entries }) => {
+      // Only leaders decide here, so a forwarded change is that of a former one.
+      if (type === MessageType.MsgProp && entries.some((entry) => entry.type !== EntryType.Normal))
+        this.piloted.check('former leader', false, 'a former leader has forwarded a change of the members');
+    };
     this.faults = new DataFaults(this.piloted);
     this.rpc = new RpcClient('writer', this.piloted.cluster.network);
   }
@@ -48,6 +53,25 @@ class AutopilotModel {
     const hasEnded = await cluster.scheduler.run(() => isOver || lists.some((list) => list.length > 0), limitMs);
     piloted.check('liveness', hasEnded, `not whole after the operation ${this.operation}: ${cluster.describe()}`);
     return { violations: lists.flat(), checks: piloted.checks };
+  }
+
+  /** An action has its log line just before it is carried out. */
+  private observeAction(line: string): void {
+    const { piloted } = this;
+    const { cluster, random } = piloted;
+    if (line.includes('autopilot forms'))
+      piloted.check('one cluster', this.acknowledged.size === 0, `after the first write: ${line}`);
+    if (line.includes('autopilot has shrunk')) piloted.check('shrink', true, '');
+    const [, name, action] = /(\w+) \w+: autopilot (removes|adds|promotes)/.exec(line) ?? [];
+    const member = cluster.nodes.find((node) => node.name === name)?.member;
+    if (member === undefined) return;
+    if (action === 'removes') {
+      const others = member.cluster.members.filter(({ id, isLearner }) => isLearner && !line.includes(id.toString(16)));
+      piloted.check('one at a time', others.length < piloted.learnersMax, `no learner can follow: ${line}`);
+    }
+    if (piloted.isCalm || !chance(random, 0.15)) return;
+    piloted.check('former leader', true, '');
+    void member.giveUpLeadership();
   }
 
   private async work(): Promise<void> {
@@ -80,6 +104,8 @@ class AutopilotModel {
       'roll back': () => faults.rollBack(),
       'rot a value': () => (piloted.hasShortLogs && members.length === 3 ? faults.dispute() : faults.damage('value')),
       damage: () => faults.damage(pick(random, ['database header', 'log header', 'no log'] as const)),
+      'no majority': () => faults.damageWithoutMajority(),
+      ...(chance(random, 0.3) ? { 'failing disk': () => faults.damageAgainAndAgain() } : {}),
       ...(hasToken ? { rot: () => faults.rot(), grow: () => this.grow(), intrude: () => this.intrude() } : {}),
     };
     const entries = Object.entries(operations);
@@ -97,12 +123,14 @@ class AutopilotModel {
     const { piloted } = this;
     const { members, cluster, random } = piloted;
     const added = cluster.nodes.slice(members.length, Math.min(votersMax, members.length + pick(random, [1, 2, 2])));
+    const voters = [...members];
     members.push(...added);
     for (const node of added) {
       if (chance(random, 0.3)) piloted.crashAtDisk(node, 80);
       cluster.startNode(node);
     }
-    await piloted.disturb();
+    if (voters.length >= 3 && chance(random, 0.4)) await this.faults.wipe(voters);
+    else await piloted.disturb();
     await piloted.settle();
   }
 
