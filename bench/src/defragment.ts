@@ -8,19 +8,19 @@ const { PutRequest, StatusResponse } = etcdserverpb;
 const value = new Uint8Array(20_000).fill(0x78);
 const putsPerSecond = 300;
 const putMsMax = 250;
-/** The load runs this long before the defragmentation, for comparison, and after it, while the old file is freed. */
+/** The load continues this long after each step, while old files are freed. */
 const marginMs = 5_000;
 const options = { timeoutMs: 600_000 };
 
 /** Puts at a fixed rate, however slow the responses are, until `work` is done. @returns the ascending latencies; Infinity for a failure */
-async function putDuring(server: Server, work: () => Promise<unknown>): Promise<number[]> {
+async function putDuring(server: Server, prefix: string, work: () => Promise<unknown>): Promise<number[]> {
   const client = connect(server.port);
   const puts: Promise<number>[] = [];
   const startMs = performance.now();
   const timer = setInterval(() => {
     const sentMs = performance.now();
     while (puts.length < ((sentMs - startMs) * putsPerSecond) / 1000) {
-      const request = PutRequest.encode(PutRequest.create({ key: utf8ToBytes(`load/${puts.length}`), value }));
+      const request = PutRequest.encode(PutRequest.create({ key: utf8ToBytes(`${prefix}/${puts.length}`), value }));
       const put = client.unary('/etcdserverpb.KV/Put', request, options);
       puts.push(put.then(() => performance.now() - sentMs).catch(() => Number.POSITIVE_INFINITY));
     }
@@ -36,29 +36,49 @@ function formatLatencies(latencies: readonly number[]): string {
   return `${latencies.length} puts, median ${at(0.5)} ms, p99 ${at(0.99)} ms, slowest ${at(1)} ms`;
 }
 
-/** Measures puts while the leader of three members defragments. The exit code is 1 if Quorate has a slow put or an election. */
+/**
+ * Measures puts while a follower catches up with all data, and then while the leader defragments. The exit code is 1 if Quorate has a slow
+ * put or an election.
+ */
 export async function measureDefragment(kind: ServerKind, megabytes: number): Promise<void> {
   const cluster = await startCluster(kind, 3, { isSecure: false });
-  const leader = cluster.members[0] as Server;
+  const [leader, follower] = cluster.members as [Server, Server];
   const client = connect(leader.port);
   const maintain = (method: string) => client.unary(`/etcdserverpb.Maintenance/${method}`, new Uint8Array(0), options);
-  try {
+  const status = async () => StatusResponse.decode(await maintain('Status'));
+  const measure = async (name: string, work: () => Promise<unknown>) => {
+    const before = await status();
+    const startMs = performance.now();
+    const latencies = await putDuring(leader, name, () => work().then(() => setTimeout(marginMs)));
+    const seconds = ((performance.now() - startMs - marginMs) / 1000).toFixed(1);
+    const elections = Number((await status()).raftTerm) - Number(before.raftTerm);
+    console.log(`  ${name}, ${seconds} s: ${formatLatencies(latencies)}, ${elections} elections`);
+    if (kind === 'quorate' && (elections > 0 || (latencies.at(-1) as number) > putMsMax)) process.exitCode = 1;
+  };
+  const filled = fillWhileDown(follower, async () => {
     await fill(leader.port, { keys: Math.ceil((megabytes * 1e6) / value.length), prefix: 'data/', value });
     await setTimeout(marginMs);
-    const before = StatusResponse.decode(await maintain('Status'));
-    console.log(`${kind}, ${(Number(before.dbSize) / 1e6).toFixed(0)} MB`);
-    console.log(`  before: ${formatLatencies(await putDuring(leader, () => setTimeout(marginMs)))}`);
-    const latencies = await putDuring(leader, async () => {
-      const startMs = performance.now();
-      await maintain('Defragment');
-      console.log(`  defragmented in ${((performance.now() - startMs) / 1000).toFixed(1)} s`);
-      await setTimeout(marginMs);
+    console.log(`${kind}, ${(Number((await status()).dbSize) / 1e6).toFixed(0)} MB`);
+    await measure('at rest', () => setTimeout(marginMs));
+  });
+  let restarted: Server | undefined;
+  try {
+    const { whenServing } = await filled;
+    await measure('catch-up', async () => {
+      restarted = await whenServing;
     });
-    const elections = Number(StatusResponse.decode(await maintain('Status')).raftTerm) - Number(before.raftTerm);
-    console.log(`  during: ${formatLatencies(latencies)}, ${elections} elections`);
-    if (kind === 'quorate' && (elections > 0 || (latencies.at(-1) as number) > putMsMax)) process.exitCode = 1;
+    await measure('defragmentation', () => maintain('Defragment'));
   } finally {
     client.close();
+    await restarted?.stop();
     await cluster.stop();
   }
+}
+
+/** Resolves when `work` is done and the member starts again. */
+function fillWhileDown(member: Server, work: () => Promise<void>): Promise<{ whenServing: Promise<Server> }> {
+  return new Promise((resolve, reject) => {
+    const whenServing: Promise<Server> = member.restart(() => work().then(() => resolve({ whenServing })));
+    whenServing.catch(reject);
+  });
 }

@@ -28,8 +28,8 @@ export interface Server {
   usage(): Usage;
   /** Returns the resident memory in bytes. */
   residentBytes(): number;
-  /** Stops the server (SIGTERM) and starts it again with the same directory. */
-  restart(): Promise<Server>;
+  /** Stops the server (SIGTERM) and starts it again with the same directory, after `whileDown`. */
+  restart(whileDown?: () => Promise<void>): Promise<Server>;
   /** Stops the server and removes its directory. */
   stop(): Promise<void>;
 }
@@ -149,8 +149,9 @@ async function launch(kind: ServerKind, directory: string, address: MemberAddres
     startMs,
     usage: () => readUsage(child.pid as number),
     residentBytes: () => residentBytes(child.pid as number),
-    restart: async () => {
+    restart: async (whileDown) => {
       await stopProcess(child);
+      await whileDown?.();
       return launch(kind, directory, address);
     },
     stop: async () => {
@@ -162,7 +163,7 @@ async function launch(kind: ServerKind, directory: string, address: MemberAddres
 
 /** Waits until the health check succeeds. It includes a linearizable read. */
 async function waitUntilServing(url: string, checkAlive: () => void): Promise<void> {
-  const deadline = performance.now() + 120_000;
+  const deadline = performance.now() + 300_000;
   for (;;) {
     checkAlive();
     try {

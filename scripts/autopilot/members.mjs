@@ -7,7 +7,7 @@ import { setTimeout } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 import { freePorts } from '@quorate/infrastructure/testing';
 
-const quorate = fileURLToPath(new URL('../../packages/cli/dist/main.js', import.meta.url));
+const quorate = fileURLToPath(new URL('../../bin/quorate', import.meta.url));
 const wholeTimeoutMs = 300_000;
 
 /** @typedef {{ ID: string, isLearner?: boolean, clientURLs?: string[] }} Listed */
@@ -23,7 +23,7 @@ export class Members {
   /** @param {string} folder @param {number} quotaBytes @param {string[]} urls @param {string} [etcd] runs instead of Quorate */
   constructor(folder, quotaBytes, urls, etcd) {
     this.folder = folder;
-    this.command = etcd === undefined ? [process.execPath, quorate, '--autopilot', '--join-token-file=token'] : [etcd];
+    this.command = etcd === undefined ? [quorate, '--autopilot', '--join-token-file=token'] : [etcd];
     this.quotaBytes = quotaBytes;
     this.clientUrls = urls.slice(0, 5);
     this.peerUrls = urls.slice(5);
