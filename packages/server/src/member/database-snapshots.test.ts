@@ -2,11 +2,11 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { MemoryDisk, noMetrics, SeededRandom, silentLogger } from '@quorate/base';
 import { NodeClock } from '@quorate/base/node';
-import { type ConfState, createConfState, EntryType, MemoryStorage } from '@quorate/raft';
+import { type ConfState, createConfState, EntryType, MemoryStorage, type Progress } from '@quorate/raft';
 import { Snapshotter } from '@quorate/replica/core';
 import { Cluster } from '@quorate/state-machine';
 import { openBackend, SnapshotStore, Wal } from '@quorate/storage';
-import { DatabaseSnapshots, type DatabaseSnapshotsOptions } from './database-snapshots.ts';
+import { DatabaseSnapshots, type DatabaseSnapshotsDeps, type DatabaseSnapshotsOptions } from './database-snapshots.ts';
 
 const mebibyte = 1024 * 1024;
 const options = { snapshotCount: 10_000, snapshotCatchUpEntries: 5_000, walsMax: 5, snapshotsMax: 5 };
@@ -33,7 +33,10 @@ async function makeSnapshotter(entries: number, raftApplied = entries, limits: P
   raftStorage.append(all);
   const snapshots = new SnapshotStore(deps, '/snap');
   const cluster = new Cluster({ backend });
-  const policy = new DatabaseSnapshots({ ...deps, state: { backend, cluster } }, { ...options, ...limits });
+  const policy = new DatabaseSnapshots(
+    { ...deps, node: { withProgress() {} }, state: { backend, cluster } },
+    { ...options, ...limits },
+  );
   const snapshotter = new Snapshotter(
     { ...deps, policy, wal, snapshots, raftStorage, onFatal, raftApplied: () => raftApplied },
     options,
@@ -118,4 +121,26 @@ test('no snapshot is made while a restart replays entries that the database alre
   apply(snapshotter, 5, single, 0);
   await stop();
   assert.deepEqual(await snapshots.names(), ['0000000000000001-0000000000000005.snap']);
+});
+
+test('the receiver of a snapshot finds the entries after it as long as it gains on the log', () => {
+  let [nowMs, match] = [0, 0];
+  const node = { withProgress: (visit: (id: bigint, progress: Progress) => void) => visit(2n, { match } as Progress) };
+  const deps = { clock: { nowMs: () => nowMs }, logger: silentLogger, node } as DatabaseSnapshotsDeps;
+  const policy = new DatabaseSnapshots(deps, options);
+  const two = createConfState({ voters: [1n, 2n] });
+  const keptAt = (seconds: number, matched: number) => {
+    [nowMs, match] = [1000 * seconds, matched];
+    return policy.keepAfter({ appliedIndex: 10_000 + 1000 * seconds, appliedTerm: 1, appliedBytes: 0 }, two);
+  };
+  const release = policy.retainEntries(2n);
+  assert.equal(keptAt(100, 0), 0);
+  release(10_000);
+  assert.equal(keptAt(140, 10_000), 10_000);
+  assert.equal(keptAt(200, 20_000), 20_000);
+  assert.equal(keptAt(300, 150_000), 150_000);
+  assert.equal(keptAt(400, 240_000), 405_000, 'it has fallen further behind');
+
+  policy.retainEntries(2n)(410_000);
+  assert.equal(keptAt(440, 240_000), 445_000, 'the transfer has failed');
 });

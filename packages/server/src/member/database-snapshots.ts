@@ -1,5 +1,5 @@
 import type { Clock, Logger } from '@quorate/base';
-import type { ConfState } from '@quorate/raft';
+import type { ConfState, RawNode } from '@quorate/raft';
 import type { AppliedEntries, SnapshotPolicy } from '@quorate/replica/core';
 import { type Cluster, encodeV2Store } from '@quorate/state-machine';
 import type { Backend } from '@quorate/storage';
@@ -8,6 +8,7 @@ import type { MemberConfig } from '../config/config.ts';
 export interface DatabaseSnapshotsDeps {
   readonly clock: Clock;
   readonly logger: Logger;
+  readonly node: Pick<RawNode, 'withProgress'>;
   readonly state: { readonly backend: Backend; readonly cluster: Cluster };
 }
 
@@ -22,6 +23,16 @@ const soleMemberCatchUpEntries = 100;
  */
 const retainAfterSendMs = 30_000;
 
+/** A member that has got a snapshot, and has not caught up with the log yet. */
+interface Receiver {
+  readonly snapshotIndex: number;
+  /** It must gain on the log in each period of this length. The first one is for the installation. */
+  readonly periodMs: number;
+  periodEndMs: number;
+  /** The entries that it lacked at the end of the last period. */
+  lag: number;
+}
+
 /** A member's snapshot is a commit of its database, and a file with the membership. */
 export class DatabaseSnapshots implements SnapshotPolicy {
   private readonly deps: DatabaseSnapshotsDeps;
@@ -29,6 +40,7 @@ export class DatabaseSnapshots implements SnapshotPolicy {
   /** The number of snapshots that are being sent to other members. */
   private activeTransfers = 0;
   private retainedUntilMs = Number.NEGATIVE_INFINITY;
+  private receivers = new Map<bigint, Receiver>();
 
   constructor(deps: DatabaseSnapshotsDeps, options: DatabaseSnapshotsOptions) {
     this.deps = deps;
@@ -58,18 +70,45 @@ export class DatabaseSnapshots implements SnapshotPolicy {
     }
     const count = this.options.snapshotCatchUpEntries;
     const isSoleMember = voters.length + learners.length + votersOutgoing.length === 1;
-    return appliedIndex - (isSoleMember ? Math.min(count, soleMemberCatchUpEntries) : count);
+    const index = appliedIndex - (isSoleMember ? Math.min(count, soleMemberCatchUpEntries) : count);
+    return this.receivers.size === 0 ? index : this.keepForReceivers(index, appliedIndex);
+  }
+
+  /** Under load, the receiver of a large snapshot would otherwise need the next one each time that it has installed the last. */
+  private keepForReceivers(index: number, appliedIndex: number): number {
+    const nowMs = this.deps.clock.nowMs();
+    const { receivers } = this;
+    this.receivers = new Map();
+    let kept = index;
+    this.deps.node.withProgress((id, { match }) => {
+      const receiver = receivers.get(id);
+      if (receiver === undefined || match < receiver.snapshotIndex) return;
+      if (nowMs >= receiver.periodEndMs) {
+        if (match >= index || appliedIndex - match >= receiver.lag) return;
+        receiver.lag = appliedIndex - match;
+        receiver.periodEndMs = nowMs + receiver.periodMs;
+      }
+      this.receivers.set(id, receiver);
+      kept = Math.min(kept, match);
+    });
+    return kept;
   }
 
   /**
    * Keeps the entries in memory while a snapshot is sent, because its receiver needs those after it.
-   * @returns a function that ends this.
+   * @returns a function that ends this. It gets the index of the snapshot, if there was one.
    */
-  retainEntries(): () => void {
+  retainEntries(to: bigint): (snapshotIndex?: number) => void {
+    const { clock } = this.deps;
+    const startMs = clock.nowMs();
     this.activeTransfers++;
-    return () => {
+    return (snapshotIndex) => {
+      const nowMs = clock.nowMs();
       this.activeTransfers--;
-      this.retainedUntilMs = this.deps.clock.nowMs() + retainAfterSendMs;
+      this.retainedUntilMs = nowMs + retainAfterSendMs;
+      if (snapshotIndex === undefined) return;
+      const periodMs = Math.max(retainAfterSendMs, nowMs - startMs);
+      this.receivers.set(to, { snapshotIndex, periodMs, periodEndMs: nowMs + periodMs, lag: Number.POSITIVE_INFINITY });
     };
   }
 }

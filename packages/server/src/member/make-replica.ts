@@ -44,7 +44,7 @@ export function makeReplica(context: PartContext, quota: Quota, slow: SlowReques
       metrics.applied(data, tookMs, isSuccess);
     },
   });
-  const policy = new DatabaseSnapshots({ clock, logger, state }, config);
+  const policy = new DatabaseSnapshots({ clock, logger, node, state }, config);
   const snapshotter = new Snapshotter(
     { clock, logger, wal, snapshots, raftStorage, policy, onFatal, raftApplied: () => node.basicStatus().applied },
     { walsMax: config.walsMax, snapshotsMax: config.snapshotsMax, compactEveryEntries, purgeEveryMs },

@@ -104,7 +104,7 @@ export class PeerRequestHandler implements PeerSource {
     const { state, policy, history, raftStorage, autopilot } = this.deps;
     if (autopilot?.isDisputed === true)
       throw new CodedError('peer/no-snapshot', 'the keys of this member differ from those of another one');
-    const releaseEntries = policy.retainEntries();
+    const releaseEntries = policy.retainEntries(message.to);
     try {
       const image = await state.backend.snapshot();
       const index = image.consistentIndex;
@@ -124,7 +124,7 @@ export class PeerRequestHandler implements PeerSource {
         chunks: () => image.chunks(),
         close: () => {
           image.close();
-          releaseEntries();
+          releaseEntries(index);
         },
       };
     } catch (error) {
