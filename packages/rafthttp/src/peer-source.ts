@@ -11,6 +11,7 @@ export interface OutgoingSnapshot {
   readonly message: Message;
   /** The size of the database. */
   readonly sizeBytes: number;
+  /** A chunk may be overwritten once the next one is requested. */
   chunks(): AsyncIterable<Uint8Array>;
   close(): void;
 }
