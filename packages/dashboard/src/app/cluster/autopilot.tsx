@@ -2,12 +2,12 @@ import { useDashboard } from '../shell/context.ts';
 import { formatCount } from '../shell/format.ts';
 
 /** Lists what the autopilot of the measured member has done. */
-export function Autopilot() {
+export function Autopilot({ titleEnd }: { readonly titleEnd: string }) {
   const { actions } = useDashboard().metrics.state.value;
   if (actions === undefined) return null;
   return (
     <section aria-labelledby="autopilot-title">
-      <h2 id="autopilot-title">Autopilot</h2>
+      <h2 id="autopilot-title">Autopilot{titleEnd}</h2>
       <p class="quiet">
         {actions.length === 0
           ? 'This member has had nothing to do since its start.'

@@ -15,15 +15,26 @@ const refreshMs = 5_000;
 
 const formatRate = (value: number): string => `${value >= 10 || value === 0 ? Math.round(value) : value.toFixed(1)}/s`;
 
-function Plots({ cluster }: { readonly cluster: ClusterState }) {
-  const { metrics } = useDashboard();
-  const { memberId, measurements, isUnavailable } = metrics.state.value;
+/** The metrics are those of one member, which the titles name. */
+function Measured({ cluster }: { readonly cluster: ClusterState }) {
+  const { memberId } = useDashboard().metrics.state.value;
   const member = cluster.members.find((state) => formatId(state.member.ID) === memberId);
+  const titleEnd = member === undefined ? '' : ` of ${nameOf(member)}`;
+  return (
+    <>
+      <Autopilot titleEnd={titleEnd} />
+      <Plots titleEnd={titleEnd} />
+    </>
+  );
+}
+
+function Plots({ titleEnd }: { readonly titleEnd: string }) {
+  const { measurements, isUnavailable } = useDashboard().metrics.state.value;
   const points = (value: (measurement: Measurement) => number | undefined) =>
     measurements.map((measurement) => ({ timeMs: measurement.timeMs, value: value(measurement) }));
   return (
     <section aria-labelledby="plots-title">
-      <h2 id="plots-title">Load{member && ` of ${nameOf(member)}`}</h2>
+      <h2 id="plots-title">Load{titleEnd}</h2>
       <p class="quiet">
         {isUnavailable
           ? 'The metrics cannot be read now. The member may serve them on another port.'
@@ -53,8 +64,7 @@ export function ClusterView() {
             <Alarms cluster={cluster} onDone={loading.reload} />
             <Maintenance revision={cluster.revision} onDone={loading.reload} />
             <Members cluster={cluster} onDone={loading.reload} />
-            <Autopilot />
-            <Plots cluster={cluster} />
+            <Measured cluster={cluster} />
           </>
         )}
       </Loaded>
