@@ -3,6 +3,7 @@
 export { DirectoryMonitor } from './log/directory-monitor.ts';
 export { GuardedDisk } from './log/guarded-disk.ts';
 export { findSnapshots, type RaftLog, raftStorageOf, type Snapshots } from './log/recovery.ts';
+export { SizeMarks } from './log/size-marks.ts';
 export { type SnapshotPolicy, Snapshotter } from './log/snapshotter.ts';
 export type { AppliedConfChange, AppliedEntries, RaftStatus, RoleStatus, StateMachine } from './loop/contract.ts';
 export {

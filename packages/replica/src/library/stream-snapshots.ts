@@ -2,6 +2,7 @@ import { type Counter, emptyBytes, messageOf } from '@quorate/base';
 import { createConfState, type Message, type RawNode, StateType } from '@quorate/raft';
 import type { OutgoingSnapshot } from '@quorate/rafthttp';
 import type { SnapshotStore } from '@quorate/storage';
+import { SizeMarks } from '../log/size-marks.ts';
 import type { SnapshotPolicy } from '../log/snapshotter.ts';
 import type { AppliedEntries } from '../loop/contract.ts';
 import type { NodeContext } from './node-context.ts';
@@ -36,8 +37,7 @@ export class StreamSnapshots implements SnapshotPolicy {
   private readonly deps: StreamSnapshotsDeps;
   private readonly saved: Counter;
   private readonly failed: Counter;
-  /** The size of the log at each earlier compaction. */
-  private marks: { readonly index: number; readonly bytes: number }[] = [];
+  private readonly marks = new SizeMarks();
   /** The index of the last snapshot for each follower. */
   private readonly sentIndexes = new Map<bigint, number>();
   /** Transfers that wait for the end of an entry. */
@@ -86,17 +86,16 @@ export class StreamSnapshots implements SnapshotPolicy {
 
   keepAfter({ appliedIndex: index, appliedBytes }: AppliedEntries): number {
     const { node, isConnected } = this.deps;
-    const bytes = appliedBytes + index * entryOverheadBytes;
-    this.marks.push({ index, bytes });
-    const indexBefore = (size: number) => this.marks.findLast((mark) => bytes - mark.bytes >= size)?.index ?? 0;
-    let needed = indexBefore(this.context.deps.sizes?.catchUpBytes ?? catchUpBytes);
+    const { marks } = this;
+    marks.add(index, appliedBytes + index * entryOverheadBytes);
+    let needed = marks.indexBefore(this.context.deps.sizes?.catchUpBytes ?? catchUpBytes);
     if (node.basicStatus().softState.state === StateType.Leader) {
       node.withProgress((id, { match }) => {
         if (isConnected(id)) needed = Math.min(needed, Math.max(match, this.sentIndexes.get(id) ?? 0));
       });
     }
-    const kept = Math.max(needed, indexBefore(catchUpBytesMax));
-    this.marks = this.marks.filter((mark) => mark.index >= kept);
+    const kept = Math.max(needed, marks.indexBefore(catchUpBytesMax));
+    marks.dropBefore(kept);
     return kept;
   }
 

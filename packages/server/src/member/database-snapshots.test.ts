@@ -144,3 +144,16 @@ test('the receiver of a snapshot finds the entries after it as long as it gains 
   policy.retainEntries(2n)(410_000);
   assert.equal(keptAt(440, 240_000), 445_000, 'the transfer has failed');
 });
+
+test('with the autopilot, the log in memory does not grow much beyond the size of a snapshot', async () => {
+  const autopilot = { joinUrls: [], joinTokenFile: '', compacts: true, onlyJoins: false };
+  const firstIndexes = [];
+  for (const limits of [{}, { autopilot }]) {
+    const { snapshotter, raftStorage, stop } = await makeSnapshotter(300, 300, limits);
+    const three = createConfState({ voters: [1n, 2n, 3n] });
+    for (const step of [1, 2, 3]) apply(snapshotter, 100 * step, three, 64 * step * mebibyte);
+    firstIndexes.push(raftStorage.firstIndex());
+    await stop();
+  }
+  assert.deepEqual(firstIndexes, [1, 201]);
+});

@@ -1,6 +1,6 @@
 import type { Clock, Logger } from '@quorate/base';
 import type { ConfState, RawNode } from '@quorate/raft';
-import type { AppliedEntries, SnapshotPolicy } from '@quorate/replica/core';
+import { type AppliedEntries, SizeMarks, type SnapshotPolicy } from '@quorate/replica/core';
 import { type Cluster, encodeV2Store } from '@quorate/state-machine';
 import type { Backend } from '@quorate/storage';
 import type { MemberConfig } from '../config/config.ts';
@@ -12,12 +12,15 @@ export interface DatabaseSnapshotsDeps {
   readonly state: { readonly backend: Backend; readonly cluster: Cluster };
 }
 
-export type DatabaseSnapshotsOptions = Pick<MemberConfig, 'snapshotCount' | 'snapshotCatchUpEntries'>;
+export type DatabaseSnapshotsOptions = Pick<MemberConfig, 'snapshotCount' | 'snapshotCatchUpEntries'> &
+  Partial<Pick<MemberConfig, 'autopilot'>>;
 
 /** A snapshot is also made after this size of entries, because a restart reads all entries after the last snapshot into memory. */
 const snapshotEveryBytes = 256 * 1024 * 1024;
 /** The number of applied entries that a single member keeps in memory. No follower needs them. */
 const soleMemberCatchUpEntries = 100;
+/** With the autopilot a member keeps no more entries than its database is large, but at least this size. */
+const catchUpBytesMin = 64 * 1024 * 1024;
 /**
  * After a snapshot was sent, its receiver needs the entries after it. They stay in memory for this time. The value is the same as in etcd.
  */
@@ -40,6 +43,7 @@ export class DatabaseSnapshots implements SnapshotPolicy {
   /** The number of snapshots that are being sent to other members. */
   private activeTransfers = 0;
   private retainedUntilMs = Number.NEGATIVE_INFINITY;
+  private readonly marks = new SizeMarks();
   private receivers = new Map<bigint, Receiver>();
 
   constructor(deps: DatabaseSnapshotsDeps, options: DatabaseSnapshotsOptions) {
@@ -63,14 +67,20 @@ export class DatabaseSnapshots implements SnapshotPolicy {
     return data;
   }
 
-  keepAfter({ appliedIndex }: AppliedEntries, { voters, learners, votersOutgoing }: ConfState): number {
+  keepAfter({ appliedIndex, appliedBytes }: AppliedEntries, { voters, learners, votersOutgoing }: ConfState): number {
+    const { marks } = this;
+    marks.add(appliedIndex, appliedBytes);
     if (this.activeTransfers > 0 || this.deps.clock.nowMs() < this.retainedUntilMs) {
       this.deps.logger.info('skip compaction since there is an inflight snapshot');
       return 0;
     }
     const count = this.options.snapshotCatchUpEntries;
     const isSoleMember = voters.length + learners.length + votersOutgoing.length === 1;
-    const index = appliedIndex - (isSoleMember ? Math.min(count, soleMemberCatchUpEntries) : count);
+    let index = appliedIndex - (isSoleMember ? Math.min(count, soleMemberCatchUpEntries) : count);
+    // A new member gets a snapshot faster than a longer log, whose history would also swell its file.
+    if (this.options.autopilot !== undefined)
+      index = Math.max(index, marks.indexBefore(Math.max(catchUpBytesMin, this.deps.state.backend.size())));
+    marks.dropBefore(index);
     return this.receivers.size === 0 ? index : this.keepForReceivers(index, appliedIndex);
   }
 
