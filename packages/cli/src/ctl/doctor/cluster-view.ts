@@ -81,21 +81,29 @@ export class ClusterView {
     return this.voters.filter(({ presence }) => presence === 'responds' || presence === 'connected');
   }
 
-  /** The running voters without those that have lost the leader. */
+  /** The running voters without those that have lost the leader or fail reads. */
   get working(): readonly ViewedMember[] {
-    return this.running.filter(({ id }) => this.responderOf(id)?.now.hasLeader !== false);
+    return this.running.filter(({ id }) => {
+      const responder = this.responderOf(id);
+      return responder === undefined || isWorking(responder);
+    });
   }
 
+  /** A learner starts no election, so it remembers a leader that is long gone. It counts only if no voter responds. */
   get hasLeader(): boolean {
-    return this.responders.some(({ now }) => now.hasLeader);
+    const voters = this.responders.filter(({ now }) => !now.isLearner);
+    return (voters.length > 0 ? voters : this.responders).some(({ now }) => now.hasLeader);
   }
 
-  /** A leader keeps its role for an election timeout after its majority has failed, so it does not outweigh members that are down. */
+  /** Tells whether no member serves linearizable reads. Members may still name a leader then. */
+  get isDown(): boolean {
+    if (this.responders.some(({ read }) => read === 'served')) return false;
+    if (!this.hasLeader || this.responders.some(({ read }) => read !== undefined)) return true;
+    return this.members.length > 0 && this.voters.filter(({ presence }) => presence !== 'down').length < this.majority;
+  }
+
   get hasLostMajority(): boolean {
-    if (this.members.length === 0) return false;
-    const possible = this.hasLeader ? this.voters.filter(({ presence }) => presence !== 'down') : this.running;
-    // The peers of a follower say little about those of the leader.
-    return possible.length < this.majority && (!this.hasLeader || this.leader !== undefined);
+    return this.isDown && this.members.length > 0 && this.running.length < this.majority;
   }
 
   responderOf(id: bigint): Responder | undefined {
@@ -114,7 +122,7 @@ export class ClusterView {
 
   /** Returns the endpoints for a command that changes the cluster. They avoid the members that the command is about. */
   endpointsWithout(...ids: readonly bigint[]): string[] {
-    const usable = this.responders.filter(({ now }) => now.hasLeader && !now.isLearner);
+    const usable = this.responders.filter((responder) => isWorking(responder) && !responder.now.isLearner);
     const others = usable.filter(({ now }) => !ids.includes(now.id));
     const chosen = [others, usable].find(({ length }) => length > 0) ?? this.responders;
     return chosen.map(({ endpoint }) => endpoint).sort();
@@ -131,6 +139,8 @@ export class ClusterView {
     return problems.join('; ') || 'it has no client URL';
   }
 }
+
+export const isWorking = ({ now, read = 'served' }: Responder): boolean => now.hasLeader && read === 'served';
 
 export const idsOf = (responders: readonly Responder[]): bigint[] => responders.map(({ now }) => now.id);
 

@@ -29,7 +29,9 @@ function listed(id: bigint, changes: Partial<ListedMember> = {}): ListedMember {
 
 const three = [1n, 2n, 3n].map((id) => listed(id));
 
-type Changes = Partial<Reading & StatusDetails & MetricsDetails & Pick<Responder, 'members' | 'isGiven' | 'endpoint'>>;
+type Changes = Partial<
+  Reading & StatusDetails & MetricsDetails & Pick<Responder, 'members' | 'isGiven' | 'endpoint' | 'read'>
+>;
 
 /** Returns a member of a healthy cluster that m1 leads. @param earlier what differs in the first reading */
 function responder(id: bigint, changes: Changes = {}, earlier: Changes = {}): Responder {
@@ -45,7 +47,9 @@ function responder(id: bigint, changes: Changes = {}, earlier: Changes = {}): Re
     };
   };
   const { endpoint = `c${id}:1`, isGiven = true, members = three } = changes;
-  return { endpoint, isGiven, members, now: readingWith(changes), before: readingWith({ ...changes, ...earlier }) };
+  const now = readingWith(changes);
+  const read = changes.read ?? (now.hasLeader && !now.isLearner ? 'served' : undefined);
+  return { endpoint, isGiven, members, read, now, before: readingWith({ ...changes, ...earlier }) };
 }
 
 const all = (changes: Changes = {}, ids = [1n, 2n, 3n]): Responder[] => ids.map((id) => responder(id, changes));
@@ -122,6 +126,24 @@ test('a majority without a leader gets no advice to force a new cluster', () => 
   const diagnosis = examine(all({ leader: 0n }));
   assert.deepEqual(codes(diagnosis), ['critical no-leader 1,2,3']);
   assert.doesNotMatch(textOf(diagnosis), /force/);
+});
+
+test('a cluster that serves no linearizable read is critical, although its members name a leader', () => {
+  const read = { problem: 'no response' };
+  assert.deepEqual(codes(examine(all({ read }))), ['critical reads-fail 1,2,3']);
+  assert.deepEqual(codes(examine(all({ read, connected: [] }, [2n]))), ['critical majority-lost 1,3']);
+  assert.deepEqual(codes(examine(all({ read, metrics: unreadable }, [2n]))), ['critical majority-lost 1,3']);
+  assert.deepEqual(codes(examine(withThird({ read }))), [
+    'warning member-fails-reads 3',
+    'warning no-failure-tolerated 3',
+  ]);
+});
+
+test('a learner that remembers its leader does not hide a lost majority', () => {
+  const lost = { members: [...three, listed(4n, { isLearner: true })], connected: [] };
+  const learner = responder(4n, { ...lost, isLearner: true });
+  assert.deepEqual(codes(examine([learner])), ['critical majority-lost 1,2,3']);
+  assert.deepEqual(codes(examine([learner, responder(2n, { ...lost, leader: 0n })])), ['critical majority-lost 1,3']);
 });
 
 test('recovery starts from the voter with the newest log, and warns about unseen members', () => {

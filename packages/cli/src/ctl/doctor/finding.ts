@@ -8,6 +8,7 @@ export const findingCodes = [
   'cluster-id-mismatch',
   'majority-lost',
   'no-leader',
+  'reads-fail',
   'hash-mismatch',
   'revision-mismatch',
   'alarm-corrupt',
@@ -17,6 +18,7 @@ export const findingCodes = [
   'member-hangs',
   'member-not-started',
   'member-without-leader',
+  'member-fails-reads',
   'no-failure-tolerated',
   'leader-mismatch',
   'member-list-mismatch',
@@ -53,7 +55,7 @@ export interface Finding {
 
 /** A check that could not be made, for all members or for some. */
 export interface Skipped {
-  readonly check: 'quorum' | 'lag' | 'hashes' | 'alarms' | 'space' | 'prefixes' | 'disk';
+  readonly check: 'quorum' | 'reads' | 'lag' | 'hashes' | 'alarms' | 'space' | 'prefixes' | 'disk';
   readonly reason: string;
 }
 

@@ -68,6 +68,8 @@ export interface Responder {
   /** The reading from the start of the examination; undefined if the member has responded only once. */
   readonly before?: Reading | undefined;
   readonly members: readonly ListedMember[] | Failure;
+  /** The result of a linearizable read. A learner and a member without a leader get none. */
+  readonly read?: 'served' | Failure | undefined;
 }
 
 export interface FailedEndpoint extends Failure {

@@ -1,4 +1,4 @@
-import { idsOf, isSameAddress, type ViewedMember } from '../cluster-view.ts';
+import { idsOf, isSameAddress, isWorking, type ViewedMember } from '../cluster-view.ts';
 import { counted, type Finding, groupsOf, listed, type Result, step } from '../finding.ts';
 import { isFailure, type Reading, type Responder, statusOf } from '../observations.ts';
 import { type Context, removeWords, replaceCommands, restartText } from './context.ts';
@@ -10,11 +10,12 @@ export function checkQuorum(context: Context): Result[] {
   const agreement = [...clusterIds(context), ...leaders(context), ...memberLists(context)];
   const common = [...agreement, ...failedEndpoints(context), ...missingList(context)];
   if (view.hasLostMajority) return [...common, lostMajority(context)];
-  if (!view.hasLeader) return [...common, noLeader(context), ...view.members.flatMap((one) => absence(context, one))];
+  if (view.isDown) return [...common, outage(context), ...view.members.flatMap((one) => absence(context, one))];
   return [
     ...common,
     ...view.members.flatMap((member) => [...absence(context, member), ...learner(context, member)]),
     ...withoutLeader(context),
+    ...failedReads(context),
     ...voterCount(context),
   ];
 }
@@ -34,7 +35,7 @@ function lostMajority(context: Context): Finding {
   return {
     code: 'majority-lost',
     severity: 'critical',
-    summary: `The majority is lost, so writes fail. Missing: ${listed(problems)}.`,
+    summary: `The cluster is down, because its majority is lost. Missing: ${listed(problems)}.`,
     members: missing.map(({ id }) => id),
     steps: [
       step(`Start or reconnect ${needed} of them, with the data directory unchanged. That loses nothing.`),
@@ -44,22 +45,49 @@ function lostMajority(context: Context): Finding {
   };
 }
 
-function noLeader(context: Context): Finding {
+/** Reports a cluster that serves no requests although a majority runs, or may run. */
+function outage(context: Context): Finding {
   const { view } = context;
-  const finding = { code: 'no-leader', severity: 'critical', members: idsOf(view.responders) } as const;
+  const finding = {
+    code: view.hasLeader ? 'reads-fail' : 'no-leader',
+    severity: 'critical',
+    members: idsOf(view.responders),
+    summary: view.hasLeader
+      ? `The cluster is down: a leader is known, but linearizable reads fail (${readProblems(view.responders)}).`
+      : 'The cluster is down: no member that responds has a leader.',
+  } as const;
   if (view.members.length === 0) {
     const { steps, ...source } = recovery(context);
     const first = step(
       'Start or reconnect the missing members, with their data directories unchanged. That loses nothing.',
     );
-    return { ...finding, summary: 'No endpoint has a leader, so writes fail.', steps: [first, ...steps], ...source };
+    return { ...finding, steps: [first, ...steps], ...source };
   }
   const urls = view.voters.flatMap(({ peerUrls }) => peerUrls).join(', ');
-  return {
-    ...finding,
-    summary: 'A majority runs, but no member that responds has a leader, so writes fail.',
-    steps: [step(`An election takes seconds. If this lasts, check the network and the peer certificates for ${urls}.`)],
-  };
+  const advice = view.hasLeader
+    ? 'A majority runs. Check the log, disk and load of the leader, and restart it if that shows nothing. Check'
+    : 'A majority runs, and an election takes seconds. If this lasts, read the logs of the members, and check';
+  return { ...finding, steps: [step(`${advice} the network and the peer certificates for ${urls}.`)] };
+}
+
+const readProblems = (responders: readonly Responder[]): string =>
+  [...new Set(responders.flatMap(({ read = 'served' }) => (read === 'served' ? [] : read.problem)))].join('; ');
+
+function failedReads({ view }: Context): Result[] {
+  if (view.responders.every(({ now }) => now.isLearner)) return [{ check: 'reads', reason: 'only learners respond' }];
+  const failing = view.responders.filter((responder) => responder.now.hasLeader && !isWorking(responder));
+  if (failing.length === 0) return [];
+  return [
+    {
+      code: 'member-fails-reads',
+      severity: 'warning',
+      summary: `Linearizable reads fail at ${view.namesOf(idsOf(failing))} (${readProblems(failing)}), but not at other members.`,
+      members: idsOf(failing),
+      steps: [
+        step('Check the log, the disk and the connection to the leader there. Send clients to the other members.'),
+      ],
+    },
+  ];
 }
 
 /** Reports a member that has not responded. */

@@ -9,6 +9,7 @@ import {
   type Observations,
   type Prefixes,
   type Responder,
+  statusOf,
 } from '../observations.ts';
 import { handshake, ownCertificates } from './handshake.ts';
 import { readHashes } from './hashes.ts';
@@ -20,6 +21,7 @@ const { Range } = services.KV.methods;
 
 /** The doctor tries at most so many advertised URLs. */
 const advertisedUrlsMax = 64;
+const readAttemptsMax = 2;
 /** The search for large prefixes ends at these limits, or after `--command-timeout`. */
 const surveyRequestsMax = 500;
 const surveyBytesMax = 64 * 1024 * 1024;
@@ -64,7 +66,7 @@ export async function observe(session: Session, { separator, isQuick }: ObserveO
   const omitted = { problem: '--quick is set' };
   const hashes = isQuick ? omitted : await readHashes(prober, examined);
   const prefixes = isQuick ? omitted : await readPrefixes(prober, examined, separator);
-  const responders = await Promise.all(found.map((one) => (examined.includes(one) ? readAgain(prober, one) : one)));
+  const responders = await Promise.all(found.map((one) => (examined.includes(one) ? conclude(prober, one) : one)));
   return { nowMs: Date.now(), responders, failed, hashes, prefixes, certificates };
 }
 
@@ -76,10 +78,23 @@ function advertisedUrls({ members }: ClusterView, tried: readonly string[]): str
     .slice(0, advertisedUrlsMax);
 }
 
-/** A second reading tells lasting states from momentary ones. */
-async function readAgain(prober: Prober, responder: Responder): Promise<Responder> {
-  const now = await prober.read(responder.endpoint);
-  return isFailure(now) || now.id !== responder.now.id ? responder : { ...responder, now, before: responder.now };
+/** Reads the state again, which tells lasting states from momentary ones, and tests whether the leader that it names has a majority. */
+async function conclude(prober: Prober, first: Responder): Promise<Responder> {
+  const readAgain = async (last: Responder): Promise<Responder> => {
+    const now = await prober.read(first.endpoint);
+    return isFailure(now) || now.id !== first.now.id ? last : { ...first, now, before: first.now };
+  };
+  let responder = await readAgain(first);
+  for (let attempt = 1; responder.now.hasLeader && !responder.now.isLearner; attempt++) {
+    const read = await prober.readLinearizably(first.endpoint);
+    if (read === 'served') return { ...responder, read };
+    const term = statusOf(responder.now)?.term;
+    responder = await readAgain(responder);
+    // An election makes a read fail in a healthy cluster too.
+    const isSameTerm = term !== undefined && term === statusOf(responder.now)?.term;
+    if (isSameTerm || attempt === readAttemptsMax) return { ...responder, read };
+  }
+  return responder;
 }
 
 async function readPrefixes(

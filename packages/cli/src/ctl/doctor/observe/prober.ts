@@ -8,6 +8,7 @@ import { type Failure, isFailure, type Reading } from '../observations.ts';
 import { readingOf } from './reading.ts';
 
 const { Authenticate } = services.Auth.methods;
+const { Range } = services.KV.methods;
 const { Status } = services.Maintenance.methods;
 
 /** An error of a member is an observation, so the client does not wait for a better response. */
@@ -18,6 +19,9 @@ const untranslated = new Map([
   ['auth: user name is empty', 'ErrGRPCUserEmpty'],
   ['auth: permission denied', 'ErrGRPCPermissionDenied'],
 ]);
+
+/** A member checks the permission for a read only after a majority has confirmed the leader. */
+const rejectionsAfterRead = ['ErrGRPCPermissionDenied', 'ErrGRPCUserEmpty'];
 
 export interface CallProblem extends Failure {
   /** The name of etcd's error, if the member has sent one. */
@@ -92,6 +96,15 @@ export class Prober {
     // The metrics replace a status that the member rejects. They must not hide that it serves no clients.
     if (isFailure(status) && status.symbol === undefined) return page.then(() => status);
     return readingOf(status, await page);
+  }
+
+  async readLinearizably(endpoint: string): Promise<'served' | Failure> {
+    const result = await this.call(
+      endpoint,
+      Range,
+      Range.request.create({ key: Buffer.from('health'), countOnly: true }),
+    );
+    return !isFailure(result) || rejectionsAfterRead.includes(result.symbol ?? '') ? 'served' : result;
   }
 
   private clientOf(endpoint: string): Client {
