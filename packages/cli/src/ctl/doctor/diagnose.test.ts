@@ -56,7 +56,7 @@ const all = (changes: Changes = {}, ids = [1n, 2n, 3n]): Responder[] => ids.map(
 const withThird = (changes: Changes, earlier?: Changes) => [...all({}, [1n, 2n]), responder(3n, changes, earlier)];
 
 function examine(responders: readonly Responder[], others: Partial<Observations> = {}): Diagnosis {
-  const prefixes = { largest: [], keys: 10, isPartial: false };
+  const prefixes = { largest: [], keys: 10, bytes: 100, isPartial: false };
   const observations = { nowMs: 0, responders, failed: [], hashes: new Map(), prefixes, certificates: [], ...others };
   return diagnose(observations, (endpoints, words) => `${endpoints} ${words}`);
 }

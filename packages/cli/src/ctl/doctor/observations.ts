@@ -87,6 +87,8 @@ export interface Hash {
 
 export interface PrefixSize {
   readonly prefix: Uint8Array;
+  /** The keys have no separator, and a digit follows the prefix. */
+  readonly isNumbered: boolean;
   readonly keys: number;
   /** The size of the current keys and values, without their history. */
   readonly bytes: number;
@@ -95,9 +97,11 @@ export interface PrefixSize {
 }
 
 export interface Prefixes {
-  /** The prefixes of the first level, largest first. The empty prefix has all keys that belong to no other one. */
+  /** The prefixes of the first level, largest first. The empty prefix has the keys that the search has not reached. */
   readonly largest: readonly PrefixSize[];
   readonly keys: number;
+  /** The size of all current keys and values. */
+  readonly bytes: number;
   /** A limit has ended the search, so that a large prefix may be missing. */
   readonly isPartial: boolean;
 }

@@ -66,9 +66,9 @@ function findingLines({ severity, code, summary, steps }: Finding): string[] {
 
 function prefixLines({ largest, isPartial }: Prefixes): string[] {
   if (largest.length === 0) return [];
-  const linesOf = ({ prefix, bytes, keys, isEstimate, children }: PrefixSize, indent = ''): string[] => {
+  const linesOf = ({ prefix, isNumbered, bytes, keys, isEstimate, children }: PrefixSize, indent = ''): string[] => {
     const size = `${isEstimate ? '~' : ''}${humanBytes(bytes)}`;
-    const line = `${size.padStart(9)} ${counted(keys, 'key').padStart(13)}  ${indent}${shownName(prefix) || '(other keys)'}`;
+    const line = `${size.padStart(9)} ${counted(keys, 'key').padStart(13)}  ${indent}${shownName(prefix) || '(other keys)'}${isNumbered ? '…' : ''}`;
     return [line, ...children.flatMap((child) => linesOf(child, '  '))];
   };
   const remarks = [

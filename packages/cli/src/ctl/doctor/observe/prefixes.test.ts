@@ -26,8 +26,8 @@ async function survey(pairs: readonly mvccpb.KeyValue[], pageKeys: number, reque
     },
   });
   assert.ok(!isFailure(result));
-  const lines = ({ prefix, keys, bytes, isEstimate, children }: PrefixSize): string[] => [
-    `${Buffer.from(prefix)} ${keys} ${isEstimate ? '~' : ''}${bytes}`,
+  const lines = ({ prefix, isNumbered, keys, bytes, isEstimate, children }: PrefixSize): string[] => [
+    `${Buffer.from(prefix)}${isNumbered ? '…' : ''} ${keys} ${isEstimate ? '~' : ''}${bytes}`,
     ...children.flatMap(lines),
   ];
   return { lines: result.largest.flatMap(lines), isPartial: result.isPartial, requests };
@@ -45,16 +45,22 @@ test('a small database is measured exactly', async () => {
     '/registry/ 1000 100000',
     '/registry/pods/ 900 90000',
     '/registry/nodes/ 100 10000',
-    ' 3 300',
+    'plain… 3 300',
   ]);
 });
 
 test('large prefixes are counted and estimated with a page each', async () => {
   assert.deepEqual(await survey(registry, 10, 100), {
-    lines: ['/registry/ 1000 ~100000', '/registry/pods/ 900 ~90000', '/registry/nodes/ 100 ~10000', ' 3 300'],
+    lines: ['/registry/ 1000 ~100000', '/registry/pods/ 900 ~90000', '/registry/nodes/ 100 ~10000', 'plain… 3 300'],
     isPartial: false,
     requests: 5,
   });
+});
+
+test('keys without a folder count under their first letters, as in the log of the autopilot', async () => {
+  const pairs = [...keysOf(900, (i) => `user${i}`), ...keysOf(1, () => 'users'), ...keysOf(2, (i) => `users/${i}`)];
+  const { lines, isPartial } = await survey(pairs, 10, 20);
+  assert.deepEqual([lines, isPartial], [['user… 900 ~90000', 'users/ 2 200', 'users 1 100'], false]);
 });
 
 test('the search ends at its limit, and still accounts for all keys', async () => {

@@ -6,6 +6,7 @@ const shownMax = 5;
 /** A prefix of the second level is shown if it has this share of its parent. */
 const childShareMin = 0.05;
 const zeroByte = Buffer.from([0]);
+const afterDigits = Buffer.from(':');
 
 export type Page = Pick<etcdserverpb.RangeResponse, 'kvs' | 'count' | 'more'>;
 
@@ -18,9 +19,13 @@ export interface SurveyOptions {
   readonly spent: () => number;
 }
 
-/** The keys of a prefix, and the size of those that were read. */
-interface Tally {
+interface Group {
   readonly prefix: Buffer;
+  readonly isNumbered: boolean;
+}
+
+/** The keys of a prefix, and the size of those that were read. */
+interface Tally extends Group {
   keys: number;
   readKeys: number;
   readBytes: number;
@@ -46,11 +51,26 @@ export async function surveyPrefixes(options: SurveyOptions): Promise<Prefixes |
   for (const [i, size] of candidates.entries()) {
     const spent = options.spent();
     const spentMax = spent + (1 - spent) / Math.min(2, candidates.length - i);
-    const level = size.prefix.length === 0 ? undefined : await readLevel(options, Buffer.from(size.prefix), spentMax);
+    const prefix = Buffer.from(size.prefix);
+    const level = isFolder(prefix, options.separator) ? await readLevel(options, prefix, spentMax) : undefined;
     if (level !== undefined) isPartial ||= isFailure(level) || level.isPartial;
     refined.push(level === undefined || isFailure(level) ? size : withChildren(size, level));
   }
-  return { largest: largestOf(refined), keys: sum(top.sizes.map(({ keys }) => keys)), isPartial };
+  const sizes = [...refined, ...top.sizes.filter((size) => !candidates.includes(size))];
+  const totalOf = (name: 'keys' | 'bytes'): number => sum(sizes.map((size) => size[name]));
+  return { largest: largestOf(refined), keys: totalOf('keys'), bytes: totalOf('bytes'), isPartial };
+}
+
+const isFolder = (prefix: Buffer, separator: Buffer): boolean => prefix.includes(separator, 1);
+
+/** Groups keys as the log of the autopilot does: by their folder, and without any folder by their first letters, up to a digit. */
+function groupOf(key: Buffer, parent: Buffer, separator: Buffer): Group {
+  // A separator at the start belongs to the name, as in `/registry/`.
+  const cut = key.indexOf(separator, Math.max(1, parent.length));
+  if (cut >= 0) return { prefix: key.subarray(0, cut + separator.length), isNumbered: false };
+  if (parent.length > 0) return { prefix: parent, isNumbered: false };
+  const digit = key.findIndex((byte, i) => i > 0 && byte >= 0x30 && byte <= 0x39);
+  return { prefix: digit < 0 ? key : key.subarray(0, digit), isNumbered: digit >= 0 };
 }
 
 function withChildren(parent: PrefixSize, { sizes }: Level): PrefixSize {
@@ -69,8 +89,14 @@ function withChildren(parent: PrefixSize, { sizes }: Level): PrefixSize {
 async function readLevel(options: SurveyOptions, parent: Buffer, spentMax: number): Promise<Level | Failure> {
   const { separator, pageKeys, read, spent } = options;
   const rangeEnd = prefixRangeEnd(parent);
-  const own: Tally = { prefix: parent, keys: 0, readKeys: 0, readBytes: 0 };
-  const tallies = [own];
+  const byGroup = new Map<string, Tally>();
+  const tallyOf = (group: Group): Tally => {
+    const name = `${group.isNumbered} ${group.prefix.toString('latin1')}`;
+    const tally = byGroup.get(name) ?? { ...group, keys: 0, readKeys: 0, readBytes: 0 };
+    byGroup.set(name, tally);
+    return tally;
+  };
+  const own = tallyOf({ prefix: parent, isNumbered: false });
   let [current, unread, isPartial] = [own, 0, true];
   let key: Uint8Array = parent.length === 0 ? zeroByte : parent;
   for (let isFirst = true; spent() < spentMax; isFirst = false) {
@@ -79,15 +105,7 @@ async function readLevel(options: SurveyOptions, parent: Buffer, spentMax: numbe
     if (isFailure(page)) break;
     current.keys += Math.max(0, unread - page.count);
     for (const pair of page.kvs) {
-      const name = Buffer.from(pair.key);
-      // A separator at the start belongs to the name, as in `/registry/`.
-      const cut = name.indexOf(separator, Math.max(1, parent.length));
-      const prefix = name.subarray(0, cut + separator.length);
-      if (cut < 0) current = own;
-      else if (!current.prefix.equals(prefix)) {
-        current = { prefix, keys: 0, readKeys: 0, readBytes: 0 };
-        tallies.push(current);
-      }
+      current = tallyOf(groupOf(Buffer.from(pair.key), parent, separator));
       current.keys++;
       current.readKeys++;
       current.readBytes += pair.key.length + pair.value.length;
@@ -96,10 +114,14 @@ async function readLevel(options: SurveyOptions, parent: Buffer, spentMax: numbe
     const last = page.kvs.at(-1);
     isPartial = page.more && last !== undefined;
     if (!isPartial || last === undefined) break;
-    const afterPrefix = prefixRangeEnd(current.prefix);
-    const skips = current !== own && current.readKeys >= pageKeys && !zeroByte.equals(afterPrefix);
+    const afterPrefix = current.isNumbered
+      ? Buffer.concat([current.prefix, afterDigits])
+      : prefixRangeEnd(current.prefix);
+    const isGroup = current !== own && (current.isNumbered || isFolder(current.prefix, separator));
+    const skips = isGroup && current.readKeys >= pageKeys && !zeroByte.equals(afterPrefix);
     key = skips ? afterPrefix : Buffer.concat([last.key, zeroByte]);
   }
+  const tallies = [...byGroup.values()];
   const readKeys = sum(tallies.map((tally) => tally.readKeys));
   if (isPartial && readKeys === 0) return { problem: 'the member is too slow' };
   const sizes = tallies.map(sizeOf);
@@ -110,7 +132,7 @@ async function readLevel(options: SurveyOptions, parent: Buffer, spentMax: numbe
   return { sizes: sizes.filter(({ keys }) => keys > 0), isPartial };
 }
 
-function sizeOf({ prefix, keys, readKeys, readBytes }: Tally): PrefixSize {
+function sizeOf({ prefix, isNumbered, keys, readKeys, readBytes }: Tally): PrefixSize {
   const bytes = Math.round((readBytes * keys) / Math.max(1, readKeys));
-  return { prefix, keys, bytes, isEstimate: keys > readKeys, children: [] };
+  return { prefix, isNumbered, keys, bytes, isEstimate: keys > readKeys, children: [] };
 }
