@@ -38,6 +38,9 @@ export class Autopilot {
     this.comparison = new HashComparison(this.deps, options);
     this.admissions = new Admissions(this.deps, options);
     deps.metrics.gauge('quorate_autopilot_enabled', 'It is 1 on a member that runs the autopilot.').set(1);
+    deps.metrics
+      .gauge('quorate_autopilot_compacts', 'It is 0 if --auto-compaction-retention keeps the autopilot from compacting.')
+      .set(Number(deps.history !== undefined));
   }
 
   start(): void {

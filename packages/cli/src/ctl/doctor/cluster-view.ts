@@ -3,6 +3,7 @@ import { shownName } from '../../command-line/go-text.ts';
 import { groupsOf, listed } from './finding.ts';
 import {
   type FailedEndpoint,
+  hasAutopilot,
   isFailure,
   type ListedMember,
   metricsOf,
@@ -58,14 +59,24 @@ export class ClusterView {
       .sort((a, b) => Number(a.name > b.name) - Number(a.name < b.name));
   }
 
-  private presenceOf({ id, clientUrls }: ListedMember): Presence {
+  private presenceOf(member: ListedMember): Presence {
+    const { id } = member;
     if (this.responderOf(id) !== undefined) return 'responds';
     const metrics = this.responders.flatMap(({ now }) => metricsOf(now) ?? []);
     const isConnected = metrics.some(({ connected }) => connected.includes(id));
     if (metrics.length > 0 && !isConnected) return 'down';
-    if (this.failed.some(({ endpoint, hangs }) => hangs && clientUrls.some((url) => isSameAddress(url, endpoint))))
-      return 'hangs';
+    if (this.isSilent(member)) return 'hangs';
     return isConnected ? 'connected' : 'unknown';
+  }
+
+  /** Tells whether a process accepts connections at a client URL of the member, but does not respond. */
+  isSilent({ clientUrls }: ListedMember): boolean {
+    return this.failed.some(({ endpoint, hangs }) => hangs && clientUrls.some((url) => isSameAddress(url, endpoint)));
+  }
+
+  /** Tells whether all members that respond run the autopilot. The others then probably do too. */
+  get hasAutopilot(): boolean {
+    return this.responders.length > 0 && this.responders.every(hasAutopilot);
   }
 
   get voters(): readonly ViewedMember[] {

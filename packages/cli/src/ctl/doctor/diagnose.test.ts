@@ -195,6 +195,7 @@ test('hashes name the minority, and are compared only after the same compaction'
   assert.deepEqual(codes(differing), ['critical hash-mismatch 1']);
   assert.deepEqual(commands(differing), [
     'c1:1 snapshot save member-1.db',
+    'c1:1 move-leader 2',
     'c2:1,c3:1 member remove 1',
     'c2:1,c3:1 member add --learner --peer-urls=http://p1:1 m1',
   ]);
@@ -213,6 +214,60 @@ test('a full database is compacted, defragmented with the leader last, and disar
   const rest = ['c2:1,c3:1,c1:1 defrag', 'c1:1,c2:1,c3:1 alarm disarm'];
   assert.deepEqual(commands(examine(all(full))), ['c1:1,c2:1,c3:1 compaction --physical 40', ...rest]);
   assert.deepEqual(commands(examine(all({ ...full, compactRevision: 40 }))), rest);
+});
+
+const noSpace = { bytes: 1e9, bytesInUse: 1e9, alarms: [{ name: 'NOSPACE', memberId: 1n }] };
+const liveData = (bytes: number) => ({ prefixes: { largest: [], keys: 10, bytes, isPartial: false } });
+const piloted = { isQuorate: true, autopilot: { compacts: true } };
+
+test('keys are deleted first if they fill the database, and not their history', () => {
+  const deletes = ['c1:1,c2:1,c3:1 del --prefix <prefix>', 'c1:1,c2:1,c3:1 doctor'];
+  assert.deepEqual(commands(examine(all(noSpace), liveData(9e8))), deletes);
+  assert.deepEqual(commands(examine(all({ ...noSpace, compactRevision: 40 }), { prefixes: unreadable })), deletes);
+  assert.deepEqual(commands(examine(all({ bytes: 9e8, bytesInUse: 9e8 }), liveData(8.5e8))), deletes);
+  assert.match(String(commands(examine(all(noSpace), liveData(5e8)))), /compaction.*defrag.*disarm$/);
+});
+
+test('the doctor leaves space to the autopilot, except for what that does not do', () => {
+  assert.deepEqual(commands(examine(all({ ...noSpace, ...piloted }))), ['c1:1,c2:1,c3:1 del --prefix <prefix>']);
+  assert.deepEqual(commands(examine(all({ ...noSpace, ...piloted, bytesInUse: 1e6 }))), []);
+  assert.deepEqual(commands(examine(all({ ...noSpace, autopilot: { compacts: false } }))), [
+    'c1:1,c2:1,c3:1 compaction --physical 40',
+  ]);
+  const mixed = [responder(1n, noSpace), ...all({ ...noSpace, ...piloted, bytesInUse: 1e6 }, [2n, 3n])];
+  assert.deepEqual(commands(examine(mixed))?.slice(1), ['c1:1 defrag', 'c1:1,c2:1,c3:1 alarm disarm']);
+  for (const state of [{ bytes: 1e9 }, { bytes: 8.2e8, bytesInUse: 8.2e8 }, { revision: 2e5, compactRevision: -1 }])
+    assert.deepEqual(codes(examine(all({ ...state, ...piloted }))), []);
+});
+
+test('the doctor leaves repairs and promotions to the autopilot', () => {
+  assert.deepEqual(commands(examine(all(piloted), hashes({}, {}, { hash: 2 }))), []);
+  assert.doesNotMatch(textOf(examine(all({ ...piloted, connected: [1n, 2n] }, [1n, 2n]))), /member add/);
+  const members = [...three, listed(4n, { isLearner: true })];
+  const failed = [{ endpoint: 'http://c4:1', isGiven: false, problem: '', hangs: true }];
+  const joining = examine(all({ ...piloted, members, connected: [1n, 2n, 3n, 4n] }), { failed });
+  assert.deepEqual([codes(joining), commands(joining)], [['warning learner-not-promoted 4'], []]);
+});
+
+test('no member with disputed data is chosen to lead, to get a vote or to recover from', () => {
+  const walFsync = new Map([
+    [0.5, 0],
+    [1, 500],
+    [Number.POSITIVE_INFINITY, 500],
+  ]);
+  const slowLeader = [responder(1n, { walFsync }), ...all({}, [2n, 3n])];
+  assert.match(textOf(examine(slowLeader, hashes({}, { hash: 2 }, {}))), /move-leader 3/);
+  assert.doesNotMatch(textOf(examine(slowLeader, hashes({}, { hash: 2 }, { hash: 3 }))), /move-leader/);
+
+  const members = [...three, listed(4n, { isLearner: true })];
+  const withLearner = [...all({ members }), responder(4n, { members, isLearner: true })];
+  assert.doesNotMatch(textOf(examine(withLearner, hashes({ hash: 2 }, {}, {}))), /member promote/);
+
+  const five = [...three, listed(4n), listed(5n)];
+  const lost = examine(all({ members: five, leader: 0n, connected: [] }, [1n, 2n]), hashes({}, { hash: 2 }));
+  assert.deepEqual([codes(lost)[0], lost.findings[0]?.recoverFrom], ['critical majority-lost 3,4,5', undefined]);
+  // The two voters that are down may agree with m3.
+  assert.doesNotMatch(textOf(examine(all({ members: five }), hashes({}, {}, { hash: 2 }))), /member remove/);
 });
 
 test('space is reported before it runs out', () => {

@@ -48,6 +48,8 @@ export interface StatusDetails {
 /** The facts that only the metrics have. */
 export interface MetricsDetails {
   readonly isQuorate: boolean;
+  /** Is undefined without the autopilot. One that does not compact still repairs, shrinks and ends NOSPACE. */
+  readonly autopilot?: { readonly compacts: boolean } | undefined;
   readonly connected: readonly bigint[];
   readonly compactRevision: number | undefined;
   readonly keys: number;
@@ -58,6 +60,8 @@ export interface MetricsDetails {
 export const statusOf = ({ status }: Reading): StatusDetails | undefined => (isFailure(status) ? undefined : status);
 export const metricsOf = ({ metrics }: Reading): MetricsDetails | undefined =>
   isFailure(metrics) ? undefined : metrics;
+
+export const hasAutopilot = ({ now }: Responder): boolean => metricsOf(now)?.autopilot !== undefined;
 
 /** An endpoint at which a member has responded. */
 export interface Responder {

@@ -37,4 +37,9 @@ export function replaceCommands({ view, command }: Context, id: bigint, avoided:
   return words.map((one) => command(view.endpointsWithout(...avoided), one));
 }
 
-export const restartText = 'with an empty data directory and the settings that "member add" prints';
+/** Tells how a member that was added as a learner becomes a voter. */
+export const rejoinText =
+  'start it with an empty data directory and the settings that "member add" prints, and run the doctor for the command that promotes it';
+
+/** Tells how a member with the autopilot gets the data again. */
+export const wipeText = 'stop it, move its data directory aside, and start it with its usual flags';

@@ -1,7 +1,17 @@
-import { idsOf } from '../cluster-view.ts';
+import { shellWord } from '../../../command-line/shell-word.ts';
+import { idsOf, isWorking } from '../cluster-view.ts';
 import { type Finding, groupsOf, type Result, type Step, step } from '../finding.ts';
-import { type Alarm, type Failure, type Hash, isFailure, statusOf } from '../observations.ts';
-import { type Context, replaceCommands, restartText, skippedFor } from './context.ts';
+import {
+  type Alarm,
+  type Failure,
+  type Hash,
+  hasAutopilot,
+  isFailure,
+  type Responder,
+  statusOf,
+} from '../observations.ts';
+import { type Context, rejoinText, replaceCommands, skippedFor, wipeText } from './context.ts';
+import { isLagging } from './lag.ts';
 
 /** Groups of members with equal data, largest first. */
 interface Difference {
@@ -46,9 +56,11 @@ function revisionDifference({ view }: Context): Difference | undefined {
 
 const differenceOf = (context: Context) => hashDifference(context) ?? revisionDifference(context);
 
-/** Returns no member unless more than half of the compared ones agree. */
-function minorityOf({ groups: [largest = [], ...others] }: Difference): bigint[] {
-  return largest.length > others.flat().length ? others.flat() : [];
+/** Returns the members whose data equals that of a majority of all voters, including the voters that were not compared. */
+function confirmedBy({ view }: Context, { groups }: Difference): readonly bigint[] {
+  if (view.members.length === 0) return [];
+  const votersIn = (group: readonly bigint[]) => view.voters.filter(({ id }) => group.includes(id)).length;
+  return groups.find((group) => votersIn(group) >= view.majority) ?? [];
 }
 
 export function alarmsOf({ view }: Context, name: string): Alarm[] {
@@ -57,13 +69,28 @@ export function alarmsOf({ view }: Context, name: string): Alarm[] {
   return alarms.filter((alarm) => alarm.name === name);
 }
 
-/** Returns the members whose data is probably wrong. */
-export function suspectedMembers(context: Context): bigint[] {
+/**
+ * Returns the members whose data may be wrong. They must not lead, get a vote or start a new cluster, because others would copy their data.
+ * Once members differ, that includes those that were not compared: they may have a snapshot of either side.
+ */
+export function disputedMembers(context: Context): bigint[] {
+  const { members, responders } = context.view;
   const difference = differenceOf(context);
-  return [
-    ...(difference ? minorityOf(difference) : []),
-    ...alarmsOf(context, 'CORRUPT').map(({ memberId }) => memberId),
-  ];
+  const alarmed = alarmsOf(context, 'CORRUPT').map(({ memberId }) => memberId);
+  const ids = [...new Set([...members.map(({ id }) => id), ...idsOf(responders)])];
+  // The alarm has the id 0 if the leader could not tell which member is wrong.
+  if (difference === undefined) return alarmed.includes(0n) ? ids : ids.filter((id) => alarmed.includes(id));
+  const confirmed = confirmedBy(context, difference);
+  return ids.filter((id) => !confirmed.includes(id) || alarmed.includes(id));
+}
+
+/** Returns the voters that can take over the leadership. */
+export function successors(context: Context): Responder[] {
+  const { view } = context;
+  const disputed = disputedMembers(context);
+  return view.responders.filter(
+    (one) => isWorking(one) && !one.now.isLearner && !disputed.includes(one.now.id) && !isLagging(view, one),
+  );
 }
 
 export function checkData(context: Context): Result[] {
@@ -83,28 +110,37 @@ export function checkData(context: Context): Result[] {
 function differenceFinding(context: Context, difference: Difference): Finding {
   const { view } = context;
   const { code, groups, evidence } = difference;
-  const minority = minorityOf(difference);
-  if (minority.length > 0) {
-    const summary = `The data of ${view.namesOf(minority)} differs from that of ${view.namesOf(groups[0] ?? [])}: ${evidence}.`;
-    return { code, severity: 'critical', summary, members: minority, steps: repairSteps(context, minority) };
+  const confirmed = confirmedBy(context, difference);
+  const members = groups.flat().filter((id) => !confirmed.includes(id));
+  if (confirmed.length > 0) {
+    const summary = `The data of ${view.namesOf(members)} differs from that of ${view.namesOf(confirmed)}: ${evidence}.`;
+    return { code, severity: 'critical', summary, members, steps: repairSteps(context, members) };
   }
-  const sides = groups.map((group) => view.namesOf(group)).join(' / ');
-  return {
-    code,
-    severity: 'critical',
-    summary: `The members have different data (${sides}), and no side is a majority: ${evidence}.`,
-    members: groups.flat(),
-    steps: [
-      step(
-        'Save the data of each side:',
-        ...snapshotCommands(
-          context,
-          groups.flatMap((group) => group.slice(0, 1)),
-        ),
-      ),
-      step('Decide which side is right, and restore all members from its snapshot.'),
-    ],
-  };
+  const sides = groups.map((group) => view.namesOf(group)).sort();
+  const summary = `The members have different data (${sides.join(' / ')}), and no side is a majority of the voters: ${evidence}.`;
+  const samples = groups.flatMap((group) => group.slice(0, 1));
+  return { code, severity: 'critical', summary, members, steps: decisionSteps(context, samples) };
+}
+
+/** @param ids one member of each side */
+function decisionSteps(context: Context, ids: readonly bigint[]): Step[] {
+  const { view, command } = context;
+  const [first = '', ...others] = ids.flatMap((id) => view.responderOf(id)?.endpoint ?? []);
+  const diffs = others.map((other) =>
+    command([first], `diff '' --dest-endpoints=${shellWord(other)}`, { isSlow: true }),
+  );
+  const isIncomplete = view.voters.some(({ presence }) => presence !== 'responds');
+  const rejoin = view.hasAutopilot
+    ? 'start the others with empty data directories'
+    : 'add the others again with empty data directories';
+  return [
+    step('Save the data of each side:', ...snapshotCommands(context, ids)),
+    ...(isIncomplete ? [step('Bring back the missing voters, and run the doctor again. They may decide.')] : []),
+    ...(view.isDown ? [] : [step('Stop the writes of your clients, and list the keys that differ:', ...diffs)]),
+    step(
+      `Decide which side is right. Stop all members, start one of that side once with --force-new-cluster, and ${rejoin}.`,
+    ),
+  ];
 }
 
 function snapshotCommands({ view, command }: Context, ids: readonly bigint[]): string[] {
@@ -114,15 +150,32 @@ function snapshotCommands({ view, command }: Context, ids: readonly bigint[]): s
 }
 
 function repairSteps(context: Context, ids: readonly bigint[]): Step[] {
-  const snapshots = snapshotCommands(context, ids);
-  return [
-    ...(snapshots.length === 0
+  const { view, command } = context;
+  if (ids.length === 0) return [];
+  const isPiloted = (id: bigint) => view.responders.some((one) => one.now.id === id && hasAutopilot(one));
+  const manual = ids.filter((id) => !isPiloted(id));
+  const snapshots = snapshotCommands(context, manual);
+  const steps =
+    snapshots.length === 0
       ? []
-      : [step('Save the differing data, which may have keys that the others lack:', ...snapshots)]),
-    ...ids.map((id) =>
-      step(`Replace ${context.view.nameOf(id)}, and start it ${restartText}:`, ...replaceCommands(context, id, ids)),
-    ),
-  ];
+      : [step('Save the differing data, which may have keys that the others lack:', ...snapshots)];
+  if (view.isDown)
+    return [...steps, step(`Replace ${view.namesOf(ids)} when the cluster serves again; the doctor then prints how.`)];
+  const [successor] = successors(context);
+  if (view.leader !== undefined && ids.includes(view.leader.now.id) && successor !== undefined) {
+    const move = command([view.leader.endpoint], `move-leader ${successor.now.id.toString(16)}`);
+    steps.push(step(`Let ${view.nameOf(successor.now.id)} lead, because members copy the data of the leader:`, move));
+  }
+  for (const id of ids) {
+    const name = view.nameOf(id);
+    const automatic = `The autopilot of ${name} repairs it after its next comparison, usually within a minute, and keeps the old files.`;
+    steps.push(
+      isPiloted(id)
+        ? step(`${automatic} If this lasts, ${wipeText}.`)
+        : step(`Replace ${name} with these commands. Then ${rejoinText}:`, ...replaceCommands(context, id, ids)),
+    );
+  }
+  return steps;
 }
 
 function corruptAlarm(context: Context, hasDifference: boolean): Finding[] {

@@ -3,8 +3,7 @@ import { idsOf } from '../cluster-view.ts';
 import { type Finding, type Result, step } from '../finding.ts';
 import { isFailure, metricsOf, type Responder } from '../observations.ts';
 import { type Context, skippedFor } from './context.ts';
-import { suspectedMembers } from './data.ts';
-import { isLagging } from './lag.ts';
+import { successors } from './data.ts';
 
 /** A note begins at the latency that etcd recommends to stay below. A warning begins where the default heartbeats are delayed. */
 const histograms = [
@@ -55,15 +54,7 @@ function slowDisks(context: Context): Finding[] {
         .map(({ text }) => text)
         .join(' and ')}`,
   );
-  const unfit = [...idsOf(slow), ...suspectedMembers(context)];
-  const successor = view.responders.find(
-    (one) =>
-      metricsOf(one.now) &&
-      one.now.hasLeader &&
-      !one.now.isLearner &&
-      !unfit.includes(one.now.id) &&
-      !isLagging(view, one),
-  );
+  const successor = successors(context).find((one) => metricsOf(one.now) !== undefined && !slow.includes(one));
   const steps = [step('Use a faster disk, or one that no other program writes to.')];
   if (view.leader !== undefined && slow.includes(view.leader) && successor !== undefined) {
     const move = command([view.leader.endpoint], `move-leader ${successor.now.id.toString(16)}`);

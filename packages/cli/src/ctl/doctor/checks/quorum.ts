@@ -1,7 +1,8 @@
 import { idsOf, isSameAddress, isWorking, type ViewedMember } from '../cluster-view.ts';
-import { counted, type Finding, groupsOf, listed, type Result, step } from '../finding.ts';
+import { counted, type Finding, groupsOf, listed, type Result, type Step, step } from '../finding.ts';
 import { isFailure, type Reading, type Responder, statusOf } from '../observations.ts';
-import { type Context, removeWords, replaceCommands, restartText } from './context.ts';
+import { type Context, rejoinText, removeWords, replaceCommands, wipeText } from './context.ts';
+import { disputedMembers } from './data.ts';
 import { isLagging } from './lag.ts';
 import { recovery } from './recovery.ts';
 
@@ -90,6 +91,33 @@ function failedReads({ view }: Context): Result[] {
   ];
 }
 
+/** The autopilot serves no clients on a learner that it is going to promote. */
+const isJoining = ({ view }: Context, { isLearner, presence, clientUrls }: ViewedMember): boolean =>
+  view.hasAutopilot && isLearner && (presence === 'hangs' || (presence === 'connected' && clientUrls.length === 0));
+
+/** Returns the steps for a member whose data is lost. */
+function replacement(context: Context, { id, isLearner }: ViewedMember): Step[] {
+  const { view, command } = context;
+  if (view.isDown) return [];
+  const disputed = disputedMembers(context).filter((other) => view.responderOf(other) !== undefined);
+  if (disputed.length > 0) return [step(`Do not replace it while the data of ${view.namesOf(disputed)} is in doubt.`)];
+  if (!view.hasAutopilot)
+    return [
+      step(
+        `Only if its data is lost, replace it with these commands. Then ${rejoinText}:`,
+        ...replaceCommands(context, id),
+      ),
+    ];
+  const blocks = isLearner ? ', because it keeps other members from joining' : '';
+  return [
+    step(`Only if its data is lost, ${wipeText}. With --autopilot it replaces itself.`),
+    step(
+      `Only if its machine is gone for good, remove it${blocks}:`,
+      command(view.endpointsWithout(id), removeWords(id)),
+    ),
+  ];
+}
+
 /** Reports a member that has not responded. */
 function absence(context: Context, member: ViewedMember): Finding[] {
   const { view, command } = context;
@@ -97,17 +125,26 @@ function absence(context: Context, member: ViewedMember): Finding[] {
   if (presence === 'responds') return [];
   const name = view.nameOf(id);
   const about = { members: [id], severity: 'warning' } as const;
+  if (isJoining(context, member)) {
+    const summary = `${name} is a learner that does not serve clients yet. No other member can join before it is a voter.`;
+    const steps = [
+      step('Wait: its autopilot promotes it once it has the data of the majority. If this lasts, read its log.'),
+    ];
+    return [{ ...about, code: 'learner-not-promoted', summary, steps }];
+  }
   if (clientUrls.length === 0 && presence !== 'connected') {
     const summary = `Member ${name} (${peerUrls.join(', ')}) was added, but has never started.`;
-    const text = 'Start it with --initial-cluster-state=existing, or remove it:';
+    const text = `Start it with ${view.hasAutopilot ? '--autopilot' : '--initial-cluster-state=existing'}, or remove it:`;
     const steps = [step(text, command(view.endpointsWithout(id), removeWords(id)))];
     return [{ ...about, code: 'member-not-started', summary, steps }];
   }
   const problem = view.problemOf(member);
   if (presence === 'down') {
     const summary = `${name} is down: its peers are not connected to it (${problem}).`;
-    const replace = `Only if its data is lost, replace it, and start it ${restartText}:`;
-    const steps = [step('Start it, or repair its network.'), step(replace, ...replaceCommands(context, id))];
+    const first = view.isSilent(member)
+      ? 'Its process accepts connections, so it waits or hangs. Read its log, and check its network.'
+      : 'Start it, or repair its network.';
+    const steps = [step(first), ...replacement(context, member)];
     return [{ ...about, code: 'member-down', summary, steps }];
   }
   if (presence === 'hangs') {
@@ -130,8 +167,12 @@ function absence(context: Context, member: ViewedMember): Finding[] {
   ];
 }
 
-function learner({ view, command }: Context, { id, isLearner, presence, clientUrls }: ViewedMember): Finding[] {
-  if (!isLearner || clientUrls.length === 0 || presence === 'down') return [];
+function learner(context: Context, { id, isLearner, presence, clientUrls }: ViewedMember): Finding[] {
+  const { view, command } = context;
+  if (!isLearner || clientUrls.length === 0 || presence === 'down' || presence === 'hangs') return [];
+  // Learners return no hash, and have their data from a voter.
+  const isDisputed = disputedMembers(context).length > 0;
+  const promote = command(view.endpointsWithout(id), `member promote ${id.toString(16)}`);
   const responder = view.responderOf(id);
   if (responder !== undefined && (!responder.now.hasLeader || isLagging(view, responder))) return [];
   return [
@@ -140,7 +181,9 @@ function learner({ view, command }: Context, { id, isLearner, presence, clientUr
       severity: 'warning',
       summary: `${view.nameOf(id)} is a learner, so it does not count for the majority.`,
       members: [id],
-      steps: [step('Promote it:', command(view.endpointsWithout(id), `member promote ${id.toString(16)}`))],
+      steps: [
+        isDisputed ? step('Do not promote it before all members have the same data.') : step('Promote it:', promote),
+      ],
     },
   ];
 }
@@ -165,7 +208,10 @@ function voterCount({ view }: Context): Finding[] {
   const findings: Finding[] = [];
   const isKnown = voters.length > 0 && voters.every(({ presence }) => presence !== 'unknown');
   const hasLearner = view.members.length > voters.length;
-  const add = hasLearner ? 'Promote a learner.' : 'Add a member with "member add NAME --learner --peer-urls=URL".';
+  const join = view.hasAutopilot
+    ? `Start another member with --autopilot --join=${voters.flatMap(({ peerUrls }) => peerUrls)}.`
+    : 'Add a member with "member add NAME --learner --peer-urls=URL".';
+  const add = hasLearner ? 'A learner counts once it is promoted.' : join;
   if (isKnown && working.length <= majority) {
     const missing = voters.filter((member) => !working.includes(member)).map(({ id }) => id);
     findings.push({

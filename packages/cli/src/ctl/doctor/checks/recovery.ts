@@ -1,16 +1,20 @@
 import { shellWord } from '../../../command-line/shell-word.ts';
 import { type Finding, type Step, step } from '../finding.ts';
 import { metricsOf, type Responder, statusOf } from '../observations.ts';
-import { addWords, type Context, restartText } from './context.ts';
-import { suspectedMembers } from './data.ts';
+import { addWords, type Context, rejoinText } from './context.ts';
+import { disputedMembers } from './data.ts';
 
 /** Chooses the member from which a cluster without a majority starts again, and returns the steps. */
 export function recovery(context: Context): Pick<Finding, 'steps' | 'recoverFrom'> {
   const { view, command } = context;
-  const suspected = suspectedMembers(context);
+  const suspected = disputedMembers(context);
   // etcd cannot force a new cluster from a learner, which would have no voter.
   const voters = view.responders.filter(({ now }) => !now.isLearner);
-  const source = voters.find(({ now }) => !suspected.includes(now.id)) ?? voters[0];
+  const source = voters.find(({ now }) => !suspected.includes(now.id));
+  if (source === undefined && voters.length > 0)
+    return {
+      steps: [step('The doctor names no member to recover from, because the data of all that respond is in doubt.')],
+    };
   if (source === undefined) {
     const endpoints = view.responders.slice(0, 1).map(({ endpoint }) => endpoint);
     const text = 'Only learners respond. If all voters are lost for good, restore a new cluster from a snapshot:';
@@ -26,7 +30,7 @@ export function recovery(context: Context): Pick<Finding, 'steps' | 'recoverFrom
       forceCommand(context, source),
     ),
     step(
-      `Add the others one at a time, each ${restartText}. Run the doctor after each${additions.length > 0 ? ':' : '.'}`,
+      `Add the others one at a time, and for each: ${rejoinText}${additions.length > 0 ? ':' : '.'}`,
       ...additions.map((words) => command([source.endpoint], words)),
     ),
   ];

@@ -2,7 +2,7 @@ import { humanBytes } from '@quorate/base';
 import { isFragmented, quotaShareMin } from '../../output/verdict.ts';
 import { idsOf } from '../cluster-view.ts';
 import { type Finding, type Result, type Step, step } from '../finding.ts';
-import { isFailure, metricsOf, type Reading, type Responder } from '../observations.ts';
+import { hasAutopilot, isFailure, metricsOf, type Responder } from '../observations.ts';
 import { type Context, skippedFor } from './context.ts';
 import { alarmsOf } from './data.ts';
 
@@ -13,7 +13,29 @@ const historyQuotaShareMin = 0.25;
 /** A compaction that is not urgent keeps this share of the revisions, so that watches can continue. */
 const keptShare = 0.01;
 
-const quotaShare = ({ bytes, quotaBytes }: Reading): number => (quotaBytes > 0 ? bytes / quotaBytes : 0);
+/** The database needs about so many bytes for a key beyond the key and its value. */
+const recordOverheadBytes = 50;
+
+const compactsItself = ({ now }: Responder): boolean => metricsOf(now)?.autopilot?.compacts === true;
+
+/** Estimates the size without history. The estimate is rather too low, because a high one leads to the advice to delete keys. */
+function liveBytesOf(context: Context, responder: Responder): number {
+  const { prefixes } = context.observations;
+  const { now, before = now } = responder;
+  const inUse = Math.min(now.bytesInUse, before.bytesInUse);
+  if ((compactRevisionOf(context) ?? 0) >= now.revision) return inUse;
+  const surveyed = isFailure(prefixes) ? 0 : prefixes.bytes + prefixes.keys * recordOverheadBytes;
+  // Near the quota the autopilot keeps the history smaller than the free space.
+  return Math.min(inUse, Math.max(surveyed, compactsItself(responder) ? 2 * inUse - now.quotaBytes : 0));
+}
+
+const shareOf = (bytes: number, { now }: Responder): number => (now.quotaBytes > 0 ? bytes / now.quotaBytes : 0);
+
+/** The quota limits the file. With the autopilot it limits only what the autopilot cannot free. */
+function quotaShare(context: Context, responder: Responder): number {
+  if (compactsItself(responder)) return shareOf(liveBytesOf(context, responder), responder);
+  return shareOf(hasAutopilot(responder) ? responder.now.bytesInUse : responder.now.bytes, responder);
+}
 
 export function checkSpace(context: Context): Result[] {
   const { view, observations } = context;
@@ -44,33 +66,62 @@ function compactRevisionOf({ view, observations: { hashes } }: Context): number 
 }
 
 function fullDatabase(context: Context): Finding[] {
-  const { view, command } = context;
-  const alarms = alarmsOf(context, 'NOSPACE');
-  const byShare = view.responders.toSorted((a, b) => quotaShare(b.now) - quotaShare(a.now));
-  const near = byShare.filter(({ now }) => quotaShare(now) >= quotaShareMin);
-  const fullest = byShare[0]?.now;
-  if (fullest === undefined || (alarms.length === 0 && near.length === 0)) return [];
-  const quota = fullest.quotaBytes > 0 ? ` of its quota of ${humanBytes(fullest.quotaBytes)}` : '';
-  const size = `${view.nameOf(fullest.id)} has ${humanBytes(fullest.bytes)}${quota}, with ${humanBytes(fullest.bytesInUse)} in use.`;
-  const revision = Math.max(...view.responders.map(({ now }) => now.revision));
-  const steps = [
-    ...((compactRevisionOf(context) ?? 0) < revision ? [compactStep(context, revision)] : []),
-    defragStep(context, view.responders),
-    ...(view.members.length > view.responders.length
-      ? [step('Run defrag also for the members that were not examined.')]
-      : []),
-    ...(alarms.length > 0 ? [step('End the alarm:', command(view.endpointsWithout(), 'alarm disarm'))] : []),
-    step('If the database stays full, delete keys and repeat this, or raise --quota-backend-bytes.'),
-  ];
-  if (alarms.length > 0) {
-    const summary = `The alarm NOSPACE is active, so puts fail. ${size}`;
-    return [
-      { code: 'alarm-nospace', severity: 'critical', summary, members: alarms.map(({ memberId }) => memberId), steps },
-    ];
+  const { view } = context;
+  const alarmed = alarmsOf(context, 'NOSPACE').map(({ memberId }) => memberId);
+  const byShare = view.responders.toSorted((a, b) => quotaShare(context, b) - quotaShare(context, a));
+  const near = byShare.filter((responder) => quotaShare(context, responder) >= quotaShareMin);
+  const [fullest] = byShare;
+  if (fullest === undefined || (alarmed.length === 0 && near.length === 0)) return [];
+  const { id, bytes, bytesInUse, quotaBytes } = fullest.now;
+  const quota = quotaBytes > 0 ? `, and a quota of ${humanBytes(quotaBytes)}` : '';
+  const size = `${view.nameOf(id)} has a file of ${humanBytes(bytes)} with ${humanBytes(bytesInUse)} in use${quota}`;
+  const isLive = near.some((responder) => shareOf(liveBytesOf(context, responder), responder) >= quotaShareMin);
+  const cause = `${size}.${isLive ? ' The current keys take that space, not their history.' : ''}`;
+  const steps = isLive ? deleteSteps(context, alarmed) : releaseSteps(context, alarmed);
+  if (alarmed.length > 0) {
+    const summary = `The alarm NOSPACE is active, so puts fail. ${cause}`;
+    return [{ code: 'alarm-nospace', severity: 'critical', summary, members: alarmed, steps }];
   }
-  const severity = quotaShare(fullest) >= criticalQuotaShare ? 'critical' : 'warning';
-  const summary = `The database is ${Math.floor(100 * quotaShare(fullest))}% full. ${size}`;
+  const share = quotaShare(context, fullest);
+  const severity = share >= criticalQuotaShare ? 'critical' : 'warning';
+  const summary = `The database is ${Math.floor(100 * share)}% full. ${cause}`;
   return [{ code: 'quota-near', severity, summary, members: idsOf(near), steps }];
+}
+
+/** The shell rejects the placeholder: only a person knows which keys can go. The compaction needs the revision after the deletes. */
+function deleteSteps({ view, command }: Context, alarmed: readonly bigint[]): Step[] {
+  const endpoints = view.endpointsWithout();
+  const text =
+    'Delete keys that you do not need, or restart the members one at a time with a larger --quota-backend-bytes:';
+  const ending = alarmed.length > 0 ? ' and end the alarm' : '';
+  return [
+    step(text, command(endpoints, 'del --prefix <prefix>')),
+    view.responders.every(compactsItself)
+      ? step(`Leave it to the autopilot to release the space${ending}.`)
+      : step(`Run the doctor again for the commands that release the space${ending}:`, command(endpoints, 'doctor')),
+  ];
+}
+
+/** Returns the steps that no autopilot takes. */
+function releaseSteps(context: Context, alarmed: readonly bigint[]): Step[] {
+  const { view, command } = context;
+  if (view.responders.every(compactsItself))
+    return [
+      step(
+        'Wait: the autopilot compacts the history, and ends the alarm. If it comes back, write less, or raise --quota-backend-bytes.',
+      ),
+    ];
+  const revision = Math.max(...view.responders.map(({ now }) => now.revision));
+  const manual = view.responders.filter((responder) => !hasAutopilot(responder) && !responder.now.isLearner);
+  const piloted = idsOf(view.responders.filter(hasAutopilot));
+  const steps = (compactRevisionOf(context) ?? 0) < revision ? [compactStep(context, revision)] : [];
+  if (manual.length > 0) steps.push(defragStep(context, manual));
+  if (!view.hasAutopilot && view.members.length > view.responders.length)
+    steps.push(step('Run defrag also for the members that were not examined.'));
+  if (alarmed.some((id) => !piloted.includes(id)) && !view.hasAutopilot)
+    steps.push(step('End the alarm:', command(view.endpointsWithout(), 'alarm disarm')));
+  else if (alarmed.length > 0) steps.push(step('The autopilot ends the alarm once there is space.'));
+  return [...steps, step('Run the doctor again. It tells you if keys must be deleted too.')];
 }
 
 function compactStep({ view, command }: Context, revision: number): Step {
@@ -81,7 +132,7 @@ function compactStep({ view, command }: Context, revision: number): Step {
 /** The leader is the last, because its pause stops all writes. */
 function defragStep({ command }: Context, responders: readonly Responder[]): Step {
   const ordered = responders.toSorted((a, b) => Number(a.now.isLeader) - Number(b.now.isLeader));
-  const endpoints = ordered.filter(({ now }) => !now.isLearner).map(({ endpoint }) => endpoint);
+  const endpoints = ordered.map(({ endpoint }) => endpoint);
   return step(
     'Release the unused space; the members pause one after the other:',
     command(endpoints, 'defrag', { isSlow: true }),
@@ -91,7 +142,7 @@ function defragStep({ command }: Context, responders: readonly Responder[]): Ste
 function history(context: Context): Finding[] {
   const { view, observations } = context;
   const now = view.responders[0]?.now;
-  if (now === undefined || (compactRevisionOf(context) ?? 1) > 0) return [];
+  if (now === undefined || view.responders.some(compactsItself) || (compactRevisionOf(context) ?? 1) > 0) return [];
   const keys = isFailure(observations.prefixes) ? metricsOf(now)?.keys : observations.prefixes.keys;
   if (keys === undefined) return [];
   const oldRevisions = now.revision - keys;
@@ -113,8 +164,10 @@ function history(context: Context): Finding[] {
 
 function fragmentation(context: Context): Finding[] {
   const { view } = context;
-  // etcd's learners reject the call Defragment.
-  const fragmented = view.responders.filter(({ now }) => !now.isLearner && isFragmented(now.bytes, now.bytesInUse));
+  // etcd's learners reject the call Defragment, and the autopilot shrinks its file.
+  const fragmented = view.responders.filter(
+    (one) => !one.now.isLearner && !hasAutopilot(one) && isFragmented(one.now.bytes, one.now.bytesInUse),
+  );
   if (fragmented.length === 0) return [];
   const sizes = fragmented.map(
     ({ now }) => `${humanBytes(now.bytes - now.bytesInUse)} of ${humanBytes(now.bytes)} at ${view.nameOf(now.id)}`,

@@ -17,6 +17,8 @@ const names = {
   bytes: 'etcd_mvcc_db_total_size_in_bytes',
   bytesInUse: 'etcd_mvcc_db_total_size_in_use_in_bytes',
   quotaBytes: 'etcd_server_quota_backend_bytes',
+  hasAutopilot: 'quorate_autopilot_enabled',
+  autopilotCompacts: 'quorate_autopilot_compacts',
   walFsync: 'etcd_disk_wal_fsync_duration_seconds_bucket',
   backendCommit: 'etcd_disk_backend_commit_duration_seconds_bucket',
 } as const;
@@ -81,6 +83,7 @@ function fromMetrics(text: string): Omit<Reading, 'status'> | Failure {
     quotaBytes: value('quotaBytes'),
     metrics: {
       isQuorate: text.includes('\nquorate_'),
+      autopilot: value('hasAutopilot') === 1 ? { compacts: value('autopilotCompacts') === 1 } : undefined,
       connected: connectedIds(text),
       compactRevision: first('compactRevision')?.value,
       keys: value('keys'),
