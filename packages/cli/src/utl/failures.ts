@@ -16,7 +16,7 @@ export async function withExitCodes<Result>(work: () => Promise<Result>): Promis
 export const isOperational = (error: unknown): boolean =>
   error instanceof CodedError || (error instanceof Error && 'syscall' in error);
 
-const lockedText = 'timeout: another process uses the database, probably a running member';
+export const lockedText = 'timeout: another process uses the database, probably a running member';
 
 /** Returns the reason as etcd prints it, for example `open a.db: no such file or directory`. */
 export function failureText(error: unknown): string {

@@ -28,9 +28,13 @@ const compare =
 export const extraCommands: readonly Command[] = [
   {
     name: 'doctor',
+    usage: '[data directory or file]...',
     summary: 'Examines the cluster, and prints each problem with the command that mends it',
     description: `Examines all members that the endpoints know: quorum, lag, hashes, alarms, space, largest prefixes, disk latency, certificates
-and versions. It changes nothing. The exit code is 0 without a problem, 6 with warnings, and 7 with critical findings.`,
+and versions. It changes nothing. The exit code is 0 without a problem, 6 with warnings, and 7 with critical findings.
+
+After a lost majority it names the member to recover from. For members that do not serve clients it needs their data directories, or files
+with the output of "quorate utl inspect -w json" for them.`,
     group,
     flags: [
       { name: 'quick', kind: 'bool', meaning: 'omits the checks that read the database: hashes and largest prefixes' },

@@ -3,6 +3,7 @@ import { test } from 'node:test';
 import { ByteText } from '../../command-line/output.ts';
 import { type Diagnosis, diagnose } from './diagnose.ts';
 import type {
+  Directory,
   Hash,
   ListedMember,
   MetricsDetails,
@@ -57,7 +58,16 @@ const withThird = (changes: Changes, earlier?: Changes) => [...all({}, [1n, 2n])
 
 function examine(responders: readonly Responder[], others: Partial<Observations> = {}): Diagnosis {
   const prefixes = { largest: [], keys: 10, bytes: 100, isPartial: false };
-  const observations = { nowMs: 0, responders, failed: [], hashes: new Map(), prefixes, certificates: [], ...others };
+  const observations = {
+    nowMs: 0,
+    responders,
+    failed: [],
+    hashes: new Map(),
+    prefixes,
+    certificates: [],
+    directories: [],
+    ...others,
+  };
   return diagnose(observations, (endpoints, words) => `${endpoints} ${words}`);
 }
 
@@ -157,10 +167,10 @@ test('recovery starts from the voter with the newest log, and warns about unseen
   const diagnosis = examine(responders);
   assert.deepEqual(codes(diagnosis), ['critical majority-lost 3,4,5']);
   assert.equal(diagnosis.findings[0]?.recoverFrom, 2n);
-  assert.equal(commands(diagnosis)?.[0], 'etcd --force-new-cluster --name=m2 <its other flags>');
+  assert.equal(commands(diagnosis)?.[2], 'etcd --force-new-cluster --name=m2 <its other flags>');
   assert.match(
     textOf(diagnosis),
-    /1\. Start or reconnect 1 of them.*\n.*log of m6 is newer.* m3, m4 and m5 could not be examined/,
+    /1\. Start or reconnect 1 of them.*m6 .* is a learner.* not seen the data of m3, m4 and m5, which may be newer.*To compare/s,
   );
   const alarms = [{ name: 'CORRUPT', memberId: 2n }];
   const corrupt = examine([
@@ -168,6 +178,38 @@ test('recovery starts from the voter with the newest log, and warns about unseen
     responder(6n, { ...lost, committedIndex: 5_002, isLearner: true, alarms }),
   ]);
   assert.equal(corrupt.findings[0]?.recoverFrom, 1n);
+});
+
+function directory(id: bigint, term: number, index: number, changes: Partial<Directory> = {}): Directory {
+  return { path: `d${id}`, id, clusterId: 0xcn, last: { term, index }, committedIndex: 10, members: three, ...changes };
+}
+
+test('the logs name the member to recover from if none responds', () => {
+  const failed = [{ endpoint: 'c1:1', isGiven: true, problem: 'no response', hangs: true }];
+  const offline = (...directories: Observations['directories']) => examine([], { failed, directories });
+  const source = (...directories: Observations['directories']) => offline(...directories).findings[0]?.recoverFrom;
+  assert.deepEqual(commands(offline()), [
+    'quorate utl inspect -w json DATA_DIR > member-NAME.json',
+    'c1:1 doctor member-*.json',
+  ]);
+  assert.equal(source(directory(1n, 2, 90), directory(2n, 3, 20)), 2n);
+  assert.equal(source(directory(1n, 3, 20, { committedIndex: 20 }), directory(2n, 3, 21)), 2n);
+  assert.equal(source(directory(1n, 3, 20), directory(2n, 3, 21, { members: [listed(2n, { isLearner: true })] })), 1n);
+  assert.equal(source(directory(1n, 3, 20), directory(2n, 3, 21, { clusterId: 0xdn })), undefined);
+  assert.match(
+    textOf(offline(directory(1n, 3, 20), { path: 'd2', problem: 'it has no data' })),
+    /recover from m1 .* d2 is left out.* not seen the data of m2 and m3, which may be newer/s,
+  );
+  assert.match(textOf(offline(directory(1n, 3, 20), directory(2n, 3, 9))), /a majority is left: m1 and m2/);
+});
+
+test('the log of a member that waits is compared with the members that respond', () => {
+  const members = [...three, listed(4n), listed(5n)];
+  const source = (committedIndex: number) =>
+    examine(all({ members, leader: 0n, connected: [] }, [1n]), {
+      directories: [directory(2n, 4, committedIndex, { members, committedIndex })],
+    }).findings[0]?.recoverFrom;
+  assert.deepEqual([source(4_999), source(5_001)], [1n, 2n]);
 });
 
 test('members that were added get the command that completes or undoes it', () => {

@@ -4,11 +4,12 @@ import { checkData } from './checks/data.ts';
 import { checkDisks } from './checks/disk.ts';
 import { checkLag } from './checks/lag.ts';
 import { checkQuorum } from './checks/quorum.ts';
+import { recovery, startText } from './checks/recovery.ts';
 import { checkSpace } from './checks/space.ts';
 import { checkVersions } from './checks/versions.ts';
 import { ClusterView } from './cluster-view.ts';
 import type { CommandWriter } from './command-writer.ts';
-import { type Finding, findingCodes, type Result, type Skipped, severities, step } from './finding.ts';
+import { type Finding, findingCodes, listed, type Result, type Skipped, severities, step } from './finding.ts';
 import { isFailure, type Observations, type Prefixes } from './observations.ts';
 
 export interface Diagnosis {
@@ -45,15 +46,25 @@ export function diagnose(observations: Observations, command: CommandWriter): Di
   };
 }
 
-function unreachable({ view: { failed } }: Context): Finding[] {
-  const usual = 'Check that the members run. One that starts without a majority may not respond before the others do.';
+function unreachable(context: Context): Finding[] {
+  const { failed } = context.view;
+  const problems = failed.map(({ endpoint, problem }) => `${endpoint}: ${problem}`).join('; ');
+  const silent = failed.filter(({ hangs }) => hangs).map(({ endpoint }) => endpoint);
+  const waits = `A process accepts connections at ${listed(silent)}. A member that starts without a majority waits like that; its log tells.`;
+  const hints = new Set(silent.length > 0 ? [waits] : failed.flatMap(({ hint }) => hint ?? []));
+  // An endpoint that rejects the doctor, as for its certificate, is no sign of a lost majority.
+  const mayBeLost =
+    context.observations.directories.length > 0 || failed.every(({ isRejection }) => isRejection !== true);
+  const { steps, ...source } = mayBeLost ? recovery(context) : { steps: [] };
+  const first = mayBeLost || hints.size === 0 ? [step(startText)] : [];
   return [
     {
       code: 'cluster-unreachable',
       severity: 'critical',
-      summary: `No endpoint can be examined (${failed.map(({ endpoint, problem }) => `${endpoint}: ${problem}`).join('; ')}).`,
+      summary: `No endpoint can be examined (${problems}).`,
       members: [],
-      steps: [...new Set(failed.map(({ hint }) => hint ?? usual))].map((text) => step(text)),
+      steps: [...[...hints].map((text) => step(text)), ...first, ...steps],
+      ...source,
     },
   ];
 }

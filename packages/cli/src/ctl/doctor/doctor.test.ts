@@ -1,4 +1,7 @@
 import assert from 'node:assert/strict';
+import { mkdtemp, rm, writeFile } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
 import { test } from 'node:test';
 import { MemoryDisk } from '@quorate/base';
 import { Authority, CertificateFolder, freePorts } from '@quorate/infrastructure/testing';
@@ -6,6 +9,7 @@ import { startTestCluster } from '@quorate/testing';
 import { waitUntil } from '@quorate/testing/network';
 import { startQuorate } from 'quorate';
 import { runProgram } from '../../command-line/testing/run-program.ts';
+import { runUtl } from '../../utl/main.ts';
 import { runCtl } from '../main.ts';
 
 interface Report {
@@ -47,7 +51,27 @@ test('one endpoint leads to all members, and the survivor of a lost majority is 
   const lost = await doctor(`--endpoints=${survivor.endpoint} --command-timeout=1s`);
   assert.deepEqual([lost.exitCode, codesOf(lost)], [7, ['majority-lost']]);
   assert.equal(lost.findings[0]?.recoverFrom, survivor.id.toString(16));
-  assert.equal(commandsOf(lost)[0], `quorate --force-new-cluster --name=${survivor.name} <its other flags>`);
+  assert.equal(commandsOf(lost)[2], `quorate --force-new-cluster --name=${survivor.name} <its other flags>`);
+});
+
+test('data directories and their overviews name the member to recover from', async (t) => {
+  const folder = await mkdtemp(join(tmpdir(), 'quorate-doctor-'));
+  t.after(() => rm(folder, { recursive: true }));
+  const [dataDir, older, other] = [join(folder, 'data'), join(folder, 'older.json'), join(folder, 'other.json')];
+  const member = await startQuorate({ dataDir, flags: { 'unsafe-no-fsync': true } });
+  t.after(() => member.stop());
+  const endpoints = `--endpoints=${member.clientUrls}`;
+  const inspected = await runProgram((program) => runUtl('utl', ['inspect', '-w', 'json', dataDir], program));
+  await writeFile(older, inspected.stdout);
+  await ctl(`${endpoints} put a 1`);
+  await member.stop();
+  const { code, stdout } = await ctl(`${endpoints} --command-timeout=200ms doctor ${older} ${dataDir} ${folder}`);
+  assert.equal(code, 7);
+  assert.match(stdout, /recover from \S+ \(\S+data"?: last entry.*it has no data.* Not newer: \S+ \(\S+older.json/s);
+  for (const text of ['x', 'null', '{}', '{"log":{"snapshots":[]}}']) {
+    await writeFile(other, text);
+    assert.match((await ctl(`${endpoints} doctor ${other}`)).stderr, /has another format/);
+  }
 });
 
 test('the member with other data is named', async (t) => {

@@ -39,6 +39,8 @@ export const findingCodes = [
 /** An instruction, with the commands that carry it out. */
 export interface Step {
   readonly text: string;
+  /** The facts to know before the step. */
+  readonly details?: readonly string[];
   readonly commands: readonly string[];
 }
 

@@ -4,6 +4,7 @@ import { badArguments } from '../arguments.ts';
 import { withSession } from '../session.ts';
 import { commandWriter } from './command-writer.ts';
 import { diagnose } from './diagnose.ts';
+import { readDirectory } from './observe/directories.ts';
 import { observe } from './observe/observe.ts';
 import { reportRendering } from './report.ts';
 
@@ -12,13 +13,14 @@ const findingExitCodes = { warning: 6, critical: 7 } as const;
 
 export async function doctor(invocation: Invocation): Promise<void> {
   const { args, flags, program } = invocation;
-  if (args.length > 0) throw badArguments('doctor takes no arguments; name the members with --endpoints');
   const separator = Buffer.from(flags.text('separator'));
   if (separator.length === 0) throw badArguments('the separator is empty');
   await withSession(invocation, async (session) => {
     // This rejects an unsupported format before the work begins.
     if (session.format !== 'simple' && session.format !== 'json') session.print({});
-    const observing = observe(session, { separator, isQuick: flags.isOn('quick') });
+    const directories = [];
+    for (const path of args) directories.push(await readDirectory(program, path));
+    const observing = observe(session, { separator, isQuick: flags.isOn('quick'), directories });
     const observations = await new Progress(program.stderr, 'Examining').during(observing);
     const diagnosis = diagnose(observations, commandWriter(invocation));
     session.print(reportRendering(diagnosis));

@@ -81,6 +81,8 @@ export interface FailedEndpoint extends Failure {
   readonly isGiven: boolean;
   /** The endpoint accepts connections but does not respond. Behind a firewall it would accept none. */
   readonly hangs: boolean;
+  /** The endpoint has responded, but with an error. */
+  readonly isRejection?: boolean;
 }
 
 export interface Hash {
@@ -120,6 +122,27 @@ export interface Certificate {
   readonly notAfterMs: number;
 }
 
+/** The end of a log. */
+export interface LogPosition {
+  readonly term: number;
+  readonly index: number;
+}
+
+/** The files of a member, which the user has named. */
+export interface Directory {
+  readonly path: string;
+  readonly id: bigint;
+  readonly clusterId: bigint;
+  readonly last: LogPosition;
+  readonly committedIndex: number;
+  /** Is undefined if the database was not read, because its member runs or the path names only a log. */
+  readonly members: readonly ListedMember[] | undefined;
+}
+
+export interface UnusableDirectory extends Failure {
+  readonly path: string;
+}
+
 /** Everything that the doctor has read. The findings are a pure function of it. */
 export interface Observations {
   readonly nowMs: number;
@@ -129,4 +152,5 @@ export interface Observations {
   readonly hashes: ReadonlyMap<bigint, Hash | Failure> | Failure;
   readonly prefixes: Prefixes | Failure;
   readonly certificates: readonly Certificate[];
+  readonly directories: readonly (Directory | UnusableDirectory)[];
 }

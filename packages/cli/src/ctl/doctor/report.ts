@@ -57,8 +57,9 @@ function clusterSentences(view: ClusterView): string[] {
 }
 
 function findingLines({ severity, code, summary, steps }: Finding): string[] {
-  const stepLines = steps.flatMap(({ text, commands }, i) => [
+  const stepLines = steps.flatMap(({ text, details = [], commands }, i) => [
     `  ${steps.length > 1 ? `${i + 1}. ` : ''}${text}`,
+    ...details.map((detail) => `     - ${detail}`),
     ...commands.map((command) => `       ${command}`),
   ]);
   return [`${severity.toUpperCase()} ${code}: ${summary}`, ...stepLines];

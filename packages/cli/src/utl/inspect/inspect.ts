@@ -2,7 +2,7 @@ import { stat } from 'node:fs/promises';
 import { noMetrics } from '@quorate/base';
 import { NodeClock, NodeDisk } from '@quorate/base/node';
 import { layoutOf, walExists } from '@quorate/storage';
-import { ExitError, exitCodes, type Invocation, SilentExit } from '../../command-line/command.ts';
+import { ExitError, exitCodes, type Invocation, type Program, SilentExit } from '../../command-line/command.ts';
 import type { FlagValues } from '../../command-line/flag.ts';
 import { LineWriter } from '../../command-line/line-writer.ts';
 import { print, readFormat } from '../../command-line/output.ts';
@@ -55,7 +55,7 @@ export async function inspect(invocation: Invocation): Promise<void> {
       } finally {
         await close();
       }
-    } else await showOverview(invocation, target);
+    } else await showOverview(invocation, path);
   });
 }
 
@@ -83,21 +83,28 @@ async function findTarget(path: string): Promise<Target> {
   return target;
 }
 
-/** Prints the overview. It also contains why a part cannot be read, and the exit code is then 1. */
-async function showOverview({ program, flags }: Invocation, { database, wal }: Target): Promise<void> {
+/** Returns the overview of a path, which also contains why a part cannot be read. */
+export async function readOverview(program: Program, path: string, lockTimeoutMs = 0): Promise<Overview> {
+  const { database, wal } = await findTarget(path);
   const clock = new NodeClock();
   const progress = new Progress(program.stderr, 'reading');
   const disk = new CountingDisk('read', progress);
   const deps = { disk, clock, logger: consoleLog(program, 'inspect'), metrics: noMetrics };
   const overview: Overview = {
-    database: await partOf(database, async (path) => {
-      const { database: opened, close } = await openDatabase(deps, path, lockOptions(flags));
+    database: await partOf(database, async (file) => {
+      const { database: opened, close } = await openDatabase(deps, file, { readOnly: true, lockTimeoutMs });
       disk.expectedBytes = opened.sizeBytes;
       return describeDatabase(opened, clock).finally(close);
     }),
-    log: await partOf(wal, (path) => describeLog(deps, path)),
+    log: await partOf(wal, (directory) => describeLog(deps, directory)),
   };
   progress.end();
+  return overview;
+}
+
+/** The exit code is 1 if a part cannot be read. */
+async function showOverview({ program, flags }: Invocation, path: string): Promise<void> {
+  const overview = await readOverview(program, path, lockOptions(flags).lockTimeoutMs);
   print(program, readFormat(flags), {
     simple: (out) => {
       for (const line of overviewLines(overview)) out.line(line);

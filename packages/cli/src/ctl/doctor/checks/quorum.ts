@@ -4,7 +4,7 @@ import { isFailure, type Reading, type Responder, statusOf } from '../observatio
 import { type Context, rejoinText, removeWords, replaceCommands, wipeText } from './context.ts';
 import { disputedMembers } from './data.ts';
 import { isLagging } from './lag.ts';
-import { recovery } from './recovery.ts';
+import { recovery, startText } from './recovery.ts';
 
 export function checkQuorum(context: Context): Result[] {
   const { view } = context;
@@ -59,10 +59,7 @@ function outage(context: Context): Finding {
   } as const;
   if (view.members.length === 0) {
     const { steps, ...source } = recovery(context);
-    const first = step(
-      'Start or reconnect the missing members, with their data directories unchanged. That loses nothing.',
-    );
-    return { ...finding, steps: [first, ...steps], ...source };
+    return { ...finding, steps: [step(startText), ...steps], ...source };
   }
   const urls = view.voters.flatMap(({ peerUrls }) => peerUrls).join(', ');
   const advice = view.hasLeader

@@ -1,63 +1,128 @@
+import { shownName } from '../../../command-line/go-text.ts';
 import { shellWord } from '../../../command-line/shell-word.ts';
-import { type Finding, type Step, step } from '../finding.ts';
-import { metricsOf, type Responder, statusOf } from '../observations.ts';
+import { type Finding, listed, type Step, step } from '../finding.ts';
+import type { ListedMember } from '../observations.ts';
 import { addWords, type Context, rejoinText } from './context.ts';
-import { disputedMembers } from './data.ts';
+import { type Candidate, type Comparison, compareMembers, shownPath } from './recovery-source.ts';
+
+type Situation = Context & Comparison;
+
+export const startText =
+  'Start or reconnect the missing members, with their data directories unchanged. That loses nothing.';
+const condition = 'Only if a majority is lost for good';
 
 /** Chooses the member from which a cluster without a majority starts again, and returns the steps. */
 export function recovery(context: Context): Pick<Finding, 'steps' | 'recoverFrom'> {
-  const { view, command } = context;
-  const suspected = disputedMembers(context);
-  // etcd cannot force a new cluster from a learner, which would have no voter.
-  const voters = view.responders.filter(({ now }) => !now.isLearner);
-  const source = voters.find(({ now }) => !suspected.includes(now.id));
-  if (source === undefined && voters.length > 0)
-    return {
-      steps: [step('The doctor names no member to recover from, because the data of all that respond is in doubt.')],
-    };
-  if (source === undefined) {
-    const endpoints = view.responders.slice(0, 1).map(({ endpoint }) => endpoint);
-    const text = 'Only learners respond. If all voters are lost for good, restore a new cluster from a snapshot:';
-    return { steps: [step(text, command(endpoints, 'snapshot save learner.db'))] };
-  }
-  const { id } = source.now;
-  const name = view.nameOf(id);
-  const additions = view.members.filter((member) => member.id !== id && member.clientUrls.length > 0).map(addWords);
-  const steps: Step[] = [
-    step(`Only if a majority is lost for good, recover from ${choiceText(context, source)}`),
+  const situation = { ...context, ...compareMembers(context) };
+  const source = situation.candidates.find(({ obstacle }) => obstacle === undefined);
+  if (source === undefined) return { steps: stepsWithoutSource(situation) };
+  const name = nameOf(situation, source.id);
+  const steps = [
+    ...intactMajority(situation),
+    { ...step(`${condition}, recover from ${describe(situation, source)}.`), details: caveats(situation, source) },
+    ...comparison(situation, source),
     step(
-      `Stop all members and copy the data directory of ${name}. Then start only ${name}, and only once, with:`,
-      forceCommand(context, source),
+      `Stop all members and copy the data directory of ${name}. Then start only ${name} with this flag, and leave it out at later starts:`,
+      forceCommand(situation, source),
     ),
+    ...rejoin(situation, source),
+  ];
+  return { steps, recoverFrom: source.id };
+}
+
+/** Keeps a person from forcing a new cluster where a start is enough. */
+function intactMajority(situation: Situation): Step[] {
+  const voters = situation.members.filter(({ isLearner }) => !isLearner);
+  const intact = voters.filter(({ id }) =>
+    situation.candidates.some((one) => one.id === id && one.obstacle === undefined),
+  );
+  if (intact.length <= voters.length / 2) return [];
+  const names = listed(intact.map(({ id }) => nameOf(situation, id)).sort());
+  return [step(`The data of a majority is left: ${names}. Start and connect that majority, and skip the other steps.`)];
+}
+
+function stepsWithoutSource(situation: Situation): Step[] {
+  const { candidates, remarks, command } = situation;
+  const reasons = candidates.map(({ id, obstacle }) => `${nameOf(situation, id)} is no source, because ${obstacle}.`);
+  const verdict = `${condition}, start a new cluster from the voter with the newest data. The doctor cannot name it yet.`;
+  const learner = candidates.find(({ responder }) => responder?.now.isLearner === true)?.responder;
+  const restore = 'If the data of all voters is lost, restore a new cluster from a snapshot of the learner:';
+  return [
+    { ...step(verdict), details: [...reasons, ...remarks] },
+    ...comparison(situation, undefined),
+    ...(learner === undefined ? [] : [step(restore, command([learner.endpoint], 'snapshot save learner.db'))]),
+  ];
+}
+
+function nameOf({ view, members }: Situation, id: bigint): string {
+  const name = members.find((member) => member.id === id)?.name;
+  return name ? shownName(Buffer.from(name)) : view.nameOf(id);
+}
+
+function describe(situation: Situation, { id, directory, committedIndex }: Candidate): string {
+  const log =
+    directory && `${shownPath(directory)}: last entry ${directory.last.index} of term ${directory.last.term}, `;
+  return `${nameOf(situation, id)} (${log ?? ''}committed up to ${committedIndex})`;
+}
+
+/** Returns the members that have run, but whose data the doctor has not seen. */
+const unseenIn = ({ members, candidates }: Situation): ListedMember[] =>
+  members.filter(({ id, name }) => name !== '' && !candidates.some((one) => one.id === id));
+
+function caveats(situation: Situation, source: Candidate): string[] {
+  const { candidates, members, remarks, program } = situation;
+  const rank = candidates.indexOf(source);
+  const older = candidates.slice(rank + 1).map((one) => describe(situation, one));
+  const unseen = members.length === 0 ? ['other members'] : unseenIn(situation).map(({ id }) => nameOf(situation, id));
+  const sentences = [
+    ...candidates.slice(0, rank).map((one) => `${describe(situation, one)} is no source, because ${one.obstacle}.`),
+    ...remarks,
+  ];
+  if (older.length > 0) sentences.push(`Not newer: ${listed(older)}.`);
+  const { directory, responder, committedIndex } = source;
+  if (directory !== undefined && directory.members === undefined && responder === undefined)
+    sentences.push(
+      `The database of ${nameOf(situation, source.id)} was not read. Stop the member, and inspect its data directory again.`,
+    );
+  if (program !== 'quorate' && (directory?.last.index ?? 0) > committedIndex)
+    sentences.push(
+      'Unlike Quorate, etcd drops the entries after the committed ones, so there the highest committed entry decides.',
+    );
+  if (unseen.length > 0)
+    sentences.push(
+      `The doctor has not seen the data of ${listed(unseen.sort())}, which may be newer, and may still be served behind a partition.`,
+    );
+  return sentences;
+}
+
+/** Returns the step that shows the doctor the logs, unless it has all that matter. */
+function comparison(situation: Situation, source: Candidate | undefined): Step[] {
+  const { observations, candidates, members, command } = situation;
+  const hasAllLogs = candidates.length === 1 || candidates.every(({ directory }) => directory !== undefined);
+  if (source !== undefined && members.length > 0 && unseenIn(situation).length === 0 && hasAllLogs) return [];
+  const given = [...observations.responders, ...observations.failed].filter(({ isGiven }) => isGiven);
+  return [
     step(
-      `Add the others one at a time, and for each: ${rejoinText}${additions.length > 0 ? ':' : '.'}`,
-      ...additions.map((words) => command([source.endpoint], words)),
+      'To compare the members, stop each one whose disk is left, and run the first command on its machine. Bring the files here for the second:',
+      'quorate utl inspect -w json DATA_DIR > member-NAME.json',
+      command(given.map(({ endpoint }) => endpoint).sort(), 'doctor member-*.json'),
     ),
   ];
-  return { steps, recoverFrom: id };
 }
 
-function choiceText({ view }: Context, { now }: Responder): string {
-  const term = statusOf(now)?.term;
-  const position = `${term === undefined ? '' : `term ${term}, `}index ${now.committedIndex}`;
-  const newer = view.responders.filter((other) => other.now.committedIndex > now.committedIndex);
-  const unseen = view.members.filter(({ presence, clientUrls }) => presence !== 'responds' && clientUrls.length > 0);
-  const others = view.members.length === 0 ? 'Members outside --endpoints' : view.namesOf(unseen.map(({ id }) => id));
-  const newerNames = view.namesOf(newer.map((other) => other.now.id));
-  return [
-    `${view.nameOf(now.id)} (${position}).`,
-    newer.length === 0
-      ? 'No member that responds has a newer log.'
-      : `The log of ${newerNames} is newer, but a learner or a member with other data is no source.`,
-    ...(others === ''
-      ? []
-      : [`${others} could not be examined and may have newer writes, or may still serve clients behind a partition.`]),
-  ].join(' ');
+/** No call tells the flags of a member. The shell rejects the placeholder, so that nobody starts an empty cluster by accident. */
+function forceCommand({ members, program }: Situation, { id }: Candidate): string {
+  const name = members.find((member) => member.id === id)?.name;
+  return `${program ?? '<quorate or etcd>'} --force-new-cluster ${name ? `--name=${shellWord(name)} ` : ''}<its other flags>`;
 }
 
-/** No call tells the data directory of a member. The shell rejects the placeholder, so that nobody starts an empty cluster by accident. */
-function forceCommand({ view }: Context, { now }: Responder): string {
-  const name = view.members.find(({ id }) => id === now.id)?.name;
-  const program = metricsOf(now)?.isQuorate === true ? 'quorate' : 'etcd';
-  return `${program} --force-new-cluster ${name === undefined ? '' : `--name=${shellWord(name)} `}<its other flags>`;
+function rejoin({ view, members, command }: Situation, { id, responder }: Candidate): Step[] {
+  const automatic = 'Move the data directories of the others aside, and start them with their usual flags.';
+  if (view.hasAutopilot) return [step(`${automatic} They join by themselves.`)];
+  const endpoints =
+    responder === undefined ? (members.find((member) => member.id === id)?.clientUrls ?? []) : [responder.endpoint];
+  const others = endpoints.length === 0 ? [] : members.filter((member) => member.id !== id && member.name !== '');
+  const manual = `Add the others one at a time. After adding one, ${rejoinText}${others.length > 0 ? ':' : '.'}`;
+  const text = view.responders.length > 0 ? manual : `With --autopilot: ${automatic} Without it: ${manual}`;
+  return [step(text, ...others.map((member) => command(endpoints, addWords(member))))];
 }

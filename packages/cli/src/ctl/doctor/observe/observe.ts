@@ -33,10 +33,14 @@ const smallDatabaseBytes = 16 * 1024 * 1024;
 export interface ObserveOptions {
   readonly separator: Buffer;
   readonly isQuick: boolean;
+  readonly directories: Observations['directories'];
 }
 
 /** Reads everything that the checks need. A fixed number of phases follow each other, and each ends within `--command-timeout`. */
-export async function observe(session: Session, { separator, isQuick }: ObserveOptions): Promise<Observations> {
+export async function observe(
+  session: Session,
+  { separator, isQuick, directories }: ObserveOptions,
+): Promise<Observations> {
   const { tls } = session.settings.options;
   // This rejects endpoints that are no addresses, as other commands do. It opens no connection.
   session.connect(session.endpoints);
@@ -56,7 +60,8 @@ export async function observe(session: Session, { separator, isQuick }: ObserveO
     });
     for (const { endpoint, now, members, chain, isAccepted } of await Promise.all(visits)) {
       certificates.push(...chain);
-      if (isFailure(now)) failed.push({ ...now, endpoint, isGiven, hangs: isAccepted && now.isTimeout === true });
+      const hangs = isAccepted && isFailure(now) && now.isTimeout === true;
+      if (isFailure(now)) failed.push({ ...now, endpoint, isGiven, hangs, isRejection: isAccepted && !hangs });
       else found.push({ endpoint, isGiven, now, members });
     }
   };
@@ -67,7 +72,7 @@ export async function observe(session: Session, { separator, isQuick }: ObserveO
   const hashes = isQuick ? omitted : await readHashes(prober, examined);
   const prefixes = isQuick ? omitted : await readPrefixes(prober, examined, separator);
   const responders = await Promise.all(found.map((one) => (examined.includes(one) ? conclude(prober, one) : one)));
-  return { nowMs: Date.now(), responders, failed, hashes, prefixes, certificates };
+  return { nowMs: Date.now(), responders, failed, hashes, prefixes, certificates, directories };
 }
 
 /** Returns the URLs of the members that have not responded at an endpoint of the user. */

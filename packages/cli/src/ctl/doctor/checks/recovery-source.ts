@@ -1,0 +1,79 @@
+import { shownName } from '../../../command-line/go-text.ts';
+import { type Directory, isFailure, type ListedMember, metricsOf, type Responder } from '../observations.ts';
+import type { Context } from './context.ts';
+import { disputedMembers } from './data.ts';
+
+/** A member that has responded, or whose files were read, or both. */
+export interface Candidate {
+  readonly id: bigint;
+  readonly responder: Responder | undefined;
+  readonly directory: Directory | undefined;
+  readonly committedIndex: number;
+  /** Tells why no new cluster should start from this member. */
+  readonly obstacle: string | undefined;
+}
+
+export interface Comparison {
+  /** The member with the newest data is the first. */
+  readonly candidates: readonly Candidate[];
+  /** The newest member list; empty if none is known. */
+  readonly members: readonly ListedMember[];
+  /** Has a sentence for each directory that was left out. */
+  readonly remarks: readonly string[];
+  /** Is undefined if no metrics tell it. */
+  readonly program: 'quorate' | 'etcd' | undefined;
+}
+
+export const shownPath = ({ path }: { readonly path: string }): string => shownName(Buffer.from(path));
+
+/** Orders the members that could start a new cluster. */
+export function compareMembers(context: Context): Comparison {
+  const { view } = context;
+  const { directories, remarks } = usableDirectories(context);
+  const disputed = disputedMembers(context);
+  const candidateOf = (id: bigint, directory?: Directory): Candidate => {
+    const responder = view.responderOf(id);
+    const committedIndex = Math.max(responder?.now.committedIndex ?? 0, directory?.committedIndex ?? 0);
+    const own = (directory?.members ?? view.members).find((member) => member.id === id);
+    // etcd cannot force a new cluster from a learner, which would have no voter.
+    const isLearner = responder?.now.isLearner ?? own?.isLearner === true;
+    const obstacle = isLearner ? 'it is a learner' : disputed.includes(id) ? 'its data is in doubt' : undefined;
+    return { id, responder, directory, committedIndex, obstacle };
+  };
+  const all = [
+    ...view.responders.flatMap(({ now }) => (directories.some(({ id }) => id === now.id) ? [] : candidateOf(now.id))),
+    ...directories.map((directory) => candidateOf(directory.id, directory)),
+  ];
+  const [metrics] = view.responders.flatMap(({ now }) => metricsOf(now) ?? []);
+  const program = metrics && (metrics.isQuorate ? 'quorate' : 'etcd');
+  // Only the log shows the last acknowledged writes. Quorate keeps all of it for a new cluster, but etcd only the committed part.
+  const isByLog = program !== 'etcd' && all.every(({ directory }) => directory !== undefined);
+  const candidates = all.sort((a, b) => (isByLog ? byLog(a, b) || byCommit(a, b) : byCommit(a, b) || byLog(a, b)));
+  const [members = view.members] = candidates.flatMap(({ responder, directory }) => {
+    const list = directory?.members ?? responder?.members;
+    return list === undefined || isFailure(list) || list.length === 0 ? [] : [list];
+  });
+  return { candidates, members, remarks, program };
+}
+
+const byCommit = (a: Candidate, b: Candidate): number => b.committedIndex - a.committedIndex;
+
+/** This is the rule of raft's elections. A longer log of an older term has entries that no majority has accepted. */
+function byLog({ directory: a }: Candidate, { directory: b }: Candidate): number {
+  return (b?.last.term ?? 0) - (a?.last.term ?? 0) || (b?.last.index ?? 0) - (a?.last.index ?? 0);
+}
+
+function usableDirectories({ view, observations }: Context): { directories: Directory[]; remarks: string[] } {
+  const clusterIds = new Set(observations.directories.flatMap((one) => (isFailure(one) ? [] : one.clusterId)));
+  const clusterId = view.clusterId ?? (clusterIds.size === 1 ? [...clusterIds][0] : undefined);
+  const [directories, remarks]: [Directory[], string[]] = [[], []];
+  for (const one of observations.directories) {
+    if (isFailure(one)) remarks.push(`${shownPath(one)} is left out, because ${one.problem}.`);
+    else if (one.clusterId === clusterId) directories.push(one);
+    else
+      remarks.push(
+        `${shownPath(one)} is left out, because the clusters differ: it belongs to ${one.clusterId.toString(16)}.`,
+      );
+  }
+  return { directories, remarks };
+}
