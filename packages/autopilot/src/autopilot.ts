@@ -39,7 +39,7 @@ export class Autopilot {
     this.admissions = new Admissions(this.deps, options);
     deps.metrics.gauge('quorate_autopilot_enabled', 'It is 1 on a member that runs the autopilot.').set(1);
     deps.metrics
-      .gauge('quorate_autopilot_compacts', 'It is 0 if --auto-compaction-retention keeps the autopilot from compacting.')
+      .gauge('quorate_autopilot_compacts', 'It is 1 if the autopilot compacts the history.')
       .set(Number(deps.history !== undefined));
   }
 

@@ -100,17 +100,19 @@ export class ClusterView {
     });
   }
 
-  /** A learner starts no election, so it remembers a leader that is long gone. It counts only if no voter responds. */
+  /** A learner starts no election, so it remembers a leader that is long gone. It counts only if no voter responds, and it has a peer. */
   get hasLeader(): boolean {
     const voters = this.responders.filter(({ now }) => !now.isLearner);
-    return (voters.length > 0 ? voters : this.responders).some(({ now }) => now.hasLeader);
+    if (voters.length > 0) return voters.some(({ now }) => now.hasLeader);
+    return this.responders.some(
+      ({ now }) => now.hasLeader && metricsOf(now)?.connected.some((id) => id !== now.id) !== false,
+    );
   }
 
   /** Tells whether no member serves linearizable reads. Members may still name a leader then. */
   get isDown(): boolean {
     if (this.responders.some(({ read }) => read === 'served')) return false;
-    if (!this.hasLeader || this.responders.some(({ read }) => read !== undefined)) return true;
-    return this.members.length > 0 && this.voters.filter(({ presence }) => presence !== 'down').length < this.majority;
+    return !this.hasLeader || this.responders.some(({ read }) => read !== undefined);
   }
 
   get hasLostMajority(): boolean {

@@ -2,8 +2,14 @@ import type { Invocation } from '../../command-line/command.ts';
 import { shellWord } from '../../command-line/shell-word.ts';
 import { variableOf } from '../environment.ts';
 
+interface CommandOptions {
+  readonly isSlow: boolean;
+  /** The command connects to `--dest-endpoints` too, which needs its own credentials. */
+  readonly hasDestination?: boolean;
+}
+
 /** Returns a command line of ctl for some endpoints. The words must be quoted already. */
-export type CommandWriter = (endpoints: readonly string[], words: string, options?: { isSlow: boolean }) => string;
+export type CommandWriter = (endpoints: readonly string[], words: string, options?: CommandOptions) => string;
 
 const copiedFlags = [
   'cacert',
@@ -14,19 +20,19 @@ const copiedFlags = [
   'user',
   'password-file',
 ];
+const destinationFlags = ['cacert', 'cert', 'key', 'insecure-transport', 'user', 'password-file'];
 const slowTimeout = '10m';
 
 /** Writes commands that connect as this invocation does. They never contain a password or a token. */
 export function commandWriter({ program, flags, tree }: Invocation): CommandWriter {
   const isVariable = (name: string): boolean => (program.env[variableOf({ name })] ?? '') !== '';
-  const settings = new Map<string, string>();
-  for (const name of copiedFlags) {
-    if (!flags.isSet(name) || isVariable(name)) continue;
-    const text = flags.text(name);
+  const settingOf = (name: string): string => {
     // The name may contain a colon if the password is given apart.
     const hasPassword = name === 'user' && flags.text('password') === '' && flags.text('password-file') === '';
-    settings.set(name, hasPassword ? text.replace(/:.*/s, '') : text);
-  }
+    return hasPassword ? flags.text(name).replace(/:.*/s, '') : flags.text(name);
+  };
+  const settings = new Map<string, string>();
+  for (const name of copiedFlags) if (flags.isSet(name) && !isVariable(name)) settings.set(name, settingOf(name));
   if (flags.isSet('auth-jwt-token') && !isVariable('auth-jwt-token')) settings.set('auth-jwt-token', 'TOKEN');
   // Discovered endpoints would replace those of the command.
   if (isVariable('discovery-srv')) settings.set('discovery-srv', '');
@@ -34,11 +40,15 @@ export function commandWriter({ program, flags, tree }: Invocation): CommandWrit
     const all = new Map([['endpoints', endpoints.join(',')], ...settings]);
     if (options?.isSlow === true) all.set('command-timeout', slowTimeout);
     const [before, after]: [string[], string[]] = [[], []];
+    // The flags of a destination must follow the name of the command.
+    const destination = (options?.hasDestination === true ? destinationFlags : [])
+      .filter((name) => flags.isSet(name))
+      .map((name) => `--dest-${name}=${shellWord(settingOf(name))}`);
     for (const [name, value] of all) {
       // ctl rejects a flag whose variable is set.
       if (isVariable(name)) before.push(`${variableOf({ name })}=${shellWord(value)}`);
       else after.push(`--${name}=${shellWord(value)}`);
     }
-    return [...before, tree.program, ...after, words].join(' ');
+    return [...before, tree.program, ...after, words, ...destination].join(' ');
   };
 }

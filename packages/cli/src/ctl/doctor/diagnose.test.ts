@@ -152,7 +152,9 @@ test('a cluster that serves no linearizable read is critical, although its membe
 test('a learner that remembers its leader does not hide a lost majority', () => {
   const lost = { members: [...three, listed(4n, { isLearner: true })], connected: [] };
   const learner = responder(4n, { ...lost, isLearner: true });
-  assert.deepEqual(codes(examine([learner])), ['critical majority-lost 1,2,3']);
+  const alone = (connected: bigint[]) =>
+    codes(examine([responder(4n, { isLearner: true, members: unreadable, connected })]));
+  assert.deepEqual([alone([4n]), alone([1n, 4n])], [['critical no-leader 4'], ['critical cluster-unreachable 4']]);
   assert.deepEqual(codes(examine([learner, responder(2n, { ...lost, leader: 0n })])), ['critical majority-lost 1,3']);
 });
 
@@ -210,6 +212,8 @@ test('the log of a member that waits is compared with the members that respond',
       directories: [directory(2n, 4, committedIndex, { members, committedIndex })],
     }).findings[0]?.recoverFrom;
   assert.deepEqual([source(4_999), source(5_001)], [1n, 2n]);
+  const longer = examine(all({ members, leader: 0n, connected: [] }, [1n]), { directories: [directory(2n, 4, 5_001)] });
+  assert.match(textOf(longer), /recover from m1 .*The log of m2 goes further/s);
 });
 
 test('members that were added get the command that completes or undoes it', () => {
@@ -242,6 +246,7 @@ test('hashes name the minority, and are compared only after the same compaction'
     'c2:1,c3:1 member add --learner --peer-urls=http://p1:1 m1',
   ]);
   assert.doesNotMatch(textOf(examine(all(), hashes({ hash: 2 }, { hash: 3 }, {}))), /member remove/);
+  assert.deepEqual(codes(examine(all(), hashes({ hash: 2, release: '3.5' }, {}, {}))), []);
   const compacted = examine(all(), hashes({ hash: 2, compactRevision: 9 }, {}, {}));
   assert.match(textOf(compacted), /^No problem found, but.*Skipped hashes: m1: no other member/s);
 });
@@ -267,11 +272,14 @@ test('keys are deleted first if they fill the database, and not their history', 
   assert.deepEqual(commands(examine(all(noSpace), liveData(9e8))), deletes);
   assert.deepEqual(commands(examine(all({ ...noSpace, compactRevision: 40 }), { prefixes: unreadable })), deletes);
   assert.deepEqual(commands(examine(all({ bytes: 9e8, bytesInUse: 9e8 }), liveData(8.5e8))), deletes);
+  assert.match(String(commands(examine(all({ ...noSpace, compactRevision: 40 }), liveData(1e8)))), /defrag.*disarm$/);
   assert.match(String(commands(examine(all(noSpace), liveData(5e8)))), /compaction.*defrag.*disarm$/);
 });
 
 test('the doctor leaves space to the autopilot, except for what that does not do', () => {
-  assert.deepEqual(commands(examine(all({ ...noSpace, ...piloted }))), ['c1:1,c2:1,c3:1 del --prefix <prefix>']);
+  assert.deepEqual(commands(examine(all({ ...noSpace, ...piloted }), liveData(6e8))), [
+    'c1:1,c2:1,c3:1 del --prefix <prefix>',
+  ]);
   assert.deepEqual(commands(examine(all({ ...noSpace, ...piloted, bytesInUse: 1e6 }))), []);
   assert.deepEqual(commands(examine(all({ ...noSpace, autopilot: { compacts: false } }))), [
     'c1:1,c2:1,c3:1 compaction --physical 40',

@@ -67,7 +67,7 @@ test('data directories and their overviews name the member to recover from', asy
   await member.stop();
   const { code, stdout } = await ctl(`${endpoints} --command-timeout=200ms doctor ${older} ${dataDir} ${folder}`);
   assert.equal(code, 7);
-  assert.match(stdout, /recover from \S+ \(\S+data"?: last entry.*it has no data.* Not newer: \S+ \(\S+older.json/s);
+  assert.match(stdout, /recover from \S+ \(\S+data"?: last entry.*it has no data.* compared with \S+ \(\S+older.json/s);
   for (const text of ['x', 'null', '{}', '{"log":{"snapshots":[]}}']) {
     await writeFile(other, text);
     assert.match((await ctl(`${endpoints} doctor ${other}`)).stderr, /has another format/);

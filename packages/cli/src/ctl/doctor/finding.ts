@@ -57,7 +57,7 @@ export interface Finding {
 
 /** A check that could not be made, for all members or for some. */
 export interface Skipped {
-  readonly check: 'quorum' | 'reads' | 'lag' | 'hashes' | 'alarms' | 'space' | 'prefixes' | 'disk';
+  readonly check: 'quorum' | 'lag' | 'hashes' | 'alarms' | 'space' | 'prefixes' | 'disk';
   readonly reason: string;
 }
 

@@ -89,6 +89,8 @@ export interface Hash {
   readonly revision: number;
   readonly compactRevision: number;
   readonly hash: number;
+  /** Names a release before etcd 3.6. These compute hashes in different ways. */
+  readonly release?: string | undefined;
 }
 
 export interface PrefixSize {

@@ -22,10 +22,13 @@ interface Difference {
 
 type MemberHash = Hash & { readonly id: bigint };
 
-/** Groups the hashes that cover the same revisions. Only these are comparable. */
+/** Groups the hashes that cover the same revisions in the same way. Only these are comparable. */
 export function comparableGroups(hashes: ReadonlyMap<bigint, Hash | Failure>): [MemberHash, ...MemberHash[]][] {
   const known = [...hashes].flatMap(([id, hash]) => (isFailure(hash) ? [] : [{ ...hash, id }]));
-  return groupsOf(known, ({ revision, compactRevision }) => `${revision} ${Math.max(0, compactRevision)}`);
+  return groupsOf(
+    known,
+    ({ revision, compactRevision, release }) => `${revision} ${Math.max(0, compactRevision)} ${release}`,
+  );
 }
 
 function hashDifference({ observations: { hashes } }: Context): Difference | undefined {
@@ -127,7 +130,7 @@ function decisionSteps(context: Context, ids: readonly bigint[]): Step[] {
   const { view, command } = context;
   const [first = '', ...others] = ids.flatMap((id) => view.responderOf(id)?.endpoint ?? []);
   const diffs = others.map((other) =>
-    command([first], `diff '' --dest-endpoints=${shellWord(other)}`, { isSlow: true }),
+    command([first], `diff '' --dest-endpoints=${shellWord(other)}`, { isSlow: true, hasDestination: true }),
   );
   const isIncomplete = view.voters.some(({ presence }) => presence !== 'responds');
   const rejoin = view.hasAutopilot
@@ -204,7 +207,7 @@ function skippedHashes(context: Context): Result[] {
   if (isFailure(hashes)) return [{ check: 'hashes', reason: hashes.problem }];
   const failures = [...hashes].flatMap(([id, hash]) => (isFailure(hash) ? [[id, hash] as const] : []));
   const [first = [], ...others] = comparableGroups(hashes);
-  const apart = { problem: 'no other member has a hash for the same revision and compaction' };
+  const apart = { problem: 'no other member has a hash for the same revision, compaction and release' };
   const alone = [...(first.length === 1 && hashes.size > 1 ? first : []), ...others.flat()];
   return skippedFor(context, 'hashes', [...failures, ...alone.map(({ id }) => [id, apart] as const)]);
 }

@@ -12,6 +12,7 @@ export function checkQuorum(context: Context): Result[] {
   const common = [...agreement, ...failedEndpoints(context), ...missingList(context)];
   if (view.hasLostMajority) return [...common, lostMajority(context)];
   if (view.isDown) return [...common, outage(context), ...view.members.flatMap((one) => absence(context, one))];
+  if (view.responders.every(({ now }) => now.isLearner)) return [...common, onlyLearners(context)];
   return [
     ...common,
     ...view.members.flatMap((member) => [...absence(context, member), ...learner(context, member)]),
@@ -71,8 +72,18 @@ function outage(context: Context): Finding {
 const readProblems = (responders: readonly Responder[]): string =>
   [...new Set(responders.flatMap(({ read = 'served' }) => (read === 'served' ? [] : read.problem)))].join('; ');
 
-function failedReads({ view }: Context): Result[] {
-  if (view.responders.every(({ now }) => now.isLearner)) return [{ check: 'reads', reason: 'only learners respond' }];
+/** Learners serve neither the member list nor linearizable reads. */
+function onlyLearners({ view }: Context): Finding {
+  return {
+    code: 'cluster-unreachable',
+    severity: 'critical',
+    summary: 'Only learners respond, so the cluster may be down.',
+    members: idsOf(view.responders),
+    steps: [step('Name the voters in --endpoints, and check that they run.')],
+  };
+}
+
+function failedReads({ view }: Context): Finding[] {
   const failing = view.responders.filter((responder) => responder.now.hasLeader && !isWorking(responder));
   if (failing.length === 0) return [];
   return [

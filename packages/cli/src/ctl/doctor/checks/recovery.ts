@@ -9,6 +9,8 @@ type Situation = Context & Comparison;
 
 export const startText =
   'Start or reconnect the missing members, with their data directories unchanged. That loses nothing.';
+const restoreText = 'its member/snap/db with "quorate utl snapshot restore --skip-hash-check"';
+const droppedEntriesText = `etcd 3.4 may drop entries that it has applied. If new members then have other data, restore the cluster from ${restoreText}.`;
 const condition = 'Only if a majority is lost for good';
 
 /** Chooses the member from which a cluster without a majority starts again, and returns the steps. */
@@ -21,10 +23,13 @@ export function recovery(context: Context): Pick<Finding, 'steps' | 'recoverFrom
     ...intactMajority(situation),
     { ...step(`${condition}, recover from ${describe(situation, source)}.`), details: caveats(situation, source) },
     ...comparison(situation, source),
-    step(
-      `Stop all members and copy the data directory of ${name}. Then start only ${name} with this flag, and leave it out at later starts:`,
-      forceCommand(situation, source),
-    ),
+    {
+      ...step(
+        `Stop all members and copy the data directory of ${name}. Then start only ${name} with this flag, and leave it out at later starts:`,
+        forceCommand(situation, source),
+      ),
+      details: situation.program === 'quorate' ? [] : [droppedEntriesText],
+    },
     ...rejoin(situation, source),
   ];
   return { steps, recoverFrom: source.id };
@@ -46,7 +51,7 @@ function stepsWithoutSource(situation: Situation): Step[] {
   const reasons = candidates.map(({ id, obstacle }) => `${nameOf(situation, id)} is no source, because ${obstacle}.`);
   const verdict = `${condition}, start a new cluster from the voter with the newest data. The doctor cannot name it yet.`;
   const learner = candidates.find(({ responder }) => responder?.now.isLearner === true)?.responder;
-  const restore = 'If the data of all voters is lost, restore a new cluster from a snapshot of the learner:';
+  const restore = `If the data of all voters is lost, restore a new cluster from a snapshot of the learner, or for etcd 3.4 from ${restoreText}:`;
   return [
     { ...step(verdict), details: [...reasons, ...remarks] },
     ...comparison(situation, undefined),
@@ -78,8 +83,15 @@ function caveats(situation: Situation, source: Candidate): string[] {
     ...candidates.slice(0, rank).map((one) => `${describe(situation, one)} is no source, because ${one.obstacle}.`),
     ...remarks,
   ];
-  if (older.length > 0) sentences.push(`Not newer: ${listed(older)}.`);
+  if (older.length > 0) sentences.push(`It was compared with ${listed(older)}.`);
   const { directory, responder, committedIndex } = source;
+  const longer = candidates.filter(
+    (one) => directory === undefined && (one.directory?.last.index ?? 0) > committedIndex,
+  );
+  if (longer.length > 0)
+    sentences.push(
+      `The log of ${listed(longer.map(({ id }) => nameOf(situation, id)))} goes further, and may be newer. Compare all logs first.`,
+    );
   if (directory !== undefined && directory.members === undefined && responder === undefined)
     sentences.push(
       `The database of ${nameOf(situation, source.id)} was not read. Stop the member, and inspect its data directory again.`,

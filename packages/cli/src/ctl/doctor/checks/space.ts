@@ -16,6 +16,9 @@ const keptShare = 0.01;
 /** The database needs about so many bytes for a key beyond the key and its value. */
 const recordOverheadBytes = 50;
 
+/** Records fill at least this share of the pages that they need. */
+const pageFillMin = 0.4;
+
 const compactsItself = ({ now }: Responder): boolean => metricsOf(now)?.autopilot?.compacts === true;
 
 /** Estimates the size without history. The estimate is rather too low, because a high one leads to the advice to delete keys. */
@@ -23,10 +26,13 @@ function liveBytesOf(context: Context, responder: Responder): number {
   const { prefixes } = context.observations;
   const { now, before = now } = responder;
   const inUse = Math.min(now.bytesInUse, before.bytesInUse);
-  if ((compactRevisionOf(context) ?? 0) >= now.revision) return inUse;
-  const surveyed = isFailure(prefixes) ? 0 : prefixes.bytes + prefixes.keys * recordOverheadBytes;
+  const surveyed = isFailure(prefixes) ? undefined : prefixes.bytes + prefixes.keys * recordOverheadBytes;
+  const isCompacted = (compactRevisionOf(context) ?? 0) >= now.revision;
   // Near the quota the autopilot keeps the history smaller than the free space.
-  return Math.min(inUse, Math.max(surveyed, compactsItself(responder) ? 2 * inUse - now.quotaBytes : 0));
+  const withoutHistory = isCompacted ? inUse : compactsItself(responder) ? 2 * inUse - now.quotaBytes : 0;
+  if (surveyed === undefined) return Math.min(inUse, Math.max(0, withoutHistory));
+  // A compaction may still run, or have left pages that are almost empty.
+  return Math.min(inUse, Math.max(surveyed, Math.min(withoutHistory, surveyed / pageFillMin)));
 }
 
 const shareOf = (bytes: number, { now }: Responder): number => (now.quotaBytes > 0 ? bytes / now.quotaBytes : 0);

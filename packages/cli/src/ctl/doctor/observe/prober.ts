@@ -21,7 +21,12 @@ const untranslated = new Map([
 ]);
 
 /** A member checks the permission for a read only after a majority has confirmed the leader. */
-const rejectionsAfterRead = ['ErrGRPCPermissionDenied', 'ErrGRPCUserEmpty'];
+const rejectionsAfterRead = [
+  'ErrGRPCPermissionDenied',
+  'ErrGRPCUserEmpty',
+  'ErrGRPCInvalidAuthToken',
+  'ErrGRPCAuthOldRevision',
+];
 
 export interface CallProblem extends Failure {
   /** The name of etcd's error, if the member has sent one. */
@@ -126,10 +131,10 @@ export class Prober {
     // The client takes a call that it must not repeat for a write.
     const problem = text.replace(/^.*the outcome of the write is unknown: /s, '');
     const symbol = untranslated.get(problem) ?? (error instanceof EtcdError ? error.symbol : undefined);
-    if (symbol === 'ErrGRPCPermissionDenied')
-      return { problem: 'permission denied; use a user with the role root', symbol };
-    if (symbol !== 'ErrGRPCUserEmpty') return { problem, hint, symbol };
+    const isDenied = symbol === 'ErrGRPCPermissionDenied';
+    if (!isDenied && symbol !== 'ErrGRPCUserEmpty') return { problem, hint, symbol };
     if (this.loginProblem !== undefined) return { problem: `the login has failed (${this.loginProblem})`, symbol };
+    if (isDenied) return { problem: 'permission denied; use a user with the role root', symbol };
     return { problem: 'authentication is on; name a user with --user', symbol };
   }
 }
