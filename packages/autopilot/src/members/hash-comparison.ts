@@ -18,6 +18,8 @@ const undecidedVersion = '3.0.0';
 /** Every member hashes once for each member of the cluster. Together this takes at most this share of its time. */
 const timeShare = 0.01;
 const pauseElectionsMin = 60;
+/** A compaction or a lost message must not end a dispute. A member that is gone does, after this time. */
+const disputeElections = 10;
 /** The other members get this time for each byte of the database, beyond the time of a request. */
 const hashMsPerByte = 50 / 1e6;
 
@@ -33,6 +35,8 @@ export class HashComparison {
   private readonly options: AutopilotOptions;
   /** The duration of this member's last hash. */
   private hashMs = 0;
+  /** The time of the first comparison without a result since the last one with a result. */
+  private unknownSinceMs: number | undefined;
 
   constructor(deps: HashComparisonDeps, options: AutopilotOptions) {
     this.deps = deps;
@@ -58,7 +62,9 @@ export class HashComparison {
         `the keys of this member differ from those of a majority: ${details}`,
       );
     if (details !== '') log.warn('finds members with other keys; run `quorate ctl doctor`', { verdict, details });
-    this.verdict = verdict;
+    this.unknownSinceMs = verdict === 'unknown' ? (this.unknownSinceMs ?? clock.nowMs()) : undefined;
+    const isBrief = clock.nowMs() - (this.unknownSinceMs ?? Number.NEGATIVE_INFINITY) < disputeElections * electionMs;
+    if (!isBrief || this.verdict !== 'disputed') this.verdict = verdict;
     this.onPassed();
     const pauseMs =
       verdict === 'agrees'
