@@ -146,7 +146,7 @@ export class MemberStart {
     damage: string | undefined,
     forbidden = missingCredentials(this.deps, this.options),
   ): Promise<Exclude<StartDecision, { kind: 'ask' }>> {
-    const { name, ownUrls, isFounder, electionMs } = this.options;
+    const { name, ownUrls, electionMs } = this.options;
     const { journal, deps } = this;
     const repairs = await journal.load();
     const pauseMs = damage === undefined ? 0 : repairPauseMs(repairs.timesMs, deps.clock.wallMs());
@@ -154,6 +154,8 @@ export class MemberStart {
       const next = `the next one is in ${formatDuration(1000 * Math.ceil(pauseMs / 1000))}, or after ${journal.path} is deleted`;
       return { kind: 'wait', reason: `this member has needed too many repairs, so its disk may be failing; ${next}` };
     }
+    // A repair that a crash has interrupted leaves no other sign of the cluster.
+    const isFounder = this.options.isFounder && repairs.timesMs.length === 0;
     const decision = decideStart({ ownUrls, isFounder, isDamaged: damage !== undefined, forbidden, peers });
     if (decision.kind === 'wait' || decision.kind === 'form') return decision;
     if (damage !== undefined && !(await this.diagnosis.hasMajority(peers)))

@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { mkdtempSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
@@ -93,6 +93,17 @@ test('a member joins with a peer certificate, and with another token it waits an
   stopping.abort(new Error('given up'));
   await assert.rejects(joining, /given up/);
   assert.ok(logged('autopilot promotes a learner'));
+});
+
+test('the only founder forms no cluster after a crash during its repair', async (t) => {
+  const { folder, start, logged } = await setUp(t, 1, withToken);
+  mkdirSync(join(folder, 'm0/member'), { recursive: true });
+  writeFileSync(join(folder, 'm0/member/quorate.repairs'), '{"timesMs":[1],"isMoving":true}');
+  const stopping = new AbortController();
+  const starting = start(0, { signal: stopping.signal });
+  await until(() => logged('no member of a cluster responds') ?? logged('forms a new cluster'));
+  stopping.abort(new Error('given up'));
+  await assert.rejects(starting, /given up/);
 });
 
 test('history never fills the quota; live data does, until it is deleted, and then the file shrinks', async (t) => {

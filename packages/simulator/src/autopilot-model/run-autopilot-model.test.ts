@@ -4,8 +4,8 @@ import { makeSimulationDeps } from '../node/simulation-deps.ts';
 import { runAutopilotModel } from './run-autopilot-model.ts';
 
 test('a cluster with the autopilot keeps every write and becomes whole again', async () => {
-  // With seed 4 a learner crashes during its first snapshot, and with seed 7 a founder while it creates its database.
-  for (const seed of [4, 7]) {
+  // With seed 169 a comparison has no result during a dispute, and with seed 867 the only founder crashes during its repair.
+  for (const seed of [169, 867]) {
     const { violations, checks } = await runAutopilotModel(seed, makeSimulationDeps());
     assert.deepEqual(violations, [], `npm run sim -- --autopilot --seed ${seed} --trace`);
     assert.ok((checks.writes ?? 0) > 10);
