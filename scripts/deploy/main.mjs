@@ -16,11 +16,11 @@ import {
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { parse, parseAllDocuments } from 'yaml';
+import { parse } from 'yaml';
 import { withMembers } from './members.mjs';
+import { deploy, environmentOf, imageSettings, manifests } from './settings.mjs';
 
 const root = fileURLToPath(new URL('../..', import.meta.url));
-const deploy = join(root, 'deploy');
 const command = join(root, 'dist', 'bin', 'quorate');
 const folder = process.env.QUORATE_DEPLOY_FOLDER ?? mkdtempSync(join(tmpdir(), 'quorate-deploy-'));
 
@@ -78,20 +78,9 @@ async function checkCompose() {
   return undefined;
 }
 
-/** @param {string} name @returns {any[]} */
-const manifests = (name) =>
-  parseAllDocuments(readFileSync(join(deploy, 'kubernetes', name), 'utf8')).map((document) => document.toJS());
-
-/**
- * Returns the environment of a container, with the names of its pod, as Kubernetes expands it.
- * @param {{ env: { name: string, value?: string }[] }} container
- * @param {string} pod
- */
-function environmentOf(container, pod) {
-  /** @type {Record<string, string>} */
-  const environment = {};
-  const expand = (/** @type {string} */ text) => text.replace(/\$\((\w+)\)/g, (_, name) => environment[name] ?? '');
-  for (const { name, value } of container.env) environment[name] = value === undefined ? pod : expand(value);
+/** Returns the environment of a container whose secret is in the folder of the check. @type {typeof environmentOf} */
+function localEnvironmentOf(container, pod) {
+  const { environment, expand } = environmentOf(container, pod);
   for (const [name, value] of Object.entries(environment))
     environment[name] = value.replace(/^\/tls\//, `${folder}/tls/`);
   return { environment, expand };
@@ -107,12 +96,12 @@ async function checkKubernetes() {
     return {
       name,
       address: addressOf(`${name}.${set.spec.serviceName}`),
-      environment: environmentOf(container, name).environment,
+      environment: localEnvironmentOf(container, name).environment,
     };
   });
   const job = manifests('backup.yaml').find(({ kind }) => kind === 'CronJob');
   const [backup] = job.spec.jobTemplate.spec.template.spec.containers;
-  const { environment, expand } = environmentOf(backup, 'pod');
+  const { environment, expand } = localEnvironmentOf(backup, 'pod');
   const [program, ...args] = backup.command.map((/** @type {string} */ word) =>
     expand(word).replace('/backup/', `${folder}/`),
   );
@@ -133,18 +122,6 @@ function checkManifests() {
     run('python3', ['-m', 'kubernetes_validate', '--strict', file], { env: { ...process.env, PYTHONPATH: packages } });
   }
   return undefined;
-}
-
-/** Reads what the last stage of the Dockerfile sets for its containers. */
-function imageSettings() {
-  const [, text = ''] = readFileSync(join(deploy, 'Dockerfile'), 'utf8').split(/\nFROM (?=\S+\n)/);
-  const values = (/** @type {string} */ instruction) =>
-    [...text.matchAll(new RegExp(`^(?:HEALTHCHECK .*)?${instruction} (.*)$`, 'gm'))].map(([, value = '']) => value);
-  return {
-    environment: Object.fromEntries(values('ENV').map((value) => value.split(/=(.*)/s).slice(0, 2))),
-    user: values('USER')[0] ?? '',
-    healthCheck: JSON.parse(values('CMD')[0] ?? ''),
-  };
 }
 
 /**
