@@ -92,6 +92,10 @@ spec:
             - { name: ETCD_PEER_KEY_FILE, value: /tls/tls.key }
             - { name: ETCD_PEER_TRUSTED_CA_FILE, value: /tls/ca.crt }
             - { name: ETCD_PEER_CLIENT_CERT_AUTH, value: "true" }
+            # With these, `kubectl exec POD -- etcdctl …` needs no flags.
+            - { name: ETCDCTL_CACERT, value: /tls/ca.crt }
+            - { name: ETCDCTL_CERT, value: /tls/tls.crt }
+            - { name: ETCDCTL_KEY, value: /tls/tls.key }
           startupProbe:
             httpGet: { path: /readyz, port: metrics }
             periodSeconds: 2
