@@ -49,8 +49,7 @@ export class Agreement {
   /** @param initial the state of the member when the current process of its node started. */
   applied(node: string, atMs: number, entry: Entry, now: Outcome, initial: MemberState): void {
     const { index, term, data } = entry;
-    const isFirstTime = index > (this.lastApplied.get(node) ?? 0);
-    if (isFirstTime) this.lastApplied.set(node, index);
+    const isFirstTime = this.passed(node, index);
     const known = this.known[index];
     if (known === undefined) {
       const isMembership = entry.type !== EntryType.Normal;
@@ -75,6 +74,13 @@ export class Agreement {
     }
     this.compare(node, index, 'revision', now.revision, known.revision, initial.revision);
     this.compare(node, index, 'auth revision', now.authRevision, known.authRevision, initial.authRevision);
+  }
+
+  /** Records that a node has applied an entry, without any check. @returns false if that is a replay */
+  passed(node: string, index: number): boolean {
+    const isFirstTime = index > (this.lastApplied.get(node) ?? 0);
+    if (isFirstTime) this.lastApplied.set(node, index);
+    return isFirstTime;
   }
 
   /** While a member replays entries that its database already contains, it stays at the state it started with. */

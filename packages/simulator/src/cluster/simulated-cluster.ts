@@ -121,7 +121,8 @@ export class SimulatedCluster {
           onApplied: (entry, error) => {
             const now = memberStateOf(node);
             const initial = this.initialStates.get(node);
-            if (now !== undefined && initial !== undefined && !this.suspectNodes.has(node))
+            if (this.suspectNodes.has(node)) this.agreement.passed(node.name, entry.index);
+            else if (now !== undefined && initial !== undefined)
               this.agreement.applied(node.name, this.scheduler.nowMs, entry, { ...now, error }, initial);
           },
         }),
