@@ -101,7 +101,7 @@ test('the only founder forms no cluster after a crash during its repair', async 
   writeFileSync(join(folder, 'm0/member/quorate.repairs'), '{"timesMs":[1],"isMoving":true}');
   const stopping = new AbortController();
   const starting = start(0, { signal: stopping.signal });
-  await until(() => logged('no member of a cluster responds') ?? logged('forms a new cluster'));
+  await until(() => logged('waits, and changes nothing') ?? logged('forms a new cluster'));
   stopping.abort(new Error('given up'));
   await assert.rejects(starting, /given up/);
 });
