@@ -1,6 +1,6 @@
 import { setTimeout } from 'node:timers/promises';
 import { etcdserverpb } from '@quorate/api';
-import { utf8ToBytes } from '@quorate/base';
+import { type Buckets, bucketsOf, parseMetrics, utf8ToBytes } from '@quorate/base';
 import { connect, fill } from './loads.ts';
 import { type Server, type ServerKind, startCluster } from './servers.ts';
 
@@ -31,6 +31,18 @@ async function putDuring(server: Server, prefix: string, work: () => Promise<unk
   return latencies.sort((a, b) => a - b);
 }
 
+async function readLogSyncs({ metricsUrl }: Server): Promise<Buckets> {
+  const name = 'etcd_disk_wal_fsync_duration_seconds_bucket';
+  return bucketsOf(parseMetrics(await (await fetch(`${metricsUrl}/metrics`)).text(), new Set([name])).get(name));
+}
+
+/** Returns the bound of the slowest sync between two readings, which tells a slow disk from a slow server. */
+function slowestSyncMs(before: Buckets, after: Buckets): number {
+  const counts = [...after].map(([bound, count]) => ({ bound, count: count - (before.get(bound) ?? 0) }));
+  const total = Math.max(...counts.map(({ count }) => count));
+  return 1000 * Math.min(...counts.filter(({ count }) => count === total).map(({ bound }) => bound));
+}
+
 function formatLatencies(latencies: readonly number[]): string {
   const at = (share: number) => latencies[Math.ceil(latencies.length * share) - 1]?.toFixed(0);
   return `${latencies.length} puts, median ${at(0.5)} ms, p99 ${at(0.99)} ms, slowest ${at(1)} ms`;
@@ -47,12 +59,13 @@ export async function measureDefragment(kind: ServerKind, megabytes: number): Pr
   const maintain = (method: string) => client.unary(`/etcdserverpb.Maintenance/${method}`, new Uint8Array(0), options);
   const status = async () => StatusResponse.decode(await maintain('Status'));
   const measure = async (name: string, work: () => Promise<unknown>) => {
-    const before = await status();
+    const [before, syncs] = [await status(), await readLogSyncs(leader)];
     const startMs = performance.now();
     const latencies = await putDuring(leader, name, () => work().then(() => setTimeout(marginMs)));
     const seconds = ((performance.now() - startMs - marginMs) / 1000).toFixed(1);
     const elections = Number((await status()).raftTerm) - Number(before.raftTerm);
-    console.log(`  ${name}, ${seconds} s: ${formatLatencies(latencies)}, ${elections} elections`);
+    const disk = `the leader's slowest log sync was within ${slowestSyncMs(syncs, await readLogSyncs(leader))} ms`;
+    console.log(`  ${name}, ${seconds} s: ${formatLatencies(latencies)}, ${elections} elections; ${disk}`);
     if (kind === 'quorate' && (elections > 0 || (latencies.at(-1) as number) > putMsMax)) process.exitCode = 1;
   };
   const filled = fillWhileDown(follower, async () => {
