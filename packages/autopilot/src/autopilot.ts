@@ -1,3 +1,4 @@
+import { delay } from '@quorate/base';
 import { PeriodicTask } from '@quorate/infrastructure';
 import type { Quota } from '@quorate/state-machine';
 import { ActionLog } from './actions.ts';
@@ -29,6 +30,7 @@ export class Autopilot {
   private readonly comparison: HashComparison;
   private readonly tasks: PeriodicTask[] = [];
   private hasLeader = true;
+  private isPublished = false;
   private isStopped = false;
 
   constructor(deps: RunningAutopilotDeps, options: AdmissionsOptions) {
@@ -54,6 +56,7 @@ export class Autopilot {
       this.every(electionMs / 10, () => space.compact(history));
     }
     this.every(5 * electionMs, () => this.warnWithoutLeader());
+    this.every(5 * electionMs, () => this.compareIfStuck());
     this.every(electionMs, () => space.shrink());
     this.every(electionMs / 2, () => space.handleNoSpace());
   }
@@ -69,6 +72,7 @@ export class Autopilot {
    */
   async whenUsable(): Promise<void> {
     const { comparison } = this;
+    this.isPublished = true;
     const compare = () => comparison.runIfDue();
     void this.guarded(compare).then(() => this.every(this.options.electionMs, compare));
     const promotion = new Promise<void>((resolve) => {
@@ -92,12 +96,32 @@ export class Autopilot {
     return encodeMessage({ kind: 'member', id: member.memberId, leader: member.raft.leader, ...progress });
   }
 
-  private warnWithoutLeader(): void {
-    const { member, log } = this.deps;
+  /** A member from before a restore follows the leader, but takes the new entries for its own old ones, and never gets ready. */
+  private async compareIfStuck(): Promise<void> {
+    const { clock, member } = this.deps;
+    if (this.isPublished || !(await member.catchUp())) return;
+    await delay(clock, 2 * this.options.electionMs);
+    if (!this.isPublished && !this.isStopped) await this.comparison.check();
+  }
+
+  private async warnWithoutLeader(): Promise<void> {
+    const { member, log, peerClient } = this.deps;
     const hadLeader = this.hasLeader;
     this.hasLeader = member.raft.leader !== 0n;
-    if (!hadLeader && !this.hasLeader)
-      log.warn('waits for a majority', { entry: member.appliedIndex(), advice: lostMajorityAdvice });
+    if (hadLeader || this.hasLeader) return;
+    const askForeign = (url: string) =>
+      peerClient.members(url, this.options.electionMs).then(
+        ({ clusterId }) => (clusterId === member.clusterId ? [] : [url]),
+        () => [],
+      );
+    const foreign = (
+      await Promise.all(member.cluster.members.flatMap(({ peerUrls }) => peerUrls.map(askForeign)))
+    ).flat();
+    const advice =
+      foreign.length === 0
+        ? lostMajorityAdvice
+        : `Another cluster runs at ${foreign.join(', ')}, as after a restore of some members. Restore all from one file, or move the directories of one side aside`;
+    if (!this.isStopped) log.warn('waits for a majority', { entry: member.appliedIndex(), advice });
   }
 
   private every(pauseMs: number, step: () => Promise<void> | void): void {

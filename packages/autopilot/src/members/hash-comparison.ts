@@ -18,6 +18,7 @@ const undecidedVersion = '3.0.0';
 /** Every member hashes once for each member of the cluster. Together this takes at most this share of its time. */
 const timeShare = 0.01;
 const pauseElectionsMin = 60;
+const firstAttemptsMax = 4;
 /** A compaction or a lost message must not end a dispute. A member that is gone does, after this time. */
 const disputeElections = 10;
 /** The other members get this time for each byte of the database, beyond the time of a request. */
@@ -48,20 +49,14 @@ export class HashComparison {
 
   /** @throws CodedError member/inconsistent */
   async runIfDue(): Promise<void> {
-    const { clock, member, log } = this.deps;
+    const { clock, member } = this.deps;
     if (clock.nowMs() < this.dueMs) return;
     const { electionMs } = this.options;
-    let { verdict, details } = await this.compare();
-    if (verdict === 'outvoted') {
-      await delay(clock, electionMs / 10);
-      ({ verdict, details } = await this.compare());
-    }
-    if (verdict === 'outvoted')
-      throw new CodedError(
-        'member/inconsistent',
-        `the keys of this member differ from those of a majority: ${details}`,
-      );
-    if (details !== '') log.warn('finds members with other keys; run `quorate ctl doctor`', { verdict, details });
+    let verdict = await this.check();
+    // A compaction or an election can spoil a comparison, and the member must not serve wrong keys because of that.
+    const isFirst = this.dueMs === Number.NEGATIVE_INFINITY;
+    for (let attempt = 1; isFirst && verdict === 'unknown' && attempt < firstAttemptsMax; attempt++)
+      verdict = await this.check();
     this.unknownSinceMs = verdict === 'unknown' ? (this.unknownSinceMs ?? clock.nowMs()) : undefined;
     const isBrief = clock.nowMs() - (this.unknownSinceMs ?? Number.NEGATIVE_INFINITY) < disputeElections * electionMs;
     if (!isBrief || this.verdict !== 'disputed') this.verdict = verdict;
@@ -71,6 +66,24 @@ export class HashComparison {
         ? Math.max(pauseElectionsMin * electionMs, (member.cluster.members.length * this.hashMs) / timeShare)
         : 10 * this.hashMs;
     this.dueMs = clock.nowMs() + pauseMs;
+  }
+
+  /** @throws CodedError member/inconsistent if a majority has other keys twice */
+  async check(): Promise<Verdict> {
+    const { clock, log } = this.deps;
+    let { verdict, details } = await this.compare();
+    if (verdict === 'outvoted') {
+      await delay(clock, this.options.electionMs / 10);
+      ({ verdict, details } = await this.compare());
+    }
+    if (verdict === 'outvoted')
+      throw new CodedError(
+        'member/inconsistent',
+        `the keys of this member differ from those of a majority: ${details}`,
+      );
+    const majority = verdict === 'agrees' ? 'has the keys of this member' : 'none';
+    if (details !== '') log.warn('finds members with other keys; run `quorate ctl doctor`', { details, majority });
+    return verdict;
   }
 
   private async compare(): Promise<{ readonly verdict: Verdict; readonly details: string }> {
