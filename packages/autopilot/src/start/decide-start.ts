@@ -77,7 +77,9 @@ export function decideStart(view: StartView): StartDecision {
 function decideWithoutCluster({ peers, isFounder, isDamaged }: StartView): StartDecision {
   if (isDamaged || !isFounder) return wait(`no member of a cluster responds${describe(peers)}`);
   if (peers.every(({ kind }) => kind === 'empty')) return { kind: 'form', reason: 'no member has data' };
-  return wait(`no member of a cluster responds, and a new one needs all its members, with empty directories${describe(peers)}`);
+  return wait(
+    `no member of a cluster responds, and a new one needs all its members, with empty directories${describe(peers)}`,
+  );
 }
 
 /** Sorts the member with the newest list first. */

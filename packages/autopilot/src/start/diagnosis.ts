@@ -55,8 +55,13 @@ export class Diagnosis {
     if (kind !== 'complete') return 'this member has started under an id that the cluster no longer has';
     const leader = (await askOthers()).filter((peer) => peer.kind === 'member').find(isLeader);
     const listed = memberAt(leader?.members ?? [], options.ownUrls);
-    if (listed === undefined || listed.id === failed?.id) throw error;
-    return 'the directory is from before an earlier repair of this member';
+    if (listed !== undefined && listed.id !== failed?.id)
+      return 'the directory is from before an earlier repair of this member';
+    deps.logger.warn('autopilot leaves a removed member out', {
+      advice:
+        'To join again, move the directory aside. Keep it if --force-new-cluster has removed this member: it may have writes that the cluster lacks',
+    });
+    throw error;
   }
 
   async findDatabaseWithoutLog(): Promise<string | undefined> {

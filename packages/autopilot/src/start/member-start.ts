@@ -1,7 +1,7 @@
 import { CodedError, delay, hasCode, messageOf, nextUint64, type Random } from '@quorate/base';
 import { formatDuration } from '@quorate/infrastructure';
 import type { WaitingPeerSource } from '@quorate/rafthttp';
-import { hasMemberData } from '@quorate/storage';
+import { checkRestoreFinished, hasMemberData } from '@quorate/storage';
 import { ActionLog } from '../actions.ts';
 import { missingCredentials } from '../members/credentials.ts';
 import { AutopilotClient } from '../protocol.ts';
@@ -61,7 +61,7 @@ export class MemberStart {
     if (options.forceNewCluster && hasLog) {
       if (await this.diagnosis.hasMajority(await this.diagnosis.survey([], options.ownUrls))) {
         const text =
-          'the cluster has a majority, whose members --force-new-cluster would remove: start without that flag';
+          'the cluster has a majority, whose members --force-new-cluster would remove: start without that flag, and with an empty directory if this member cannot rejoin';
         throw new CodedError('config/start', text);
       }
       if (damage !== undefined) await journal.withLock(() => journal.markDamage(undefined));
@@ -77,7 +77,9 @@ export class MemberStart {
         else await journal.withLock(() => deps.disk.removeAll(options.layout.wal));
       }
     }
-    return openMember(await this.findIdentity(damage ?? (await this.diagnosis.findDatabaseWithoutLog()), failure));
+    damage ??= await this.diagnosis.findDatabaseWithoutLog();
+    const isInterrupted = repairs.damage !== undefined || !hasLog;
+    return openMember(await this.findIdentity(damage, failure, isInterrupted ? repairs.peerUrls : []));
   }
 
   /**
@@ -89,7 +91,7 @@ export class MemberStart {
       // The paths may name the files of another member now.
       const isLost = hasCode(error, 'member/directory-lost');
       const damage = isLost ? messageOf(error) : await this.diagnosis.damageOf(error, failed);
-      if (!isLost) await this.journal.markDamage(damage);
+      if (!isLost) await this.journal.markDamage(damage, failed.knownUrls);
       this.log.record('stop', damage);
       return new CodedError(restartCode, damage, { cause: error });
     } catch (other) {
@@ -98,20 +100,28 @@ export class MemberStart {
   }
 
   /** @param failure has the advice for the case that no other member has the data */
-  private async findIdentity(damage: string | undefined, failure: unknown): Promise<Identity> {
+  private async findIdentity(
+    damage: string | undefined,
+    failure: unknown,
+    knownUrls: readonly string[],
+  ): Promise<Identity> {
     const { deps, options, journal, log } = this;
     const { clock } = deps;
+    if (damage === undefined) await this.checkStillEmpty();
     const id = nextUint64(deps.random) || 1n;
     const waiting = new WaitingPeer(clock, { kind: damage === undefined ? 'empty' : 'damaged', id });
     deps.serveWaiting(waiting);
     const startMs = clock.nowMs();
     for (; ; await delay(clock, options.electionMs / 5)) {
       deps.checkWanted();
+      if (damage === undefined) await this.checkStillEmpty();
       const contacts = waiting.contacts();
       // A machine may not reach its own address. Any other answer from there is that of a second process.
       const isSelf = (peer: Peer) =>
         peer.kind === 'silent' ? options.ownUrls.includes(peer.url) : 'id' in peer && peer.id === id;
-      const peers = (await this.diagnosis.survey([...options.ownUrls, ...contacts])).filter((peer) => !isSelf(peer));
+      const peers = (await this.diagnosis.survey([...knownUrls, ...options.ownUrls, ...contacts])).filter(
+        (peer) => !isSelf(peer),
+      );
       // Members that the flags do not name need this time to connect.
       const hasListened = !options.hasPeerPort || clock.nowMs() - startMs >= options.electionMs;
       if (damage !== undefined && hasListened && peers.length === 0)
@@ -139,6 +149,13 @@ export class MemberStart {
     }
   }
 
+  /** The others would form an empty cluster if this member said that it has no data while a restore writes its directory. */
+  private async checkStillEmpty(): Promise<void> {
+    const { deps, options } = this;
+    await checkRestoreFinished(deps, options.layout);
+    if (await hasMemberData(deps, options.layout)) throw new CodedError(restartCode, 'the directory has data now');
+  }
+
   /** Carries out the requests that a decision needs. */
   private async decide(
     peers: readonly Peer[],
@@ -162,7 +179,9 @@ export class MemberStart {
       return { kind: 'wait', reason: 'no member confirms that the cluster has a majority' };
     if (decision.kind === 'resume') return decision;
     // Once the leader has the request, the old id may be gone.
-    if (damage !== undefined && repairs.damage === undefined) await journal.withLock(() => journal.markDamage(damage));
+    const urls = peers.map(({ url }) => url);
+    if (damage !== undefined && repairs.damage === undefined)
+      await journal.withLock(() => journal.markDamage(damage, urls));
     const { leader, replaces } = decision;
     const { clusterId } = leader;
     const reason = damage ?? 'its directory is empty';

@@ -9,6 +9,8 @@ export interface Repairs {
   readonly damage?: string;
   /** The last repair has not moved all files yet. */
   readonly isMoving?: boolean;
+  /** The peer URLs that the member knew at its last damage. Its flags may name none. */
+  readonly peerUrls: readonly string[];
 }
 
 export interface RepairJournalDeps {
@@ -16,6 +18,8 @@ export interface RepairJournalDeps {
   readonly disk: Disk;
   readonly logger: Logger;
 }
+
+const noRepairs: Repairs = { timesMs: [], peerUrls: [] };
 
 /** A member that needs more repairs most likely has a failing disk. */
 const limits = [
@@ -45,22 +49,26 @@ export class RepairJournal {
 
   async load(): Promise<Repairs> {
     const { disk } = this.deps;
-    if (!(await disk.exists(this.path))) return { timesMs: [] };
+    if (!(await disk.exists(this.path))) return noRepairs;
     const text = utf8FromBytes(await disk.readFile(this.path));
     try {
-      const { timesMs, damage, isMoving } = JSON.parse(text);
-      const known = { timesMs: timesMs.filter(Number.isSafeInteger), isMoving: isMoving === true };
+      const { timesMs, damage, isMoving, peerUrls = [] } = JSON.parse(text);
+      const known = {
+        timesMs: timesMs.filter(Number.isSafeInteger),
+        isMoving: isMoving === true,
+        peerUrls: peerUrls.map(String),
+      };
       return typeof damage === 'string' ? { ...known, damage } : known;
     } catch {
       // The checks of the files find the damage again.
-      return { timesMs: [] };
+      return noRepairs;
     }
   }
 
   /** Sets or clears the mark. The caller has the lock of the directory. */
-  async markDamage(damage: string | undefined): Promise<void> {
+  async markDamage(damage: string | undefined, peerUrls: readonly string[] = []): Promise<void> {
     const { timesMs } = await this.load();
-    await this.save(damage === undefined ? { timesMs } : { timesMs, damage });
+    await this.save(damage === undefined ? { timesMs, peerUrls } : { timesMs, peerUrls, damage });
   }
 
   /** Runs a change of the directory while the member is closed. */
@@ -81,9 +89,10 @@ export class RepairJournal {
   async moveAside(): Promise<string> {
     const { disk, clock } = this.deps;
     const before = await this.load();
+    const { peerUrls } = before;
     const nextMs = Math.max(Math.floor(clock.wallMs()), (before.timesMs.at(-1) ?? 0) + 1);
     const timesMs = before.isMoving === true ? before.timesMs : [...before.timesMs, nextMs].slice(-timesMax);
-    await this.save({ timesMs, isMoving: true });
+    await this.save({ timesMs, peerUrls, isMoving: true });
     const ending = `.aside-${timesMs.at(-1)}`;
     const directories = [this.layout.snap, this.layout.wal];
     for (const path of directories) {
@@ -99,7 +108,7 @@ export class RepairJournal {
         if (timeMs !== timesMs.at(-1)) await disk.removeAll(`${path}.aside-${timeMs}`);
       await disk.syncDirectory(parentOf(disk, path));
     }
-    await this.save({ timesMs });
+    await this.save({ timesMs, peerUrls });
     return ending;
   }
 

@@ -106,6 +106,14 @@ test('the only founder forms no cluster after a crash during its repair', async 
   await assert.rejects(starting, /given up/);
 });
 
+test('a member with an unfinished restore never says that it has no data', async (t) => {
+  const { folder, start, logged } = await setUp(t, 3, withToken);
+  const waiting = start(1);
+  await until(() => logged('waits, and changes nothing'));
+  for (const name of ['m0', 'm1']) mkdirSync(join(folder, name, 'restore.tmp'), { recursive: true });
+  await Promise.all([waiting, start(0)].map((starting) => assert.rejects(starting, /running or was interrupted/)));
+});
+
 test('history never fills the quota; live data does, until it is deleted, and then the file shrinks', async (t) => {
   const flags = { 'quota-backend-bytes': 24 * mebibyte, 'unsafe-no-fsync': true };
   const { folder, start, logged } = await setUp(t, 1, () => ({ flags }));

@@ -14,7 +14,7 @@ export const autopilotModel = [
     edits: [
       edit('members/decide-change.js', '!view.isSenderAtUrls', 'false'),
       edit('start/decide-start.js', 'twin !== undefined', 'false'),
-      edit('start/member-start.js', '[...options.ownUrls, ...contacts]', 'contacts'),
+      edit('start/member-start.js', '...options.ownUrls, ...contacts', '...contacts'),
     ],
   },
   {

@@ -136,7 +136,20 @@ async function missingParents(disk: Disk, directory: string): Promise<string[]> 
   return parents;
 }
 
-async function checkRoot({ disk, logger }: DataDirectoryDeps, { root, database }: DataDirectoryLayout): Promise<void> {
+/** @throws CodedError datadir/unfinished-restore */
+export async function checkRestoreFinished(
+  { disk }: Pick<DataDirectoryDeps, 'disk'>,
+  { root, database }: DataDirectoryLayout,
+): Promise<void> {
+  if (!(await disk.exists(`${root}/${restoreDirectoryName}`)) || (await disk.exists(database))) return;
+  throw new CodedError(
+    'datadir/unfinished-restore',
+    `a restore into ${root} is running or was interrupted: wait for it, or run \`quorate utl snapshot restore\` again`,
+  );
+}
+
+async function checkRoot({ disk, logger }: DataDirectoryDeps, layout: DataDirectoryLayout): Promise<void> {
+  const { root } = layout;
   if (!(await disk.exists(root))) return;
   const names = await disk.list(root);
   if (names.includes('member') && names.includes('proxy')) {
@@ -145,12 +158,7 @@ async function checkRoot({ disk, logger }: DataDirectoryDeps, { root, database }
       `invalid datadir; both member and proxy directories exist: ${root}`,
     );
   }
-  if (names.includes(restoreDirectoryName) && !(await disk.exists(database))) {
-    throw new CodedError(
-      'datadir/unfinished-restore',
-      `a restore into ${root} is running or was interrupted: wait for it, or run \`quorate utl snapshot restore\` again`,
-    );
-  }
+  if (names.includes(restoreDirectoryName)) await checkRestoreFinished({ disk }, layout);
   for (const name of names) {
     if (name !== 'member' && name !== 'proxy') {
       logger.warn('found invalid file under data directory', { filename: name, 'data-dir': root });
