@@ -1,0 +1,1 @@
+export type { BackupStore } from './backup-store.ts';
