@@ -1,0 +1,210 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { hasCode, noMetrics, silentLogger } from '@quorate/base';
+import { ManualClock } from '@quorate/base/testing';
+import type { PeerClient } from '@quorate/rafthttp';
+import { ConfChangeKind, type MvccStore, type Quota } from '@quorate/state-machine';
+import { Autopilot } from './autopilot.ts';
+import type { PilotedMember } from './contract.ts';
+import { decodeRequest, encodeMessage } from './protocol.ts';
+
+const electionMs = 1_000;
+const ownHash = 1;
+const revisions = { revision: 5, hashRevision: 5, compactRevision: 0 };
+const urlOf = (id: number): string => `http://m${id}:2380`;
+
+/** A store without work for the space keeper. Its hash is a stored one, so it needs no keys. */
+const store = {
+  currentRevision: revisions.revision,
+  compactRevision: revisions.compactRevision,
+  compactionHashes: { find: () => ({ ...revisions, hash: ownHash }) },
+  whenCompacted: async () => {},
+  backend: { size: () => 0, sizeInUse: () => 0, shrink: async () => ({ bytesBefore: 0, bytesAfter: 0 }) },
+} as unknown as MvccStore;
+
+/** Runs the autopilot of member 1 of three. The test sets what the others respond. */
+class Fixture {
+  readonly clock = new ManualClock();
+  readonly autopilot: Autopilot;
+  /** The hashes of the members 2 and 3. A member without one does not respond. */
+  hashes: readonly (number | undefined)[] = [];
+  /** This number of the next requests for a hash fails. */
+  lostRequests = 0;
+  /** The results of the next linearizable reads. Later ones succeed. */
+  reads: boolean[] = [];
+  isUsable = false;
+  readonly failures: unknown[] = [];
+  /** The kinds of the changes that this member has requested from the leader. */
+  readonly requests: string[] = [];
+  /** The types of the changes that this member has proposed as the leader. */
+  readonly proposals: number[] = [];
+  private readonly role: 'leader' | 'follower' | 'learner';
+  private members;
+
+  constructor(role: Fixture['role'] = 'follower') {
+    this.role = role;
+    this.members = [1, 2, 3].map((id) => ({
+      ...{ id: BigInt(id), name: `m${id}`, isLearner: id === 1 && role === 'learner' },
+      ...{ peerUrls: [urlOf(id)], clientUrls: ['client'] },
+    }));
+    this.autopilot = new Autopilot(
+      {
+        ...{ clock: this.clock, logger: silentLogger, metrics: noMetrics, quota: {} as Quota, history: undefined },
+        member: this.makeMember(),
+        peerClient: this.makePeerClient() as PeerClient,
+        onFatal: (error) => this.failures.push(error),
+      },
+      { electionMs, peerAccess: 'members', learnersMax: 1 },
+    );
+    this.autopilot.start();
+  }
+
+  get isInconsistent(): boolean {
+    return this.failures.some((error) => hasCode(error, 'member/inconsistent'));
+  }
+
+  getReady(): void {
+    void this.autopilot.whenUsable().then(() => {
+      this.isUsable = true;
+    });
+  }
+
+  advance(elections: number): Promise<void> {
+    return this.clock.advanceAsync(elections * electionMs);
+  }
+
+  private makeMember(): PilotedMember {
+    const members = () => this.members;
+    const isLeader = this.role === 'leader';
+    return {
+      ...{ memberId: 1n, clusterId: 7n, raft: { leader: isLeader ? 1n : 2n, isLeader, term: 1 } },
+      cluster: {
+        get members() {
+          return members();
+        },
+        get voters() {
+          return members().filter(({ isLearner }) => !isLearner);
+        },
+        member: (id) => members().find((member) => member.id === id),
+        isRemoved: () => false,
+        version: '3.6.0',
+      },
+      store: () => store,
+      appliedIndex: () => 9,
+      isAuthEnabled: () => false,
+      catchUp: async () => this.reads.shift() ?? true,
+      changeAsLeader: async ({ type, nodeId }) => {
+        this.proposals.push(type);
+        const learner = { id: nodeId, name: '', isLearner: true, peerUrls: [], clientUrls: [] };
+        this.members =
+          type === ConfChangeKind.removeNode ? members().filter(({ id }) => id !== nodeId) : [...members(), learner];
+        return true;
+      },
+      compact: async () => undefined,
+      noSpaceIds: () => [],
+      disarmNoSpace: async () => undefined,
+    };
+  }
+
+  private makePeerClient(): Partial<PeerClient> {
+    return {
+      version: async () => ({ server: '3.6.0', cluster: '3.6.0', storage: '3.6.0' }),
+      isDowngradeEnabled: async () => false,
+      hashKeys: async (url) => {
+        const hash = this.hashes[url === urlOf(2) ? 0 : 1];
+        if (this.lostRequests-- > 0 || hash === undefined) throw new Error('no response');
+        return { ...revisions, hash };
+      },
+      autopilot: async (_url, text) => {
+        const { kind } = decodeRequest(text);
+        if (kind === 'status') return encodeMessage({ kind: 'empty', id: 9n });
+        this.requests.push(kind);
+        this.members = this.members.map((member) => ({ ...member, isLearner: false }));
+        return encodeMessage({ kind: 'done', members: [] });
+      },
+    };
+  }
+}
+
+test('a dispute outlasts comparisons without a result for ten election timeouts, and then ends', async () => {
+  const fixture = new Fixture();
+  fixture.hashes = [2, undefined];
+  fixture.getReady();
+  // The time counts from the first comparison without a result, not from the start of the dispute.
+  await fixture.advance(20);
+  assert.equal(fixture.autopilot.isDisputed, true);
+  for (const hashes of [[], [2, undefined], []]) {
+    fixture.hashes = hashes;
+    await fixture.advance(10);
+    assert.equal(fixture.autopilot.isDisputed, true);
+  }
+  await fixture.advance(1);
+  assert.equal(fixture.autopilot.isDisputed, false);
+  assert.deepEqual(fixture.failures, []);
+});
+
+test('a damaged member does not serve when its first three comparisons have no result', async () => {
+  const fixture = new Fixture();
+  fixture.hashes = [2, 2];
+  fixture.lostRequests = 3 * fixture.hashes.length;
+  fixture.getReady();
+  await fixture.advance(0.5);
+  assert.equal(fixture.isUsable, false);
+  assert.equal(fixture.isInconsistent, true);
+});
+
+test('a member serves when no comparison has a result', async () => {
+  const fixture = new Fixture();
+  fixture.getReady();
+  await fixture.advance(0);
+  assert.equal(fixture.isUsable, true);
+});
+
+test('a member that catches up but never gets ready fails if a majority has other keys', async () => {
+  const fixture = new Fixture();
+  fixture.hashes = [ownHash, ownHash];
+  await fixture.advance(8);
+  assert.deepEqual(fixture.failures, []);
+  fixture.hashes = [2, 2];
+  await fixture.advance(8);
+  assert.equal(fixture.isInconsistent, true);
+});
+
+test('a learner asks for its promotion only when it has the keys of a majority', async () => {
+  const fixture = new Fixture('learner');
+  fixture.getReady();
+  for (const hashes of [[], [ownHash, 2]]) {
+    fixture.hashes = hashes;
+    await fixture.advance(5);
+    assert.deepEqual([fixture.requests, fixture.isUsable], [[], false]);
+  }
+  fixture.hashes = [ownHash, ownHash];
+  await fixture.advance(2);
+  assert.deepEqual([fixture.requests, fixture.isUsable], [['promote'], true]);
+});
+
+test('a learner asks for its promotion only when it has kept up for three election timeouts', async () => {
+  const fixture = new Fixture('learner');
+  fixture.hashes = [ownHash, ownHash];
+  fixture.getReady();
+  await fixture.advance(2);
+  fixture.reads = [false];
+  await fixture.advance(3);
+  assert.deepEqual(fixture.requests, []);
+  await fixture.advance(1);
+  assert.deepEqual(fixture.requests, ['promote']);
+});
+
+test('the leader confirms its majority before each step of a replacement', async () => {
+  const { removeNode, addLearnerNode } = ConfChangeKind;
+  const admit = { kind: 'admit', clusterId: 7n, id: 9n, replaces: 3n, name: 'm3', reason: 'empty' } as const;
+  const replace = async (reads: boolean[]) => {
+    const fixture = new Fixture('leader');
+    fixture.reads = reads;
+    const response = await fixture.autopilot.handle(encodeMessage({ ...admit, peerUrls: [urlOf(3)] }, ''));
+    return [JSON.parse(response).kind, fixture.proposals];
+  };
+  assert.deepEqual(await replace([false]), ['later', []]);
+  assert.deepEqual(await replace([true, false]), ['later', [removeNode]]);
+  assert.deepEqual(await replace([]), ['done', [removeNode, addLearnerNode]]);
+});
