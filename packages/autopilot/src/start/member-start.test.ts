@@ -1,0 +1,137 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { CodedError, hasCode, MemoryDisk, messageOf, noMetrics, SeededRandom, silentLogger } from '@quorate/base';
+import { ManualClock } from '@quorate/base/testing';
+import type { PeerClient } from '@quorate/rafthttp';
+import { layoutOf, writeFileDurably } from '@quorate/storage';
+import { decodeRequest, encodeMessage } from '../protocol.ts';
+import { type Identity, MemberStart } from './member-start.ts';
+
+const electionMs = 1_000;
+const layout = layoutOf('/data', '/data/member/wal');
+const urlOf = (id: number): string => `http://m${id}:2380`;
+const damage = new CodedError('member/inconsistent', 'the keys differ');
+
+/** Member 1 has founded a cluster alone, so its flags name no peer. The members 2 and 3 have joined since, and member 2 leads. */
+class Fixture {
+  readonly disk = new MemoryDisk({ onOperation: () => (this.operationsLeft-- === 0 ? 'crash' : undefined) });
+  /** The disk crashes after this number of operations. */
+  operationsLeft = Number.POSITIVE_INFINITY;
+  /** The URLs of the members that send raft requests to member 1 while it waits. */
+  contacts: readonly string[] = [];
+  arePeersEmpty = false;
+  onAdmitted = () => {};
+  private readonly clock = new ManualClock();
+  private readonly random = new SeededRandom(1);
+  private members = [1, 2, 3].map((id) => ({
+    ...{ id: BigInt(id), name: `m${id}`, isLearner: false },
+    ...{ peerUrls: [urlOf(id)], clientUrls: ['client'] },
+  }));
+
+  static async create(): Promise<Fixture> {
+    const fixture = new Fixture();
+    const { disk } = fixture;
+    for (const path of [layout.snap, layout.wal]) await disk.makeDirectory(path);
+    await writeFileDurably(disk, `${layout.wal}/0000000000000000-0000000000000000.wal`, new Uint8Array(1));
+    for (const path of ['/', layout.root, layout.member]) await disk.syncDirectory(path);
+    return fixture;
+  }
+
+  /** The member finds its damage while it runs. */
+  async fail(): Promise<void> {
+    await this.makeStart().explainFailure(damage, { id: 1n, knownUrls: [urlOf(2), urlOf(3)] });
+  }
+
+  /** Starts a process, and returns how it opens the member. With `openError`, opening the old files fails. */
+  async start(openError?: Error): Promise<string> {
+    const openMember = async (identity?: Identity) => {
+      if (identity === undefined && openError !== undefined) throw openError;
+      if (identity?.kind !== 'resume') return identity?.kind ?? 'old files';
+      return identity.id !== 1n && identity.id === this.members[0]?.id ? 'successor' : 'other id';
+    };
+    let outcome = 'waits';
+    void this.makeStart()
+      .open(openMember)
+      .catch(messageOf)
+      .then((text) => {
+        outcome = text;
+      });
+    await this.clock.advanceAsync(3 * electionMs);
+    return outcome;
+  }
+
+  crash(): void {
+    this.operationsLeft = Number.POSITIVE_INFINITY;
+    this.disk.crash(this.random, 'synced');
+  }
+
+  private makeStart(): MemberStart {
+    const { disk, clock, random } = this;
+    return new MemberStart(
+      {
+        ...{ disk, clock, random, logger: silentLogger, metrics: noMetrics, onFatal: assert.ifError },
+        peerClient: this.makePeerClient() as PeerClient,
+        describeDamage: (error) => (hasCode(error, damage.code) ? damage.message : undefined),
+        serveWaiting: (source) => source.contacted(this.contacts),
+        checkWanted: () => {},
+      },
+      {
+        ...{ electionMs, layout, name: 'm1', ownUrls: [urlOf(1)], peerUrls: [], peerAccess: 'members' },
+        ...{ hasPeerPort: true, isFounder: true, forceNewCluster: false },
+      },
+    );
+  }
+
+  private makePeerClient(): Partial<PeerClient> {
+    return {
+      version: async () => ({ server: '3.6.0', cluster: '3.6.0', storage: '3.6.0' }),
+      isDowngradeEnabled: async () => false,
+      members: async () => ({ clusterId: 7n, members: this.members }),
+      autopilot: async (url, text) => {
+        if (url === urlOf(1)) throw new Error('no response');
+        const request = decodeRequest(text);
+        const id = url === urlOf(2) ? 2n : 3n;
+        if (this.arePeersEmpty) return encodeMessage({ kind: 'empty', id });
+        if (request.kind === 'status')
+          return encodeMessage({ kind: 'member', id, leader: 2n, appliedIndex: 9, revision: 5 });
+        const learner = { id: request.id, name: '', isLearner: true, peerUrls: [urlOf(1)], clientUrls: [] };
+        this.members = [learner, ...this.members.slice(1)];
+        this.onAdmitted();
+        return encodeMessage({ kind: 'done', members: this.members });
+      },
+    };
+  }
+}
+
+test('the only founder finds its grown cluster again after a crash at any step of its repair', async () => {
+  for (let step = 0, hasCrashed = true; hasCrashed; step++) {
+    const fixture = await Fixture.create();
+    await fixture.fail();
+    fixture.operationsLeft = step;
+    hasCrashed = (await fixture.start()) !== 'successor';
+    fixture.crash();
+    assert.equal(await fixture.start(), 'successor', `step ${step}`);
+  }
+});
+
+test('a founder with an earlier repair forms no cluster, even if all its peers are empty', async () => {
+  const fixture = await Fixture.create();
+  await fixture.fail();
+  assert.equal(await fixture.start(), 'successor');
+  fixture.crash();
+  fixture.arePeersEmpty = true;
+  assert.equal(await fixture.start(), 'waits');
+});
+
+test('a member that crashes after its request to the leader never opens its old files again', async () => {
+  const fixture = await Fixture.create();
+  fixture.contacts = [urlOf(2)];
+  fixture.onAdmitted = () => {
+    fixture.operationsLeft = 0;
+  };
+  assert.notEqual(await fixture.start(damage), 'successor');
+  fixture.crash();
+  // The damage does not show a second time, and no member contacts one that is removed.
+  fixture.contacts = [];
+  assert.equal(await fixture.start(), 'successor');
+});
