@@ -30,7 +30,7 @@ export class Autopilot {
   private readonly comparison: HashComparison;
   private readonly tasks: PeriodicTask[] = [];
   private hasLeader = true;
-  private isPublished = false;
+  private comparesRegularly = false;
   private isStopped = false;
 
   constructor(deps: RunningAutopilotDeps, options: AdmissionsOptions) {
@@ -72,7 +72,7 @@ export class Autopilot {
    */
   async whenUsable(): Promise<void> {
     const { comparison } = this;
-    this.isPublished = true;
+    this.comparesRegularly = true;
     const compare = () => comparison.runIfDue();
     void this.guarded(compare).then(() => this.every(this.options.electionMs, compare));
     const promotion = new Promise<void>((resolve) => {
@@ -99,29 +99,33 @@ export class Autopilot {
   /** A member from before a restore follows the leader, but takes the new entries for its own old ones, and never gets ready. */
   private async compareIfStuck(): Promise<void> {
     const { clock, member } = this.deps;
-    if (this.isPublished || !(await member.catchUp())) return;
+    if (this.comparesRegularly || !(await member.catchUp())) return;
     await delay(clock, 2 * this.options.electionMs);
-    if (!this.isPublished && !this.isStopped) await this.comparison.check();
+    if (!this.comparesRegularly && !this.isStopped) await this.comparison.check();
   }
 
   private async warnWithoutLeader(): Promise<void> {
-    const { member, log, peerClient } = this.deps;
+    const { member, log } = this.deps;
     const hadLeader = this.hasLeader;
     this.hasLeader = member.raft.leader !== 0n;
     if (hadLeader || this.hasLeader) return;
-    const askForeign = (url: string) =>
-      peerClient.members(url, this.options.electionMs).then(
-        ({ clusterId }) => (clusterId === member.clusterId ? [] : [url]),
-        () => [],
-      );
-    const foreign = (
-      await Promise.all(member.cluster.members.flatMap(({ peerUrls }) => peerUrls.map(askForeign)))
-    ).flat();
+    const foreign = (await this.findForeignUrls()).flat();
     const advice =
       foreign.length === 0
         ? lostMajorityAdvice
         : `Another cluster runs at ${foreign.join(', ')}, as after a restore of some members. Restore all from one file, or move the directories of one side aside`;
     if (!this.isStopped) log.warn('waits for a majority', { entry: member.appliedIndex(), advice });
+  }
+
+  /** Asks at every peer URL. Each result has that URL if another cluster runs there, and is empty otherwise. */
+  private findForeignUrls(): Promise<string[][]> {
+    const { member, peerClient } = this.deps;
+    const ask = (url: string) =>
+      peerClient.members(url, this.options.electionMs).then(
+        ({ clusterId }) => (clusterId === member.clusterId ? [] : [url]),
+        () => [],
+      );
+    return Promise.all(member.cluster.members.flatMap(({ peerUrls }) => peerUrls.map(ask)));
   }
 
   private every(pauseMs: number, step: () => Promise<void> | void): void {
