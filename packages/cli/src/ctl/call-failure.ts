@@ -1,4 +1,5 @@
 import { errorSymbolOf, GrpcStatus, grpcStatusName } from '@quorate/api';
+import { messageOf } from '@quorate/base';
 import { EtcdError } from '@quorate/client';
 
 /** A failed call in the words of etcd's client. */
@@ -32,7 +33,7 @@ const tooLate = /^the call was not completed within [\d.]+ ms: /;
 
 export function describeFailure(error: unknown): CallFailure {
   if (!(error instanceof EtcdError)) {
-    const text = error instanceof Error ? error.message : String(error);
+    const text = messageOf(error);
     return { text, status: text, hint: undefined, isUnreachable: false, isTimeout: false, isLogin: false };
   }
   const { cause } = error;

@@ -1,3 +1,4 @@
+import { messageOf } from '@quorate/base';
 import { createLogger } from '@quorate/infrastructure/node';
 import { notifyServiceManager } from '../service-manager.ts';
 import { stopOnSignals } from '../signals.ts';
@@ -30,6 +31,6 @@ export async function grpcProxy(args: readonly string[]): Promise<void> {
 }
 
 function refuse(error: unknown): void {
-  process.stderr.write(`${error instanceof Error ? error.message : String(error)}\n`);
+  process.stderr.write(`${messageOf(error)}\n`);
   process.exitCode = 1;
 }

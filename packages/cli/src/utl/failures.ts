@@ -1,4 +1,4 @@
-import { CodedError, hasCode } from '@quorate/base';
+import { CodedError, hasCode, messageOf } from '@quorate/base';
 import { ExitError, exitCodes } from '../command-line/command.ts';
 import { systemErrorText } from '../system-error.ts';
 
@@ -24,7 +24,7 @@ export function failureText(error: unknown): string {
   if (hasCode(error, 'datadir/locked')) return `${lockedText} (${(error as Error).message})`;
   const { cause } = error as { cause?: unknown };
   const system = (cause ?? error) as NodeJS.ErrnoException;
-  if (system?.syscall === undefined) return error instanceof Error ? error.message : String(error);
+  if (system?.syscall === undefined) return messageOf(error);
   const path = system.path === undefined ? '' : ` ${system.path}`;
   return `${system.syscall}${path}: ${systemErrorText(system)}`;
 }
