@@ -4,6 +4,8 @@
 set -eu
 folder=$1
 namespace=${2:-default}
+# A member accepts a peer only if the certificate has the full name that a reverse lookup of its address returns.
+domain=${CLUSTER_DOMAIN:-cluster.local}
 mkdir -p "$folder"
 cd "$folder"
 members="quorate-members"
@@ -19,7 +21,7 @@ cat >extensions <<EOF
 keyUsage = digitalSignature
 extendedKeyUsage = serverAuth, clientAuth
 subjectAltName = DNS:localhost, IP:127.0.0.1, DNS:quorate, DNS:quorate.$namespace.svc, \
-DNS:*.$members, DNS:*.$members.$namespace.svc, DNS:*.$members.$namespace.svc.cluster.local
+DNS:*.$members, DNS:*.$members.$namespace.svc, DNS:*.$members.$namespace.svc.$domain
 EOF
 openssl x509 -req -days 365 -in tls.csr -CA ca.crt -CAkey ca.key -CAcreateserial -extfile extensions -out tls.crt 2>/dev/null
 rm tls.csr extensions
