@@ -2,11 +2,11 @@ import { NodeDisk } from '@quorate/base/node';
 import type { BackupStore, StoreSettings } from '../../backup-store.ts';
 import { DirectoryStore } from './directory-store.ts';
 import { parseTarget } from './parse-target.ts';
-import { targetError } from './store-error.ts';
 
 /** Returns the store for a directory or for `s3://BUCKET/PREFIX`. It creates nothing and does not use the network. */
 export async function openStore(target: string, settings: StoreSettings): Promise<BackupStore> {
   const parsed = parseTarget(target);
   if (parsed.kind === 'directory') return new DirectoryStore({ disk: new NodeDisk(), logger: settings.logger }, parsed);
-  throw targetError('S3 is not supported yet');
+  const { openS3Store } = await import('./s3-store.ts');
+  return openS3Store(parsed, settings);
 }

@@ -1,12 +1,37 @@
-import { CodedError } from '@quorate/base';
+import { CodedError, messageOf } from '@quorate/base';
 import type { StoreErrorCode } from '../../backup-store.ts';
 
-export type StoreError = CodedError<StoreErrorCode>;
+export interface FailureDetails {
+  /** The same request may succeed in a moment. */
+  readonly isTransient?: boolean;
+  /** The code in the server's error response, such as `NoSuchKey`. */
+  readonly serverCode?: string;
+}
+
+export type StoreError = CodedError<StoreErrorCode, FailureDetails>;
 
 export function targetError(message: string): StoreError {
   return new CodedError('backup/target', message);
 }
 
+export function storeError(message: string): StoreError {
+  return new CodedError('backup/store', message);
+}
+
+export function transientError(message: string): StoreError {
+  return new CodedError('backup/store', message, { data: { isTransient: true } });
+}
+
 export function closedError(location: string): StoreError {
-  return new CodedError('backup/store', `the store ${location} is closed`);
+  return storeError(`the store ${location} is closed`);
+}
+
+export function detailsOf(error: unknown): FailureDetails {
+  return (error instanceof CodedError ? (error as StoreError).data : undefined) ?? {};
+}
+
+/** Puts `context` before the message. The result has no cause, because a foreign error may refer to a request with its credentials. */
+export function withContext(context: string, error: unknown): StoreError {
+  const code = error instanceof CodedError ? (error as StoreError).code : 'backup/store';
+  return new CodedError(code, `${context}: ${messageOf(error)}`, { data: detailsOf(error) });
 }

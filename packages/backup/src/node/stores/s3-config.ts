@@ -1,0 +1,68 @@
+import { messageOf } from '@quorate/base';
+import { type AwsProfile, type Env, readTextFile, variable } from './aws-profile.ts';
+import { targetError } from './store-error.ts';
+
+export interface S3Config {
+  readonly region: string;
+  /** Is missing for AWS itself. */
+  readonly endpoint: URL | undefined;
+  readonly addressingStyle: string | undefined;
+  /** Holds the certificates that replace Node's trusted CAs. */
+  readonly ca: string | undefined;
+}
+
+export async function readS3Config(env: Env, profile: AwsProfile): Promise<S3Config> {
+  const region = variable(env, 'AWS_REGION', 'AWS_DEFAULT_REGION') ?? profile.values.get('region') ?? 'us-east-1';
+  if (!isRegion(region)) throw targetError('the AWS region is not a name such as eu-west-1');
+  const caFile = variable(env, 'AWS_CA_BUNDLE') ?? profile.values.get('ca_bundle');
+  return {
+    region,
+    endpoint: customEndpoint('s3', env, profile),
+    addressingStyle: profile.values.get('s3.addressing_style'),
+    ca: caFile === undefined ? undefined : await readCaBundle(caFile),
+  };
+}
+
+/** A region becomes a part of a host name. */
+export function isRegion(text: string): boolean {
+  return /^[\w-]{1,63}$/.test(text);
+}
+
+export function customEndpoint(service: 's3' | 'sts', env: Env, { values }: AwsProfile): URL | undefined {
+  const name = [`AWS_ENDPOINT_URL_${service.toUpperCase()}`, 'AWS_ENDPOINT_URL'].find((each) => variable(env, each));
+  const text =
+    name === undefined ? (values.get(`${service}.endpoint_url`) ?? values.get('endpoint_url')) : variable(env, name);
+  if (text === undefined) return undefined;
+  const source = name ?? 'endpoint_url in the AWS profile';
+  if (text.includes('@')) throw targetError(`${source} must not contain credentials`);
+  if (!/^https?:\/\//i.test(text) || !URL.canParse(text)) {
+    throw targetError(`${source} is not a URL that starts with https:// or http://`);
+  }
+  return new URL(text);
+}
+
+export function awsEndpoint(service: 's3' | 'sts', region: string): URL {
+  return new URL(`https://${service}.${region}.amazonaws.com${region.startsWith('cn-') ? '.cn' : ''}`);
+}
+
+/** Returns the URL of a bucket, whose path ends with a slash. */
+export function bucketUrl({ endpoint, region, addressingStyle }: S3Config, bucket: string): URL {
+  const url = new URL(endpoint ?? awsEndpoint('s3', region));
+  // The certificates of AWS do not cover a host name with further dots.
+  const fitsAwsHost = endpoint === undefined && /^[a-z0-9-]+$/.test(bucket);
+  const isVirtual = addressingStyle === 'virtual' || (fitsAwsHost && addressingStyle !== 'path');
+  if (isVirtual) url.hostname = `${bucket}.${url.hostname}`;
+  // The setter ignores a name before an IP address.
+  const isInHost = isVirtual && url.hostname.startsWith(`${bucket}.`);
+  url.pathname = `${url.pathname.replace(/\/+$/, '')}/${isInHost ? '' : `${bucket}/`}`;
+  return url;
+}
+
+async function readCaBundle(file: string): Promise<string> {
+  const text = await readTextFile(file).catch((error: unknown) => {
+    throw targetError(`cannot read AWS_CA_BUNDLE: ${messageOf(error)}`);
+  });
+  if (!text.includes('CERTIFICATE-----'))
+    throw targetError(`AWS_CA_BUNDLE: ${file} holds no certificate in PEM format`);
+  return text;
+}

@@ -1,0 +1,133 @@
+import { spawn } from 'node:child_process';
+import { randomBytes } from 'node:crypto';
+import { once } from 'node:events';
+import fs from 'node:fs/promises';
+import net from 'node:net';
+import os from 'node:os';
+import path from 'node:path';
+import { setTimeout } from 'node:timers/promises';
+import { messageOf, silentLogger } from '@quorate/base';
+import aws4 from 'aws4';
+import { openStore } from '../node/stores/open-store.ts';
+
+export interface Seaweed {
+  /** Names an empty prefix in a bucket that exists. */
+  readonly target: string;
+  /** Holds the endpoint and the credentials. */
+  readonly env: Record<string, string>;
+  readonly pid: number;
+  /** Kills the server and removes its data. */
+  stop(): Promise<void>;
+}
+
+const startTimeoutMs = 90_000;
+const pollMs = 200;
+const bucket = 'backups';
+/** Each part of the server has a port for HTTP and one for gRPC. */
+const parts = ['s3', 'master', 'volume', 'filer'];
+
+/** Starts the `weed` program of SeaweedFS as an S3 server on loopback, which checks signatures. */
+export async function startSeaweed(program: string): Promise<Seaweed> {
+  const directory = await fs.mkdtemp(path.join(os.tmpdir(), 'quorate-seaweed-'));
+  const keys = { accessKeyId: randomBytes(10).toString('hex'), secretAccessKey: randomBytes(30).toString('base64') };
+  const credentials = [{ accessKey: keys.accessKeyId, secretKey: keys.secretAccessKey }];
+  const identities = [{ name: 'test', credentials, actions: ['Admin', 'Read', 'Write', 'List'] }];
+  await fs.writeFile(path.join(directory, 's3.json'), JSON.stringify({ identities }));
+  const ports = await freePorts(parts.length * 2);
+  const child = spawn(program, argumentsOf(directory, ports), {
+    cwd: directory,
+    env: { HOME: directory },
+    stdio: ['ignore', 'ignore', 'pipe'],
+  });
+  let output = '';
+  child.stderr.on('data', (chunk) => {
+    output = `${output}${chunk}`.slice(-4000);
+  });
+  child.on('error', (error) => {
+    output += error.message;
+  });
+  const closed = new Promise((resolve) => child.on('close', resolve));
+  const kill = (): void => void child.kill('SIGKILL');
+  process.on('exit', kill);
+  const stop = async (): Promise<void> => {
+    process.off('exit', kill);
+    kill();
+    await closed;
+    await fs.rm(directory, { recursive: true, force: true });
+    // No flag moves these sockets into the directory.
+    const sockets = parts.map((part, index) => `/tmp/seaweedfs-${part}-grpc-${ports[index * 2 + 1]}.sock`);
+    for (const socket of sockets) await fs.rm(socket, { force: true });
+  };
+  const host = `127.0.0.1:${ports[0]}`;
+  const env = {
+    AWS_ENDPOINT_URL_S3: `http://${host}`,
+    AWS_ENDPOINT_URL: `http://${host}`,
+    AWS_ACCESS_KEY_ID: keys.accessKeyId,
+    AWS_SECRET_ACCESS_KEY: keys.secretAccessKey,
+    AWS_REGION: 'us-east-1',
+    AWS_CONFIG_FILE: path.join(directory, 'no-config'),
+    AWS_SHARED_CREDENTIALS_FILE: path.join(directory, 'no-credentials'),
+  };
+  // The server has no event that says that all of its parts are ready.
+  for (const deadlineMs = Date.now() + startTimeoutMs; ; await setTimeout(pollMs)) {
+    try {
+      await createBucket(host, keys);
+      await writeProbe(env);
+      return { target: `s3://${bucket}/quorate`, env, pid: child.pid ?? 0, stop };
+    } catch (error) {
+      if (child.exitCode === null && child.signalCode === null && Date.now() < deadlineMs) continue;
+      await stop();
+      throw new Error(`SeaweedFS did not start: ${messageOf(error)}\n${output}`);
+    }
+  }
+}
+
+function argumentsOf(directory: string, ports: readonly number[]): string[] {
+  const portFlags = parts.flatMap((part) => [`-${part}.port`, `-${part}.port.grpc`]);
+  return [
+    '-logtostderr',
+    'server',
+    `-dir=${directory}`,
+    '-ip=127.0.0.1',
+    '-ip.bind=127.0.0.1',
+    '-master.telemetry=false',
+    '-master.volumeSizeLimitMB=1024',
+    '-volume.max=100',
+    '-volume.minFreeSpace=100MiB',
+    `-filer.localSocket=${path.join(directory, 'filer.sock')}`,
+    '-s3',
+    `-s3.config=${path.join(directory, 's3.json')}`,
+    `-s3.localSocket=${path.join(directory, 's3.sock')}`,
+    '-s3.port.iceberg=0',
+    ...portFlags.map((flag, index) => `${flag}=${ports[index]}`),
+  ];
+}
+
+async function freePorts(count: number): Promise<number[]> {
+  const servers = Array.from({ length: count }, () => net.createServer().listen(0, '127.0.0.1'));
+  await Promise.all(servers.map((server) => once(server, 'listening')));
+  const ports = servers.map((server) => (server.address() as net.AddressInfo).port);
+  await Promise.all(servers.map((server) => once(server.close(), 'close')));
+  return ports;
+}
+
+async function createBucket(host: string, keys: aws4.Credentials): Promise<void> {
+  const { headers } = aws4.sign({ service: 's3', region: 'us-east-1', host, method: 'PUT', path: `/${bucket}` }, keys);
+  const response = await fetch(`http://${host}/${bucket}`, {
+    method: 'PUT',
+    headers: headers as Record<string, string>,
+    signal: AbortSignal.timeout(10_000),
+  });
+  const text = await response.text();
+  if (!response.ok && response.status !== 409) throw new Error(text);
+}
+
+async function writeProbe(env: Record<string, string>): Promise<void> {
+  const store = await openStore(`s3://${bucket}`, { env, logger: silentLogger });
+  try {
+    await store.write('probe', new Uint8Array(100_000));
+    await store.remove(['probe']);
+  } finally {
+    store.close();
+  }
+}
