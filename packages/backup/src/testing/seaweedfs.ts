@@ -1,12 +1,11 @@
 import { spawn } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
-import { once } from 'node:events';
 import fs from 'node:fs/promises';
-import net from 'node:net';
 import os from 'node:os';
 import path from 'node:path';
 import { setTimeout } from 'node:timers/promises';
 import { messageOf, silentLogger } from '@quorate/base';
+import { freePorts } from '@quorate/infrastructure/testing';
 import aws4 from 'aws4';
 import { openStore } from '../node/stores/open-store.ts';
 
@@ -101,14 +100,6 @@ function argumentsOf(directory: string, ports: readonly number[]): string[] {
     '-s3.port.iceberg=0',
     ...portFlags.map((flag, index) => `${flag}=${ports[index]}`),
   ];
-}
-
-async function freePorts(count: number): Promise<number[]> {
-  const servers = Array.from({ length: count }, () => net.createServer().listen(0, '127.0.0.1'));
-  await Promise.all(servers.map((server) => once(server, 'listening')));
-  const ports = servers.map((server) => (server.address() as net.AddressInfo).port);
-  await Promise.all(servers.map((server) => once(server.close(), 'close')));
-  return ports;
 }
 
 async function createBucket(host: string, keys: aws4.Credentials): Promise<void> {

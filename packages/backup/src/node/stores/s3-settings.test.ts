@@ -1,0 +1,180 @@
+import assert from 'node:assert/strict';
+import fs from 'node:fs';
+import path from 'node:path';
+import { describe, it, type TestContext } from 'node:test';
+import { setImmediate } from 'node:timers/promises';
+import { silentLogger } from '@quorate/base';
+import { Authority } from '@quorate/infrastructure/testing';
+import { readProfile } from './aws-profile.ts';
+import { CredentialsCache } from './credentials-cache.ts';
+import { bucketUrl, readS3Config } from './s3-config.ts';
+import { openOnMock, startMock, temporaryDirectory } from './testing/fixtures.ts';
+import { errorReply, type MockS3, type Reply, tag } from './testing/mock-s3.ts';
+
+const noKeys = { AWS_ACCESS_KEY_ID: '', AWS_SECRET_ACCESS_KEY: undefined };
+const keysOf = (id: string): string => `aws_access_key_id = ${id}\r\naws_secret_access_key=secret\r\n`;
+
+function fileWith(t: TestContext, content: string | Buffer): string {
+  const file = path.join(temporaryDirectory(t), 'file');
+  fs.writeFileSync(file, content);
+  return file;
+}
+
+/** Returns the key ID, the region and the token of the last request. */
+function lastSigner(s3: MockS3): unknown[] {
+  const { authorization = '', 'x-amz-security-token': token } = s3.requests.at(-1)?.headers ?? {};
+  return [...(/Credential=(.*?)\/\d+\/(.*?)\//.exec(authorization)?.slice(1) ?? []), token];
+}
+
+function granted(id: string): Reply {
+  const expiration = new Date(Date.now() + 3_600_000).toISOString();
+  const values = { AccessKeyId: id, SecretAccessKey: 'secret', SessionToken: 'session', Expiration: expiration };
+  return { body: tag('Credentials', ...Object.entries(values).map(([name, value]) => tag(name, value))) };
+}
+
+describe('the settings of S3', () => {
+  it('prefer variables to files and ignore their line breaks', async (t) => {
+    const s3 = await startMock(t);
+    const env = {
+      AWS_CONFIG_FILE: fileWith(t, `[default]\nregion=file\naws_session_token=file\n${keysOf('file')}`),
+      AWS_ACCESS_KEY_ID: 'id\n',
+      AWS_SESSION_TOKEN: 'token\r\n',
+      AWS_REGION: 'first\n',
+      AWS_DEFAULT_REGION: 'second',
+      AWS_ENDPOINT_URL_S3: `${s3.url}/\n`,
+      AWS_ENDPOINT_URL: 'unused',
+    };
+    await (await openOnMock(t, s3, { env })).list('');
+    assert.deepEqual(lastSigner(s3), ['id', 'first', 'token']);
+  });
+
+  it('come from a profile in files as editors write them', async (t) => {
+    const s3 = await startMock(t);
+    const HOME = temporaryDirectory(t);
+    fs.mkdirSync(path.join(HOME, '.aws'));
+    const config = `\ufeff[profile  b] # c\r\n; region = no\r\ns3 =\r\n  region = no\r\nRegion = eu-1 # c\r\nservices = own\r\n`;
+    const services = `[services own]\ns3 =\n  endpoint_url = ${s3.url}\n[default]\nregion = no`;
+    fs.writeFileSync(path.join(HOME, '.aws', 'config'), config + services);
+    fs.writeFileSync(path.join(HOME, '.aws', 'credentials'), `\ufeff[b]\r\n${keysOf('id')}`, 'utf16le');
+    const env = { ...noKeys, HOME, USERPROFILE: HOME, AWS_PROFILE: 'b' };
+    // The variable keeps the requests on loopback even if the file is misread.
+    await (await openOnMock(t, s3, { env })).list('');
+    assert.deepEqual(lastSigner(s3), ['id', 'eu-1', undefined]);
+    const { endpoint } = await readS3Config(env, await readProfile(env));
+    assert.equal(endpoint?.origin, s3.url);
+  });
+
+  it('take rotated keys from the file when the old ones are rejected', async (t) => {
+    const s3 = await startMock(t);
+    const file = fileWith(t, `[default]\n${keysOf('old')}`);
+    const store = await openOnMock(t, s3, { env: { ...noKeys, AWS_SHARED_CREDENTIALS_FILE: file } });
+    await store.list('');
+    fs.writeFileSync(file, `[default]\n${keysOf('new')}`);
+    s3.inject('ListObjects', errorReply(403, 'InvalidAccessKeyId'));
+    await store.list('');
+    assert.equal(lastSigner(s3)[0], 'new');
+  });
+
+  it('are rejected with their cause when the store opens', async (t) => {
+    const s3 = await startMock(t);
+    const withRole = fileWith(t, `[default]\nrole_arn = a\n${keysOf('id')}`);
+    for (const [env, message] of [
+      [noKeys, /no credentials for S3/],
+      [{ AWS_SECRET_ACCESS_KEY: ' ' }, /but AWS_SECRET_ACCESS_KEY is not/],
+      [{ AWS_SESSION_TOKEN: 'a\nb' }, /line break/],
+      [{ AWS_PROFILE: 'missing' }, /profile "missing"/],
+      [{ ...noKeys, AWS_CONFIG_FILE: withRole }, /role_arn, which is not supported/],
+      [{ ...noKeys, AWS_WEB_IDENTITY_TOKEN_FILE: 'token' }, /AWS_ROLE_ARN/],
+      [{ AWS_CONFIG_FILE: temporaryDirectory(t) }, /cannot read AWS_CONFIG_FILE/],
+      [{ AWS_REGION: 'eu west' }, /region/],
+      [{ AWS_ENDPOINT_URL: 'localhost:9000' }, /starts with https:/],
+      [{ AWS_ENDPOINT_URL: 'http://a:b@localhost' }, /^AWS_ENDPOINT_URL must not contain credentials$/],
+      [{ AWS_CA_BUNDLE: withRole }, /no certificate/],
+    ] as const) {
+      await assert.rejects(openOnMock(t, s3, { env }), { code: 'backup/target', message });
+    }
+  });
+
+  it('put the bucket into the host name only where that works', () => {
+    const url = (bucket: string, region: string, endpoint?: string, addressingStyle?: string): string => {
+      const custom = endpoint === undefined ? undefined : new URL(endpoint);
+      return bucketUrl({ region, endpoint: custom, addressingStyle, ca: undefined }, bucket).href;
+    };
+    assert.equal(url('b', 'eu-west-1'), 'https://b.s3.eu-west-1.amazonaws.com/');
+    assert.equal(url('a.b', 'cn-north-1'), 'https://s3.cn-north-1.amazonaws.com.cn/a.b/');
+    assert.equal(url('b', 'r', 'http://s3.example:9000/base/'), 'http://s3.example:9000/base/b/');
+    assert.equal(url('b', 'r', 'https://s3.example', 'virtual'), 'https://b.s3.example/');
+    assert.equal(url('b', 'r', 'http://127.0.0.1', 'virtual'), 'http://127.0.0.1/b/');
+  });
+
+  it('trust the CA of AWS_CA_BUNDLE, and explain a failure of TLS', async (t) => {
+    const authority = new Authority();
+    const s3 = await startMock(t, authority.issue({ commonName: 'server' }));
+    const AWS_CA_BUNDLE = fileWith(t, authority.certificate);
+    await (await openOnMock(t, s3, { env: { AWS_CA_BUNDLE } })).list('');
+    await assert.rejects((await openOnMock(t, s3)).list(''), { code: 'backup/target', message: /AWS_CA_BUNDLE/ });
+    const AWS_ENDPOINT_URL = (await startMock(t)).url.replace('http', 'https');
+    const plain = await openOnMock(t, s3, { env: { AWS_CA_BUNDLE, AWS_ENDPOINT_URL } });
+    await assert.rejects(plain.list(''), { code: 'backup/target', message: /does not use TLS/ });
+  });
+});
+
+describe('a web identity', () => {
+  const operation = 'AssumeRoleWithWebIdentity';
+
+  async function setUp(t: TestContext) {
+    const [s3, sts] = [await startMock(t), await startMock(t)];
+    const file = fileWith(t, 'first-token\n');
+    const env = {
+      ...noKeys,
+      AWS_WEB_IDENTITY_TOKEN_FILE: file,
+      AWS_ROLE_ARN: 'arn:role',
+      AWS_ENDPOINT_URL_STS: sts.url,
+    };
+    return { s3, sts, file, store: await openOnMock(t, s3, { env }) };
+  }
+
+  it('is exchanged once, and again with the newest token when the credentials expire', async (t) => {
+    const { s3, sts, file, store } = await setUp(t);
+    for (const reply of [errorReply(400, 'IDPCommunicationError'), granted('one'), granted('two')]) {
+      sts.inject(operation, reply);
+    }
+    await Promise.all([store.list(''), store.list('')]);
+    assert.deepEqual(lastSigner(s3), ['one', 'us-east-1', 'session']);
+    fs.writeFileSync(file, 'second-token');
+    s3.inject('ListObjects', errorReply(400, 'ExpiredToken'));
+    await store.list('');
+    assert.equal(lastSigner(s3)[0], 'two');
+    const tokens = sts.requests.map(({ body }) => new URLSearchParams(body.toString()).get('WebIdentityToken'));
+    assert.deepEqual(tokens, ['first-token', 'first-token', 'second-token']);
+  });
+
+  it('is not repeated in the message of a refusal', async (t) => {
+    const { sts, store } = await setUp(t);
+    sts.inject(operation, errorReply(400, 'InvalidIdentityToken', 'bad first-token'));
+    await assert.rejects(store.list(''), { code: 'backup/target', message: /role arn:role: .*bad \*\*\*$/ });
+  });
+});
+
+describe('CredentialsCache', () => {
+  it('renews credentials early, and keeps them until they expire if that fails', async () => {
+    let nowMs = 0;
+    let next: string | undefined = 'one';
+    const source = async () => {
+      const credentials = { accessKeyId: next ?? assert.fail('away'), secretAccessKey: '', sessionToken: undefined };
+      return { credentials, refreshAfterMs: 100_000, expiresAfterMs: 200_000 };
+    };
+    const cache = new CredentialsCache({ source, clock: { wallMs: () => nowMs }, logger: silentLogger });
+    const idAt = async (seconds: number): Promise<string> => {
+      await setImmediate();
+      nowMs = seconds * 1000;
+      return (await cache.get()).accessKeyId;
+    };
+    assert.equal(await idAt(0), 'one');
+    next = 'two';
+    assert.deepEqual([await idAt(99), await idAt(100), await idAt(101)], ['one', 'one', 'two']);
+    next = undefined;
+    assert.deepEqual([await idAt(200), await idAt(299)], ['two', 'two']);
+    await assert.rejects(idAt(300), /away/);
+  });
+});
