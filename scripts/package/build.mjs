@@ -23,7 +23,7 @@ function write(path, contents) {
 
 async function buildPackage() {
   const tsc = join(root, 'node_modules', 'typescript', 'bin', 'tsc');
-  const { status } = spawnSync(process.execPath, [tsc, '-b', 'packages/server', 'packages/testing'], {
+  const { status } = spawnSync(process.execPath, [tsc, '-b', 'packages/server', 'packages/testing', 'packages/backup'], {
     cwd: root,
     stdio: ['ignore', 2, 2],
   });

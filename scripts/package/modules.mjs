@@ -15,6 +15,7 @@ export const modules = {
   testing: 'packages/testing/src/index.ts',
   replica: 'packages/replica/src/index.ts',
   replicaTesting: 'packages/replica/src/node/simulate-machine.ts',
+  backup: 'packages/backup/src/index.ts',
   raft: 'packages/raft/src/index.ts',
 };
 

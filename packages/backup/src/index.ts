@@ -1,1 +1,6 @@
-export type { BackupStore } from './backup-store.ts';
+/**
+ * Continuous backup of a cluster of etcd or Quorate. Begin with {@link startBackup}; `quorate backup` restores.
+ * @module
+ */
+export type { BackupStatus } from './job/job-status.ts';
+export { type Backup, type BackupOptions, startBackup } from './node/start-backup.ts';

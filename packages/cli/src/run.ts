@@ -19,6 +19,11 @@ export async function run(args: readonly string[]): Promise<void> {
       process.exitCode = await runDashboard(rest, ownProgram());
       break;
     }
+    case 'backup': {
+      const { runBackup } = await import('./backup/main.ts');
+      process.exitCode = await runBackup(rest, ownProgram());
+      break;
+    }
     // The launcher adds the names of etcd's tools when it is started under them.
     case 'ctl':
     case 'etcdctl': {

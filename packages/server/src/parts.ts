@@ -27,6 +27,11 @@ export { openPilotedMember, type PilotedMemberDeps } from './member/open-piloted
 export { describeNewCluster } from './membership/bootstrap/first-start.ts';
 export type { PeerNetwork } from './replica/peer-network.ts';
 export type { NewMember } from './restore/new-member.ts';
-export { type RestoreDeps, type RestoreOptions, restoreSnapshot } from './restore/restore-snapshot.ts';
+export {
+  type CreateOptions,
+  type RestoreDeps,
+  type RestoreOptions,
+  restoreSnapshot,
+} from './restore/restore-snapshot.ts';
 export { loadDashboard } from './start/dashboard-files.ts';
 export { etcdVersion } from './version.ts';

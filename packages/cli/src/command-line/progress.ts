@@ -48,7 +48,8 @@ export class Progress {
     }
   }
 
-  private show(text: string): void {
+  /** Replaces the text of the line. The output must be a terminal. */
+  show(text: string): void {
     this.isShown = true;
     this.output.write(`${clearLine}${this.title}: ${text}`);
   }

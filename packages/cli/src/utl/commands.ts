@@ -11,8 +11,8 @@ const dataDirFlag: Flag = {
   meaning: 'the data directory of a member that is not running',
 };
 
-const restoreFlags: readonly Flag[] = [
-  { name: 'data-dir', kind: 'string', meaning: 'the new data directory; by default the name of the member and .etcd' },
+/** Describe the member that a restore creates. */
+export const newMemberFlags: readonly Flag[] = [
   { name: 'wal-dir', kind: 'string', meaning: 'the new directory for the log; by default in the data directory' },
   { name: 'name', kind: 'string', default: 'default', meaning: 'the name of this member' },
   {
@@ -33,6 +33,11 @@ const restoreFlags: readonly Flag[] = [
     default: 'http://localhost:2380',
     meaning: 'the peer URLs of this member, as in --initial-cluster',
   },
+];
+
+const restoreFlags: readonly Flag[] = [
+  { name: 'data-dir', kind: 'string', meaning: 'the new data directory; by default the name of the member and .etcd' },
+  ...newMemberFlags,
   {
     name: 'skip-hash-check',
     kind: 'bool',

@@ -1,5 +1,6 @@
 import type { LogFields, Logger } from '@quorate/base';
 import type { Program } from '../command-line/command.ts';
+import { localTime } from '../local-time.ts';
 
 /** Moves to the start of the line of a terminal and clears it. */
 const clearLine = '\r\x1b[K';
@@ -14,20 +15,11 @@ export function consoleLog({ stderr }: Program, part: string): Logger {
   // A terminal may show the progress of the command in this line.
   const start = stderr.isTTY === true ? clearLine : '';
   const writer = (level: string) => (message: string, fields?: LogFields) => {
-    const columns = [localTime(new Date()), level, `utl/${part}`, message];
+    const columns = [localTime(Date.now()).replace(/\.\d+/, ''), level, `utl/${part}`, message];
     if (fields !== undefined) columns.push(spacedJson(fields));
     stderr.write(`${start}${columns.join('\t')}\n`);
   };
   return { debug: () => {}, info: writer('info'), warn: writer('warn'), error: writer('error') };
-}
-
-/** Returns the time as `2026-11-20T14:59:01+02:00`. */
-function localTime(now: Date): string {
-  const offset = -now.getTimezoneOffset();
-  const local = new Date(now.getTime() + offset * 60_000).toISOString().slice(0, 19);
-  if (offset === 0) return `${local}Z`;
-  const two = (value: number) => String(Math.trunc(value)).padStart(2, '0');
-  return `${local}${offset < 0 ? '-' : '+'}${two(Math.abs(offset) / 60)}:${two(Math.abs(offset) % 60)}`;
 }
 
 /** Returns JSON with a space after each colon and comma. Ids are hexadecimal. */

@@ -1,17 +1,12 @@
-import { createHash } from 'node:crypto';
-import { lookup } from 'node:dns/promises';
-import { isAbsolute, relative, sep } from 'node:path';
-import { hasCode, type Logger, noMetrics } from '@quorate/base';
+import { hasCode, noMetrics } from '@quorate/base';
 import { NodeClock, NodeDisk, NodeRandom } from '@quorate/base/node';
-import { parseMemberUrl } from '@quorate/infrastructure';
-import { layoutOf } from '@quorate/storage';
-import { describeNewCluster, type NewMember, parseInitialCluster, restoreSnapshot } from 'quorate/parts';
+import { restoreSnapshot } from 'quorate/parts';
 import { ExitError, exitCodes, type Invocation } from '../command-line/command.ts';
-import type { FlagValues } from '../command-line/flag.ts';
 import { Progress } from '../command-line/progress.ts';
 import { sha256 } from '../sha256.ts';
 import { consoleLog } from './console-log.ts';
 import { failureText, withExitCodes } from './failures.ts';
+import { layoutOfFlags, newMemberOf } from './new-member-flags.ts';
 import { verifyRestored, wantsVerification } from './verify-restored.ts';
 
 /** Creates the data directory of a member of a new cluster with the content of a snapshot. */
@@ -30,7 +25,7 @@ export async function snapshotRestore({ program, args, flags }: Invocation): Pro
     const deps = { clock, disk: new NodeDisk(), logger, metrics: noMetrics, random: new NodeRandom(), sha256 };
     const member = await newMemberOf(flags, clock, logger);
     const dataDir = flags.text('data-dir') || `${flags.text('name')}.etcd`;
-    const layout = layoutOf(dataDir, spellBelow(dataDir, flags.text('wal-dir')));
+    const layout = layoutOfFlags(flags, dataDir);
     const fields = {
       path: source,
       'wal-dir': layout.wal,
@@ -59,28 +54,4 @@ export async function snapshotRestore({ program, args, flags }: Invocation): Pro
     logger.info('restored snapshot', fields);
     if (wantsVerification(program.env)) await verifyRestored(deps, layout);
   });
-}
-
-/** Spells a path inside the data directory with that directory's name, by which the restore recognizes it. */
-function spellBelow(dataDir: string, path: string): string {
-  const inner = relative(dataDir, path);
-  if (path === '' || inner.startsWith('..') || isAbsolute(inner)) return path;
-  return `${layoutOf(dataDir).root}/${inner.replaceAll(sep, '/')}`;
-}
-
-/** Reads the flags that describe the new cluster. */
-async function newMemberOf(flags: FlagValues, clock: NodeClock, logger: Logger): Promise<NewMember> {
-  const advertisePeerUrls = flags.text('initial-advertise-peer-urls').split(',').map(parseMemberUrl);
-  const resolver = { resolve: async (host: string) => (await lookup(host)).address };
-  const sha1 = (bytes: Uint8Array): Uint8Array => createHash('sha1').update(bytes).digest();
-  const { memberId, clusterId, bootstrap } = await describeNewCluster(
-    { clock, logger, resolver, sha1 },
-    {
-      name: flags.text('name'),
-      initialCluster: parseInitialCluster(flags.text('initial-cluster')),
-      initialClusterToken: flags.text('initial-cluster-token'),
-      advertisePeerUrls,
-    },
-  );
-  return { memberId, clusterId, bootstrap };
 }

@@ -43,6 +43,9 @@ export const usageText = `Usage:
 
   quorate gateway start | quorate grpc-proxy start
     Start a TCP gateway or a gRPC proxy in front of members.
+
+  quorate backup --help
+    Save a cluster continuously, and restore it to any moment.
 `;
 
 /** Returns all flags with their defaults, from the flag table. */

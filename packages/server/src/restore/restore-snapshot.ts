@@ -24,13 +24,19 @@ export interface RestoreOptions extends CopyOptions {
   readonly onStart?: () => void;
 }
 
+/** The options of a restore whose database is no file yet. */
+export interface CreateOptions extends Omit<RestoreOptions, 'snapshotPath' | keyof CopyOptions> {
+  /** Writes a database without a checksum at its end. */
+  readonly createDatabase: (path: string) => Promise<void>;
+}
+
 /**
  * Creates the data directory of a member of a new cluster from a saved snapshot: the database with only the new members, a log that begins
  * with them, and a matching snapshot file. The member appears by one rename when all its files are durable, so that no server starts from
  * a part of them. A restore that failed or was killed can be repeated.
  * @throws CodedError restore/not-empty, and those of `copySnapshot` and `writeMembership`
  */
-export async function restoreSnapshot(deps: RestoreDeps, options: RestoreOptions): Promise<void> {
+export async function restoreSnapshot(deps: RestoreDeps, options: RestoreOptions | CreateOptions): Promise<void> {
   const { disk } = deps;
   const { layout } = options;
   await checkTargets(disk, layout);
@@ -60,12 +66,17 @@ function stagedLayoutOf({ root, member, wal }: DataDirectoryLayout): DataDirecto
   return layoutOf(stagedRoot, wal.startsWith(`${member}/`) ? `${stagedRoot}${wal.slice(root.length)}` : wal);
 }
 
-async function writeMember(deps: RestoreDeps, staged: DataDirectoryLayout, options: RestoreOptions): Promise<void> {
+async function writeMember(
+  deps: RestoreDeps,
+  staged: DataDirectoryLayout,
+  options: RestoreOptions | CreateOptions,
+): Promise<void> {
   const { disk } = deps;
   const { layout, member } = options;
   await disk.removeAll(staged.member);
   await touchDirectory(disk, staged.snap);
-  await copySnapshot(deps, options.snapshotPath, staged.database, options);
+  if ('createDatabase' in options) await options.createDatabase(staged.database);
+  else await copySnapshot(deps, options.snapshotPath, staged.database, options);
   await writeMembership(deps, staged, member, options.bumpRevision);
   try {
     await startLog(deps, staged, member, options.walSegmentBytes);

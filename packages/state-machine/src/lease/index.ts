@@ -14,6 +14,7 @@ export {
   type LessorDeps,
   type LessorOptions,
   leaseIdText,
+  leaseKey,
   leaseTtlSecondsMax,
   leaseTtlSecondsMin,
 } from './lessor.ts';

@@ -218,7 +218,7 @@ export function leaseIdText(id: bigint): string {
 }
 
 /** Returns the key in bucket `lease`: the id as 8 big-endian bytes in two's complement. */
-function leaseKey(id: bigint): Uint8Array {
+export function leaseKey(id: bigint): Uint8Array {
   const key = allocateUnsafe(8);
   const unsigned = BigInt.asUintN(64, id);
   writeUint32BE(Number(unsigned >> 32n), key, 0);

@@ -1,68 +1,26 @@
-import { pipeline } from 'node:stream/promises';
 import { printable } from '@quorate/infrastructure';
-import {
-  Exporter,
-  type ExportFormat,
-  FileError,
-  type FileKind,
-  fileKinds,
-  readRecords,
-  Warnings,
-} from '@quorate/transfer';
+import { FileError, type FileKind, fileKinds, readRecords, Warnings } from '@quorate/transfer';
 import { ExitError, exitCodes, type Invocation } from '../../command-line/command.ts';
-import { terminalText } from '../../command-line/output.ts';
 import { keyCount, Progress } from '../../command-line/progress.ts';
-import { cleanUpOnSignal } from '../../end-on-signals.ts';
 import { badArguments } from '../arguments.ts';
 import { withSession } from '../session.ts';
 import { leaseTtlsOf, pagesOf } from '../transfer/cluster.ts';
 import { checkedInput } from '../transfer/input-file.ts';
-import { OutputFile } from '../transfer/output-file.ts';
-import { warn, writeKeys } from '../transfer/write-keys.ts';
+import { exportFormat, writeExport } from '../transfer/write-export.ts';
+import { writeKeys } from '../transfer/write-keys.ts';
 
 /** Writes the keys with a prefix to a file or to the output. */
 export async function exportKeys(invocation: Invocation): Promise<void> {
-  const { args, flags, program } = invocation;
+  const { args, flags } = invocation;
   if (args.length > 1) throw badArguments('export takes one prefix');
-  const path = flags.text('output');
-  const format = exportFormat(flags.text('format'), path);
+  const format = exportFormat(flags);
   await withSession(invocation, async (session) => {
     const { client } = session;
-    const source = { client, prefix: Buffer.from(args[0] ?? ''), revision: flags.integer('rev') || undefined };
-    const exporter = new Exporter(flags.isOn('leases') ? leaseTtlsOf(session, client) : undefined, format);
-    const progress = new Progress(program.stderr, 'export', keyCount);
-    const file = path === '' ? undefined : new OutputFile(path);
-    const isShown = file === undefined && program.hasTerminal === true;
-    async function* texts(): AsyncGenerator<string> {
-      for await (const page of pagesOf(source)) {
-        for await (const text of exporter.texts(page)) yield isShown ? terminalText(text) : text;
-        if (!isShown) progress.report(exporter.count);
-      }
-    }
-    const stopListening = cleanUpOnSignal(() => {
-      progress.end();
-      const result = file?.discard() ? `nothing was written to ${path}` : `at most ${exporter.count} keys were written`;
-      program.stderr.write(`The export was interrupted: ${result}\n`);
-    });
-    try {
-      await (file?.write(texts(), flags.isOn('allow-empty')) ?? pipeline(texts(), program.stdout, { end: false }));
-    } catch (error) {
+    const pages = pagesOf({ client, prefix: Buffer.from(args[0] ?? ''), revision: flags.integer('rev') || undefined });
+    await writeExport(invocation, format, pages, leaseTtlsOf(session, client)).catch((error: unknown) => {
       throw session.failure(error);
-    } finally {
-      stopListening();
-      progress.end();
-    }
-    const advice = flags.isOn('leases') ? 'the lease has ended' : '--leases adds it';
-    warn(program, ...exporter.warnings.messages().map((message) => `${message}; ${advice}`));
-    if (file !== undefined) program.stderr.write(`${exporter.count} keys were written to ${path}\n`);
-    else if (exporter.count === 0) warn(program, 'no key has this prefix');
+    });
   });
-}
-
-function exportFormat(text: string, path: string): ExportFormat {
-  if (text === 'json' || text === 'yaml') return text;
-  if (text !== '') throw new ExitError(exitCodes.badFeature, `the format ${JSON.stringify(text)} is not json or yaml`);
-  return /\.ya?ml$/i.test(path) ? 'yaml' : 'json';
 }
 
 function fileKind(text: string): FileKind | undefined {

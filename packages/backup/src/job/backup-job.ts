@@ -1,0 +1,295 @@
+import { hasCode, messageOf } from '@quorate/base';
+import { AuthenticationError, PermissionDeniedError } from '@quorate/client';
+import { loadCatalog, newestOf, type Period, periodsOf, type Timeline } from '../catalog.ts';
+import { isBackupName, timelineName } from '../format/names.ts';
+import { loadSegment } from '../format/segment.ts';
+import { ChangeFollower, timelineEnd } from './change-follower.ts';
+import { type ClusterHead, ClusterReads } from './cluster-reads.ts';
+import type { JobDeps, JobOptions } from './contract.ts';
+import { backoffMs, Pause } from './pause.ts';
+import { expiredFiles } from './retention.ts';
+import { SnapshotKeeper } from './snapshot-keeper.ts';
+import { type TimelineStart, TimelineWriter } from './timeline-writer.ts';
+
+const retryMsMax = 2_000;
+/** Listing the target takes at most this share of the time. */
+const listShare = 0.01;
+const pollMs = 10;
+
+interface Current {
+  readonly writer: TimelineWriter;
+  readonly keeper: SnapshotKeeper;
+}
+
+/**
+ * Saves a cluster until it is stopped. Every file has a name of its own and never changes, so jobs that share a target need no lock, and a
+ * job that is killed leaves nothing to repair.
+ */
+export class BackupJob {
+  /** Resolves when the job has a timeline. Rejects if the target or the credentials are wrong. */
+  readonly started: Promise<unknown>;
+  /** Resolves after {@link stop}. Rejects as `started` does. */
+  readonly finished: Promise<void>;
+  private readonly deps: JobDeps;
+  private readonly options: JobOptions;
+  /** The first one ends the work with the cluster, and the second one that with the target. */
+  private readonly stopping = new AbortController();
+  private readonly stopped = new AbortController();
+  private readonly pause: Pause;
+  private readonly reads: ClusterReads;
+  private current: Current | undefined;
+  private readonly otherJobs = new Set<string>();
+
+  constructor(deps: JobDeps, options: JobOptions) {
+    this.deps = deps;
+    this.options = options;
+    this.pause = new Pause(deps.clock, this.stopping.signal);
+    this.reads = new ClusterReads(deps, this.stopping.signal);
+    const started = this.start();
+    this.started = started;
+    this.finished = started
+      .then((isNew) => this.run(isNew))
+      .catch((error: unknown) => {
+        if (this.stopping.signal.aborted) return;
+        this.abort();
+        throw error;
+      });
+    this.finished.catch(() => {});
+  }
+
+  /** Resolves when all changes before the call can be restored. @throws Error after the timeout, or if the job has ended */
+  async flush(timeoutMs = Infinity): Promise<void> {
+    const { clock, status } = this.deps;
+    const endMs = clock.nowMs() + timeoutMs;
+    const calledMs = clock.wallMs();
+    try {
+      while (!status.isSavedAfter(calledMs)) {
+        if (clock.nowMs() >= endMs) throw new Error(status.current.problem ?? 'the last changes are not saved yet');
+        await this.pause.for(pollMs);
+      }
+    } catch (error) {
+      if (this.stopping.signal.aborted) await this.finished;
+      throw error;
+    }
+  }
+
+  /** Saves the last changes, for at most twice this time. @returns false if some may not be saved */
+  async stop(timeoutMs: number): Promise<boolean> {
+    const { clock, status } = this.deps;
+    const isFlushed =
+      status.current.savedRevision > 0 &&
+      (await this.flush(timeoutMs).then(
+        () => true,
+        () => false,
+      ));
+    this.stopping.abort(new Error('the backup is stopped'));
+    const timer = clock.setTimer(timeoutMs, () => this.abort());
+    await Promise.allSettled([this.finished, this.current?.writer.end()]);
+    timer.cancel();
+    this.abort();
+    return isFlushed;
+  }
+
+  private abort(): void {
+    for (const controller of [this.stopping, this.stopped]) controller.abort(new Error('the backup is stopped'));
+    this.deps.store.close();
+  }
+
+  /** @returns whether the timeline is new */
+  private async start(): Promise<boolean> {
+    // A wrong target is reported without waiting for the cluster.
+    await this.retry('changes', () => this.deps.store.list(''));
+    const head = await this.retry('cluster', () => this.reads.head());
+    await this.retry('users', () => this.reads.users());
+    const isNew = !(await this.retry('changes', () => this.resume(head)));
+    if (isNew) await this.beginTimeline();
+    return isNew;
+  }
+
+  private async run(isFirstNew: boolean): Promise<never> {
+    const { logger } = this.deps;
+    this.keepTarget().catch(() => {});
+    for (let isNew = isFirstNew; ; isNew = true) {
+      const { writer } = this.current as Current;
+      const reason = await this.followTimeline(this.current as Current, isNew);
+      logger.warn('the timeline ends, and a new one begins with a snapshot', {
+        reason,
+        timeline: writer.id,
+        'last-revision': writer.builder.position.revision,
+      });
+      this.deps.status.restorableRevision = Infinity;
+      await writer.end();
+      await this.pause.for(this.options.timing.retryMs);
+      await this.beginTimeline();
+    }
+  }
+
+  /** Repeats a step until it succeeds. Before the first timeline, wrong settings end the job instead. */
+  private async retry<Result>(step: 'changes' | 'cluster' | 'users', work: () => Promise<Result>): Promise<Result> {
+    for (let failures = 1; ; failures++) {
+      try {
+        const result = await work();
+        this.deps.status.succeeded(step);
+        return result;
+      } catch (error) {
+        this.stopping.signal.throwIfAborted();
+        const isDenied = error instanceof AuthenticationError || error instanceof PermissionDeniedError;
+        const isWrong = isDenied || hasCode(error, 'backup/target') || hasCode(error, 'backup/version');
+        if (this.current === undefined && (isWrong || !this.options.waitsAtStart)) throw error;
+        this.deps.status.failed(step, error);
+        await this.pause.for(backoffMs(this.options.timing.retryMs, failures, retryMsMax));
+      }
+    }
+  }
+
+  /** Takes up the newest timeline of the cluster. @returns false if there is none to continue */
+  private async resume({ clusterId }: ClusterHead): Promise<boolean> {
+    const { store, logger, encoding } = this.deps;
+    const timelines = await loadCatalog(store);
+    const timeline = newestOf(timelines.filter((one) => one.clusterId === clusterId));
+    if (timeline === undefined && timelines.length > 0) {
+      logger.warn('the target has backups of other clusters', {
+        clusters: [...new Set(timelines.map((one) => one.clusterId))],
+      });
+    }
+    const last = timeline?.segments.toSorted((a, b) => a.last - b.last || a.untilMs - b.untilMs).at(-1);
+    if (timeline === undefined || last === undefined) return false;
+    try {
+      const { header } = await loadSegment(store, last);
+      if (header.keys !== encoding.keys) return false;
+      const period = periodsOf(timeline).find(({ lastRevision }) => lastRevision === last.last);
+      this.open({ id: timeline.id, clusterId, position: header.end, untilMs: last.untilMs }, period);
+      this.deps.status.savedUntil(last.untilMs);
+      logger.info('continuing a timeline', { timeline: timeline.id, revision: last.last });
+      return true;
+    } catch (error) {
+      if (!hasCode(error, 'backup/damaged')) throw error;
+      logger.warn('cannot continue the last timeline', { error: messageOf(error) });
+      return false;
+    }
+  }
+
+  private async beginTimeline(): Promise<void> {
+    const { random, logger, status } = this.deps;
+    const { clusterId, revision, raftTerm, untilMs } = await this.retry('cluster', () => this.reads.head());
+    const id = timelineName(untilMs, clusterId, random.nextUint32());
+    this.open({ id, clusterId, position: { revision, sum: 0, raftTerm }, untilMs }, undefined);
+    status.beganTimeline();
+    logger.info('beginning a timeline', { timeline: id, revision });
+  }
+
+  private open(start: TimelineStart, period: Period | undefined): void {
+    const writer = new TimelineWriter(this.deps, this.options, start, this.stopped.signal);
+    this.current = { writer, keeper: new SnapshotKeeper(this.deps, this.options, writer, period) };
+  }
+
+  /** Opens one watch after the other. @returns why the timeline has ended */
+  private async followTimeline(current: Current, isNew: boolean): Promise<string> {
+    const { clock, status } = this.deps;
+    for (let isFirst = true, failures = 0; ; isFirst = false) {
+      const startMs = clock.nowMs();
+      const error = await this.runSession(current, isNew && isFirst);
+      this.stopping.signal.throwIfAborted();
+      if (hasCode(error, 'backup/timeline-end')) return messageOf(error);
+      status.failed('cluster', error);
+      failures = clock.nowMs() - startMs > retryMsMax ? 1 : failures + 1;
+      await this.pause.for(backoffMs(this.options.timing.retryMs, failures, retryMsMax));
+    }
+  }
+
+  /** Runs a watch, and the probes and snapshots that belong to it. @returns the error that has ended them */
+  private async runSession({ writer, keeper }: Current, isNew: boolean): Promise<unknown> {
+    const ending = new AbortController();
+    const { signal } = ending;
+    const end = (error: unknown) => ending.abort(error);
+    const stop = () => end(this.stopping.signal.reason);
+    this.stopping.signal.addEventListener('abort', stop);
+    const pause = new Pause(this.deps.clock, signal);
+    const reads = new ClusterReads(this.deps, signal);
+    const follower = new ChangeFollower({ ...this.deps, reads }, writer, isNew);
+    const checkHead = () =>
+      follower.checkHead().catch((error: unknown) => {
+        if (hasCode(error, 'backup/timeline-end')) end(error);
+        throw error;
+      });
+    const keep = () => pause.until(() => follower.isProven).then(() => keeper.run({ signal, pause, reads, checkHead }));
+    const start = () =>
+      [follower.run(signal, () => pause.wake()), this.probe(writer, follower, pause, checkHead), keep()].map((task) =>
+        task.catch(end),
+      );
+    await checkHead().then(() => Promise.all(start()), end);
+    this.stopping.signal.removeEventListener('abort', stop);
+    return signal.reason;
+  }
+
+  /** Gives the changes their times, and finds a watch that delivers nothing. */
+  private async probe(
+    writer: TimelineWriter,
+    follower: ChangeFollower,
+    pause: Pause,
+    checkHead: () => Promise<ClusterHead>,
+  ): Promise<never> {
+    const { clock, status } = this.deps;
+    const { probeMs, stallMs } = this.options.timing;
+    await pause.until(() => follower.isProven, stallMs);
+    for (let currentMs = clock.nowMs(); ; await pause.for(probeMs)) {
+      const head = await checkHead().catch(async (error: unknown) => {
+        await pause.for(0);
+        status.failed('cluster', error);
+      });
+      const isBehind = head !== undefined && head.revision > writer.builder.position.revision;
+      if (!isBehind) currentMs = clock.nowMs();
+      if (clock.nowMs() - Math.max(currentMs, follower.activeMs) > 4 * stallMs) throw new Error('the watch is silent');
+      if (head === undefined) continue;
+      // Older releases of etcd send nothing for a compacted delete.
+      if (!follower.isProven && !isBehind) throw timelineEnd('unproven');
+      if (!follower.isProven) continue;
+      writer.addHead(head);
+      status.succeeded('cluster');
+    }
+  }
+
+  /** Removes what has expired, and notices what is missing. */
+  private async keepTarget(): Promise<never> {
+    const { clock, status, store } = this.deps;
+    const { retentionMs, timing } = this.options;
+    for (;;) {
+      const startMs = clock.nowMs();
+      const { writer, keeper } = this.current as Current;
+      const [{ savedRevision }, { lastName }] = [status.current, keeper];
+      let listMs = 0;
+      try {
+        const timelines = await loadCatalog(store);
+        listMs = clock.nowMs() - startMs;
+        const own = timelines.find(({ id }) => id === writer.id);
+        const isUnchanged = this.current?.keeper === keeper && keeper.lastName === lastName;
+        if (isUnchanged && savedRevision > 0) this.checkOwnFiles(own, savedRevision, keeper);
+        this.warnOfOtherJobs(timelines);
+        await store.remove(expiredFiles(timelines, { nowMs: clock.wallMs(), retentionMs, own: writer }));
+        await store.removeUnfinished(isBackupName);
+        status.succeeded('retention');
+      } catch (error) {
+        this.stopping.signal.throwIfAborted();
+        status.failed('retention', error);
+      }
+      await this.pause.for(Math.max(timing.listMs, listMs / listShare));
+    }
+  }
+
+  private checkOwnFiles(own: Timeline | undefined, revision: number, keeper: SnapshotKeeper): void {
+    if (own !== undefined && periodsOf(own).some(({ lastRevision }) => lastRevision >= revision)) return;
+    this.deps.logger.warn('files of the backup are missing, so a new snapshot follows; see `quorate backup list`');
+    keeper.startAgain();
+  }
+
+  private warnOfOtherJobs(timelines: readonly Timeline[]): void {
+    const { job: own, startedMs } = this.options;
+    for (const { id, segments } of timelines) {
+      for (const { job, untilMs } of segments) {
+        if (job === own || untilMs <= startedMs || this.otherJobs.has(job)) continue;
+        this.otherJobs.add(job);
+        this.deps.logger.warn('another job writes to this target; the shorter retention applies', { timeline: id });
+      }
+    }
+  }
+}

@@ -1,0 +1,130 @@
+/// <reference lib="esnext.disposable" preserve="true" />
+import { type Logger, silentLogger } from '@quorate/base';
+import { NodeClock, NodeRandom } from '@quorate/base/node';
+import type { Client } from '@quorate/client';
+import { MetricsRegistry } from '@quorate/infrastructure';
+import type { BackupStore } from '../backup-store.ts';
+import { hex32 } from '../format/names.ts';
+import { BackupJob } from '../job/backup-job.ts';
+import { type JobTiming, jobTiming } from '../job/contract.ts';
+import { type BackupStatus, JobStatus } from '../job/job-status.ts';
+import { createEncoding } from './coding.ts';
+import { openStore } from './stores/open-store.ts';
+
+/** The options of {@link startBackup}. */
+export interface BackupOptions {
+  /** A client of the cluster, as the user `root` if there are users. It stays open when the backup stops. */
+  readonly client: Pick<Client, 'call' | 'stream'>;
+  /** A directory, or `s3://bucket/prefix`. */
+  readonly to: string;
+  /** Public keys of age. With any, the backup is encrypted. */
+  readonly recipients?: readonly string[] | undefined;
+  /** The job saves the changes this often. The default is 500 ms. */
+  readonly intervalMs?: number | undefined;
+  /** The longest time between two snapshots. The default is 6 hours. */
+  readonly snapshotIntervalMs?: number | undefined;
+  /** The shortest time between two hashes for `quorate backup verify`; 0 for none. The default is 1 minute. */
+  readonly hashIntervalMs?: number | undefined;
+  /** Every moment of this time can be restored. The default is 7 days. */
+  readonly retentionMs?: number | undefined;
+  /** The variables that configure S3. The default is `process.env`. */
+  readonly env?: Readonly<Record<string, string | undefined>> | undefined;
+  /** By default warnings go to `process.emitWarning`, and nothing else is logged. */
+  readonly logger?: Logger | undefined;
+}
+
+/** A running backup. */
+export interface Backup extends AsyncDisposable {
+  readonly status: BackupStatus;
+  /** Returns the metrics in the text format of Prometheus. */
+  metrics(): string;
+  /** Resolves when all changes before the call can be restored. */
+  flush(options?: { readonly timeoutMs?: number }): Promise<void>;
+  /** Saves the last changes, for at most 10 seconds. Call it before the client is closed. @returns false if some may not be saved */
+  stop(): Promise<boolean>;
+}
+
+const stopMs = 5_000;
+const defaults = {
+  intervalMs: 500,
+  snapshotIntervalMs: 6 * 3_600_000,
+  hashIntervalMs: 60_000,
+  retentionMs: 7 * 86_400_000,
+};
+const known: readonly string[] = ['client', 'to', 'recipients', 'env', 'logger', ...Object.keys(defaults)];
+
+const warningLogger: Logger = {
+  ...silentLogger,
+  warn: (message, fields) =>
+    process.emitWarning(`backup: ${message} ${JSON.stringify(fields ?? {})}`, 'QuorateWarning'),
+};
+
+/**
+ * Saves a cluster continuously, as `quorate backup run` does. Resolves when the job has reached the target and the cluster; `flush` waits
+ * for the first snapshot too.
+ *
+ * ```ts
+ * await using backup = await startBackup({ client: member.client(), to: 'backup' });
+ * ```
+ *
+ * @throws Error if the options are wrong, or the target or the cluster cannot be used
+ */
+export async function startBackup(options: BackupOptions): Promise<Backup> {
+  const { backup, job } = await openBackup(options, { waitsAtStart: false });
+  await job.started;
+  return backup;
+}
+
+interface Setup {
+  readonly waitsAtStart: boolean;
+  readonly timing?: JobTiming;
+  readonly store?: BackupStore;
+}
+
+/** Starts a job, and also returns the parts that the command needs. */
+export async function openBackup(options: BackupOptions, { waitsAtStart, timing = jobTiming, store }: Setup) {
+  const durations = checkOptions(options);
+  const { client, to, recipients = [], env = process.env, logger = warningLogger } = options;
+  const [clock, random, metrics] = [new NodeClock(), new NodeRandom(), new MetricsRegistry()];
+  const status = new JobStatus({ clock, logger, metrics }, durations.intervalMs);
+  metrics.onScrape(() => status.refreshMetrics());
+  const encoding = await createEncoding(recipients);
+  const job = new BackupJob(
+    { client, clock, random, logger, status, encoding, store: store ?? (await openStore(to, { env, logger })) },
+    { ...durations, timing, waitsAtStart, job: hex32(random.nextUint32()), startedMs: clock.wallMs() },
+  );
+  let stopped: Promise<boolean> | undefined;
+  const backup: Backup = {
+    get status() {
+      return status.current;
+    },
+    metrics: () => metrics.expose(),
+    flush: ({ timeoutMs } = {}) => job.flush(timeoutMs),
+    stop() {
+      stopped ??= job.stop(stopMs);
+      return stopped;
+    },
+    async [Symbol.asyncDispose]() {
+      if (!(await backup.stop())) logger.warn('the last changes may not be saved');
+    },
+  };
+  return { backup, job, status };
+}
+
+/** A mistyped `recipients` must not result in a backup without encryption. */
+function checkOptions(options: BackupOptions): typeof defaults {
+  const unknown = Object.keys(options ?? {}).find((name) => !known.includes(name));
+  if (unknown !== undefined) throw new TypeError(`startBackup has no option ${unknown}; it has ${known.join(', ')}`);
+  if (typeof options?.client?.stream !== 'function')
+    throw new TypeError('the option client must be a client of Quorate');
+  if (typeof options.to !== 'string') throw new TypeError('the option to must be a directory or an s3:// URL');
+  if (!Array.isArray(options.recipients ?? [])) throw new TypeError('the option recipients must be an array');
+  const durations = { ...defaults };
+  for (const name of Object.keys(defaults) as (keyof typeof defaults)[]) {
+    const ms = options[name] ?? defaults[name];
+    const isValid = typeof ms === 'number' && (ms > 0 || (ms === 0 && name === 'hashIntervalMs'));
+    if (!isValid) throw new RangeError(`the option ${name} must be a positive number, not ${ms}`);
+    durations[name] = ms;
+  }
+  return durations;
+}

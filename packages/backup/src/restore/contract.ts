@@ -1,0 +1,35 @@
+import type { Clock, Disk, Logger, Random } from '@quorate/base';
+import type { BackupStore } from '../backup-store.ts';
+import type { Period } from '../catalog.ts';
+import type { Decoding } from '../coding.ts';
+import type { SnapshotFile } from '../format/names.ts';
+
+export interface ReadDeps {
+  readonly store: BackupStore;
+  readonly decoding: Decoding;
+  readonly logger: Logger;
+  /** Formats the times in messages. */
+  readonly showTime: (wallMs: number) => string;
+  /** Receives the bytes that a step has read from the target. */
+  readonly onProgress?: (step: 'snapshot' | 'changes', bytes: number, totalBytes: number) => void;
+}
+
+export interface RestoreDeps extends ReadDeps {
+  readonly disk: Disk;
+  readonly clock: Clock;
+  readonly random: Random;
+}
+
+/** Without a revision and a time it is the latest moment. */
+export interface Moment {
+  readonly revision?: number | undefined;
+  readonly timeMs?: number | undefined;
+  readonly timeline?: string | undefined;
+}
+
+/** What a restore reads. */
+export interface Plan {
+  readonly period: Period;
+  readonly snapshot: SnapshotFile;
+  readonly revision: number;
+}

@@ -1,0 +1,139 @@
+import { hasCode, latin1ToBytes, readUint64BE } from '@quorate/base';
+import { Database, type WriteBucket, type WriteTransaction } from '@quorate/bbolt';
+import { KeyValueEncoder } from '@quorate/state-machine';
+import { BucketId, bucketNameBytes, encodeRevisionKey, MetaKey } from '@quorate/storage';
+import { damaged, withMissingFile } from '../errors.ts';
+import type { SnapshotFile } from '../format/names.ts';
+import { readRecords } from '../format/records.ts';
+import { databaseOf } from '../format/snapshot-digest.ts';
+import type { Plan, RestoreDeps } from './contract.ts';
+import { readSegments } from './read-segments.ts';
+import { type Change, replay } from './replay.ts';
+import { RestoredLeases } from './restored-leases.ts';
+
+/** The database is committed after this size of changes, each with an allowance for its objects. */
+const commitBytes = 16 * 1024 * 1024;
+const changeOverheadBytes = 200;
+const writeBytes = 1024 * 1024;
+const cacheBytesMax = 16 * 1024 * 1024;
+/** The TTL of a lease may be in one of this many segments after the one with its put. */
+const lookAheadSegments = 8;
+
+export interface WrittenDatabase {
+  /** The number of puts and deletes after the snapshot. */
+  readonly changes: number;
+  /** The number of leases whose TTL is unknown. */
+  readonly unknownLeases: number;
+}
+
+export const bucketOf = (transaction: WriteTransaction, id: BucketId): WriteBucket =>
+  transaction.createBucketIfMissing(bucketNameBytes[id] as Uint8Array);
+
+/**
+ * Writes the database that a member had at the revision of a plan, with the history since its snapshot. It replaces the file.
+ * @throws CodedError backup/damaged, backup/key
+ */
+export async function writeDatabase(deps: RestoreDeps, plan: Plan, path: string): Promise<WrittenDatabase> {
+  const { snapshot } = plan;
+  await download(deps, snapshot, path).catch((error: unknown) => {
+    throw withMissingFile(snapshot.name, error);
+  });
+  try {
+    const database = await Database.open(deps, path, { cacheBytesMax });
+    try {
+      return await applyChanges(deps, plan, database);
+    } finally {
+      await database.close();
+    }
+  } catch (error) {
+    // A member computes a valid checksum over a damaged database too.
+    throw hasCode(error, 'bbolt/corrupt') ? damaged(snapshot.name, (error as Error).message) : error;
+  }
+}
+
+async function download(deps: RestoreDeps, { name, bytes, isEncrypted }: SnapshotFile, path: string): Promise<void> {
+  const { store, disk, decoding } = deps;
+  const file = await disk.open(path, { write: true, create: true });
+  const chunks = databaseOf(decoding, isEncrypted ? decoding.decrypt(name)(store.read(name)) : store.read(name));
+  try {
+    await file.truncate(0);
+    let batch: Uint8Array[] = [];
+    for (let position = 0, end = 0; ; ) {
+      const next = await chunks.next();
+      if (next.done && next.value === undefined) throw damaged(name, 'its checksum is wrong');
+      if (!next.done) {
+        batch.push(next.value);
+        end += next.value.length;
+        if (end - position < writeBytes) continue;
+      }
+      await file.write(batch, position);
+      [batch, position] = [[], end];
+      deps.onProgress?.('snapshot', next.done ? bytes : end, bytes);
+      if (next.done) return;
+    }
+  } finally {
+    await chunks.return(undefined);
+    await file.close();
+  }
+}
+
+async function applyChanges(deps: RestoreDeps, plan: Plan, database: Database): Promise<WrittenDatabase> {
+  const { period, snapshot, revision } = plan;
+  const leases = new RestoredLeases();
+  const encoder = new KeyValueEncoder();
+  let transaction = database.beginWrite();
+  let keys: WriteBucket | undefined;
+  let [changes, bytes] = [0, 0];
+  try {
+    const first = revisionOf(transaction);
+    if (first < snapshot.low || first > snapshot.high) throw damaged(snapshot.name, `it has revision ${first}`);
+    const change = (one: Change) => {
+      const { record, fields, isDelete, sub } = one;
+      if (fields.mod <= first || fields.mod > revision) return;
+      keys ??= Object.assign(bucketOf(transaction, BucketId.key), { fillPercent: 0.9 });
+      const value = isDelete ? encoder.tombstone(record, fields.keyStart, fields.keyEnd) : record;
+      keys.put(encodeRevisionKey(fields.mod, sub, isDelete), value);
+      leases.apply(one);
+      changes++;
+      bytes += value.length + changeOverheadBytes;
+    };
+    const afterBlock = async () => {
+      if (bytes < commitBytes) return;
+      await transaction.commit();
+      [transaction, keys, bytes] = [database.beginWrite(), undefined, 0];
+    };
+    const segments =
+      first === revision ? [] : period.segments.filter(({ after, last }) => last > first && after < revision);
+    const lease = (record: Parameters<RestoredLeases['addRecord']>[0]) => {
+      if (record.revision <= revision) leases.addRecord(record);
+    };
+    await replay(deps, segments, { change, afterBlock, lease });
+    if (leases.lacksRecords) {
+      const later = period.segments.filter(({ after }) => after >= revision).slice(0, lookAheadSegments);
+      for await (const { blocks } of readSegments(deps, later))
+        for await (const block of blocks) readRecords(block, { lease });
+    }
+    const unknownLeases = leases.write(bucketOf(transaction, BucketId.lease), first);
+    // The alarms are those of other members at another time.
+    bucketOf(transaction, BucketId.alarm);
+    transaction.deleteBucket(bucketNameBytes[BucketId.alarm] as Uint8Array);
+    bucketOf(transaction, BucketId.alarm);
+    await transaction.commit();
+    return { changes, unknownLeases };
+  } finally {
+    transaction.rollback();
+  }
+}
+
+/** A compaction may have removed the record of the last revision. */
+function revisionOf(transaction: WriteTransaction): number {
+  const meta = bucketOf(transaction, BucketId.meta);
+  const cursor = bucketOf(transaction, BucketId.key).cursor();
+  const marks = [MetaKey.scheduledCompactRevision, MetaKey.finishedCompactRevision].map((name) =>
+    meta.get(latin1ToBytes(name)),
+  );
+  return Math.max(
+    1,
+    ...[cursor.last() ? cursor.key : undefined, ...marks].map((key) => (key ? readUint64BE(key, 0) : 0)),
+  );
+}

@@ -1,0 +1,61 @@
+import { gapsOf, loadTimelines, type Period, periodsOf } from '@quorate/backup/parts';
+import { humanBytes } from '@quorate/base';
+import type { Invocation } from '../command-line/command.ts';
+import { localTime } from '../local-time.ts';
+import { timelineOf, wantsJson, withSource } from './source.ts';
+
+/** An idle job writes more often than this. */
+const silenceMs = 30_000;
+
+/** Prints the periods that can be restored, and the revisions between them that cannot. */
+export function list(invocation: Invocation): Promise<void> {
+  const { flags, program } = invocation;
+  const isJson = wantsJson(flags);
+  return withSource(invocation, async (source) => {
+    const timelines = (await loadTimelines(source, timelineOf(flags))).map((timeline) => {
+      const periods = periodsOf(timeline);
+      return { id: timeline.id, periods: periods.map(describe), gaps: gapsOf(timeline, periods) };
+    });
+    if (isJson) {
+      const all = { periods: timelines.flatMap(({ periods }) => periods), gaps: timelines.flatMap(({ gaps }) => gaps) };
+      program.stdout.write(`${JSON.stringify(all)}\n`);
+      return;
+    }
+    for (const { id, periods, gaps } of timelines) {
+      const entries = [...periods, ...gaps].sort((a, b) => a.firstRevision - b.firstRevision);
+      const lines = entries.map((entry) => {
+        const revisions = `  revisions ${entry.firstRevision} to ${entry.lastRevision}`;
+        if (!('from' in entry)) return `${revisions} cannot be restored: ${entry.problem}\n`;
+        const { from, until, snapshots, bytes, encrypted, withoutTimes } = entry;
+        const files = `${snapshots} snapshot${snapshots === 1 ? '' : 's'}, ${humanBytes(bytes)}${encrypted ? ', encrypted' : ''}`;
+        const notes = withoutTimes.map((gap) => `    only by revision: ${gap.from} to ${gap.until}\n`);
+        return `${revisions}, ${from} to ${until} (${files})\n${notes.join('')}`;
+      });
+      program.stdout.write(`timeline ${id}\n${lines.join('')}`);
+    }
+  });
+}
+
+function describe(period: Period) {
+  const { timeline, firstRevision, lastRevision, snapshots, segments } = period;
+  return {
+    ...{ timeline: timeline.id, clusterId: timeline.clusterId, firstRevision, lastRevision },
+    ...{ from: localTime(period.fromMs), until: localTime(period.untilMs), snapshots: snapshots.length },
+    bytes: [...snapshots, ...segments].reduce((sum, { bytes }) => sum + bytes, 0),
+    encrypted: snapshots.some(({ isEncrypted }) => isEncrypted),
+    withoutTimes: timesWithoutJob(period),
+  };
+}
+
+/** Returns the longer times in which no job saw the cluster while it may have changed. */
+function timesWithoutJob({ segments, fromMs: startMs }: Period): { readonly from: string; readonly until: string }[] {
+  const gaps: { from: string; until: string }[] = [];
+  let seen = { untilMs: startMs, last: 0 };
+  for (const { fromMs, untilMs, last } of segments) {
+    if (untilMs <= seen.untilMs) continue;
+    if (fromMs - seen.untilMs > silenceMs && last > seen.last)
+      gaps.push({ from: localTime(seen.untilMs), until: localTime(fromMs) });
+    seen = { untilMs, last };
+  }
+  return gaps;
+}

@@ -1,0 +1,144 @@
+import type { Command, Program } from '../command-line/command.ts';
+import type { Flag } from '../command-line/flag.ts';
+import { helpCommand } from '../command-line/help-command.ts';
+import { runCommand } from '../command-line/run-command.ts';
+import { newMemberFlags } from '../utl/commands.ts';
+import { connectionFlags } from './connection-flags.ts';
+
+const text = (name: string, meaning: string, rest?: Partial<Flag>): Flag => ({
+  name,
+  kind: 'string',
+  meaning,
+  ...rest,
+});
+
+const sourceFlags: readonly Flag[] = [
+  text('from', 'the directory or s3://bucket/prefix of the backup', { isRequired: true }),
+  text('timeline', 'the timeline to read, if several have the moment'),
+];
+const identityFlag = text('identity-file', 'the file with the secret keys of an encrypted backup');
+const readFlags = [...sourceFlags, identityFlag];
+const momentFlags: readonly Flag[] = [
+  { name: 'revision', kind: 'uint', meaning: 'the last revision to include' },
+  text('time', 'the moment, such as "10m ago", 14:03:20 or 2026-12-26T14:03:20Z'),
+];
+const formatFlag = text('write-out', 'the format of the output (simple, json)', {
+  short: 'w',
+  default: 'simple',
+  choices: ['simple', 'json'],
+});
+const tempFlag = text('temp-dir', 'a directory with room for the database; by default that of the system');
+
+const atMost = (count: number) => (args: readonly string[]) =>
+  args.length <= count ? undefined : `accepts at most ${count} arg(s), received ${args.length}`;
+
+const root: Command = {
+  name: 'backup',
+  summary: 'Saves a cluster of etcd or Quorate continuously, and restores it to any moment.',
+  commands: [
+    {
+      name: 'run',
+      summary: 'Saves snapshots and all changes until it is stopped',
+      examples: 'quorate backup run --endpoints=127.0.0.1:2379 --to=/var/backups/etcd',
+      flags: [
+        text('to', 'the directory or s3://bucket/prefix to write to', { isRequired: true }),
+        { name: 'recipient', kind: 'strings', meaning: 'a public key of age to encrypt for' },
+        text('recipients-file', 'a file with such keys, one in each line'),
+        text('interval', 'how often changes are saved', { default: '500ms' }),
+        text('snapshot-interval', 'the longest time between two snapshots', { default: '6h' }),
+        text('hash-interval', 'the shortest time between two hashes for verify; 0 for none', { default: '1m' }),
+        text('retention', 'every moment of this time can be restored', { default: '7d' }),
+        text('listen-metrics', 'the address for /health and /metrics, such as 127.0.0.1:9379'),
+        ...connectionFlags,
+      ],
+      argumentProblem: atMost(0),
+      run: async (invocation) => (await import('./run.ts')).runJob(invocation),
+    },
+    {
+      name: 'list',
+      summary: 'Shows the periods that can be restored',
+      flags: [...readFlags, formatFlag],
+      argumentProblem: atMost(0),
+      run: async (invocation) => (await import('./list.ts')).list(invocation),
+    },
+    {
+      name: 'log',
+      usage: '[prefix]',
+      summary: 'Shows the revisions that have changed or deleted keys with a prefix',
+      flags: [
+        ...readFlags,
+        text('since', 'leaves out earlier changes; a time as for restore'),
+        { name: 'deletes', kind: 'bool', meaning: 'shows only deletes' },
+        { name: 'keys', kind: 'bool', meaning: 'shows each key, not one line for each revision' },
+        formatFlag,
+      ],
+      argumentProblem: atMost(1),
+      run: async (invocation) => (await import('./log.ts')).log(invocation),
+    },
+    {
+      name: 'export',
+      usage: '[prefix]',
+      summary: 'Writes keys as they were at a moment, for "quorate ctl import"',
+      examples: 'quorate backup export config/ --from=/var/backups/etcd --time="10m ago" | quorate ctl import',
+      flags: [
+        ...readFlags,
+        ...momentFlags,
+        text('output', 'the file to write; without it, the keys are printed', { short: 'o' }),
+        text('format', 'json (one object a line) or yaml', { choices: ['json', 'yaml'] }),
+        { name: 'leases', kind: 'bool', meaning: 'also writes with which lease a key expires' },
+        { name: 'allow-empty', kind: 'bool', meaning: 'replaces the file even if there are no keys' },
+        tempFlag,
+      ],
+      argumentProblem: atMost(1),
+      run: async (invocation) => (await import('./export.ts')).exportKeys(invocation),
+    },
+    {
+      name: 'restore',
+      summary: 'Creates the data directory of a member of a new cluster, as of a moment; by default the latest',
+      flags: [
+        ...readFlags,
+        ...momentFlags,
+        text('data-dir', 'the new data directory', { isRequired: true }),
+        ...newMemberFlags,
+        {
+          name: 'bump-revision',
+          kind: 'uint',
+          meaning:
+            'a number to add to the revision, which is then compacted; by default a billion, and 0 keeps the history',
+        },
+        formatFlag,
+      ],
+      argumentProblem: atMost(0),
+      run: async (invocation) => (await import('./restore.ts')).restore(invocation),
+    },
+    {
+      name: 'verify',
+      summary: 'Restores into a temporary file, and compares it with a hash from the cluster',
+      flags: [
+        ...readFlags,
+        { name: 'all', kind: 'bool', meaning: 'checks all snapshots, not only the newest' },
+        tempFlag,
+        formatFlag,
+      ],
+      argumentProblem: atMost(0),
+      run: async (invocation) => (await import('./verify.ts')).verifyBackup(invocation),
+    },
+    {
+      name: 'keygen',
+      usage: '<file>',
+      summary: 'Writes a new secret key to a file, and prints its public key',
+      argumentProblem: (args) => (args.length === 1 ? undefined : `accepts 1 arg(s), received ${args.length}`),
+      run: async (invocation) => (await import('./keys.ts')).keygen(invocation),
+    },
+    helpCommand(),
+  ],
+};
+
+/** Runs `quorate backup` with these arguments. @returns the exit code */
+export function runBackup(args: readonly string[], program: Program): Promise<number> {
+  return runCommand(
+    { program: 'quorate backup', root, help: { hidesRootFlags: false, repeatsErrors: true } },
+    args,
+    program,
+  );
+}

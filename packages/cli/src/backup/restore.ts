@@ -1,0 +1,102 @@
+import { stat } from 'node:fs/promises';
+import {
+  compactDatabase,
+  defaultTtlSeconds,
+  loadTimelines,
+  type Moment,
+  type Plan,
+  spanOf,
+  type WrittenDatabase,
+  withPlan,
+  writeDatabase,
+} from '@quorate/backup/parts';
+import { noMetrics, silentLogger } from '@quorate/base';
+import { restoreSnapshot } from 'quorate/parts';
+import type { Invocation } from '../command-line/command.ts';
+import { Progress } from '../command-line/progress.ts';
+import { badArguments } from '../ctl/arguments.ts';
+import { localTime } from '../local-time.ts';
+import { sha256 } from '../sha256.ts';
+import { layoutOfFlags, newMemberOf } from '../utl/new-member-flags.ts';
+import { momentOf, planText, type Source, wantsJson, withSource } from './source.ts';
+
+const bumpStep = 1_000_000_000;
+/** A database below this size fits any usual quota with its history. */
+const compactBytesMin = 512 * 1024 * 1024;
+
+interface Restored extends WrittenDatabase {
+  readonly plan: Plan;
+  readonly bump: number;
+}
+
+/** Creates a data directory as of a moment. */
+export function restore(invocation: Invocation): Promise<void> {
+  const { flags, program } = invocation;
+  const isJson = wantsJson(flags);
+  if (flags.text('data-dir') === '') throw badArguments('--data-dir is empty');
+  return withSource(invocation, async (source) => {
+    const moment = momentOf(invocation, source);
+    const highest = Math.max(...(await loadTimelines(source, undefined)).map((one) => spanOf(one).lastRevision));
+    const restored = await withPlan(source, moment, async (plan) => {
+      // Clients may have seen the revisions of an earlier restore.
+      const usual = bumpStep * (1 + Math.round((highest - plan.revision) / bumpStep));
+      const bump = flags.isSet('bump-revision') ? flags.integer('bump-revision') : usual;
+      return { plan, bump, ...(await writeDirectory(invocation, source, plan, bump)) };
+    });
+    const { plan, bump, changes, unknownLeases } = restored;
+    if (unknownLeases > 0) {
+      source.note(
+        `Warning: ${unknownLeases} leases had ended before the job saw them, and get a TTL of ${defaultTtlSeconds} s.`,
+      );
+    }
+    if (moment.revision === undefined && moment.timeMs === undefined && highest > plan.revision) {
+      source.note(
+        'Warning: another timeline has higher revisions, so the cluster was restored or replaced; see "quorate backup list".',
+      );
+    }
+    source.endProgress();
+    const { period, revision, snapshot } = plan;
+    const result = { timeline: period.timeline.id, revision, bump, changes, snapshot: snapshot.name };
+    program.stdout.write(isJson ? `${JSON.stringify(result)}\n` : report(invocation, moment, restored));
+  });
+}
+
+const hasPeers = ({ flags }: Invocation): boolean =>
+  new Set(flags.list('initial-cluster').map((member) => member.split('=')[0])).size > 1;
+
+async function writeDirectory(
+  invocation: Invocation,
+  source: Source,
+  plan: Plan,
+  bump: number,
+): Promise<WrittenDatabase> {
+  const { flags, program } = invocation;
+  // Members that were restored to different moments get different cluster ids, and so reject each other.
+  const origin = hasPeers(invocation) ? ` ${plan.snapshot.name} ${plan.revision} ${bump}` : '';
+  const member = await newMemberOf(flags, source.clock, silentLogger, origin);
+  let written: WrittenDatabase | undefined;
+  const createDatabase = async (path: string) => {
+    written = await writeDatabase(source, plan, path);
+    source.endProgress();
+    // The cluster has compacted the changes on the way, and their history could exceed its quota.
+    if (bump === 0 || (await stat(path)).size <= Math.max(compactBytesMin, plan.snapshot.bytes)) return;
+    await new Progress(program.stderr, 'compacting').during(compactDatabase(source, path));
+  };
+  const deps = { ...source, logger: silentLogger, metrics: noMetrics, sha256 };
+  await restoreSnapshot(deps, { createDatabase, layout: layoutOfFlags(flags), member, bumpRevision: bump });
+  return written as WrittenDatabase;
+}
+
+function report(invocation: Invocation, moment: Moment, { plan, bump, changes }: Restored): string {
+  const { period, revision, snapshot } = plan;
+  const lines = [
+    `Restored ${planText(plan, moment)} to ${invocation.flags.text('data-dir')}.`,
+    `It has the snapshot of ${localTime(snapshot.timeMs)}, with the users and roles of that time, and ${changes} later changes.`,
+  ];
+  if (bump > 0) lines.push(`The revision is raised by ${bump} and compacted, so that clients read everything again.`);
+  if (hasPeers(invocation)) {
+    const when = moment.timeMs === undefined ? `--revision=${revision}` : `--time=${localTime(moment.timeMs)}`;
+    lines.push(`Restore the other members with: --timeline=${period.timeline.id} ${when} --bump-revision=${bump}`);
+  }
+  return `${lines.join('\n')}\n`;
+}

@@ -1,0 +1,144 @@
+import { once } from 'node:events';
+import { createServer, type Server } from 'node:http';
+import type { Backup } from '@quorate/backup';
+import { openBackup } from '@quorate/backup/parts';
+import { humanBytes, type Logger, messageOf } from '@quorate/base';
+import { type Client, connect, EtcdError } from '@quorate/client';
+import { createLogger } from '@quorate/infrastructure/node';
+import { ExitError, exitCodes, type Invocation } from '../command-line/command.ts';
+import type { FlagValues } from '../command-line/flag.ts';
+import { Progress } from '../command-line/progress.ts';
+import { badArguments } from '../ctl/arguments.ts';
+import { connectionSettings } from '../ctl/connection-settings.ts';
+import { addEnvironment } from '../ctl/environment.ts';
+import { endingSignals } from '../end-on-signals.ts';
+import { withExitCodes } from '../utl/failures.ts';
+import { connectionFlags } from './connection-flags.ts';
+import { readKeyFile } from './keys.ts';
+import { parseLongDurationMs } from './times.ts';
+
+const statusMs = 250;
+
+/** Runs the job until a signal arrives. */
+export function runJob(invocation: Invocation): Promise<void> {
+  const { flags, program } = invocation;
+  addEnvironment(invocation, connectionFlags);
+  const durations = {
+    intervalMs: durationOf(flags, 'interval'),
+    snapshotIntervalMs: durationOf(flags, 'snapshot-interval'),
+    hashIntervalMs: durationOf(flags, 'hash-interval'),
+    retentionMs: durationOf(flags, 'retention'),
+  };
+  const isShown = program.stderr.isTTY === true;
+  const progress = new Progress(program.stderr, 'backup');
+  const logger = above(
+    progress,
+    createLogger({ level: 'info', format: isShown ? 'terminal' : 'json', outputs: [] }, 'backup'),
+  );
+  return withExitCodes(async () => {
+    const recipients = await recipientsOf(flags);
+    const client = await clientOf(invocation, logger);
+    let current: Backup | undefined;
+    const server = await listen(flags.text('listen-metrics'), () => current);
+    let timer: NodeJS.Timeout | undefined;
+    try {
+      const options = { client, to: flags.text('to'), recipients, env: program.env, logger, ...durations };
+      const { backup, job, status } = await openBackup(options, { waitsAtStart: true });
+      current = backup;
+      if (isShown) timer = setInterval(() => progress.show(statusText(backup, status.snapshotProgress)), statusMs);
+      await Promise.race([job.finished, nextSignal()]);
+      const isComplete = await backup.stop();
+      const fields = { 'saved-revision': backup.status.savedRevision };
+      if (isComplete) logger.info('stopped with all changes saved', fields);
+      else logger.warn('stopped, and the last changes may not be saved', fields);
+    } catch (error) {
+      throw error instanceof EtcdError
+        ? new ExitError(exitCodes.badConnection, `${error.message}; a backup needs the role root`)
+        : error;
+    } finally {
+      clearInterval(timer);
+      progress.end();
+      server?.close().closeAllConnections();
+      await client.close();
+    }
+  });
+}
+
+function durationOf(flags: FlagValues, name: string): number {
+  const ms = parseLongDurationMs(flags.text(name));
+  if (ms !== undefined && (ms > 0 || name === 'hash-interval')) return ms;
+  throw badArguments(`--${name} must be a duration such as 500ms, 6h or 7d, not ${JSON.stringify(flags.text(name))}`);
+}
+
+/** An empty flag, as from a variable that is not set, must not result in a backup without encryption. */
+async function recipientsOf(flags: FlagValues): Promise<string[]> {
+  const given = flags.isSet('recipient') ? flags.text('recipient').split(',') : [];
+  const read = flags.isSet('recipients-file') ? await readKeyFile(flags.text('recipients-file')) : [];
+  return [...given.map((key) => key.trim()), ...read];
+}
+
+async function clientOf(invocation: Invocation, logger: Logger): Promise<Client> {
+  const { endpoints, options } = await connectionSettings(invocation);
+  try {
+    return connect(endpoints, { ...options, onWarning: (message) => logger.warn(message) });
+  } catch (error) {
+    throw badArguments(messageOf(error));
+  }
+}
+
+/** Removes the line of the progress before each line of the log. */
+function above(progress: Progress, logger: Logger): Logger {
+  const writer =
+    (level: keyof Logger): Logger['info'] =>
+    (message, fields) => {
+      progress.end();
+      logger[level](message, fields);
+    };
+  return { debug: writer('debug'), info: writer('info'), warn: writer('warn'), error: writer('error') };
+}
+
+function statusText(
+  { status }: Backup,
+  snapshot: { readonly bytes: number; readonly totalBytes: number } | undefined,
+): string {
+  const saved =
+    status.savedRevision === 0
+      ? 'nothing is saved yet'
+      : `revision ${status.savedRevision}, ${status.lagSeconds.toFixed(1)} s behind`;
+  return snapshot === undefined
+    ? saved
+    : `${saved}; snapshot ${humanBytes(snapshot.bytes)} of ${humanBytes(snapshot.totalBytes)}`;
+}
+
+/** A second signal ends the process at once. */
+function nextSignal(): Promise<void> {
+  return new Promise((resolve) => {
+    const onSignal = () => {
+      for (const signal of endingSignals) process.off(signal, onSignal);
+      resolve();
+    };
+    for (const signal of endingSignals) process.removeAllListeners(signal).on(signal, onSignal);
+  });
+}
+
+async function listen(address: string, backupOf: () => Backup | undefined): Promise<Server | undefined> {
+  if (address === '') return undefined;
+  const [, host, port] = /^(?:http:\/\/)?\[?([^/]*?)\]?:(\d{1,5})\/?$/.exec(address) ?? [];
+  if (port === undefined || Number(port) > 65_535)
+    throw badArguments('--listen-metrics must be HOST:PORT, such as 127.0.0.1:9379');
+  const server = createServer(({ url = '' }, response) => {
+    const [path] = url.split('?');
+    const backup = backupOf();
+    if (backup === undefined) response.writeHead(503).end();
+    else if (path === '/metrics') response.setHeader('content-type', 'text/plain; version=0.0.4').end(backup.metrics());
+    else if (path !== '/health') response.writeHead(404).end();
+    else {
+      const { status } = backup;
+      response
+        .writeHead(status.healthy ? 200 : 503, { 'content-type': 'application/json' })
+        .end(JSON.stringify(status));
+    }
+  });
+  await once(server.listen(Number(port), host || undefined), 'listening');
+  return server;
+}

@@ -1,0 +1,95 @@
+import { rmSync } from 'node:fs';
+import { mkdtemp } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { createDecoding, type Moment, openStore, type Plan, type RestoreDeps } from '@quorate/backup/parts';
+import { type Logger, silentLogger } from '@quorate/base';
+import { NodeClock, NodeDisk, NodeRandom } from '@quorate/base/node';
+import { ExitError, exitCodes, type Invocation } from '../command-line/command.ts';
+import type { FlagValues } from '../command-line/flag.ts';
+import { Progress } from '../command-line/progress.ts';
+import { badArguments } from '../ctl/arguments.ts';
+import { cleanUpOnSignal } from '../end-on-signals.ts';
+import { localTime } from '../local-time.ts';
+import { withExitCodes } from '../utl/failures.ts';
+import { readKeyFile } from './keys.ts';
+import { parseMomentMs } from './times.ts';
+
+export interface Source extends RestoreDeps {
+  /** Tells the person something, beside the output. */
+  readonly note: (text: string) => void;
+  readonly endProgress: () => void;
+}
+
+/** Runs a command that reads the backup of `--from`. */
+export function withSource({ program, flags }: Invocation, work: (source: Source) => Promise<void>): Promise<void> {
+  let progress: { readonly step: string; readonly line: Progress } | undefined;
+  const endProgress = () => progress?.line.end();
+  const note = (text: string) => {
+    endProgress();
+    program.stderr.write(`${text}\n`);
+  };
+  const onProgress = (step: string, bytes: number, totalBytes: number) => {
+    if (progress?.step !== step) {
+      endProgress();
+      progress = { step, line: new Progress(program.stderr, step) };
+    }
+    progress.line.report(bytes, totalBytes);
+  };
+  const logger: Logger = { ...silentLogger, warn: (message) => note(`Warning: ${message}`) };
+  return withExitCodes(async () => {
+    const identities = flags.isSet('identity-file') ? await readKeyFile(flags.text('identity-file')) : [];
+    const decoding = await createDecoding(identities);
+    const store = await openStore(flags.text('from'), { env: program.env, logger });
+    const machine = { disk: new NodeDisk(), clock: new NodeClock(), random: new NodeRandom() };
+    try {
+      await work({ ...machine, store, decoding, logger, showTime: localTime, onProgress, note, endProgress });
+    } finally {
+      endProgress();
+      store.close();
+    }
+  });
+}
+
+export const timelineOf = (flags: FlagValues): string | undefined =>
+  flags.isSet('timeline') ? flags.text('timeline').replace(/\/$/, '') : undefined;
+
+/** Reads the moment from the flags, and prints how it has understood a time. */
+export function momentOf({ flags }: Invocation, { note }: Source): Moment {
+  const timeline = timelineOf(flags);
+  if (flags.isSet('revision') && flags.isSet('time')) throw badArguments('give --revision or --time, not both');
+  if (flags.isSet('revision')) return { timeline, revision: flags.integer('revision') };
+  if (!flags.isSet('time')) return { timeline };
+  const timeMs = parseMomentMs(flags.text('time'), Date.now());
+  note(`The time is understood as ${localTime(timeMs)}.`);
+  return { timeline, timeMs };
+}
+
+/** Describes the moment of a plan. For the last revision it adds the time until which the backup is complete. */
+export function planText({ revision, period }: Plan, { timeMs }: Moment): string {
+  const isLast = timeMs === undefined && revision === period.lastRevision;
+  return `revision ${revision} of timeline ${period.timeline.id}${isLast ? `, its last one (${localTime(period.untilMs)})` : ''}`;
+}
+
+export function wantsJson(flags: FlagValues): boolean {
+  const format = flags.text('write-out');
+  if (format !== 'simple' && format !== 'json')
+    throw new ExitError(exitCodes.badFeature, 'the format is simple or json');
+  return format === 'json';
+}
+
+/** Provides the path of a database that only this user can read, and removes it afterwards, also at a signal. */
+export async function withTemporaryFile(flags: FlagValues, work: (path: string) => Promise<void>): Promise<void> {
+  const folder = await mkdtemp(join(flags.text('temp-dir') || tmpdir(), 'quorate-backup-'));
+  const remove = () => rmSync(folder, { recursive: true, force: true });
+  const stopListening = cleanUpOnSignal(remove);
+  // The program exits at once when the reader of its output has gone.
+  process.once('exit', remove);
+  try {
+    await work(join(folder, 'db'));
+  } finally {
+    stopListening();
+    process.off('exit', remove);
+    remove();
+  }
+}

@@ -1,0 +1,32 @@
+import { loadTimelines, verify } from '@quorate/backup/parts';
+import { ExitError, exitCodes, type Invocation } from '../command-line/command.ts';
+import { jsonLine } from '../command-line/output.ts';
+import { timelineOf, wantsJson, withSource, withTemporaryFile } from './source.ts';
+
+/** Prints a line for each snapshot that it has checked and for each gap, and fails if any has a problem. */
+export function verifyBackup(invocation: Invocation): Promise<void> {
+  const { flags, program } = invocation;
+  const isJson = wantsJson(flags);
+  return withSource(invocation, (source) =>
+    withTemporaryFile(flags, async (path) => {
+      let isWhole = true;
+      for await (const verdict of verify(
+        source,
+        await loadTimelines(source, timelineOf(flags)),
+        flags.isOn('all'),
+        path,
+      )) {
+        const { timeline, firstRevision, lastRevision, hashRevision, problem } = verdict;
+        const result =
+          hashRevision === undefined
+            ? 'ok by their checksums; the cluster has given no hash for them'
+            : `ok, with the hash of the cluster at revision ${hashRevision}`;
+        const text = `timeline ${timeline}, revisions ${firstRevision} to ${lastRevision}: ${problem ?? result}`;
+        source.endProgress();
+        program.stdout.write(`${isJson ? jsonLine(verdict) : text}\n`);
+        isWhole &&= problem === undefined;
+      }
+      if (!isWhole) throw new ExitError(exitCodes.failure, 'parts of the backup cannot be restored');
+    }),
+  );
+}

@@ -1,0 +1,51 @@
+import { pipeline } from 'node:stream/promises';
+import { Exporter, type ExportFormat, type LeaseTtls, type StoredKey } from '@quorate/transfer';
+import { ExitError, exitCodes, type Invocation } from '../../command-line/command.ts';
+import type { FlagValues } from '../../command-line/flag.ts';
+import { terminalText } from '../../command-line/output.ts';
+import { keyCount, Progress } from '../../command-line/progress.ts';
+import { cleanUpOnSignal } from '../../end-on-signals.ts';
+import { OutputFile } from './output-file.ts';
+import { warn } from './write-keys.ts';
+
+export function exportFormat(flags: FlagValues): ExportFormat {
+  const text = flags.text('format');
+  if (text === 'json' || text === 'yaml') return text;
+  if (text !== '') throw new ExitError(exitCodes.badFeature, `the format ${JSON.stringify(text)} is not json or yaml`);
+  return /\.ya?ml$/i.test(flags.text('output')) ? 'yaml' : 'json';
+}
+
+/** Writes keys to the file of `--output`, or to the output. */
+export async function writeExport(
+  { flags, program }: Invocation,
+  format: ExportFormat,
+  pages: AsyncIterable<Iterable<StoredKey>>,
+  ttls: LeaseTtls,
+): Promise<void> {
+  const path = flags.text('output');
+  const exporter = new Exporter(flags.isOn('leases') ? ttls : undefined, format);
+  const progress = new Progress(program.stderr, 'export', keyCount);
+  const file = path === '' ? undefined : new OutputFile(path);
+  const isShown = file === undefined && program.hasTerminal === true;
+  async function* texts(): AsyncGenerator<string> {
+    for await (const page of pages) {
+      for await (const text of exporter.texts(page)) yield isShown ? terminalText(text) : text;
+      if (!isShown) progress.report(exporter.count);
+    }
+  }
+  const stopListening = cleanUpOnSignal(() => {
+    progress.end();
+    const result = file?.discard() ? `nothing was written to ${path}` : `at most ${exporter.count} keys were written`;
+    program.stderr.write(`The export was interrupted: ${result}\n`);
+  });
+  try {
+    await (file?.write(texts(), flags.isOn('allow-empty')) ?? pipeline(texts(), program.stdout, { end: false }));
+  } finally {
+    stopListening();
+    progress.end();
+  }
+  const advice = flags.isOn('leases') ? 'the lease has ended' : '--leases adds it';
+  warn(program, ...exporter.warnings.messages().map((message) => `${message}; ${advice}`));
+  if (file !== undefined) program.stderr.write(`${exporter.count} keys were written to ${path}\n`);
+  else if (exporter.count === 0) warn(program, 'no key has this prefix');
+}

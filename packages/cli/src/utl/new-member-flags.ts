@@ -1,0 +1,42 @@
+import { createHash } from 'node:crypto';
+import { lookup } from 'node:dns/promises';
+import { isAbsolute, relative, sep } from 'node:path';
+import type { Clock, Logger } from '@quorate/base';
+import { parseMemberUrl } from '@quorate/infrastructure';
+import { type DataDirectoryLayout, layoutOf } from '@quorate/storage';
+import { describeNewCluster, type NewMember, parseInitialCluster } from 'quorate/parts';
+import type { FlagValues } from '../command-line/flag.ts';
+
+/** Returns the paths of the member that a restore creates. */
+export function layoutOfFlags(flags: FlagValues, dataDir = flags.text('data-dir')): DataDirectoryLayout {
+  return layoutOf(dataDir, spellBelow(dataDir, flags.text('wal-dir')));
+}
+
+/** Spells a path inside the data directory with that directory's name, by which the restore recognizes it. */
+function spellBelow(dataDir: string, path: string): string {
+  const inner = relative(dataDir, path);
+  if (path === '' || inner.startsWith('..') || isAbsolute(inner)) return path;
+  return `${layoutOf(dataDir).root}/${inner.replaceAll(sep, '/')}`;
+}
+
+/** Reads the flags that describe the new cluster. */
+export async function newMemberOf(
+  flags: FlagValues,
+  clock: Clock,
+  logger: Logger,
+  tokenSuffix = '',
+): Promise<NewMember> {
+  const advertisePeerUrls = flags.text('initial-advertise-peer-urls').split(',').map(parseMemberUrl);
+  const resolver = { resolve: async (host: string) => (await lookup(host)).address };
+  const sha1 = (bytes: Uint8Array): Uint8Array => createHash('sha1').update(bytes).digest();
+  const { memberId, clusterId, bootstrap } = await describeNewCluster(
+    { clock, logger, resolver, sha1 },
+    {
+      name: flags.text('name'),
+      initialCluster: parseInitialCluster(flags.text('initial-cluster')),
+      initialClusterToken: flags.text('initial-cluster-token') + tokenSuffix,
+      advertisePeerUrls,
+    },
+  );
+  return { memberId, clusterId, bootstrap };
+}
