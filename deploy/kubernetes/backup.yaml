@@ -1,4 +1,4 @@
-# Saves a snapshot every six hours with etcd's own tool.
+# Saves a snapshot every six hours, and keeps those of seven days. continuous-backup.yaml loses less.
 apiVersion: v1
 kind: PersistentVolumeClaim
 metadata:
@@ -18,6 +18,8 @@ spec:
   jobTemplate:
     spec:
       backoffLimit: 3
+      # A job that hangs would otherwise prevent all later ones.
+      activeDeadlineSeconds: 3600
       template:
         spec:
           restartPolicy: OnFailure
@@ -27,9 +29,14 @@ spec:
             fsGroup: 65532
           containers:
             - name: backup
-              image: registry.k8s.io/etcd:3.6.4-0
-              # Each pod of the job has a name of its own.
-              command: [etcdctl, snapshot, save, /backup/$(POD_NAME).db]
+              image: quorate
+              # Each pod of the job has a name of its own. Old files go only after a new one is saved.
+              command:
+                - sh
+                - -ec
+                - |
+                  etcdctl snapshot save /backup/$(POD_NAME).db
+                  find /backup/ -maxdepth 1 -type f -name 'quorate-backup-*.db*' -mtime +6 -delete
               env:
                 - name: POD_NAME
                   valueFrom: { fieldRef: { fieldPath: metadata.name } }

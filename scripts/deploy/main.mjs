@@ -1,21 +1,25 @@
 // Checks the files in `deploy` without a container engine: it runs their settings and steps in namespaces of this machine, and compares the
 // manifests with the schemas of Kubernetes. It needs root, because it replaces /etc/hosts for its own processes. A check whose tools are missing
 // is skipped.
-import { spawnSync } from 'node:child_process';
+import assert from 'node:assert/strict';
+import { spawn, spawnSync } from 'node:child_process';
+import { once } from 'node:events';
 import {
   chmodSync,
   chownSync,
-  existsSync,
   mkdirSync,
   mkdtempSync,
+  readdirSync,
   readFileSync,
   rmSync,
   symlinkSync,
+  utimesSync,
   writeFileSync,
 } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { waitUntil } from '@quorate/testing/network';
 import { parse } from 'yaml';
 import { withMembers } from './members.mjs';
 import { deploy, environmentOf, imageSettings, manifests } from './settings.mjs';
@@ -99,25 +103,68 @@ async function checkKubernetes() {
       environment: localEnvironmentOf(container, name).environment,
     };
   });
-  const job = manifests('backup.yaml').find(({ kind }) => kind === 'CronJob');
-  const [backup] = job.spec.jobTemplate.spec.template.spec.containers;
-  const { environment, expand } = localEnvironmentOf(backup, 'pod');
-  const [program, ...args] = backup.command.map((/** @type {string} */ word) =>
-    expand(word).replace('/backup/', `${folder}/`),
-  );
-  await withMembers(command, folder, members, () => {
+  const { environment } = localEnvironmentOf(backupContainerOf('backup.yaml'), 'pod');
+  await withMembers(command, folder, members, async () => {
     run('etcdctl', ['endpoint', 'health', '--cluster'], { env: { ...process.env, ...environment, ETCDCTL_API: '3' } });
-    run(program, args, { env: { ...process.env, ...environment, ETCDCTL_API: '3' } });
+    checkSnapshotJob();
+    await checkContinuousBackup();
   });
-  if (!existsSync(join(folder, 'pod.db'))) throw new Error('the backup is missing');
   return undefined;
+}
+
+/** @param {string} file */
+function backupContainerOf(file) {
+  const { spec } = manifests(file).find(({ kind }) => kind !== 'PersistentVolumeClaim');
+  return (spec.jobTemplate?.spec ?? spec).template.spec.containers[0];
+}
+
+function checkSnapshotJob() {
+  const container = backupContainerOf('backup.yaml');
+  const { environment, expand } = localEnvironmentOf(container, 'quorate-backup-new');
+  const [volume, bin] = [join(folder, 'snapshots'), join(folder, 'bin')];
+  for (const path of [volume, bin]) mkdirSync(path);
+  symlinkSync(command, join(bin, 'etcdctl'));
+  for (const [name, days] of Object.entries({
+    'quorate-backup-old.db': 8,
+    'quorate-backup-kept.db': 6,
+    'other.db': 8,
+  })) {
+    const seconds = Date.now() / 1000 - days * 86_400;
+    writeFileSync(join(volume, name), '');
+    utimesSync(join(volume, name), seconds, seconds);
+  }
+  const [program, ...args] = container.command.map((/** @type {string} */ word) =>
+    expand(word).replaceAll('/backup/', `${volume}/`),
+  );
+  run(program, args, { env: { ...environment, PATH: `${bin}:${process.env.PATH}` } });
+  assert.deepEqual(readdirSync(volume), ['other.db', 'quorate-backup-kept.db', 'quorate-backup-new.db']);
+}
+
+async function checkContinuousBackup() {
+  const container = backupContainerOf('continuous-backup.yaml');
+  const [volume, address] = [join(folder, 'continuous'), addressOf('m1')];
+  const args = container.args.map((/** @type {string} */ word) =>
+    word.replace('=/backup', `=${volume}`).replace('=:', `=${address}:`),
+  );
+  const env = { ...localEnvironmentOf(container, 'pod').environment, PATH: process.env.PATH };
+  const job = spawn(command, args, { env, stdio: 'ignore' });
+  const ended = once(job, 'exit');
+  const url = `http://${address}:${container.ports[0].containerPort}${container.readinessProbe.httpGet.path}`;
+  const isReady = () =>
+    fetch(url).then(
+      ({ ok }) => ok,
+      () => false,
+    );
+  await waitUntil('the backup to be ready', 60_000, isReady, 100).finally(() => job.kill());
+  assert.deepEqual(await ended, [0, null]);
+  run(command, ['backup', 'verify', `--from=${volume}`]);
 }
 
 function checkManifests() {
   const packages = join(folder, 'python');
   if (!works('python3', '-m', 'pip', 'install', '--quiet', '--target', packages, 'kubernetes-validate'))
     return 'pip cannot install kubernetes-validate';
-  for (const name of ['quorate.yaml', 'backup.yaml']) {
+  for (const name of ['quorate.yaml', 'backup.yaml', 'continuous-backup.yaml']) {
     const file = join(deploy, 'kubernetes', name);
     run('python3', ['-m', 'kubernetes_validate', '--strict', file], { env: { ...process.env, PYTHONPATH: packages } });
   }
@@ -173,20 +220,22 @@ async function checkImage() {
 
 function checkUnit() {
   if (!works('systemd-analyze', '--version')) return 'there is no systemd-analyze';
-  const unit = join(folder, 'quorate.service');
-  const text = readFileSync(join(deploy, 'quorate.service'), 'utf8');
-  writeFileSync(unit, text.replace('/usr/local/bin/quorate', command));
-  const output = run('sh', ['-c', `systemd-analyze verify --man=no ${unit} 2>&1`]);
-  if (output.includes('quorate.service')) throw new Error(output);
+  for (const name of ['quorate.service', 'quorate-backup.service']) {
+    const unit = join(folder, name);
+    const text = readFileSync(join(deploy, name), 'utf8');
+    writeFileSync(unit, text.replace('/usr/local/bin/quorate', command));
+    const output = run('sh', ['-c', `systemd-analyze verify --man=no ${unit} 2>&1`]);
+    if (output.includes(name)) throw new Error(output);
+  }
   return undefined;
 }
 
 /** Each returns the reason if it cannot run here. @type {[string, () => string | undefined | Promise<string | undefined>][]} */
 const checks = [
-  ['the unit of systemd', checkUnit],
+  ['the units of systemd', checkUnit],
   ['the steps of the image', checkImage],
   ['the members of compose.yaml', checkCompose],
-  ['the members and the backup of Kubernetes, with TLS', checkKubernetes],
+  ['the members and the backups of Kubernetes, with TLS', checkKubernetes],
   ['the schemas of the manifests', checkManifests],
 ];
 

@@ -51,7 +51,7 @@ export async function withMembers(command, folder, members, use) {
   });
   try {
     await Promise.all(running.map(({ address }) => waitFor(`http://${address}:2381/readyz`)));
-    use();
+    await use();
   } catch (error) {
     for (const { name } of running) console.error(readFileSync(join(folder, `${name}.log`), 'utf8').slice(-3000));
     throw error;

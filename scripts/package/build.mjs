@@ -23,10 +23,14 @@ function write(path, contents) {
 
 async function buildPackage() {
   const tsc = join(root, 'node_modules', 'typescript', 'bin', 'tsc');
-  const { status } = spawnSync(process.execPath, [tsc, '-b', 'packages/server', 'packages/testing', 'packages/backup'], {
-    cwd: root,
-    stdio: ['ignore', 2, 2],
-  });
+  const { status } = spawnSync(
+    process.execPath,
+    [tsc, '-b', 'packages/server', 'packages/testing', 'packages/backup'],
+    {
+      cwd: root,
+      stdio: ['ignore', 2, 2],
+    },
+  );
   if (status !== 0) process.exit(status ?? 1);
   rmSync(dist, { recursive: true, force: true });
   const entryPoints = {

@@ -5,6 +5,7 @@ import { compare, connect, json, type KeyValue, type Lock, op } from '@quorate/c
 import type { RawNode } from '@quorate/raft';
 import { startTestCluster } from '@quorate/testing';
 import { type QuorateOptions, type RunningMember, startQuorate } from 'quorate';
+import { type Backup, startBackup } from 'quorate/backup';
 import { quorateVersion } from 'quorate/version';
 
 const options: QuorateOptions = { inMemory: true };
@@ -19,6 +20,7 @@ export const method: string = services.KV.methods.Put.path;
 export const state = (node: RawNode): boolean => node.hasReady();
 
 const client = connect(member.clientUrls);
+export const backup: Promise<Backup> = startBackup({ client, to: 'backup' });
 export const text: string | undefined = (await client.get('a'))?.value;
 export const users = client.namespace('users/', json<{ readonly name: string }>());
 export const ann: KeyValue<{ readonly name: string }> | undefined = await users.get('ann');

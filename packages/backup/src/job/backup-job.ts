@@ -14,6 +14,8 @@ import { type TimelineStart, TimelineWriter } from './timeline-writer.ts';
 const retryMsMax = 2_000;
 /** Listing the target takes at most this share of the time. */
 const listShare = 0.01;
+/** The search for unfinished files lists the target again, so it follows only some listings. */
+const unfinishedRounds = 15;
 const pollMs = 10;
 
 interface Current {
@@ -253,7 +255,7 @@ export class BackupJob {
   private async keepTarget(): Promise<never> {
     const { clock, status, store } = this.deps;
     const { retentionMs, timing } = this.options;
-    for (;;) {
+    for (let round = 0; ; round++) {
       const startMs = clock.nowMs();
       const { writer, keeper } = this.current as Current;
       const [{ savedRevision }, { lastName }] = [status.current, keeper];
@@ -266,7 +268,7 @@ export class BackupJob {
         if (isUnchanged && savedRevision > 0) this.checkOwnFiles(own, savedRevision, keeper);
         this.warnOfOtherJobs(timelines);
         await store.remove(expiredFiles(timelines, { nowMs: clock.wallMs(), retentionMs, own: writer }));
-        await store.removeUnfinished(isBackupName);
+        if (round % unfinishedRounds === 0) await store.removeUnfinished(isBackupName);
         status.succeeded('retention');
       } catch (error) {
         this.stopping.signal.throwIfAborted();

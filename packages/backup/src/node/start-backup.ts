@@ -1,5 +1,5 @@
 /// <reference lib="esnext.disposable" preserve="true" />
-import { type Logger, silentLogger } from '@quorate/base';
+import { type Clock, type Logger, silentLogger } from '@quorate/base';
 import { NodeClock, NodeRandom } from '@quorate/base/node';
 import type { Client } from '@quorate/client';
 import { MetricsRegistry } from '@quorate/infrastructure';
@@ -75,17 +75,20 @@ export async function startBackup(options: BackupOptions): Promise<Backup> {
   return backup;
 }
 
+/** Tests give the optional parts. */
 interface Setup {
   readonly waitsAtStart: boolean;
   readonly timing?: JobTiming;
   readonly store?: BackupStore;
+  readonly clock?: Clock;
 }
 
 /** Starts a job, and also returns the parts that the command needs. */
-export async function openBackup(options: BackupOptions, { waitsAtStart, timing = jobTiming, store }: Setup) {
+export async function openBackup(options: BackupOptions, setup: Setup) {
+  const { waitsAtStart, timing = jobTiming, store, clock = new NodeClock() } = setup;
   const durations = checkOptions(options);
   const { client, to, recipients = [], env = process.env, logger = warningLogger } = options;
-  const [clock, random, metrics] = [new NodeClock(), new NodeRandom(), new MetricsRegistry()];
+  const [random, metrics] = [new NodeRandom(), new MetricsRegistry()];
   const status = new JobStatus({ clock, logger, metrics }, durations.intervalMs);
   metrics.onScrape(() => status.refreshMetrics());
   const encoding = await createEncoding(recipients);

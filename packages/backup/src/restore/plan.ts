@@ -38,15 +38,20 @@ export async function loadTimelines(
 export async function withPlan<Result>(
   deps: ReadDeps,
   asked: Moment,
-  work: (plan: Plan, timelines: readonly Timeline[]) => Promise<Result>,
+  work: (plan: Plan) => Promise<Result>,
 ): Promise<Result> {
   const first = await loadTimelines(deps, asked.timeline);
   // The meaning of the moment must not change with the files that are left.
   const moment = pin(deps, first, asked);
   const excluded = new Set<string>();
+  let users: string | undefined;
   for (let timelines = first; ; timelines = await loadTimelines(deps, asked.timeline, excluded)) {
     try {
-      return await work(await plan(deps, timelines, moment), first);
+      const current = await plan(deps, timelines, moment);
+      users ??= current.snapshot.users;
+      if (current.snapshot.users !== users)
+        deps.logger.warn('the snapshot that is used instead has other users or roles');
+      return await work(current);
     } catch (error) {
       if (!hasCode(error, 'backup/damaged') || excluded.size >= attemptsMax) throw error;
       deps.logger.warn(messageOf(error));

@@ -1,4 +1,4 @@
-import { crc32c } from '@quorate/base';
+import { CodedError, crc32c } from '@quorate/base';
 import { KeyValueFields } from '@quorate/state-machine';
 import { damaged } from '../errors.ts';
 import type { SegmentFile } from '../format/names.ts';
@@ -26,15 +26,18 @@ export interface ChangeVisitor {
 
 /**
  * Visits each change of segments without a gap once, also where those of two jobs overlap. It checks that they are of one history.
- * @throws CodedError backup/damaged, also after the visit of wrong changes
+ * @throws CodedError backup/damaged, backup/diverged, also after the visit of wrong changes
  */
 export async function replay(deps: ReadDeps, files: readonly SegmentFile[], visitor: ChangeVisitor): Promise<void> {
   const fields = new KeyValueFields();
   const current = { record: new Uint8Array(0) as Uint8Array, fields, isDelete: false, sub: 0, byMs: 0 };
   let revision = files[0]?.after ?? 0;
+  let previousAfter = revision;
   let sum: number | undefined;
   for await (const { file, header, blocks } of readSegments(deps, files)) {
     const known = revision;
+    const agreed = Math.min(file.after, previousAfter);
+    if (file.last > file.after) previousAfter = file.after;
     let newSum = sum ?? header.sumBefore;
     const change = (record: Uint8Array, isDelete: boolean) => {
       const { mod } = fields.read(record);
@@ -55,7 +58,9 @@ export async function replay(deps: ReadDeps, files: readonly SegmentFile[], visi
       await visitor.afterBlock?.();
     }
     if (file.last >= known && (revision !== file.last || newSum !== header.end.sum)) {
-      throw damaged(file.name, 'it does not continue the segments before it');
+      // Neither file is damaged, so a restore must not choose between them.
+      const problem = `${file.name} does not continue the segments before it: two jobs have saved different histories`;
+      throw new CodedError('backup/diverged', `${problem}; the nearest revision before that is ${agreed}`);
     }
     sum = newSum;
   }

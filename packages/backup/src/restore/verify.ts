@@ -82,7 +82,7 @@ async function verifySnapshot(
     await replay(deps, rest, { change() {} });
     return hash === undefined ? range : { ...range, hashRevision: revision };
   } catch (error) {
-    if (!hasCode(error, 'backup/damaged') && !hasCode(error, 'backup/hash')) throw error;
+    if (!['backup/damaged', 'backup/diverged', 'backup/hash'].some((code) => hasCode(error, code))) throw error;
     return { ...range, problem: messageOf(error) };
   }
 }

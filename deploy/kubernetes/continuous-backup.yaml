@@ -1,0 +1,59 @@
+# Saves every change within a second, and keeps seven days. See docs/backup.md.
+apiVersion: v1
+kind: PersistentVolumeClaim
+metadata:
+  name: quorate-continuous-backup
+spec:
+  accessModes: [ReadWriteOnce]
+  resources:
+    requests: { storage: 100Gi }
+---
+apiVersion: apps/v1
+kind: Deployment
+metadata:
+  name: quorate-continuous-backup
+spec:
+  replicas: 1
+  # Only one node can mount the volume.
+  strategy: { type: Recreate }
+  selector:
+    matchLabels: { app: quorate-continuous-backup }
+  template:
+    metadata:
+      labels: { app: quorate-continuous-backup }
+    spec:
+      automountServiceAccountToken: false
+      securityContext:
+        runAsNonRoot: true
+        runAsUser: 65532
+        fsGroup: 65532
+        fsGroupChangePolicy: OnRootMismatch
+      containers:
+        - name: backup
+          image: quorate
+          # For S3, use --to=s3://BUCKET/PREFIX, and give the variables AWS_… from a secret.
+          args: [backup, run, --to=/backup, "--listen-metrics=:9379"]
+          ports:
+            - { name: metrics, containerPort: 9379 }
+          env:
+            - { name: ETCDCTL_ENDPOINTS, value: "https://quorate:2379" }
+            - { name: ETCDCTL_CACERT, value: /tls/ca.crt }
+            - { name: ETCDCTL_CERT, value: /tls/tls.crt }
+            - { name: ETCDCTL_KEY, value: /tls/tls.key }
+          # A restart mends nothing that the job does not mend itself, so there is no liveness probe.
+          readinessProbe:
+            httpGet: { path: /health, port: metrics }
+          resources:
+            requests: { cpu: 100m, memory: 256Mi }
+          securityContext:
+            allowPrivilegeEscalation: false
+            readOnlyRootFilesystem: true
+            capabilities: { drop: [ALL] }
+          volumeMounts:
+            - { name: backup, mountPath: /backup }
+            - { name: tls, mountPath: /tls, readOnly: true }
+      volumes:
+        - name: backup
+          persistentVolumeClaim: { claimName: quorate-continuous-backup }
+        - name: tls
+          secret: { secretName: quorate-tls }

@@ -1,0 +1,264 @@
+import assert from 'node:assert/strict';
+import { type TestContext, test } from 'node:test';
+import { services } from '@quorate/api';
+import { type Client, op } from '@quorate/client';
+import { waitUntil } from '@quorate/testing/network';
+import { type QuorateOptions, startQuorate } from 'quorate';
+import { loadCatalog } from './catalog.ts';
+import { generateKey } from './node/coding.ts';
+import { type Backup, startBackup } from './node/start-backup.ts';
+import { BackupSetup } from './testing/backup-setup.ts';
+
+/** All members with the same flags have the same cluster id, as a restored one does. */
+async function startClient(t: TestContext, flags: QuorateOptions['flags'] = {}): Promise<Client> {
+  const member = await startQuorate({ inMemory: true, flags });
+  t.after(() => member.stop());
+  return member.client();
+}
+
+const until = (what: string, condition: () => boolean | Promise<boolean>) => waitUntil(what, 30_000, condition, 5);
+
+/** Puts each key into a segment of its own. */
+async function putEach(client: Client, backup: Backup, ...keys: string[]): Promise<void> {
+  for (const key of keys) {
+    await client.put(key, '1');
+    await backup.flush();
+  }
+}
+
+async function nextMillisecond(): Promise<number> {
+  const startMs = Date.now();
+  await until('the clock', () => Date.now() > startMs + 1);
+  return startMs + 1;
+}
+
+const segmentWith = (setup: BackupSetup, revision: number): string =>
+  setup
+    .names('changes')
+    .find((name) => name.includes(`${revision - 1}-${String(revision).padStart(16, '0')}-`)) as string;
+
+function flipBit(setup: BackupSetup, name: string): void {
+  const content = setup.files.get(name) as Uint8Array;
+  content[content.length >> 1] = (content[content.length >> 1] as number) ^ 1;
+}
+
+test('every revision and time is restored with whole transactions and the leases, and the job changes nothing', async (t) => {
+  const [setup, client] = [new BackupSetup(), await startClient(t)];
+  await client.put('old', '1', { lease: await client.grantLease(300) });
+  const backup = await setup.start(client);
+  await client.transaction().do(op.put('a', '1'), op.put('b', ''), op.delete('old')).commit();
+  await client.put('c', '1', { lease: await client.grantLease(700) });
+  await backup.flush();
+  const timeMs = await nextMillisecond();
+  await client.delete({ prefix: '' });
+  assert.equal(await backup.stop(), true);
+  assert.deepEqual(await setup.keysAt({ revision: 2 }), ['old=1/300']);
+  assert.deepEqual(await setup.keysAt({ revision: 3 }), ['a=1', 'b=']);
+  assert.deepEqual(await setup.keysAt({ timeMs }), ['a=1', 'b=', 'c=1/700']);
+  assert.deepEqual(await setup.keysAt(), []);
+  await assert.rejects(setup.keysAt({ revision: 6 }), /nearest.*\n {2}revision 5,/);
+  await assert.rejects(setup.keysAt({ revision: 1 }), /nearest.*\n {2}revision 2,/);
+  await assert.rejects(setup.keysAt({ timeMs: timeMs + 60_000 }), /nearest.*\n {2}revision 5,/);
+  assert.equal((await client.maintenance.status()).revision, 5);
+  assert.deepEqual(setup.warnings, []);
+});
+
+test('a transaction that needs several responses is saved whole, and proves the history after a restart', async (t) => {
+  const [setup, client] = [new BackupSetup(), await startClient(t, { 'max-request-bytes': 200_000 })];
+  const keys = Array.from({ length: 60 }, (_, i) => `${i}`.padEnd(30_000, 'k'));
+  await Promise.all(keys.map((key) => client.put(key, '')));
+  const backup = await setup.start(client);
+  await client.delete({ prefix: '' });
+  await backup.stop();
+  await client.put('a', '1');
+  await (await setup.start(client)).stop();
+  assert.deepEqual(await setup.keysAt(), ['a=1']);
+  assert.equal(setup.names('snapshots').length, 1);
+});
+
+test('a job that was stopped catches up, but does not guess the times of that period', async (t) => {
+  const [setup, client] = [new BackupSetup(), await startClient(t)];
+  await client.put('a', '1');
+  await (await setup.start(client)).stop();
+  const stoppedMs = Date.now();
+  await client.put('b', '1');
+  setup.clock.wallMs = () => Date.now() + 600_000;
+  await (await setup.start(client)).stop();
+  assert.deepEqual(await setup.keysAt({ revision: 3 }), ['a=1', 'b=1']);
+  await assert.rejects(setup.keysAt({ timeMs: stoppedMs + 300_000 }), /unknown.*\n {2}revision 2,.*\n {2}revision 3,/);
+  assert.deepEqual(await setup.keysAt({ timeMs: stoppedMs }), ['a=1']);
+  assert.equal(setup.names('snapshots').length, 1);
+});
+
+test('a compaction past the job begins a new timeline, and the gap is reported', async (t) => {
+  const [setup, client] = [new BackupSetup(), await startClient(t)];
+  await client.put('a', '1');
+  await (await setup.start(client)).stop();
+  for (const key of ['b', 'c']) await client.put(key, '1');
+  await client.compact(4);
+  await (await setup.start(client)).stop();
+  assert.match(setup.warnings.join(), /timeline ends.*compacted/);
+  await assert.rejects(setup.keysAt({ revision: 3 }), /\n {2}revision 2,.*\n {2}revision 4,/);
+  assert.deepEqual(await setup.keysAt(), ['a=1', 'b=1', 'c=1']);
+});
+
+test('a cluster with the same id and another history never continues a timeline', async (t) => {
+  for (const keys of [['x'], ['x', 'y'], ['x', 'y', 'z']]) {
+    const [setup, first, second] = [new BackupSetup(), await startClient(t), await startClient(t)];
+    const backup = await setup.start(first);
+    await putEach(first, backup, 'a', 'b');
+    await backup.stop();
+    for (const key of keys) await second.put(key, '2');
+    await (await setup.start(second)).stop();
+    assert.match(setup.warnings.join(), /timeline ends.*restored/);
+    assert.deepEqual(
+      await setup.keysAt(),
+      keys.map((key) => `${key}=2`),
+    );
+    assert.deepEqual(await setup.keysAt({ revision: 3, timeline: backup.status.timeline }), ['a=1', 'b=1']);
+    if (keys.length < 3)
+      await assert.rejects(setup.keysAt({ revision: keys.length + 1 }), /choose one with --timeline/);
+  }
+});
+
+test('a restore fails if two jobs have continued one timeline from clusters that then differ', async (t) => {
+  const [setup, first, second] = [new BackupSetup(), await startClient(t), await startClient(t)];
+  for (const client of [first, second]) await client.put('a', '1');
+  await (await setup.start(first)).stop();
+  const [one, other] = [await setup.start(first), await setup.start(second)];
+  await putEach(first, one, 'b');
+  await putEach(second, other, 'x');
+  await Promise.all([one.stop(), other.stop()]);
+  assert.match((await setup.verify())[0]?.problem ?? '', /does not continue/);
+  await assert.rejects(setup.keysAt({ revision: 3 }), /different histories/);
+});
+
+test('while the target is away the job is unhealthy and its memory bounded, and then it loses nothing', async (t) => {
+  const [setup, client] = [new BackupSetup(), await startClient(t)];
+  let received = 0;
+  const counting: Pick<Client, 'call' | 'stream'> = {
+    call: (...args) => client.call(...args),
+    async *stream(method, request, options) {
+      for await (const response of client.stream(method, request, options)) {
+        if (method.path === services.Watch.methods.Watch.path) received += method.response.byteLength(response);
+        yield response;
+      }
+    },
+  };
+  const backup = await setup.start(counting);
+  setup.isAway = true;
+  await client.put('a', '1');
+  await until('the problem', () => /cannot save the changes/.test(backup.status.problem ?? ''));
+  assert.equal(backup.status.healthy, false);
+  assert.match(backup.metrics(), /^quorate_backup_healthy 0$/m);
+  for (let i = 0; i < 30; i++) await client.put('large', 'x'.repeat(1_000_000));
+  await client.delete('large');
+  await assert.rejects(backup.flush({ timeoutMs: 100 }), /the store is away/);
+  assert.ok(received < 20_000_000, `${received} bytes were read`);
+  setup.isAway = false;
+  await backup.flush();
+  assert.equal(backup.status.healthy, true);
+  await backup.stop();
+  assert.deepEqual(await setup.keysAt({ revision: 33 }), ['a=1']);
+});
+
+test('a missing segment causes a snapshot, and no restore crosses it or a damaged one', async (t) => {
+  const [setup, client] = [new BackupSetup(), await startClient(t)];
+  const backup = await setup.start(client);
+  await putEach(client, backup, 'a', 'b', 'c', 'd');
+  setup.files.delete(segmentWith(setup, 4));
+  await until('the snapshot', () => setup.names('snapshots').length === 2);
+  await putEach(client, backup, 'e', 'f');
+  await backup.stop();
+  await assert.rejects(setup.keysAt({ revision: 4 }), /\n {2}revision 3,.*\n {2}revision 5,/);
+  assert.equal((await setup.keysAt()).length, 6);
+  flipBit(setup, segmentWith(setup, 6));
+  await assert.rejects(setup.keysAt(), /revision 7 cannot be restored.*\n {2}revision 5,/);
+  const problems = (await setup.verify()).map(({ problem }) => problem?.replace(/.*: /, ''));
+  assert.deepEqual(problems, ['a segment is missing', undefined, 'its checksum is wrong']);
+});
+
+test('two jobs share a target, and the files of one replace damaged ones of the other', async (t) => {
+  const [setup, client] = [new BackupSetup(), await startClient(t)];
+  await client.put('a', '1');
+  const first = await setup.start(client);
+  await until('a segment', () => setup.names('changes').length > 0);
+  const second = await setup.start(client, { intervalMs: 30 });
+  await putEach(client, first, 'b', 'c', 'd');
+  await until('the warning', () => setup.warnings.join().includes('another job'));
+  await Promise.all([first.stop(), second.stop()]);
+  flipBit(setup, segmentWith(setup, 4));
+  assert.deepEqual(await setup.keysAt(), ['a=1', 'b=1', 'c=1', 'd=1']);
+});
+
+test('a change of users causes a snapshot, and a restore tells if it must do with earlier ones', async (t) => {
+  const [setup, client] = [new BackupSetup(), await startClient(t)];
+  const backup = await setup.start(client);
+  await client.auth.addRole('reader');
+  await until('the snapshot', () => setup.names('snapshots').length === 2);
+  await putEach(client, backup, 'a');
+  await backup.stop();
+  const again = await setup.start(client, { snapshotIntervalMs: 1 });
+  await until('the snapshot', () => setup.names('snapshots').length > 2);
+  await again.stop();
+  const [, second = '', ...later] = setup.names('snapshots');
+  for (const name of later) flipBit(setup, name);
+  assert.deepEqual(await setup.keysAt(), ['a=1']);
+  flipBit(setup, second);
+  assert.deepEqual(await setup.keysAt(), ['a=1']);
+  assert.match(setup.warnings.at(-1) ?? '', /other users or roles/);
+});
+
+test('verify compares the hash of a cluster that has compacted since the snapshot', async (t) => {
+  const [setup, client] = [new BackupSetup(), await startClient(t)];
+  await client.put('a', '0');
+  await (await setup.start(client)).stop();
+  const catchingUp = await setup.start(client);
+  await putEach(client, catchingUp, 'a', 'a', 'b');
+  await client.compact(4);
+  await catchingUp.stop();
+  const backup = await setup.start(client, { hashIntervalMs: 1 });
+  await until('the hash', () => setup.names('hashes').length > 0);
+  await backup.stop();
+  assert.deepEqual(await setup.verify(), [
+    { timeline: backup.status.timeline, firstRevision: 2, lastRevision: 5, hashRevision: 5 },
+  ]);
+  const [name = ''] = setup.names('hashes');
+  setup.files.set(name.replace(/\d+\.hash$/, '1.hash'), new Uint8Array(0));
+  setup.files.delete(name);
+  assert.match((await setup.verify())[0]?.problem ?? '', /that of the cluster was 1$/);
+});
+
+test('an encrypted backup has no text of the cluster, is merged, and needs the right key', async (t) => {
+  const [setup, client] = [new BackupSetup(), await startClient(t)];
+  const [key, other] = [await generateKey(), await generateKey()];
+  await client.put('secret', '1');
+  const backup = await setup.start(client, { recipients: [key.recipient] }, { mergeMs: 20 });
+  await putEach(client, backup, 'a', 'b');
+  const replaced = async () => (await loadCatalog(setup.openStore()))[0]?.replaced ?? [];
+  await until('the merge', async () => (await replaced()).some(({ file }) => file.last === 4));
+  await backup.stop();
+  for (const { file } of await replaced()) setup.files.delete(file.name);
+  for (const content of setup.files.values()) {
+    assert.ok(Buffer.from(content).includes('age-encryption.org/v1') && !Buffer.from(content).includes('secret'));
+  }
+  await assert.rejects(setup.keysAt(), /--identity-file/);
+  setup.identities = [other.identity];
+  await assert.rejects(setup.keysAt(), /another key/);
+  setup.identities.push(key.identity);
+  assert.deepEqual(await setup.keysAt(), ['a=1', 'b=1', 'secret=1']);
+  await (await setup.start(client, { recipients: [other.recipient] })).stop();
+  assert.equal((await loadCatalog(setup.openStore())).length, 2);
+});
+
+test('startBackup rejects options that could result in a backup without encryption, and repeats no secret', async (t) => {
+  const options = { client: await startClient(t), to: 'unused' };
+  const { identity } = await generateKey();
+  await assert.rejects(startBackup({ ...options, recipient: 'age1' } as typeof options), /no option recipient;/);
+  await assert.rejects(startBackup({ ...options, recipients: [''] }), /no public key/);
+  await assert.rejects(
+    startBackup({ ...options, recipients: [identity] }),
+    /^CodedError: recipient 1 is a secret key;[^1]*$/,
+  );
+  await assert.rejects(startBackup({ ...options, retentionMs: 0 }), RangeError);
+});

@@ -1,0 +1,75 @@
+import assert from 'node:assert/strict';
+import { existsSync, mkdtempSync, readdirSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { test } from 'node:test';
+import { startBackup } from '@quorate/backup';
+import { CompactedError } from '@quorate/client';
+import { startQuorate } from 'quorate';
+import { runProgram } from '../command-line/testing/run-program.ts';
+import { runCtl } from '../ctl/main.ts';
+import { runBackup } from './main.ts';
+
+const run = (...args: string[]) => runProgram((program) => runBackup(args, program));
+
+test('the commands find deleted keys, bring them back, and restore a member', async (t) => {
+  const folder = mkdtempSync(join(tmpdir(), 'quorate backup '));
+  t.after(() => rmSync(folder, { recursive: true }));
+  const [to, keyFile, dataDir] = ['backup', 'key', 'restored'].map((name) => join(folder, name)) as [
+    string,
+    string,
+    string,
+  ];
+  const recipient = (await run('keygen', keyFile)).stdout.trim();
+  assert.match((await run('keygen', keyFile)).stderr, /exists/);
+  const from = [`--from=${to}`, `--identity-file=${keyFile}`];
+  assert.match((await run('list', ...from)).stderr, /there is no backup in/);
+
+  const member = await startQuorate({ inMemory: true });
+  t.after(() => member.stop());
+  const client = member.client();
+  const backup = await startBackup({ client, to, recipients: [recipient], intervalMs: 10 });
+  await backup.flush();
+  for (const key of ['a/\x1b1', 'a/\x1b1', 'b']) await client.put(key, 'v');
+  const lease = await client.grantLease(500);
+  await client.put('a/2', 'v', { lease });
+  await client.delete({ prefix: 'a/' });
+  await backup.stop();
+
+  assert.match((await run('list', ...from)).stdout, /revisions 1 to 6, .*\(1 snapshot, .*, encrypted\)/);
+  assert.match((await run('log', 'a/', '--deletes', ...from)).stdout, /^6 {2}\S+ {2}delete {2}a\/\\x1b1 and 1 more\n$/);
+  assert.match((await run('verify', `--temp-dir=${folder}`, ...from)).stdout, /revisions 1 to 6: ok/);
+  const { stdout: input } = await run('export', 'a/', '--revision=5', '--leases', `--temp-dir=${folder}`, ...from);
+  await runProgram((program) => runCtl('ctl', ['import', `--endpoints=${member.clientUrls}`], program), { input });
+  assert.equal((await client.leases.timeToLive((await client.get('a/2'))?.lease ?? 0n)).grantedSeconds, 500);
+
+  const restore = (...args: string[]) => run('restore', `--data-dir=${dataDir}`, ...from, ...args);
+  assert.match((await restore('--time=1h ago')).stderr, /understood as .*\n.*nearest.*\n {2}revision 1,/);
+  assert.equal(existsSync(dataDir), false);
+  assert.equal((await restore('--revision=5')).code, 0);
+  assert.match((await restore()).stderr, /not empty/);
+  assert.deepEqual(readdirSync(folder), ['backup', 'key', 'restored']);
+  const restored = await startQuorate({ dataDir });
+  try {
+    const { createRevision, modRevision, version } = (await restored.client().get('a/\x1b1')) ?? assert.fail();
+    assert.deepEqual([createRevision, modRevision, version], [2, 3, 2]);
+    assert.equal((await restored.client().leases.timeToLive(lease.id)).grantedSeconds, 500);
+    assert.equal((await restored.client().maintenance.status()).revision, 1_000_000_005);
+    await assert.rejects(restored.client().get('b', { revision: 5 }), CompactedError);
+  } finally {
+    await restored.stop();
+  }
+});
+
+test('run rejects wrong settings before it connects', async () => {
+  const cases = {
+    '--retention=7': /must be a duration/,
+    '--recipient=': /no public key/,
+    '--listen-metrics=9379': /HOST:PORT/,
+  };
+  for (const [flag, message] of Object.entries(cases)) {
+    const { code, stderr } = await run('run', '--to=unused', '--endpoints=unix://unused', flag);
+    assert.notEqual(code, 0);
+    assert.match(stderr, message);
+  }
+});
