@@ -116,7 +116,8 @@ async function createBucket(host: string, keys: aws4.Credentials): Promise<void>
 async function writeProbe(env: Record<string, string>): Promise<void> {
   const store = await openStore(`s3://${bucket}`, { env, logger: silentLogger });
   try {
-    await store.write('probe', new Uint8Array(100_000));
+    // After its first write, the master delays all further ones until it has run for 15 s.
+    for (let writes = 0; writes < 2; writes++) await store.write('probe', new Uint8Array(100_000));
     await store.remove(['probe']);
   } finally {
     store.close();
