@@ -19,6 +19,7 @@ function runCi(stubs) {
       chromium: '',
       go: '',
       node: '',
+      nice: 'shift 2; exec "$@"',
       npm: 'echo "$@"',
       date: 'echo 0',
       ...stubs,
@@ -41,4 +42,8 @@ test('CI runs the same checks on a slow machine', { skip }, () => {
 
 test("CI fails when etcd's tests cannot be built", { skip }, () => {
   assert.equal(runCi({ node: 'case $1 in *build-go.mjs) exit 7 ;; esac' }).status, 7);
+});
+
+test('CI fails when a random test fails', { skip }, () => {
+  assert.equal(runCi({ node: 'case $* in *--replica*) exit 7 ;; esac' }).status, 7);
 });

@@ -180,9 +180,8 @@ test('a missing segment causes a snapshot, and no restore crosses it or a damage
 
 test('two jobs share a target, and the files of one replace damaged ones of the other', async (t) => {
   const [setup, client] = [new BackupSetup(), await startClient(t)];
-  await client.put('a', '1');
   const first = await setup.start(client);
-  await until('a segment', () => setup.names('changes').length > 0);
+  await putEach(client, first, 'a');
   const second = await setup.start(client, { intervalMs: 30 });
   await putEach(client, first, 'b', 'c', 'd');
   await until('the warning', () => setup.warnings.join().includes('another job'));

@@ -48,7 +48,9 @@ export class SegmentBuilder {
   }
 
   get hasChanges(): boolean {
-    return this.position.revision > this.start.revision || this.leases.hasResults;
+    const { position, start } = this;
+    // The next process needs the checksum of the first revision to continue the timeline.
+    return position.revision > start.revision || position.lastSum !== start.lastSum || this.leases.hasResults;
   }
 
   /** Tells whether the next segment would add a time. */
