@@ -464,3 +464,31 @@ test('a part of an entry is not committed, neither by a waiting call nor by clos
     await again.close();
   }
 });
+
+test('close releases the file although a batch was between two slices when the backend was abandoned', async () => {
+  const disk = new MemoryDisk();
+  // Every slice is over at its first check.
+  const slowClock = Object.assign(new NodeClock(), { nowMs: () => performance.now() * 1e6 });
+  const backend = await openBackend({ disk, clock: slowClock }, path, { onFatal: () => {} });
+  for (let main = 2; main < 200; main++) backend.putRevision(main, 0, false, bytes('value'));
+  const committed = backend.commit();
+  backend.abandon();
+  await backend.close();
+  await committed;
+  await (await open(disk, { lockTimeoutMs: 1 })).close();
+});
+
+test('close releases the file after a batch has met a damaged page', async () => {
+  const disk = new MemoryDisk();
+  const first = await open(disk);
+  for (let main = 2; main < 200; main++) first.putRevision(main, 0, false, bytes('needle'.repeat(50)));
+  await first.close();
+  const backend = await open(disk);
+  const file = await disk.open(path, { write: true });
+  const at = Buffer.from(await disk.readFile(path)).lastIndexOf('needle');
+  await file.write([new Uint8Array(4096).fill(0xff)], at - (at % 4096));
+  for (let main = 2; main < 200; main++) backend.deleteRevision(main, 0, false);
+  await assert.rejects(backend.commit(), (error) => hasCode(error, 'backend/failed'));
+  await backend.close();
+  assert.equal(await file.tryLock('exclusive'), true);
+});

@@ -307,8 +307,12 @@ class BboltBackend implements Backend {
       const batch = this.freeze();
       const startMs = this.clock.nowMs();
       const transaction = this.database.beginWrite();
-      await writeBatch(transaction, batch, new Slice(this.clock));
-      await transaction.commit();
+      try {
+        await writeBatch(transaction, batch, new Slice(this.clock));
+        await transaction.commit();
+      } finally {
+        transaction.rollback();
+      }
       this.reopenReader();
       this.committedIndex = batch.consistentIndex;
       this.frozen = undefined;
@@ -498,6 +502,8 @@ class BboltBackend implements Backend {
       while (this.defragmenter.running !== undefined) await this.defragmenter.running;
       while (this.frozen !== undefined || !this.isClean()) await this.commit();
     } finally {
+      // An open transaction would keep the file locked, also against a member that starts again in this process.
+      if (this.frozen !== undefined) await this.frozenCommitted().catch(() => undefined);
       this.state = 'closed';
       this.timer?.cancel();
       this.committed.close();
