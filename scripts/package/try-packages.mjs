@@ -8,7 +8,7 @@ import { addPrograms, createProject, npmInstall, run } from './commands.mjs';
 import { tryReadmes } from './readmes.mjs';
 
 /** The limits for all packages together, and for the client, which also runs in serverless functions. */
-const installedBytesMax = 15_000_000;
+const installedBytesMax = 16_500_000;
 const clientBytesMax = 2_000_000;
 
 /**

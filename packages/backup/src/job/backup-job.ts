@@ -1,5 +1,5 @@
 import { hasCode, messageOf } from '@quorate/base';
-import { AuthenticationError, PermissionDeniedError } from '@quorate/client';
+import { AuthenticationError, ClosedError, PermissionDeniedError } from '@quorate/client';
 import { loadCatalog, newestOf, type Period, periodsOf, type Timeline } from '../catalog.ts';
 import { isBackupName, timelineName } from '../format/names.ts';
 import { loadSegment } from '../format/segment.ts';
@@ -162,7 +162,7 @@ export class BackupJob {
       const period = periodsOf(timeline).find(({ lastRevision }) => lastRevision === last.last);
       this.open({ id: timeline.id, clusterId, position: header.end, untilMs: last.untilMs }, period);
       this.deps.status.savedUntil(last.untilMs);
-      logger.info('continuing a timeline', { timeline: timeline.id, revision: last.last });
+      logger.info('continuing a timeline', { target: store.location, timeline: timeline.id, revision: last.last });
       return true;
     } catch (error) {
       if (!hasCode(error, 'backup/damaged')) throw error;
@@ -172,12 +172,12 @@ export class BackupJob {
   }
 
   private async beginTimeline(): Promise<void> {
-    const { random, logger, status } = this.deps;
+    const { random, logger, status, store } = this.deps;
     const { clusterId, revision, raftTerm, untilMs } = await this.retry('cluster', () => this.reads.head());
     const id = timelineName(untilMs, clusterId, random.nextUint32());
     this.open({ id, clusterId, position: { revision, sum: 0, raftTerm }, untilMs }, undefined);
     status.beganTimeline();
-    logger.info('beginning a timeline', { timeline: id, revision });
+    logger.info('beginning a timeline', { target: store.location, timeline: id, revision });
   }
 
   private open(start: TimelineStart, period: Period | undefined): void {
@@ -193,7 +193,11 @@ export class BackupJob {
       const error = await this.runSession(current, isNew && isFirst);
       this.stopping.signal.throwIfAborted();
       if (hasCode(error, 'backup/timeline-end')) return messageOf(error);
-      status.failed('cluster', error);
+      // The client reports the status of a member that stops in the same way.
+      status.failed(
+        'cluster',
+        error instanceof ClosedError ? 'the member has stopped, or the client is closed' : error,
+      );
       failures = clock.nowMs() - startMs > retryMsMax ? 1 : failures + 1;
       await this.pause.for(backoffMs(this.options.timing.retryMs, failures, retryMsMax));
     }

@@ -11,7 +11,7 @@ const allKeys = { key: Uint8Array.of(0), rangeEnd: Uint8Array.of(0) };
 const reasons = {
   other: 'the endpoints belong to another cluster',
   restored: 'the cluster was restored, or has lost changes',
-  compacted: 'the cluster has compacted changes that the job has not saved',
+  compacted: 'the cluster was compacted or restored, and lacks the changes after the last saved revision',
   unproven: 'the cluster cannot show that it has the saved history',
 } as const;
 

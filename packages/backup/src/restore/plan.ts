@@ -1,6 +1,6 @@
 import { CodedError, hasCode, messageOf } from '@quorate/base';
 import { loadCatalog, newestOf, type Period, periodsOf, spanOf, type Timeline } from '../catalog.ts';
-import type { SnapshotFile } from '../format/names.ts';
+import { clusterIdOf, type SnapshotFile } from '../format/names.ts';
 import type { Moment, Plan, ReadDeps } from './contract.ts';
 import { findTime, precisionMs } from './find-time.ts';
 
@@ -22,8 +22,11 @@ export async function loadTimelines(
   excluded?: ReadonlySet<string>,
 ): Promise<Timeline[]> {
   const all = await loadCatalog(store, excluded);
-  if (all.length === 0 && !excluded?.size)
-    throw new CodedError('backup/empty', `there is no backup in ${store.location}`);
+  if (all.length === 0 && !excluded?.size) {
+    const isTimeline = clusterIdOf(store.location.split(/[\\/]/).at(-1) ?? '') !== undefined;
+    const hint = isTimeline ? '; this is a timeline, so give the folder above it, and its name with --timeline' : '';
+    throw new CodedError('backup/empty', `there is no backup in ${store.location}${hint}`);
+  }
   const timelines = all.filter(({ id }) => chosen === undefined || id === chosen);
   if (timelines.length > 0 || excluded?.size) return timelines;
   const ids = all.map(({ id }) => `\n  ${id}`).join('');

@@ -56,9 +56,14 @@ test('the commands find deleted keys, bring them back, and restore a member', as
     assert.equal((await restored.client().leases.timeToLive(lease.id)).grantedSeconds, 500);
     assert.equal((await restored.client().maintenance.status()).revision, 1_000_000_005);
     await assert.rejects(restored.client().get('b', { revision: 5 }), CompactedError);
+    const next = await startBackup({ client: restored.client(), to });
+    await next.flush();
+    await next.stop();
   } finally {
     await restored.stop();
   }
+  assert.match((await run('log', ...from)).stderr, /ends at revision 6 .* up to revision 1000000005 .* unknown/);
+  assert.doesNotMatch((await run('list', `--from=${to}`, '--identity-file=AGE-SECRET-KEY-1X')).stderr, /KEY-1X/);
 });
 
 test('run rejects wrong settings before it connects', async () => {

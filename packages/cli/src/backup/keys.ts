@@ -1,3 +1,4 @@
+import { existsSync } from 'node:fs';
 import { readFile, writeFile } from 'node:fs/promises';
 import { generateKey } from '@quorate/backup/parts';
 import { encodingOf } from '@quorate/base';
@@ -7,6 +8,9 @@ import { withExitCodes } from '../utl/failures.ts';
 
 /** Reads a file of age's keys, which has one in each line, and comments after `#`. */
 export async function readKeyFile(path: string): Promise<string[]> {
+  // The error of a missing file would show the key.
+  if (/AGE-SECRET-KEY/i.test(path)) throw badArguments('give the name of a file with the key, not the key itself');
+  if (path === '') throw badArguments('the name of the file with the keys is empty');
   const bytes = await readFile(path);
   const lines = new TextDecoder(encodingOf(bytes)).decode(bytes).split(/[\r\n]+/);
   const keys = lines.map((line) => line.trim()).filter((line) => line !== '' && !line.startsWith('#'));
@@ -16,6 +20,7 @@ export async function readKeyFile(path: string): Promise<string[]> {
 
 export function keygen({ args: [path = ''], program }: Invocation): Promise<void> {
   return withExitCodes(async () => {
+    if (existsSync(path)) throw badArguments(`${path} exists, and a backup may need its key`);
     const { identity, recipient } = await generateKey();
     await writeFile(path, `# public key: ${recipient}\n${identity}\n`, { flag: 'wx', mode: 0o600, flush: true });
     program.stdout.write(`${recipient}\n`);

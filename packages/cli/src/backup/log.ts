@@ -1,13 +1,12 @@
-import { type Change, hasPrefix, loadTimelines, replay, type Timeline } from '@quorate/backup/parts';
-import { hasCode, messageOf } from '@quorate/base';
-import { printable } from '@quorate/infrastructure';
+import { decodeUtf8 } from '@quorate/api';
+import { type Change, hasPrefix, loadTimelines, replay, spanOf, type Timeline } from '@quorate/backup/parts';
+import { hasCode, latin1FromBytes, messageOf } from '@quorate/base';
 import { textField } from '@quorate/transfer';
 import { exitCodes, type Invocation, SilentExit } from '../command-line/command.ts';
 import { LineWriter } from '../command-line/line-writer.ts';
 import { jsonLine } from '../command-line/output.ts';
 import { localTime } from '../local-time.ts';
-import { type Source, timelineOf, wantsJson, withSource } from './source.ts';
-import { parseMomentMs } from './times.ts';
+import { type Source, timelineOf, timeOf, wantsJson, withSource } from './source.ts';
 
 /** Changes of one kind that follow each other in a revision. */
 interface Entry {
@@ -23,9 +22,9 @@ export function log(invocation: Invocation): Promise<void> {
   const { args, flags, program } = invocation;
   const isJson = wantsJson(flags);
   const prefix = Buffer.from(args[0] ?? '');
-  const sinceMs = flags.isSet('since') ? parseMomentMs(flags.text('since'), Date.now()) : 0;
   const [onlyDeletes, showsKeys] = [flags.isOn('deletes'), flags.isOn('keys')];
   return withSource(invocation, async (source) => {
+    const sinceMs = flags.isSet('since') ? timeOf(flags.text('since'), source) : 0;
     const timelines = await loadTimelines(source, timelineOf(flags));
     const out = new LineWriter(program.stdout);
     let [isComplete, isEmpty] = [true, true];
@@ -50,12 +49,40 @@ export function log(invocation: Invocation): Promise<void> {
       isEmpty &&= entry === undefined;
     }
     if (isEmpty) source.note('The backup has no such change.');
+    noteLimits(source, timelines, sinceMs);
     if (!isComplete) throw new SilentExit(exitCodes.failure);
   });
 }
 
+/** Tells of which times the backup knows nothing, because a key may have changed in them too. */
+function noteLimits({ note }: Source, timelines: readonly Timeline[], sinceMs: number): void {
+  const [first, ...later] = timelines.map(spanOf).sort((a, b) => a.fromMs - b.fromMs);
+  if (first === undefined) return;
+  const place = (revision: number, wallMs: number) => `revision ${revision} (${localTime(wallMs)})`;
+  let last = first;
+  for (const span of later) {
+    if (span.fromMs >= Math.max(last.untilMs, sinceMs)) {
+      const [from, to] = [place(last.lastRevision, last.untilMs), place(span.firstRevision, span.fromMs)];
+      note(`Warning: a timeline ends at ${from}, and the changes from there up to ${to} are unknown.`);
+    }
+    if (span.untilMs > last.untilMs) last = span;
+  }
+  note(
+    `The backup begins after ${place(first.firstRevision, first.fromMs)}, and ends with ${place(last.lastRevision, last.untilMs)}.`,
+  );
+}
+
+/** Bytes that are no text, and characters that a terminal would obey, become escapes. */
+function keyText(key: Uint8Array): string {
+  const bytesOf = (text: string, encoding: BufferEncoding) =>
+    Buffer.from(text, encoding).toString('hex').replace(/../g, '\\x$&');
+  const text = decodeUtf8(key, 0, key.length);
+  if (text === undefined) return latin1FromBytes(key).replace(/[^ -~]/g, (byte) => bytesOf(byte, 'latin1'));
+  return text.replace(/\p{Cc}|\p{Bidi_Control}/gu, (character) => bytesOf(character, 'utf8'));
+}
+
 const textOf = ({ revision, byMs, type, key, count }: Entry): string =>
-  `${revision}  ${localTime(byMs)}  ${type.padEnd(6)}  ${printable(Buffer.from(key).toString())}${count > 1 ? ` and ${count - 1} more` : ''}`;
+  `${revision}  ${localTime(byMs)}  ${type.padEnd(6)}  ${keyText(key)}${count > 1 ? ` and ${count - 1} more` : ''}`;
 
 const jsonOf = ({ id }: Timeline, { revision, byMs, type, key, count }: Entry): string =>
   jsonLine({ timeline: id, revision, time: localTime(byMs), type, ...textField('key', key), count });

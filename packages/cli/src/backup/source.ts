@@ -54,15 +54,21 @@ export function withSource({ program, flags }: Invocation, work: (source: Source
 export const timelineOf = (flags: FlagValues): string | undefined =>
   flags.isSet('timeline') ? flags.text('timeline').replace(/\/$/, '') : undefined;
 
-/** Reads the moment from the flags, and prints how it has understood a time. */
-export function momentOf({ flags }: Invocation, { note }: Source): Moment {
+/** Reads the moment from the flags. */
+export function momentOf({ flags }: Invocation, source: Source): Moment {
   const timeline = timelineOf(flags);
   if (flags.isSet('revision') && flags.isSet('time')) throw badArguments('give --revision or --time, not both');
   if (flags.isSet('revision')) return { timeline, revision: flags.integer('revision') };
   if (!flags.isSet('time')) return { timeline };
-  const timeMs = parseMomentMs(flags.text('time'), Date.now());
-  note(`The time is understood as ${localTime(timeMs)}.`);
-  return { timeline, timeMs };
+  return { timeline, timeMs: timeOf(flags.text('time'), source) };
+}
+
+/** Parses a time, and prints how it has understood it. */
+export function timeOf(text: string, { note }: Source): number {
+  const nowMs = Date.now();
+  const timeMs = parseMomentMs(text, nowMs);
+  note(`The time is understood as ${localTime(timeMs)}${timeMs > nowMs ? ', which is in the future' : ''}.`);
+  return timeMs;
 }
 
 /** Describes the moment of a plan. For the last revision it adds the time until which the backup is complete. */

@@ -1,3 +1,4 @@
+import { homedir } from 'node:os';
 import { fileURLToPath } from 'node:url';
 import { messageOf } from '@quorate/base';
 import { printable } from '@quorate/infrastructure';
@@ -18,6 +19,8 @@ const expected = 'use a directory or s3://BUCKET/PREFIX';
 export function parseTarget(target: string): Target {
   if (target.trim() === '') throw targetError(`the target is empty: ${expected}`);
   if (printable(target) !== target) throw targetError('the target contains a control character, such as a line break');
+  // A shell does not expand the tilde in `--to=~/backup`.
+  if (/^~(?:$|[\\/])/.test(target)) return { kind: 'directory', directory: homedir() + target.slice(1) };
   // A scheme of one letter is a Windows drive.
   const [, scheme, slashes, rest = ''] = /^\s*([a-z][a-z0-9+.-]+):(\/*)(.*)$/i.exec(target) ?? [];
   const kind = scheme?.toLowerCase();
