@@ -1,6 +1,7 @@
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { cpus } from 'node:os';
 import { parseArgs } from 'node:util';
+import { measureBackup } from './backup.ts';
 import { type Case, cases, type Figure } from './cases.ts';
 import { compareClients } from './client/compare.ts';
 import { clientCases } from './client-cases.ts';
@@ -23,6 +24,10 @@ const { values: options } = parseArgs({
     tools: { type: 'boolean', default: false },
     replica: { type: 'boolean', default: false },
     client: { type: 'boolean', default: false },
+    backup: { type: 'boolean', default: false },
+    'backup-megabytes': { type: 'string', default: '4000' },
+    'backup-changes': { type: 'string', default: '1000000' },
+    'backup-seconds': { type: 'string', default: '10' },
   },
 });
 
@@ -55,6 +60,15 @@ async function main(): Promise<void> {
   const kinds = options.only === undefined ? both : both.filter((kind) => kind === options.only);
   if (options.defragment !== undefined) {
     for (const kind of kinds) await measureDefragment(kind, Number(options.defragment));
+    return;
+  }
+  if (options.backup) {
+    await measureBackup(kinds, {
+      megabytes: Number(options['backup-megabytes']),
+      changes: Number(options['backup-changes']),
+      seconds: Number(options['backup-seconds']),
+      parts: options.case,
+    });
     return;
   }
   if (options.transfer) {

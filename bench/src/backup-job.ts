@@ -1,0 +1,116 @@
+import assert from 'node:assert/strict';
+import { type ChildProcess, spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { closeSync, openSync, readFileSync } from 'node:fs';
+import { setTimeout } from 'node:timers/promises';
+import { fileURLToPath } from 'node:url';
+import { freePorts } from '@quorate/infrastructure/testing';
+import type { BackupTarget } from './backup-target.ts';
+import { readUsage, type Usage } from './process-usage.ts';
+
+export const quorateCommand = fileURLToPath(new URL('../../bin/quorate', import.meta.url));
+
+/** This pair of keys protects only generated data. */
+export const exampleKeys = {
+  recipient: 'age1gy0xmt5653x8g8jtrl5dwzngtsldus7dvcrzcr3ny92napd2uveqjp82gm',
+  identity: 'AGE-SECRET-KEY-165PQU2PP8JE5EKXVJ0HVY0EKE65DJE3JSW3LUAKSX7UXATY8AVXSJAVR83',
+};
+
+export interface JobHealth {
+  readonly healthy: boolean;
+  readonly timeline: string;
+  /** Is 0 until the timeline can be restored. */
+  readonly savedRevision: number;
+  readonly problem?: string;
+}
+
+export interface JobOptions {
+  readonly endpoint: string;
+  readonly logFile: string;
+  readonly flags?: readonly string[];
+}
+
+const healthIntervalMs = 100;
+const healthTimeoutMs = 5_000;
+const stopTimeoutMs = 60_000;
+
+/** Ends a child that still runs when this program exits, such as one that a failed scenario starts during its cleanup. */
+export function killAtExit(child: ChildProcess): void {
+  const kill = (): void => void child.kill('SIGKILL');
+  process.on('exit', kill);
+  child.once('exit', () => process.off('exit', kill));
+}
+
+/** A process of `quorate backup run`. */
+export class BackupJob {
+  private readonly child: ChildProcess;
+  private readonly port: number;
+  private readonly logFile: string;
+
+  private constructor(child: ChildProcess, port: number, logFile: string) {
+    this.child = child;
+    this.port = port;
+    this.logFile = logFile;
+  }
+
+  static async start(target: BackupTarget, { endpoint, logFile, flags = [] }: JobOptions): Promise<BackupJob> {
+    const [port = 0] = await freePorts(1);
+    const args = [`--endpoints=${endpoint}`, `--to=${target.location}`, `--listen-metrics=127.0.0.1:${port}`, ...flags];
+    const log = openSync(logFile, 'a');
+    const child = spawn(quorateCommand, ['backup', 'run', ...args], { env: target.env, stdio: ['ignore', log, log] });
+    closeSync(log);
+    killAtExit(child);
+    return new BackupJob(child, port, logFile);
+  }
+
+  private get isRunning(): boolean {
+    return this.child.exitCode === null && this.child.signalCode === null;
+  }
+
+  usage(): Usage {
+    return readUsage(this.child.pid as number);
+  }
+
+  /** Returns undefined if the job does not respond. */
+  async health(): Promise<JobHealth | undefined> {
+    try {
+      const signal = AbortSignal.timeout(healthTimeoutMs);
+      return (await (await fetch(`http://127.0.0.1:${this.port}/health`, { signal })).json()) as JobHealth;
+    } catch {
+      return undefined;
+    }
+  }
+
+  /** Waits until the job reports a health that `isExpected` accepts. @throws Error if the job ends first */
+  async waitFor(what: string, isExpected: (health: JobHealth) => boolean, timeoutMs = 120_000): Promise<JobHealth> {
+    for (const endMs = performance.now() + timeoutMs; ; await setTimeout(healthIntervalMs)) {
+      if (!this.isRunning) this.fail(`has ended before ${what}`);
+      const health = await this.health();
+      if (health !== undefined && isExpected(health)) return health;
+      if (performance.now() > endMs) this.fail(`reports ${JSON.stringify(health)} instead of ${what}`);
+    }
+  }
+
+  whenSaved(revision: number, timeoutMs?: number): Promise<JobHealth> {
+    return this.waitFor(`saving revision ${revision}`, ({ savedRevision }) => savedRevision >= revision, timeoutMs);
+  }
+
+  signal(signal: NodeJS.Signals): void {
+    this.child.kill(signal);
+  }
+
+  /** @throws Error unless the job ends with the exit code 0 */
+  async stop(): Promise<void> {
+    if (!this.child.kill('SIGTERM')) this.fail('has ended before SIGTERM');
+    const [code, signal] = await once(this.child, 'exit', { signal: AbortSignal.timeout(stopTimeoutMs) });
+    if (code !== 0) this.fail(`ends with ${code ?? signal} after SIGTERM`);
+  }
+
+  async kill(): Promise<void> {
+    if (this.child.kill('SIGKILL')) await once(this.child, 'exit');
+  }
+
+  private fail(problem: string): never {
+    assert.fail(`the backup job ${problem}:\n${readFileSync(this.logFile, 'utf8').slice(-2000)}`);
+  }
+}
