@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
-import { services } from '@quorate/api';
 import { type Client, op } from '@quorate/client';
 import { waitUntil } from '@quorate/testing/network';
 import { type QuorateOptions, startQuorate } from 'quorate';
 import { loadCatalog } from './catalog.ts';
+import type { LazyWatchResponse } from './job/watch-responses.ts';
 import { generateKey } from './node/coding.ts';
 import { type Backup, startBackup } from './node/start-backup.ts';
 import { BackupSetup } from './testing/backup-setup.ts';
@@ -30,6 +30,22 @@ async function nextMillisecond(): Promise<number> {
   const startMs = Date.now();
   await until('the clock', () => Date.now() > startMs + 1);
   return startMs + 1;
+}
+
+/** Shows the responses of watches to a test. */
+function observed(
+  client: Client,
+  observe: (response: Partial<LazyWatchResponse>) => void,
+): Pick<Client, 'call' | 'stream'> {
+  return {
+    call: (...args) => client.call(...args),
+    async *stream(method, request, options) {
+      for await (const response of client.stream(method, request, options)) {
+        observe(response as Partial<LazyWatchResponse>);
+        yield response;
+      }
+    },
+  };
 }
 
 const segmentWith = (setup: BackupSetup, revision: number): string =>
@@ -67,13 +83,42 @@ test('a transaction that needs several responses is saved whole, and proves the 
   const [setup, client] = [new BackupSetup(), await startClient(t, { 'max-request-bytes': 200_000 })];
   const keys = Array.from({ length: 60 }, (_, i) => `${i}`.padEnd(30_000, 'k'));
   await Promise.all(keys.map((key) => client.put(key, '')));
-  const backup = await setup.start(client);
+  await (await setup.start(client)).stop();
+  // A job that is behind asks for fragments.
+  for (let i = 0; i < 20; i++) await client.put('a', '1');
   await client.delete({ prefix: '' });
-  await backup.stop();
-  await client.put('a', '1');
+  await (await setup.start(client)).stop();
+  assert.deepEqual(await setup.keysAt(), []);
+  for (let i = 0; i < 20; i++) await client.put('a', '1');
   await (await setup.start(client)).stop();
   assert.deepEqual(await setup.keysAt(), ['a=1']);
   assert.equal(setup.names('snapshots').length, 1);
+});
+
+test('a large delete is not fetched in fragments, for which etcd needs minutes', async (t) => {
+  const [setup, client] = [new BackupSetup(), await startClient(t, { 'max-txn-ops': 10_000 })];
+  const keys = Array.from({ length: 60_000 }, (_, i) => `${i}`.padEnd(70, 'k'));
+  for (let i = 0; i < keys.length; i += 10_000) {
+    await client
+      .transaction()
+      .do(...keys.slice(i, i + 10_000).map((key) => op.put(key, '')))
+      .commit();
+  }
+  let fragments = 0;
+  const counting = observed(client, ({ fragment }) => {
+    if (fragment) fragments++;
+  });
+  await (await setup.start(counting)).stop();
+  for (let i = 0; i < 20; i++) await client.put('a', '1');
+  await client.delete({ prefix: '' });
+  const backup = await setup.start(counting);
+  assert.equal(fragments, 1);
+  await backup.stop();
+  await client.put('b', '1');
+  await (await setup.start(counting)).stop();
+  assert.equal(fragments, 1);
+  assert.deepEqual(await setup.keysAt(), ['b=1']);
+  assert.deepEqual(setup.warnings, []);
 });
 
 test('a job that was stopped catches up, but does not guess the times of that period', async (t) => {
@@ -136,15 +181,9 @@ test('a restore fails if two jobs have continued one timeline from clusters that
 test('while the target is away the job is unhealthy and its memory bounded, and then it loses nothing', async (t) => {
   const [setup, client] = [new BackupSetup(), await startClient(t)];
   let received = 0;
-  const counting: Pick<Client, 'call' | 'stream'> = {
-    call: (...args) => client.call(...args),
-    async *stream(method, request, options) {
-      for await (const response of client.stream(method, request, options)) {
-        if (method.path === services.Watch.methods.Watch.path) received += method.response.byteLength(response);
-        yield response;
-      }
-    },
-  };
+  const counting = observed(client, ({ bytes }) => {
+    received += bytes?.length ?? 0;
+  });
   const backup = await setup.start(counting);
   setup.isAway = true;
   await client.put('a', '1');
@@ -154,7 +193,7 @@ test('while the target is away the job is unhealthy and its memory bounded, and 
   for (let i = 0; i < 30; i++) await client.put('large', 'x'.repeat(1_000_000));
   await client.delete('large');
   await assert.rejects(backup.flush({ timeoutMs: 100 }), /the store is away/);
-  assert.ok(received < 20_000_000, `${received} bytes were read`);
+  assert.ok(received > 0 && received < 20_000_000, `${received} bytes were read`);
   setup.isAway = false;
   await backup.flush();
   assert.equal(backup.status.healthy, true);

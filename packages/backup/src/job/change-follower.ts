@@ -1,12 +1,28 @@
-import { etcdserverpb, mvccpb, services } from '@quorate/api';
-import { CodedError, crc32c } from '@quorate/base';
+import { etcdserverpb, GrpcStatus, mvccpb } from '@quorate/api';
+import { CodedError, crc32c, nextTurn } from '@quorate/base';
+import type { EtcdError } from '@quorate/client';
 import { addChecksum } from '../format/records.ts';
 import type { ClusterHead, ClusterReads } from './cluster-reads.ts';
 import { type JobDeps, wallMsOf } from './contract.ts';
 import type { TimelineWriter } from './timeline-writer.ts';
+import { lazyWatch, slicesOf } from './watch-responses.ts';
 
-const { Watch } = services.Watch.methods;
 const allKeys = { key: Uint8Array.of(0), rangeEnd: Uint8Array.of(0) };
+
+/** This many revisions fit into memory together, also with the largest values. */
+const nearRevisions = 16;
+const responseBytesMax = 16 * 1024 * 1024;
+/** The work of etcd for a fragment grows with the square of its events. */
+const fragmentEventsMax = 3_000;
+/** The watch ends when the builder is full for this time. */
+const roomMs = 500;
+
+interface WatchSettings {
+  readonly signal: AbortSignal;
+  readonly onProven: () => void;
+  readonly losesDeletes: boolean;
+  readonly fragment: boolean;
+}
 
 const reasons = {
   other: 'the endpoints belong to another cluster',
@@ -22,7 +38,7 @@ export const timelineEnd = (reason: keyof typeof reasons): CodedError =>
 const revisionOf = (event: mvccpb.Event | undefined): number => event?.kv?.modRevision ?? 0;
 
 /**
- * Passes the events of one watch to a timeline. A restored cluster has the same id and uses the same revisions for other changes. So the
+ * Passes the events of the cluster to a timeline. A restored cluster has the same id and uses the same revisions for other changes. So each
  * watch begins with the last saved revision, which must be the same. The client's own watch would continue without this check.
  */
 export class ChangeFollower {
@@ -32,8 +48,9 @@ export class ChangeFollower {
   activeMs: number;
   private readonly deps: JobDeps & { readonly reads: ClusterReads };
   private readonly writer: TimelineWriter;
-  private readonly firstRevision: number;
-  private firstSum = 0;
+  private headRevision = 0;
+  /** The revision with which the watch begins. */
+  private first = { revision: 0, sum: 0, isChecked: false };
   /** The revision whose events may continue in the next response, or 0. */
   private openRevision = 0;
 
@@ -43,7 +60,6 @@ export class ChangeFollower {
     this.writer = writer;
     this.isProven = isNew;
     this.activeMs = deps.clock.nowMs();
-    this.firstRevision = writer.builder.position.revision;
   }
 
   /** Reads the state of the cluster. @throws CodedError backup/timeline-end */
@@ -54,45 +70,77 @@ export class ChangeFollower {
     const head = await this.deps.reads.head();
     if (head.clusterId !== writer.clusterId) throw timelineEnd('other');
     if (head.revision < known || head.raftTerm < raftTerm) throw timelineEnd('restored');
+    this.headRevision = head.revision;
     return head;
   }
 
   /** Runs until the watch fails. @throws CodedError backup/timeline-end, and the errors of the client */
   async run(signal: AbortSignal, onProven: () => void): Promise<never> {
-    const { client, clock, reads } = this.deps;
     const { writer } = this;
-    if (!this.isProven && writer.builder.position.lastSum === undefined) throw timelineEnd('unproven');
-    const losesDeletes = await reads.losesDeletes();
-    const startRevision = this.firstRevision;
-    const createRequest = etcdserverpb.WatchCreateRequest.create({ ...allKeys, startRevision, fragment: true });
-    try {
-      for await (const response of client.stream(Watch, Watch.request.create({ createRequest }), {
-        signal,
-        needsLeader: true,
-      })) {
-        const { header, events, compactRevision, canceled, cancelReason, fragment } = response;
-        if (compactRevision > 0) throw timelineEnd('compacted');
-        if (canceled) throw new Error(`the cluster has cancelled the watch: ${cancelReason}`);
-        const first = revisionOf(events[0]);
-        const isHistory = first > startRevision && first < (header?.revision ?? 0);
-        if (losesDeletes && isHistory && (await reads.isCompacted(first - 1))) throw timelineEnd('compacted');
-        const { isProven } = this;
-        this.addResponse(events, fragment);
-        if (this.isProven !== isProven) onProven();
-        this.activeMs = Infinity;
-        await writer.whenReady();
+    const { revision, lastSum } = writer.builder.position;
+    if (!this.isProven && lastSum === undefined) throw timelineEnd('unproven');
+    const losesDeletes = await this.deps.reads.losesDeletes();
+    for (let fragment = this.headRevision - revision > nearRevisions; ; ) {
+      try {
+        fragment = await this.watch({ signal, onProven, losesDeletes, fragment });
+      } catch (error) {
+        if (fragment || (error as EtcdError).code !== GrpcStatus.ResourceExhausted) throw error;
+        fragment = true;
+      } finally {
+        writer.builder.dropPart();
+      }
+      this.activeMs = Infinity;
+      await writer.whenRoom(Infinity);
+      this.activeMs = this.deps.clock.nowMs();
+    }
+  }
+
+  /**
+   * Follows one watch. Without fragments etcd sends a thousand old revisions in one response, whatever their size. But it needs seconds
+   * for each fragment of small events, such as those of a large delete. So the job asks for fragments only while it is behind.
+   * @returns whether the next watch needs fragments
+   */
+  private async watch({ signal, onProven, losesDeletes, fragment }: WatchSettings): Promise<boolean> {
+    const { client, clock, reads } = this.deps;
+    const { builder } = this.writer;
+    const { revision: startRevision, lastSum } = builder.position;
+    this.first = { revision: startRevision, sum: 0, isChecked: lastSum === undefined };
+    this.openRevision = 0;
+    const createRequest = etcdserverpb.WatchCreateRequest.create({ ...allKeys, startRevision, fragment });
+    const request = lazyWatch.request.create({ createRequest });
+    for await (const response of client.stream(lazyWatch, request, { signal, needsLeader: true })) {
+      if (response.compactRevision > 0) throw timelineEnd('compacted');
+      if (response.canceled) throw new Error(`the cluster has cancelled the watch: ${response.cancelReason}`);
+      const newest = response.header?.revision ?? 0;
+      const before = builder.position.revision;
+      const isHistory = response.eventCount > 0 && before + 1 < newest;
+      if (losesDeletes && isHistory && (await reads.isCompacted(before))) throw timelineEnd('compacted');
+      const arrivalMs = wallMsOf(clock);
+      for (const { events, isLast } of slicesOf(response)) {
+        this.addResponse(events, response.fragment || !isLast, arrivalMs);
+        await (isLast ? builder.compressed() : Promise.all([builder.compressed(), nextTurn(clock)]));
         this.activeMs = clock.nowMs();
       }
-    } finally {
-      writer.builder.dropPart();
+      if (this.first.isChecked && !this.isProven) {
+        this.isProven = true;
+        onProven();
+      }
+      // A watch that waits for the target would fall behind.
+      if (!(await this.writer.whenRoom(roomMs))) return true;
+      const { revision } = builder.position;
+      if (
+        fragment &&
+        (response.fragment ? response.eventCount > fragmentEventsMax : revision >= newest && revision > before)
+      )
+        return false;
+      if (!fragment && response.bytes.length > responseBytesMax && revision - before > nearRevisions) return true;
     }
     throw new Error('the cluster has ended the watch');
   }
 
-  private addResponse(events: readonly mvccpb.Event[], hasMore: boolean): void {
-    const arrivalMs = wallMsOf(this.deps.clock);
+  private addResponse(events: readonly mvccpb.Event[], hasMore: boolean, arrivalMs: number): void {
     // A fragment may have ended exactly with its revision.
-    if (this.openRevision !== 0 && this.openRevision !== revisionOf(events[0]) && events.length > 0) {
+    if (this.openRevision !== 0 && this.openRevision !== revisionOf(events[0])) {
       this.addEvents(this.openRevision, [], true, arrivalMs);
     }
     for (let start = 0, end = 0; start < events.length; start = end) {
@@ -105,21 +153,22 @@ export class ChangeFollower {
   private addEvents(revision: number, events: readonly mvccpb.Event[], isComplete: boolean, arrivalMs: number): void {
     const { builder } = this.writer;
     this.openRevision = isComplete ? 0 : revision;
-    if (revision === this.firstRevision) this.compareFirst(events, isComplete);
-    else if (!this.isProven) throw timelineEnd('unproven');
+    if (revision === this.first.revision) this.compareFirst(events, isComplete);
+    else if (!this.first.isChecked) throw timelineEnd('unproven');
     // Every revision changes a key, except the one that a restore adds.
     else if (revision !== builder.position.revision + 1) throw timelineEnd('compacted');
     else builder.addEvents(events, isComplete, arrivalMs);
   }
 
   private compareFirst(events: readonly mvccpb.Event[], isComplete: boolean): void {
+    const { first } = this;
     const { builder } = this.writer;
     for (const { kv } of events) {
-      this.firstSum = addChecksum(this.firstSum, crc32c(0, mvccpb.KeyValue.encode(kv as mvccpb.KeyValue)));
+      first.sum = addChecksum(first.sum, crc32c(0, mvccpb.KeyValue.encode(kv as mvccpb.KeyValue)));
     }
     if (!isComplete) return;
-    if (!this.isProven && this.firstSum !== builder.position.lastSum) throw timelineEnd('restored');
-    builder.position = { ...builder.position, lastSum: this.firstSum };
-    this.isProven = true;
+    if (!first.isChecked && first.sum !== builder.position.lastSum) throw timelineEnd('restored');
+    builder.position = { ...builder.position, lastSum: first.sum };
+    first.isChecked = true;
   }
 }

@@ -80,11 +80,11 @@ export class TimelineWriter {
     this.pause.wake();
   }
 
-  /** Call it after events were added. Resolves when the builder can take more. */
-  async whenReady(): Promise<void> {
+  /** Call it after events were added. @returns false if the builder is still full after the time */
+  async whenRoom(timeoutMs: number): Promise<boolean> {
     this.pause.wake();
-    await this.builder.compressed();
-    if (this.isFull) await this.pause.until(() => !this.isFull);
+    if (this.isFull) await this.pause.until(() => !this.isFull, timeoutMs);
+    return !this.isFull;
   }
 
   /** Saves what is left. */

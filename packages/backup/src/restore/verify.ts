@@ -35,6 +35,11 @@ export async function* verify(
     // A job that was stopped during its first snapshot has lost nothing.
     if (timeline !== newest && timeline.snapshots.length + timeline.hashes.length === 0) continue;
     yield* gapsOf(timeline, periods);
+    for (const [i, { firstRevision: revision }] of periods.entries()) {
+      if (periods[i - 1]?.lastRevision !== revision - 1) continue;
+      const problem = 'a segment is missing, and only a snapshot has this revision';
+      yield { timeline: timeline.id, firstRevision: revision, lastRevision: revision, problem };
+    }
     for (const period of isAll ? periods : periods.slice(-1)) {
       for (const [i, snapshot] of period.snapshots.entries()) {
         const next = period.snapshots[i + 1];

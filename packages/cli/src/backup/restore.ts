@@ -1,4 +1,6 @@
+import { rmSync } from 'node:fs';
 import { stat } from 'node:fs/promises';
+import { join } from 'node:path';
 import {
   compactDatabase,
   defaultTtlSeconds,
@@ -11,10 +13,12 @@ import {
   writeDatabase,
 } from '@quorate/backup/parts';
 import { noMetrics, silentLogger } from '@quorate/base';
+import { restoreDirectoryName } from '@quorate/storage';
 import { restoreSnapshot } from 'quorate/parts';
 import type { Invocation } from '../command-line/command.ts';
 import { Progress } from '../command-line/progress.ts';
 import { badArguments } from '../ctl/arguments.ts';
+import { cleanUpOnSignal } from '../end-on-signals.ts';
 import { localTime } from '../local-time.ts';
 import { sha256 } from '../sha256.ts';
 import { layoutOfFlags, newMemberOf } from '../utl/new-member-flags.ts';
@@ -74,8 +78,14 @@ async function writeDirectory(
   // Members that were restored to different moments get different cluster ids, and so reject each other.
   const origin = hasPeers(invocation) ? ` ${plan.snapshot.name} ${plan.revision} ${bump}` : '';
   const member = await newMemberOf(flags, source.clock, silentLogger, origin);
+  const layout = layoutOfFlags(flags);
   let written: WrittenDatabase | undefined;
+  let stopListening = () => {};
   const createDatabase = async (path: string) => {
+    // This restore has the lock of the directory now.
+    stopListening = cleanUpOnSignal(() =>
+      rmSync(join(layout.root, restoreDirectoryName), { recursive: true, force: true }),
+    );
     written = await writeDatabase(source, plan, path);
     source.endProgress();
     // The cluster has compacted the changes on the way, and their history could exceed its quota.
@@ -83,7 +93,7 @@ async function writeDirectory(
     await new Progress(program.stderr, 'compacting').during(compactDatabase(source, path));
   };
   const deps = { ...source, logger: silentLogger, metrics: noMetrics, sha256 };
-  await restoreSnapshot(deps, { createDatabase, layout: layoutOfFlags(flags), member, bumpRevision: bump });
+  await restoreSnapshot(deps, { createDatabase, layout, member, bumpRevision: bump }).finally(() => stopListening());
   return written as WrittenDatabase;
 }
 
@@ -94,6 +104,11 @@ function report(invocation: Invocation, moment: Moment, { plan, bump, changes }:
     `It has the snapshot of ${localTime(snapshot.timeMs)}, with the users and roles of that time, and ${changes} later changes.`,
   ];
   if (bump > 0) lines.push(`The revision is raised by ${bump} and compacted, so that clients read everything again.`);
+  if (bump > bumpStep && !invocation.flags.isSet('bump-revision')) {
+    lines.push(
+      'This is above an earlier restore. A member of that cluster needs the flags that its first restore has printed.',
+    );
+  }
   if (hasPeers(invocation)) {
     const when = moment.timeMs === undefined ? `--revision=${revision}` : `--time=${localTime(moment.timeMs)}`;
     lines.push(`Restore the other members with: --timeline=${period.timeline.id} ${when} --bump-revision=${bump}`);

@@ -3,7 +3,7 @@ import { mkdtemp } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { createDecoding, type Moment, openStore, type Plan, type RestoreDeps } from '@quorate/backup/parts';
-import { type Logger, silentLogger } from '@quorate/base';
+import { hasCode, type Logger, silentLogger } from '@quorate/base';
 import { NodeClock, NodeDisk, NodeRandom } from '@quorate/base/node';
 import { ExitError, exitCodes, type Invocation } from '../command-line/command.ts';
 import type { FlagValues } from '../command-line/flag.ts';
@@ -44,6 +44,12 @@ export function withSource({ program, flags }: Invocation, work: (source: Source
     const machine = { disk: new NodeDisk(), clock: new NodeClock(), random: new NodeRandom() };
     try {
       await work({ ...machine, store, decoding, logger, showTime: localTime, onProgress, note, endProgress });
+    } catch (error) {
+      if (!hasCode(error, 'disk/no-space') && !hasCode((error as Error).cause, 'disk/no-space')) throw error;
+      const place = flags.isSet('data-dir')
+        ? flags.text('data-dir')
+        : 'the temporary directory; choose another with --temp-dir';
+      throw new ExitError(exitCodes.failure, `there is no space for the database in ${place}`);
     } finally {
       endProgress();
       store.close();

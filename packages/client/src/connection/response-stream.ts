@@ -17,8 +17,9 @@ export interface ResponseStreamOptions {
   readonly needsLeader?: boolean | undefined;
 }
 
-/** When the program has not taken this number of responses, the server pauses. */
+/** When the program has not taken this number or this size of responses, the server pauses. */
 const responsesMax = 32;
+const queuedBytesMax = 4 * 1024 * 1024;
 
 /** Sends one request and returns the responses of the stream. A lost connection ends it with an error. */
 export async function* responseStream<Request, Response>(
@@ -30,6 +31,7 @@ export async function* responseStream<Request, Response>(
 ): AsyncGenerator<Response, void, undefined> {
   const encoded = encodeRequest(method, request);
   const responses = new Fifo<Uint8Array>();
+  let queuedBytes = 0;
   let end: { readonly error: unknown } | undefined;
   let wake = () => {};
   const finish = (error?: unknown) => {
@@ -47,7 +49,8 @@ export async function* responseStream<Request, Response>(
     onMessage(bytes) {
       canRestart = false;
       responses.push(copyBytes(bytes));
-      if (responses.length >= responsesMax) stream.pause();
+      queuedBytes += bytes.length;
+      if (responses.length >= responsesMax || queuedBytes >= queuedBytesMax) stream.pause();
       wake();
     },
     onEnd(code, message) {
@@ -68,7 +71,8 @@ export async function* responseStream<Request, Response>(
       if (signal?.aborted) throw signal.reason;
       const bytes = responses.shift();
       if (bytes !== undefined) {
-        if (responses.length < responsesMax / 2) stream.resume();
+        queuedBytes -= bytes.length;
+        if (responses.length < responsesMax / 2 && queuedBytes < queuedBytesMax / 2) stream.resume();
         yield withJson(method.response.decode(bytes));
       } else if (end !== undefined) {
         if (end.error !== undefined) throw withCallerStack(end.error);
