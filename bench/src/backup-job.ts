@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { type ChildProcess, spawn } from 'node:child_process';
+import { type ChildProcess, execFileSync, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { closeSync, openSync, readFileSync } from 'node:fs';
 import { setTimeout } from 'node:timers/promises';
@@ -10,11 +10,9 @@ import { readUsage, type Usage } from './process-usage.ts';
 
 export const quorateCommand = fileURLToPath(new URL('../../bin/quorate', import.meta.url));
 
-/** This pair of keys protects only generated data. */
-export const exampleKeys = {
-  recipient: 'age1gy0xmt5653x8g8jtrl5dwzngtsldus7dvcrzcr3ny92napd2uveqjp82gm',
-  identity: 'AGE-SECRET-KEY-165PQU2PP8JE5EKXVJ0HVY0EKE65DJE3JSW3LUAKSX7UXATY8AVXSJAVR83',
-};
+/** Writes a secret key to the file. @returns the flag that encrypts for it */
+export const encryptionFlag = (identityFile: string): string =>
+  `--recipient=${execFileSync(quorateCommand, ['backup', 'keygen', identityFile], { encoding: 'utf8' }).trim()}`;
 
 export interface JobHealth {
   readonly healthy: boolean;

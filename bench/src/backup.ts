@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
 import { promisify } from 'node:util';
 import { CleanupStack } from '@quorate/base';
-import { BackupJob, exampleKeys, quorateCommand } from './backup-job.ts';
+import { BackupJob, encryptionFlag, quorateCommand } from './backup-job.ts';
 import { type AcknowledgedPut, putAtRate, readStatus } from './backup-load.ts';
 import {
   type BackupTarget,
@@ -60,7 +60,7 @@ async function addJob(cleanup: CleanupStack, server: Server, store: StoreKind) {
     const seaweed = cleanup.add(await startSeaweed(seaweedProgram as string), (one) => one.stop());
     target = seaweedTarget(seaweed, 'bench');
   }
-  const flags = store === 'encrypted directory' ? [`--recipient=${exampleKeys.recipient}`] : [];
+  const flags = store === 'encrypted directory' ? [encryptionFlag(join(folder, 'key'))] : [];
   const job = await BackupJob.start(target, { endpoint: server.url, logFile: join(folder, 'log'), flags });
   return { job: cleanup.add(job, () => job.kill()), target, folder };
 }

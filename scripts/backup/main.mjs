@@ -5,11 +5,11 @@
 //       [--encrypt] [--verbose]
 import assert from 'node:assert/strict';
 import { randomInt } from 'node:crypto';
-import { appendFileSync, writeFileSync } from 'node:fs';
+import { appendFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { parseArgs } from 'node:util';
 import { SeededRandom } from '@quorate/base';
-import { exampleKeys, quorateCommand } from '../../bench/dist/backup-job.js';
+import { encryptionFlag, quorateCommand } from '../../bench/dist/backup-job.js';
 import { openFiles } from '../../bench/dist/backup-target.js';
 import { serverProgram } from '../../conformance/dist/support/programs.js';
 import { Checker } from './checker.mjs';
@@ -139,13 +139,12 @@ await runInFolder(`${basename(values.server)}, ${storeName}, seed ${seed}`, asyn
   const files = cleanup.add(await openFiles(store.target));
   const member = cleanup.add(await Member.create(join(folder, 'data')), (one) => one.kill());
   const identityFile = join(folder, 'identity');
-  writeFileSync(identityFile, `${exampleKeys.identity}\n`, { mode: 0o600 });
   const scenario = new Scenario(
     { member, store, files, cleanup, load: new Load(new SeededRandom(seed + 1)), random: new SeededRandom(seed) },
     {
       folder,
       program: values.server === 'quorate' ? quorateCommand : values.server,
-      jobFlags: values.encrypt ? [`--recipient=${exampleKeys.recipient}`] : [],
+      jobFlags: values.encrypt ? [encryptionFlag(identityFile)] : [],
     },
   );
   await scenario.beginHistory();

@@ -48,6 +48,9 @@ function observed(
   };
 }
 
+/** Adds entries to the raft log, but no revision. */
+const lengthenLog = (client: Client) => Promise.all(Array.from({ length: 30 }, () => client.auth.status()));
+
 const segmentWith = (setup: BackupSetup, revision: number): string =>
   setup
     .names('changes')
@@ -154,6 +157,7 @@ test('a cluster with the same id and another history never continues a timeline'
     await putEach(first, backup, 'a', 'b');
     await backup.stop();
     for (const key of keys) await second.put(key, '2');
+    await lengthenLog(second);
     await (await setup.start(second)).stop();
     assert.match(setup.warnings.join(), /timeline ends.*restored/);
     assert.deepEqual(
@@ -166,9 +170,21 @@ test('a cluster with the same id and another history never continues a timeline'
   }
 });
 
+test('a shorter raft log shows a restore, although the cluster has repeated the last change', async (t) => {
+  const [setup, first, second] = [new BackupSetup(), await startClient(t), await startClient(t)];
+  await lengthenLog(first);
+  const backup = await setup.start(first);
+  await putEach(first, backup, 'old', 'done');
+  await backup.stop();
+  for (const key of ['new', 'done']) await second.put(key, '1');
+  await (await setup.start(second)).stop();
+  assert.deepEqual(await setup.keysAt(), ['done=1', 'new=1']);
+});
+
 test('a restore fails if two jobs have continued one timeline from clusters that then differ', async (t) => {
   const [setup, first, second] = [new BackupSetup(), await startClient(t), await startClient(t)];
   for (const client of [first, second]) await client.put('a', '1');
+  await lengthenLog(second);
   await (await setup.start(first)).stop();
   const [one, other] = [await setup.start(first), await setup.start(second)];
   await putEach(first, one, 'b');

@@ -30,6 +30,8 @@ export interface Position {
   /** The same sum for the last revision alone. It is missing if the job has not seen that revision. */
   readonly lastSum?: number | undefined;
   readonly raftTerm: number;
+  /** The raft index has exceeded the revision by at least this. An entry adds at most one revision, so only a restore lowers it. */
+  readonly indexLead?: number | undefined;
 }
 
 export interface SegmentHeader {

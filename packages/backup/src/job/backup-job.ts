@@ -16,6 +16,8 @@ const retryMsMax = 2_000;
 const listShare = 0.01;
 /** The search for unfinished files lists the target again, so it follows only some listings. */
 const unfinishedRounds = 15;
+/** Every so many probes also read the raft index. */
+const indexRounds = 20;
 const pollMs = 10;
 
 interface Current {
@@ -220,26 +222,23 @@ export class BackupJob {
       });
     const keep = () => pause.until(() => follower.isProven).then(() => keeper.run({ signal, pause, reads, checkHead }));
     const start = () =>
-      [follower.run(signal, () => pause.wake()), this.probe(writer, follower, pause, checkHead), keep()].map((task) =>
+      [follower.run(signal, () => pause.wake()), this.probe(writer, follower, pause), keep()].map((task) =>
         task.catch(end),
       );
-    await checkHead().then(() => Promise.all(start()), end);
+    await follower.checkIndex().then(() => Promise.all(start()), end);
     this.stopping.signal.removeEventListener('abort', stop);
     return signal.reason;
   }
 
   /** Gives the changes their times, and finds a watch that delivers nothing. */
-  private async probe(
-    writer: TimelineWriter,
-    follower: ChangeFollower,
-    pause: Pause,
-    checkHead: () => Promise<ClusterHead>,
-  ): Promise<never> {
+  private async probe(writer: TimelineWriter, follower: ChangeFollower, pause: Pause): Promise<never> {
     const { clock, status } = this.deps;
     const { probeMs, stallMs } = this.options.timing;
     await pause.until(() => follower.isProven, stallMs);
-    for (let currentMs = clock.nowMs(); ; await pause.for(probeMs)) {
-      const head = await checkHead().catch(async (error: unknown) => {
+    for (let currentMs = clock.nowMs(), round = 0; ; await pause.for(probeMs)) {
+      const read = round++ % indexRounds === 0 ? follower.noteIndex() : follower.checkHead();
+      const head = await read.catch(async (error: unknown) => {
+        if (hasCode(error, 'backup/timeline-end')) throw error;
         await pause.for(0);
         status.failed('cluster', error);
       });

@@ -74,6 +74,23 @@ export class ChangeFollower {
     return head;
   }
 
+  /** Does what {@link checkHead} does, and notes how far the raft index is ahead of the revision. */
+  async noteIndex(): Promise<ClusterHead> {
+    const { builder } = this.writer;
+    const appliedIndex = await this.deps.reads.appliedIndex();
+    const head = await this.checkHead();
+    const indexLead = Math.max(appliedIndex - head.revision, builder.position.indexLead ?? -Infinity);
+    builder.position = { ...builder.position, indexLead };
+    return head;
+  }
+
+  /** A restore begins a new raft log. This shows it even if the cluster has repeated the last saved change. */
+  async checkIndex(): Promise<void> {
+    const { revision } = await this.checkHead();
+    const { indexLead = -Infinity } = this.writer.builder.position;
+    if ((await this.deps.reads.raftIndex()) - revision < indexLead) throw timelineEnd('restored');
+  }
+
   /** Runs until the watch fails. @throws CodedError backup/timeline-end, and the errors of the client */
   async run(signal: AbortSignal, onProven: () => void): Promise<never> {
     const { writer } = this;

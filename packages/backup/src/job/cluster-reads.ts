@@ -60,6 +60,10 @@ export class ClusterReads {
     return (await this.call(Status, {})).raftIndex;
   }
 
+  async appliedIndex(): Promise<number> {
+    return (await this.call(Status, {})).raftAppliedIndex;
+  }
+
   /** @returns 0 if the lease has ended */
   async grantedSeconds(id: bigint): Promise<number> {
     return (await this.call(services.Lease.methods.LeaseTimeToLive, { id })).grantedTtl;

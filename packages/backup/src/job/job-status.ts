@@ -60,7 +60,9 @@ export class JobStatus {
     const isLate = lagMs > lagMsMax + this.intervalMs;
     const failing = problems.get('changes') ?? problems.get('snapshot') ?? problems.get('users');
     const healthy = isRestorable && !isLate && failing === undefined;
-    const state = isRestorable ? 'the job is behind the cluster' : 'the first snapshot is not complete';
+    const state = isRestorable
+      ? 'the job is behind: the cluster or the target is slow'
+      : 'the first snapshot is not complete';
     const problem = (failing ?? [...problems.values()][0])?.text ?? (healthy ? undefined : state);
     const savedRevision = isRestorable ? this.savedRevision : 0;
     return { healthy, timeline, savedRevision, lagSeconds: lagMs / 1000, ...(problem && { problem }) };

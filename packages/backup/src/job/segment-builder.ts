@@ -80,8 +80,8 @@ export class SegmentBuilder {
     }
     if (!isComplete) return;
     if (this.part !== undefined) this.records.append(this.part);
-    const { sum, raftTerm } = this.position;
-    this.position = { revision, sum: addChecksum(sum, this.partSum), lastSum: this.partSum, raftTerm };
+    const { sum, raftTerm, indexLead } = this.position;
+    this.position = { revision, sum: addChecksum(sum, this.partSum), lastSum: this.partSum, raftTerm, indexLead };
     this.dropPart();
   }
 
