@@ -1,7 +1,9 @@
-import { concatBytes, emptyBytes, equalBytes } from '@quorate/base';
+import { concatBytes, equalBytes } from '@quorate/base';
 import { hasDigest, type SnapshotFileDeps } from '@quorate/storage';
 
 const digestBytes = 32;
+/** etcd sends 32 KiB at a time. Writing each of those would take most of the time. */
+const pieceBytes = 512 * 1024;
 
 /**
  * Yields the database of a snapshot in etcd's format, and compares it with the SHA-256 at the end.
@@ -13,17 +15,21 @@ export async function* databaseOf(
 ): AsyncGenerator<Uint8Array, Uint8Array | undefined> {
   const digest = sha256();
   let size = 0;
-  let held = emptyBytes;
+  let chunks: Uint8Array[] = [];
+  let passedBytes = 0;
   for await (const chunk of snapshot) {
+    chunks.push(chunk);
     size += chunk.length;
-    if (chunk.length < digestBytes) held = concatBytes([held, chunk]);
-    else {
-      digest.update(held);
-      yield held;
-      held = chunk;
-    }
+    if (size - passedBytes < pieceBytes) continue;
+    const joined = concatBytes(chunks);
+    const piece = joined.subarray(0, -digestBytes);
+    chunks = [joined.subarray(-digestBytes)];
+    passedBytes += piece.length;
+    digest.update(piece);
+    yield piece;
   }
   if (!hasDigest(size)) return undefined;
+  const held = concatBytes(chunks);
   const rest = held.subarray(0, -digestBytes);
   digest.update(rest);
   yield rest;

@@ -14,7 +14,6 @@ import { RestoredLeases } from './restored-leases.ts';
 /** The database is committed after this size of changes, each with an allowance for its objects. */
 const commitBytes = 16 * 1024 * 1024;
 const changeOverheadBytes = 200;
-const writeBytes = 1024 * 1024;
 const cacheBytesMax = 16 * 1024 * 1024;
 /** The TTL of a lease may be in one of this many segments after the one with its put. */
 const lookAheadSegments = 8;
@@ -57,20 +56,13 @@ async function download(deps: RestoreDeps, { name, bytes, isEncrypted }: Snapsho
   const chunks = databaseOf(decoding, isEncrypted ? decoding.decrypt(name)(store.read(name)) : store.read(name));
   try {
     await file.truncate(0);
-    let batch: Uint8Array[] = [];
-    for (let position = 0, end = 0; ; ) {
-      const next = await chunks.next();
-      if (next.done && next.value === undefined) throw damaged(name, 'its checksum is wrong');
-      if (!next.done) {
-        batch.push(next.value);
-        end += next.value.length;
-        if (end - position < writeBytes) continue;
-      }
-      await file.write(batch, position);
-      [batch, position] = [[], end];
-      deps.onProgress?.('snapshot', next.done ? bytes : end, bytes);
-      if (next.done) return;
+    let next = await chunks.next();
+    for (let position = 0; !next.done; next = await chunks.next()) {
+      await file.write([next.value], position);
+      position += next.value.length;
+      deps.onProgress?.('snapshot', position, bytes);
     }
+    if (next.value === undefined) throw damaged(name, 'its checksum is wrong');
   } finally {
     await chunks.return(undefined);
     await file.close();

@@ -144,7 +144,7 @@ export async function checkRestoreFinished(
   if (!(await disk.exists(`${root}/${restoreDirectoryName}`)) || (await disk.exists(database))) return;
   throw new CodedError(
     'datadir/unfinished-restore',
-    `a restore into ${root} is running or was interrupted: wait for it, or run \`quorate utl snapshot restore\` again`,
+    `a restore into ${root} is running or was interrupted: wait for it, or run \`quorate utl snapshot restore\` or \`quorate backup restore\` again`,
   );
 }
 
