@@ -64,7 +64,7 @@ function flipBit(setup: BackupSetup, name: string): void {
 test('every revision and time is restored with whole transactions and the leases, and the job changes nothing', async (t) => {
   const [setup, client] = [new BackupSetup(), await startClient(t)];
   await client.put('old', '1', { lease: await client.grantLease(300) });
-  const backup = await setup.start(client);
+  const backup = await setup.start(client, { intervalMs: 3_600_000 });
   await client.transaction().do(op.put('a', '1'), op.put('b', ''), op.delete('old')).commit();
   await client.put('c', '1', { lease: await client.grantLease(700) });
   await backup.flush();

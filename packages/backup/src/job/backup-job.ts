@@ -1,29 +1,20 @@
 import { hasCode, messageOf } from '@quorate/base';
 import { AuthenticationError, ClosedError, PermissionDeniedError } from '@quorate/client';
-import { loadCatalog, newestOf, type Period, periodsOf, type Timeline } from '../catalog.ts';
-import { isBackupName, timelineName } from '../format/names.ts';
+import { loadCatalog, newestOf, type Period, periodsOf } from '../catalog.ts';
+import { timelineName } from '../format/names.ts';
 import { loadSegment } from '../format/segment.ts';
 import { ChangeFollower, timelineEnd } from './change-follower.ts';
 import { type ClusterHead, ClusterReads } from './cluster-reads.ts';
 import type { JobDeps, JobOptions } from './contract.ts';
 import { backoffMs, Pause } from './pause.ts';
-import { expiredFiles } from './retention.ts';
 import { SnapshotKeeper } from './snapshot-keeper.ts';
+import { type Current, TargetKeeper } from './target-keeper.ts';
 import { type TimelineStart, TimelineWriter } from './timeline-writer.ts';
 
 const retryMsMax = 2_000;
-/** Listing the target takes at most this share of the time. */
-const listShare = 0.01;
-/** The search for unfinished files lists the target again, so it follows only some listings. */
-const unfinishedRounds = 15;
 /** Every so many probes also read the raft index. */
 const indexRounds = 20;
 const pollMs = 10;
-
-interface Current {
-  readonly writer: TimelineWriter;
-  readonly keeper: SnapshotKeeper;
-}
 
 /**
  * Saves a cluster until it is stopped. Every file has a name of its own and never changes, so jobs that share a target need no lock, and a
@@ -42,7 +33,6 @@ export class BackupJob {
   private readonly pause: Pause;
   private readonly reads: ClusterReads;
   private current: Current | undefined;
-  private readonly otherJobs = new Set<string>();
 
   constructor(deps: JobDeps, options: JobOptions) {
     this.deps = deps;
@@ -66,6 +56,7 @@ export class BackupJob {
     const { clock, status } = this.deps;
     const endMs = clock.nowMs() + timeoutMs;
     const calledMs = clock.wallMs();
+    status.flushes++;
     try {
       while (!status.isSavedAfter(calledMs)) {
         if (clock.nowMs() >= endMs) throw new Error(status.current.problem ?? 'the last changes are not saved yet');
@@ -74,6 +65,8 @@ export class BackupJob {
     } catch (error) {
       if (this.stopping.signal.aborted) await this.finished;
       throw error;
+    } finally {
+      status.flushes--;
     }
   }
 
@@ -112,7 +105,7 @@ export class BackupJob {
 
   private async run(isFirstNew: boolean): Promise<never> {
     const { logger } = this.deps;
-    this.keepTarget().catch(() => {});
+    new TargetKeeper(this.deps, this.options, () => this.current as Current).run(this.pause).catch(() => {});
     for (let isNew = isFirstNew; ; isNew = true) {
       const { writer } = this.current as Current;
       const reason = await this.followTimeline(this.current as Current, isNew);
@@ -251,50 +244,6 @@ export class BackupJob {
       if (!follower.isProven) continue;
       writer.addHead(head);
       status.succeeded('cluster');
-    }
-  }
-
-  /** Removes what has expired, and notices what is missing. */
-  private async keepTarget(): Promise<never> {
-    const { clock, status, store } = this.deps;
-    const { retentionMs, timing } = this.options;
-    for (let round = 0; ; round++) {
-      const startMs = clock.nowMs();
-      const { writer, keeper } = this.current as Current;
-      const [{ savedRevision }, { lastName }] = [status.current, keeper];
-      let listMs = 0;
-      try {
-        const timelines = await loadCatalog(store);
-        listMs = clock.nowMs() - startMs;
-        const own = timelines.find(({ id }) => id === writer.id);
-        const isUnchanged = this.current?.keeper === keeper && keeper.lastName === lastName;
-        if (isUnchanged && savedRevision > 0) this.checkOwnFiles(own, savedRevision, keeper);
-        this.warnOfOtherJobs(timelines);
-        await store.remove(expiredFiles(timelines, { nowMs: clock.wallMs(), retentionMs, own: writer }));
-        if (round % unfinishedRounds === 0) await store.removeUnfinished(isBackupName);
-        status.succeeded('retention');
-      } catch (error) {
-        this.stopping.signal.throwIfAborted();
-        status.failed('retention', error);
-      }
-      await this.pause.for(Math.max(timing.listMs, listMs / listShare));
-    }
-  }
-
-  private checkOwnFiles(own: Timeline | undefined, revision: number, keeper: SnapshotKeeper): void {
-    if (own !== undefined && periodsOf(own).some(({ lastRevision }) => lastRevision >= revision)) return;
-    this.deps.logger.warn('files of the backup are missing, so a new snapshot follows; see `quorate backup list`');
-    keeper.startAgain();
-  }
-
-  private warnOfOtherJobs(timelines: readonly Timeline[]): void {
-    const { job: own, startedMs } = this.options;
-    for (const { id, segments } of timelines) {
-      for (const { job, untilMs } of segments) {
-        if (job === own || untilMs <= startedMs || this.otherJobs.has(job)) continue;
-        this.otherJobs.add(job);
-        this.deps.logger.warn('another job writes to this target; the shorter retention applies', { timeline: id });
-      }
     }
   }
 }

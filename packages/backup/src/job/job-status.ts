@@ -36,6 +36,8 @@ export class JobStatus {
   savedRevision = 0;
   /** The timeline can be restored once its segments reach this revision. */
   restorableRevision = Infinity;
+  /** The number of callers that wait for the next segment, which then does not wait for its interval. */
+  flushes = 0;
   snapshotProgress: { readonly bytes: number; readonly totalBytes: number } | undefined;
   private readonly deps: { readonly clock: Clock; readonly logger: Logger; readonly metrics: Metrics };
   private readonly intervalMs: number;

@@ -63,7 +63,7 @@ export class TimelineWriter {
     );
     this.builder = new SegmentBuilder(deps.encoding.compress, this.leases, start.position, start.untilMs);
     this.finished = this.run();
-    this.finished.catch(() => {});
+    this.finished.catch((error: unknown) => signal.aborted || deps.status.failed('changes', error));
   }
 
   get isFull(): boolean {
@@ -100,7 +100,8 @@ export class TimelineWriter {
     let cutMs = -Infinity;
     for (let number = 1; ; number++) {
       const isUrgent = () => this.isEnding || this.isFull;
-      await pause.until(isUrgent, cutMs + options.intervalMs - clock.nowMs());
+      const isAwaited = () => status.flushes > 0 && clock.nowMs() >= cutMs + options.timing.probeMs;
+      await pause.until(() => isUrgent() || isAwaited(), cutMs + options.intervalMs - clock.nowMs());
       await pause.until(() => isUrgent() || builder.hasChanges, cutMs + options.timing.idleMs - clock.nowMs());
       await pause.until(() => isUrgent() || builder.hasChanges || builder.hasProbes);
       await pause.until(() => leases.isIdle, leaseWaitMs);
