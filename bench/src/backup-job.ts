@@ -4,7 +4,7 @@ import { once } from 'node:events';
 import { closeSync, openSync, readFileSync } from 'node:fs';
 import { setTimeout } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
-import { freePorts } from '@quorate/infrastructure/testing';
+import { freePorts } from '@quorate/base/testing';
 import type { BackupTarget } from './backup-target.ts';
 import { readUsage, type Usage } from './process-usage.ts';
 

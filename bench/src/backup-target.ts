@@ -1,25 +1,11 @@
+import { type BackupStore, openStore } from '@quorate/backup/parts';
+import type { Seaweed } from '@quorate/backup/testing';
 import { silentLogger } from '@quorate/base';
 
 /** A directory or a prefix in a bucket, with the variables that a command needs for it. */
 export interface BackupTarget {
   readonly location: string;
   readonly env: NodeJS.ProcessEnv;
-}
-
-export interface Seaweed {
-  readonly target: string;
-  readonly env: NodeJS.ProcessEnv;
-  readonly pid: number;
-  stop(): Promise<void>;
-}
-
-/** The calls of `BackupStore` with which an observer reads and damages a target. */
-export interface TargetFiles {
-  list(folder: string): Promise<{ files: { name: string }[]; folders: string[] }>;
-  read(name: string): AsyncIterable<Uint8Array>;
-  write(name: string, content: Uint8Array): Promise<void>;
-  remove(names: readonly string[]): Promise<void>;
-  close(): void;
 }
 
 /** A segment holds the revisions after `low` up to `high`. The revision of a snapshot lies between the two. */
@@ -29,16 +15,8 @@ export interface RevisionFile {
   readonly high: number;
 }
 
-/** The package does not export these modules. */
-const importFromBackup = (path: string) => import(new URL(`../../packages/backup/dist/${path}`, import.meta.url).href);
-
-export async function startSeaweed(program: string): Promise<Seaweed> {
-  return (await importFromBackup('testing/seaweedfs.js')).startSeaweed(program);
-}
-
-export async function openFiles({ location, env }: BackupTarget): Promise<TargetFiles> {
-  return (await importFromBackup('node/stores/open-store.js')).openStore(location, { env, logger: silentLogger });
-}
+export const openFiles = ({ location, env }: BackupTarget): Promise<BackupStore> =>
+  openStore(location, { env, logger: silentLogger });
 
 export const directoryTarget = (location: string): BackupTarget => ({ location, env: process.env });
 
@@ -50,7 +28,7 @@ export function seaweedTarget({ target, env }: Seaweed, prefix: string): BackupT
 
 /** Lists the segments or snapshots of a timeline in ascending order. */
 export async function listRevisionFiles(
-  store: TargetFiles,
+  store: BackupStore,
   timeline: string,
   folder: 'changes' | 'snapshots',
 ): Promise<RevisionFile[]> {

@@ -6,17 +6,11 @@ import { cpus, tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
 import { promisify } from 'node:util';
+import { startSeaweed } from '@quorate/backup/testing';
 import { CleanupStack } from '@quorate/base';
 import { BackupJob, encryptionFlag, quorateCommand } from './backup-job.ts';
 import { type AcknowledgedPut, putAtRate, readStatus } from './backup-load.ts';
-import {
-  type BackupTarget,
-  directoryTarget,
-  listRevisionFiles,
-  openFiles,
-  seaweedTarget,
-  startSeaweed,
-} from './backup-target.ts';
+import { type BackupTarget, directoryTarget, listRevisionFiles, openFiles, seaweedTarget } from './backup-target.ts';
 import { fill } from './loads.ts';
 import { type Server, type ServerKind, startServer } from './servers.ts';
 

@@ -1,9 +1,9 @@
 import { type ChildProcess, spawn, spawnSync } from 'node:child_process';
 import { closeSync, existsSync, mkdtempSync, openSync, readFileSync, rmSync } from 'node:fs';
-import { createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { freePort } from '@quorate/base/testing';
 import { readUsage, type Usage } from './process-usage.ts';
 
 const root = dirname(dirname(dirname(fileURLToPath(import.meta.url))));
@@ -38,15 +38,6 @@ export interface Server {
 export function findProgram(name: string): string | undefined {
   const found = spawnSync(name, ['--version'], { encoding: 'utf8' });
   return found.error ? undefined : found.stdout.split('\n')[0];
-}
-
-async function freePort(): Promise<number> {
-  const server = createServer();
-  await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
-  const address = server.address();
-  await new Promise((resolve) => server.close(resolve));
-  if (address === null || typeof address === 'string') throw new Error('no port');
-  return address.port;
 }
 
 export interface ServerOptions {

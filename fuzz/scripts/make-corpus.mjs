@@ -1,12 +1,13 @@
 // Writes fuzz/corpus: log files, snapshot files and databases that etcd 3.4 (on the PATH) and 3.7 (conformance/.bin) create after a few
 // requests. The script removes most of the unused end of each file to keep it small.
+
 import { spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { freePort } from '@quorate/base/testing';
 
 const corpus = fileURLToPath(new URL('../corpus', import.meta.url));
 const etcdBinaries = fileURLToPath(new URL('../../conformance/.bin', import.meta.url));
@@ -14,15 +15,6 @@ const servers = [
   { name: 'etcd34', etcd: 'etcd', etcdctl: 'etcdctl', flags: ['--logger', 'zap', '--log-outputs', 'stderr'] },
   { name: 'etcd37', etcd: join(etcdBinaries, 'etcd37'), etcdctl: join(etcdBinaries, 'etcdctl37'), flags: [] },
 ];
-
-async function freePort() {
-  const server = createServer().listen(0, '127.0.0.1');
-  await once(server, 'listening');
-  const { port } = server.address();
-  server.close();
-  await once(server, 'close');
-  return port;
-}
 
 async function createData({ name, etcd, etcdctl, flags }, directory) {
   const client = `http://127.0.0.1:${await freePort()}`;

@@ -1,11 +1,12 @@
 // Runs up to five members as processes, each with the same flags at every start.
+
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { closeSync, openSync, rmSync, writeFileSync, writeSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
-import { freePorts } from '@quorate/infrastructure/testing';
+import { freePorts } from '@quorate/base/testing';
 
 const quorate = fileURLToPath(new URL('../../bin/quorate', import.meta.url));
 const wholeTimeoutMs = 300_000;

@@ -11,7 +11,7 @@ import { History } from './history.mjs';
  * @typedef {object} ScenarioDeps
  * @property {import('./member.mjs').Member} member
  * @property {import('./stores.mjs').Store} store
- * @property {import('../../bench/dist/backup-target.js').TargetFiles} files
+ * @property {import('@quorate/backup/parts').BackupStore} files
  * @property {import('./load.mjs').Load} load
  * @property {import('@quorate/base').Random} random
  * @property {import('@quorate/base').CleanupStack} cleanup

@@ -2,7 +2,8 @@
 import { execFileSync, spawnSync } from 'node:child_process';
 import { cpSync, mkdirSync, renameSync, rmSync, statfsSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { directoryTarget, seaweedTarget, startSeaweed } from '../../bench/dist/backup-target.js';
+import { startSeaweed } from '@quorate/backup/testing';
+import { directoryTarget, seaweedTarget } from '../../bench/dist/backup-target.js';
 
 /** Begins a fault, and returns the function that ends it. @typedef {() => () => void} StoreFault */
 /** @typedef {{ target: import('./command.mjs').BackupTarget, takeAway: StoreFault, fill?: StoreFault }} Store */

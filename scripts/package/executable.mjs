@@ -1,4 +1,5 @@
 // Builds `.build/quorate`, the command as a single file for machines without Node.js, from the Node.js that runs this script. Then it tries it.
+
 import { spawn, spawnSync } from 'node:child_process';
 import {
   chmodSync,
@@ -12,7 +13,7 @@ import {
 } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { freePorts } from '@quorate/infrastructure/testing';
+import { freePorts } from '@quorate/base/testing';
 import { inject } from 'postject';
 import { bundleCommonJs, root } from '../bundling.mjs';
 import { waitFor } from '../deploy/members.mjs';

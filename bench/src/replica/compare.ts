@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { setTimeout } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
-import { freePorts } from '@quorate/infrastructure/testing';
+import { freePorts } from '@quorate/base/testing';
 import { median } from '../rows.ts';
 import type { Figures, Load } from './node.ts';
 

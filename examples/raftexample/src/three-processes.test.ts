@@ -2,12 +2,12 @@ import assert from 'node:assert/strict';
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdtempSync, readdirSync, rmSync } from 'node:fs';
-import { type AddressInfo, createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, before, describe, test } from 'node:test';
 import { setTimeout as delay } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
+import { freePorts } from '@quorate/base/testing';
 
 /* The session of README.md with real processes. Each test continues from the previous one. */
 
@@ -130,10 +130,7 @@ function leader(): number {
 }
 
 before(async () => {
-  const servers = Array.from({ length: 8 }, () => createServer().listen(0, '127.0.0.1'));
-  await Promise.all(servers.map((server) => once(server, 'listening')));
-  const ports = servers.map((server) => (server.address() as AddressInfo).port);
-  await Promise.all(servers.map((server) => once(server.close(), 'close')));
+  const ports = await freePorts(8);
   addresses = { ports: ports.slice(0, 4), peerUrls: ports.slice(4).map((port) => `http://127.0.0.1:${port}`) };
 });
 

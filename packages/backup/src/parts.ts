@@ -1,4 +1,5 @@
 /** The parts from which the command `quorate backup` is built. */
+export type { BackupStore } from './backup-store.ts';
 export { type Period, periodsOf, spanOf, type Timeline } from './catalog.ts';
 export { createDecoding, generateKey } from './node/coding.ts';
 export { openBackup } from './node/start-backup.ts';

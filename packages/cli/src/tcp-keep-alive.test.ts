@@ -1,9 +1,10 @@
 import { once } from 'node:events';
 import { existsSync, readFileSync } from 'node:fs';
-import { type AddressInfo, connect, createServer } from 'node:net';
+import { connect } from 'node:net';
 import { type TestContext, test } from 'node:test';
 import { silentLogger } from '@quorate/base';
 import { NodeClock, NodeRandom } from '@quorate/base/node';
+import { freePort } from '@quorate/base/testing';
 import { createGrpcServer } from '@quorate/transport';
 import { createGrpcClient, listen } from '@quorate/transport/node';
 import { startQuorate } from 'quorate';
@@ -30,11 +31,7 @@ async function assertAccepted(t: TestContext, port: number): Promise<void> {
 }
 
 test('every listener of a member sends keep-alive probes on idle connections', { skip, timeout: 20_000 }, async (t) => {
-  const reserved = createServer().listen(0, '127.0.0.1');
-  await once(reserved, 'listening');
-  const { port: metricsPort } = reserved.address() as AddressInfo;
-  reserved.close();
-  await once(reserved, 'close');
+  const metricsPort = await freePort();
   const messages: string[] = [];
   const info = (message: string, fields?: Readonly<Record<string, unknown>>) => {
     if (message === 'serving peer traffic') messages.push(String(fields?.address));

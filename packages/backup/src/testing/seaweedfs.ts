@@ -5,7 +5,7 @@ import os from 'node:os';
 import path from 'node:path';
 import { setTimeout } from 'node:timers/promises';
 import { messageOf, silentLogger } from '@quorate/base';
-import { freePorts } from '@quorate/infrastructure/testing';
+import { freePorts } from '@quorate/base/testing';
 import aws4 from 'aws4';
 import { openStore } from '../node/stores/open-store.ts';
 

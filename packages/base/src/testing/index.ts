@@ -1,1 +1,2 @@
+export { freePort, freePorts } from './free-ports.ts';
 export { ManualClock } from './manual-clock.ts';

@@ -2,9 +2,9 @@ import assert from 'node:assert/strict';
 import { spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
 import { copyFileSync } from 'node:fs';
-import { createServer } from 'node:net';
 import { join } from 'node:path';
 import { test } from 'node:test';
+import { freePort } from '@quorate/base/testing';
 import { utl } from './testing/run-utl.ts';
 import { createSnapshot, temporaryDirectory } from './testing/sample-store.ts';
 
@@ -30,15 +30,6 @@ test('status and hashkv print the same as the real etcdutl', { skip }, async (t)
     }
   }
 });
-
-async function freePort(): Promise<number> {
-  const server = createServer().listen(0, '127.0.0.1');
-  await once(server, 'listening');
-  const { port } = server.address() as { port: number };
-  server.close();
-  await once(server, 'close');
-  return port;
-}
 
 test('the real etcd starts on a restored directory', { skip: skipServer, timeout: 30_000 }, async (t) => {
   const directory = temporaryDirectory(t);

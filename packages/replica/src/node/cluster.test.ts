@@ -2,7 +2,8 @@ import assert from 'node:assert/strict';
 import { readFileSync, renameSync, rmSync } from 'node:fs';
 import { get } from 'node:https';
 import { test } from 'node:test';
-import { Authority, CertificateFolder, freePorts } from '@quorate/infrastructure/testing';
+import { freePorts } from '@quorate/base/testing';
+import { Authority, CertificateFolder } from '@quorate/infrastructure/testing';
 import { hasRole, listCluster } from './testing/list-cluster.ts';
 
 test('a named command is applied once, through any node and after a restart', async (t) => {

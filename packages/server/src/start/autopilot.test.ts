@@ -5,7 +5,8 @@ import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { setTimeout } from 'node:timers/promises';
 import type { LogFields } from '@quorate/base';
-import { Authority, CertificateFolder, freePorts } from '@quorate/infrastructure/testing';
+import { freePorts } from '@quorate/base/testing';
+import { Authority, CertificateFolder } from '@quorate/infrastructure/testing';
 import type { QuorateOptions } from './quorate-options.ts';
 import { startQuorate } from './start-quorate.ts';
 

@@ -5,7 +5,8 @@ import { test } from 'node:test';
 import { etcdserverpb, services } from '@quorate/api';
 import { silentLogger, utf8ToBytes } from '@quorate/base';
 import { NodeClock, NodeRandom } from '@quorate/base/node';
-import { Authority, CertificateFolder, freePorts } from '@quorate/infrastructure/testing';
+import { freePorts } from '@quorate/base/testing';
+import { Authority, CertificateFolder } from '@quorate/infrastructure/testing';
 import { createGrpcClient } from '@quorate/transport/node';
 import { startQuorate } from './start-quorate.ts';
 

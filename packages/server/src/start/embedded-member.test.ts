@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
 import { CodedError, MemoryDisk, silentLogger } from '@quorate/base';
-import { freePorts } from '@quorate/infrastructure/testing';
+import { freePorts } from '@quorate/base/testing';
 import { startQuorate } from './start-quorate.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'quorate-embedded-'));

@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import { get, type IncomingMessage } from 'node:http';
 import { test } from 'node:test';
 import { silentLogger } from '@quorate/base';
-import { freePorts } from '@quorate/infrastructure/testing';
+import { freePorts } from '@quorate/base/testing';
 import type { RunningMember, StartOptions } from './start-member.ts';
 import { startQuorate } from './start-quorate.ts';
 

@@ -2,11 +2,11 @@ import assert from 'node:assert/strict';
 import { execFileSync, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { existsSync, mkdtempSync, rmSync } from 'node:fs';
-import { createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { NodeClock, NodeDisk } from '@quorate/base/node';
+import { freePort } from '@quorate/base/testing';
 import { Database } from '@quorate/bbolt';
 import { openBackend } from './bbolt-backend.ts';
 import { BucketId } from './bucket-id.ts';
@@ -15,15 +15,6 @@ const etcd = process.env.QUORATE_ETCD ?? '/usr/bin/etcd';
 const checker = process.env.QUORATE_BBOLT;
 const skip = existsSync(etcd) ? false : `no etcd at ${etcd} (QUORATE_ETCD names one)`;
 const deps = { disk: new NodeDisk(), clock: new NodeClock() };
-
-async function freePort(): Promise<number> {
-  const server = createServer().listen(0, '127.0.0.1');
-  await once(server, 'listening');
-  const { port } = server.address() as { port: number };
-  server.close();
-  await once(server, 'close');
-  return port;
-}
 
 /** Runs etcd on `directory` until `use` is done. */
 async function withEtcd(

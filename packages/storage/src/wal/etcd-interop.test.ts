@@ -3,12 +3,12 @@ import { spawn, spawnSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
 import { once } from 'node:events';
 import fs from 'node:fs';
-import net from 'node:net';
 import os from 'node:os';
 import path from 'node:path';
 import { after, test } from 'node:test';
 import { noMetrics, silentLogger, utf8ToBytes } from '@quorate/base';
 import { NodeClock, NodeDisk, NodeRandom } from '@quorate/base/node';
+import { freePort } from '@quorate/base/testing';
 import { DataDirectory, layoutOf } from '../datadir/index.ts';
 import { SnapshotStore } from '../snap/index.ts';
 import { decodeWalMetadata, encodeWalMetadata } from './raft-codec.ts';
@@ -66,15 +66,6 @@ async function startEtcd(directory: string, ports: Ports): Promise<Etcd> {
       await exited;
     },
   };
-}
-
-async function freePort(): Promise<number> {
-  const server = net.createServer().listen(0, '127.0.0.1');
-  await once(server, 'listening');
-  const { port } = server.address() as net.AddressInfo;
-  server.close();
-  await once(server, 'close');
-  return port;
 }
 
 const base64 = (text: string): string => Buffer.from(text).toString('base64');

@@ -1,6 +1,6 @@
 import { randomInt } from 'node:crypto';
 import { once } from 'node:events';
-import { type AddressInfo, createServer, type Server } from 'node:net';
+import { createServer, type Server } from 'node:net';
 
 async function listen(port: number, server = createServer((socket) => socket.destroy())): Promise<Server> {
   await once(server.listen(port, '127.0.0.1'), 'listening');
@@ -11,17 +11,9 @@ function close(server: Server): Promise<void> {
   return new Promise((resolve) => server.close(() => resolve()));
 }
 
-/** Finds `count` free loopback ports. It opens all of them at the same time, so that they differ, and closes them before it returns. */
-export async function freePorts(count: number): Promise<number[]> {
-  const servers = await Promise.all(Array.from({ length: count }, () => listen(0)));
-  const ports = servers.map((server) => (server.address() as AddressInfo).port);
-  await Promise.all(servers.map(close));
-  return ports;
-}
-
 // These ports are below the range from which the system takes the local ports of outgoing connections.
 const REUSABLE_PORT_FIRST = 12_000;
-const PORT_PAIRS = 10_000;
+const PORT_PAIRS = 8_000;
 let nextPair = randomInt(PORT_PAIRS);
 
 /** Lets a server listen on a free even port, and returns it. The odd port after it belongs to the caller while the server listens. */
@@ -62,3 +54,6 @@ export async function reusablePorts(count: number): Promise<number[]> {
   await release();
   return ports;
 }
+
+/** Finds `count` different free loopback ports, in the same way as {@link reusablePorts}. */
+export const freePorts: (count: number) => Promise<number[]> = reusablePorts;

@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { TestContext } from 'node:test';
 import { silentLogger } from '@quorate/base';
-import { freePorts } from '@quorate/infrastructure/testing';
+import { freePorts } from '@quorate/base/testing';
 import { type Replica, type ReplicaError, type ReplicaOptions, type Role, startReplica } from '../../index.ts';
 
 /** Appends each command to a list, and returns the length of the list. */

@@ -3,12 +3,12 @@ import { type ChildProcess, execFileSync, spawn, spawnSync } from 'node:child_pr
 import { createHash } from 'node:crypto';
 import { once } from 'node:events';
 import { mkdtempSync, rmSync } from 'node:fs';
-import { createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
 import { silentLogger } from '@quorate/base';
 import { NodeClock, NodeDisk, NodeRandom } from '@quorate/base/node';
+import { freePort } from '@quorate/base/testing';
 import { MetricsRegistry } from '@quorate/infrastructure';
 import { noPeers } from '@quorate/replica/core';
 import { BucketId, openBackend } from '@quorate/storage';
@@ -46,15 +46,6 @@ interface Etcd {
   /** Runs etcdctl. */
   control(...args: string[]): string;
   stop(signal?: NodeJS.Signals): Promise<void>;
-}
-
-async function freePort(): Promise<number> {
-  const server = createServer().listen(0, '127.0.0.1');
-  await once(server, 'listening');
-  const { port } = server.address() as { port: number };
-  server.close();
-  await once(server, 'close');
-  return port;
 }
 
 async function startEtcd(programs: Programs, directory: string, peerUrl: string, ...flags: string[]): Promise<Etcd> {

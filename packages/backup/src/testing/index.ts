@@ -1,0 +1,1 @@
+export { type Seaweed, startSeaweed } from './seaweedfs.ts';
