@@ -3,7 +3,8 @@ import { AuthenticationError, ClosedError, PermissionDeniedError } from '@quorat
 import { loadCatalog, newestOf, type Period, periodsOf } from '../catalog.ts';
 import { timelineName } from '../format/names.ts';
 import { loadSegment } from '../format/segment.ts';
-import { ChangeFollower, timelineEnd } from './change-follower.ts';
+import { ChangeFollower } from './change-follower.ts';
+import { ClusterCheck, timelineEnd } from './cluster-check.ts';
 import { type ClusterHead, ClusterReads } from './cluster-reads.ts';
 import type { JobDeps, JobOptions } from './contract.ts';
 import { backoffMs, Pause } from './pause.ts';
@@ -207,29 +208,35 @@ export class BackupJob {
     this.stopping.signal.addEventListener('abort', stop);
     const pause = new Pause(this.deps.clock, signal);
     const reads = new ClusterReads(this.deps, signal);
-    const follower = new ChangeFollower({ ...this.deps, reads }, writer, isNew);
+    const check = new ClusterCheck(reads, writer);
+    const follower = new ChangeFollower({ ...this.deps, reads, check }, writer, isNew);
     const checkHead = () =>
-      follower.checkHead().catch((error: unknown) => {
+      check.checkHead().catch((error: unknown) => {
         if (hasCode(error, 'backup/timeline-end')) end(error);
         throw error;
       });
     const keep = () => pause.until(() => follower.isProven).then(() => keeper.run({ signal, pause, reads, checkHead }));
     const start = () =>
-      [follower.run(signal, () => pause.wake()), this.probe(writer, follower, pause), keep()].map((task) =>
+      [follower.run(signal, () => pause.wake()), this.probe(writer, follower, check, pause), keep()].map((task) =>
         task.catch(end),
       );
-    await follower.checkIndex().then(() => Promise.all(start()), end);
+    await check.checkIndex().then(() => Promise.all(start()), end);
     this.stopping.signal.removeEventListener('abort', stop);
     return signal.reason;
   }
 
   /** Gives the changes their times, and finds a watch that delivers nothing. */
-  private async probe(writer: TimelineWriter, follower: ChangeFollower, pause: Pause): Promise<never> {
+  private async probe(
+    writer: TimelineWriter,
+    follower: ChangeFollower,
+    check: ClusterCheck,
+    pause: Pause,
+  ): Promise<never> {
     const { clock, status } = this.deps;
     const { probeMs, stallMs } = this.options.timing;
     await pause.until(() => follower.isProven, stallMs);
     for (let currentMs = clock.nowMs(), round = 0; ; await pause.for(probeMs)) {
-      const read = round++ % indexRounds === 0 ? follower.noteIndex() : follower.checkHead();
+      const read = round++ % indexRounds === 0 ? check.noteIndex() : check.checkHead();
       const head = await read.catch(async (error: unknown) => {
         if (hasCode(error, 'backup/timeline-end')) throw error;
         await pause.for(0);

@@ -1,8 +1,9 @@
 import { etcdserverpb, GrpcStatus, mvccpb } from '@quorate/api';
-import { CodedError, crc32c, nextTurn } from '@quorate/base';
+import { crc32c, nextTurn } from '@quorate/base';
 import type { EtcdError } from '@quorate/client';
 import { addChecksum } from '../format/records.ts';
-import type { ClusterHead, ClusterReads } from './cluster-reads.ts';
+import { type ClusterCheck, timelineEnd } from './cluster-check.ts';
+import type { ClusterReads } from './cluster-reads.ts';
 import { type JobDeps, wallMsOf } from './contract.ts';
 import type { TimelineWriter } from './timeline-writer.ts';
 import { lazyWatch, slicesOf } from './watch-responses.ts';
@@ -24,17 +25,6 @@ interface WatchSettings {
   readonly fragment: boolean;
 }
 
-const reasons = {
-  other: 'the endpoints belong to another cluster',
-  restored: 'the cluster was restored, or has lost changes',
-  compacted: 'the cluster was compacted or restored, and lacks the changes after the last saved revision',
-  unproven: 'the cluster cannot show that it has the saved history',
-} as const;
-
-/** The cluster does not continue the timeline. */
-export const timelineEnd = (reason: keyof typeof reasons): CodedError =>
-  new CodedError('backup/timeline-end', reasons[reason]);
-
 const revisionOf = (event: mvccpb.Event | undefined): number => event?.kv?.modRevision ?? 0;
 
 /**
@@ -46,9 +36,8 @@ export class ChangeFollower {
   isProven: boolean;
   /** The time of the last response, or of the end of the last pause. It is Infinity during a pause. */
   activeMs: number;
-  private readonly deps: JobDeps & { readonly reads: ClusterReads };
+  private readonly deps: JobDeps & { readonly reads: ClusterReads; readonly check: ClusterCheck };
   private readonly writer: TimelineWriter;
-  private headRevision = 0;
   /** The revision with which the watch begins. */
   private first = { revision: 0, sum: 0, isChecked: false };
   /** The revision whose events may continue in the next response, or 0. */
@@ -62,42 +51,13 @@ export class ChangeFollower {
     this.activeMs = deps.clock.nowMs();
   }
 
-  /** Reads the state of the cluster. @throws CodedError backup/timeline-end */
-  async checkHead(): Promise<ClusterHead> {
-    const { writer } = this;
-    const { revision, raftTerm } = writer.builder.position;
-    const known = Math.max(revision, writer.clusterRevision);
-    const head = await this.deps.reads.head();
-    if (head.clusterId !== writer.clusterId) throw timelineEnd('other');
-    if (head.revision < known || head.raftTerm < raftTerm) throw timelineEnd('restored');
-    this.headRevision = head.revision;
-    return head;
-  }
-
-  /** Does what {@link checkHead} does, and notes how far the raft index is ahead of the revision. */
-  async noteIndex(): Promise<ClusterHead> {
-    const { builder } = this.writer;
-    const appliedIndex = await this.deps.reads.appliedIndex();
-    const head = await this.checkHead();
-    const indexLead = Math.max(appliedIndex - head.revision, builder.position.indexLead ?? -Infinity);
-    builder.position = { ...builder.position, indexLead };
-    return head;
-  }
-
-  /** A restore begins a new raft log. This shows it even if the cluster has repeated the last saved change. */
-  async checkIndex(): Promise<void> {
-    const { revision } = await this.checkHead();
-    const { indexLead = -Infinity } = this.writer.builder.position;
-    if ((await this.deps.reads.raftIndex()) - revision < indexLead) throw timelineEnd('restored');
-  }
-
   /** Runs until the watch fails. @throws CodedError backup/timeline-end, and the errors of the client */
   async run(signal: AbortSignal, onProven: () => void): Promise<never> {
     const { writer } = this;
     const { revision, lastSum } = writer.builder.position;
     if (!this.isProven && lastSum === undefined) throw timelineEnd('unproven');
     const losesDeletes = await this.deps.reads.losesDeletes();
-    for (let fragment = this.headRevision - revision > nearRevisions; ; ) {
+    for (let fragment = this.deps.check.headRevision - revision > nearRevisions; ; ) {
       try {
         fragment = await this.watch({ signal, onProven, losesDeletes, fragment });
       } catch (error) {

@@ -2,6 +2,7 @@ import type { Command, Program } from '../command-line/command.ts';
 import type { Flag } from '../command-line/flag.ts';
 import { helpCommand } from '../command-line/help-command.ts';
 import { runCommand } from '../command-line/run-command.ts';
+import { exportFlags } from '../ctl/commands/export-flags.ts';
 import { newMemberFlags } from '../utl/commands.ts';
 import { connectionFlags } from './connection-flags.ts';
 
@@ -80,15 +81,7 @@ const root: Command = {
       usage: '[prefix]',
       summary: 'Writes keys as they were at a moment, for "quorate ctl import"',
       examples: 'quorate backup export config/ --from=/var/backups/etcd --time="10m ago" | quorate ctl import',
-      flags: [
-        ...readFlags,
-        ...momentFlags,
-        text('output', 'the file to write; without it, the keys are printed', { short: 'o' }),
-        text('format', 'json (one object a line) or yaml', { choices: ['json', 'yaml'] }),
-        { name: 'leases', kind: 'bool', meaning: 'also writes with which lease a key expires' },
-        { name: 'allow-empty', kind: 'bool', meaning: 'replaces the file even if there are no keys' },
-        tempFlag,
-      ],
+      flags: [...readFlags, ...momentFlags, ...exportFlags, tempFlag],
       argumentProblem: atMost(1),
       run: async (invocation) => (await import('./export.ts')).exportKeys(invocation),
     },

@@ -1,5 +1,6 @@
 import type { Command, Invocation } from '../../command-line/command.ts';
 import type { Flag } from '../../command-line/flag.ts';
+import { exportFlags } from './export-flags.ts';
 import { destinationFlags } from './tools.ts';
 
 const group = 'Commands that only Quorate has';
@@ -73,13 +74,7 @@ with the output of "quorate utl inspect -w json" for them.`,
     usage: '[prefix]',
     summary: 'Writes keys as JSON Lines or YAML, which import reads',
     group,
-    flags: [
-      { name: 'output', short: 'o', kind: 'string', meaning: 'the file to write; without it, the keys are printed' },
-      { name: 'format', kind: 'string', choices: ['json', 'yaml'], meaning: 'json (one object a line) or yaml' },
-      { name: 'leases', kind: 'bool', meaning: 'also writes with which lease a key expires' },
-      { name: 'allow-empty', kind: 'bool', meaning: 'replaces the file even if there are no keys' },
-      revision,
-    ],
+    flags: [...exportFlags, revision],
     run: async (invocation) => (await import('../run/transfer.ts')).exportKeys(invocation),
   },
   {
