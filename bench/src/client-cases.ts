@@ -40,7 +40,7 @@ async function measure(
   load: EtcdLoad,
 ): Promise<readonly Figure[]> {
   const before = members.map((member) => member.usage());
-  const { perSecond, p50, p99 } = await runEtcdLoad(members[0] as Server, load);
+  const { perSecond, p50, p99 } = await runEtcdLoad(members.slice(0, 1), load);
   // The last commits of the databases belong to the load.
   await new Promise((resolve) => setTimeout(resolve, 500));
   const after = members.map((member) => member.usage());
@@ -63,7 +63,7 @@ async function measure(
  * server runs for months.
  */
 async function warmUp(members: readonly Server[], load: Omit<EtcdLoad, 'command'>, size: PutSize): Promise<void> {
-  const leader = members[0] as Server;
+  const leader = members.slice(0, 1);
   await runEtcdLoad(leader, { ...load, command: put(putSizes[0] as PutSize, warmUpRequests) });
   if (size.valueBytes > 1_000) await runEtcdLoad(leader, { ...load, command: put(size, size.requests) });
 }
@@ -126,7 +126,7 @@ function rangeCase(size: RangeSize): Case {
     await fill(server.port, { keys, prefix: 'range/', value: new Uint8Array(valueBytes).fill(0x78) });
     const load = { connections: 8, clients: 8 };
     const range = (total: number) => ['range', 'range/', 'range0', `--total=${total}`];
-    await runEtcdLoad(server, { ...load, command: range(requests / 4) });
+    await runEtcdLoad([server], { ...load, command: range(requests / 4) });
     return measure(name, goal, [server], requests, { ...load, command: range(requests) });
   };
   return { name, meaning: `ranges of ${keys} values of ${valueBytes} bytes with etcd's client, 8 connections`, run };
@@ -141,7 +141,7 @@ const txnCase: Case = {
       ...['--key-size=16', '--key-space-size=100000'],
     ];
     const load = { connections: 10, clients: 100 };
-    await runEtcdLoad(members[0] as Server, { ...load, command: txn(2_000) });
+    await runEtcdLoad(members.slice(0, 1), { ...load, command: txn(2_000) });
     return measure('cluster-client-txn', 1, members, 3_000, { ...load, command: txn(3_000) });
   },
 };

@@ -2,6 +2,7 @@ import { setTimeout } from 'node:timers/promises';
 import { etcdserverpb } from '@quorate/api';
 import { type Buckets, bucketsOf, parseMetrics, utf8ToBytes } from '@quorate/base';
 import { connect, fill } from './loads.ts';
+import { callAtRate, percentile } from './paced-calls.ts';
 import { type Server, type ServerKind, startCluster } from './servers.ts';
 
 const { PutRequest, StatusResponse } = etcdserverpb;
@@ -12,23 +13,21 @@ const putMsMax = 250;
 const marginMs = 5_000;
 const options = { timeoutMs: 600_000 };
 
-/** Puts at a fixed rate, however slow the responses are, until `work` is done. @returns the ascending latencies; Infinity for a failure */
+/** Puts until `work` is done. @returns the ascending latencies; Infinity for a failure */
 async function putDuring(server: Server, prefix: string, work: () => Promise<unknown>): Promise<number[]> {
   const client = connect(server.port);
-  const puts: Promise<number>[] = [];
-  const startMs = performance.now();
-  const timer = setInterval(() => {
-    const sentMs = performance.now();
-    while (puts.length < ((sentMs - startMs) * putsPerSecond) / 1000) {
-      const request = PutRequest.encode(PutRequest.create({ key: utf8ToBytes(`${prefix}/${puts.length}`), value }));
-      const put = client.unary('/etcdserverpb.KV/Put', request, options);
-      puts.push(put.then(() => performance.now() - sentMs).catch(() => Number.POSITIVE_INFINITY));
-    }
-  }, 2);
-  await work().finally(() => clearInterval(timer));
-  const latencies = await Promise.all(puts);
-  client.close();
-  return latencies.sort((a, b) => a - b);
+  const put = (i: number) =>
+    client.unary(
+      '/etcdserverpb.KV/Put',
+      PutRequest.encode(PutRequest.create({ key: utf8ToBytes(`${prefix}/${i}`), value })),
+      options,
+    );
+  let isWorking = true;
+  const latencies = callAtRate(putsPerSecond, () => isWorking, put).finally(() => client.close());
+  await work().finally(() => {
+    isWorking = false;
+  });
+  return latencies;
 }
 
 async function readLogSyncs({ metricsUrl }: Server): Promise<Buckets> {
@@ -44,7 +43,7 @@ function slowestSyncMs(before: Buckets, after: Buckets): number {
 }
 
 function formatLatencies(latencies: readonly number[]): string {
-  const at = (share: number) => latencies[Math.ceil(latencies.length * share) - 1]?.toFixed(0);
+  const at = (share: number) => percentile(latencies, share).toFixed(0);
   return `${latencies.length} puts, median ${at(0.5)} ms, p99 ${at(0.99)} ms, slowest ${at(1)} ms`;
 }
 

@@ -17,12 +17,12 @@ export interface EtcdLoad {
   readonly command: readonly string[];
 }
 
-/** @throws Error when the load generator fails or reports errors */
-export async function runEtcdLoad(server: Server, load: EtcdLoad): Promise<LoadResult> {
-  const { port, authorityFile } = server;
+/** Spreads the load over the servers. @throws Error when the load generator fails or reports errors */
+export async function runEtcdLoad(servers: readonly Server[], load: EtcdLoad): Promise<LoadResult> {
+  const authorityFile = servers[0]?.authorityFile;
   const args = [
     '--precise',
-    `--endpoints=127.0.0.1:${port}`,
+    `--endpoints=${servers.map(({ port }) => `127.0.0.1:${port}`).join(',')}`,
     `--conns=${load.connections}`,
     `--clients=${load.clients}`,
   ];

@@ -7,6 +7,7 @@ import { compareClients } from './client/compare.ts';
 import { clientCases } from './client-cases.ts';
 import { measureDefragment } from './defragment.ts';
 import { hasEtcdLoad } from './etcd-load.ts';
+import { everydayCases } from './everyday-cases.ts';
 import { compareReplicas } from './replica/compare.ts';
 import { formatRow, heading, type Row, rowsBelowGoal, Samples } from './rows.ts';
 import { etcdCommand, findProgram, type ServerKind, startCluster, startServer } from './servers.ts';
@@ -92,14 +93,17 @@ async function main(): Promise<void> {
     process.exitCode = 1;
     return;
   }
-  const all = [...clientCases, ...cases];
-  let chosen = options.case === undefined ? all : all.filter(({ name }) => options.case?.includes(name));
+  const withEtcdLoad = [...everydayCases, ...clientCases];
+  const all = [...withEtcdLoad, ...cases];
+  const isChosen = ({ name }: Case) =>
+    options.case?.some((one) => (one.endsWith('*') ? name.startsWith(one.slice(0, -1)) : name === one)) ?? true;
+  let chosen = all.filter(isChosen);
   if (chosen.length === 0) throw new Error(`unknown case; cases are: ${all.map(({ name }) => name).join(', ')}`);
-  if (!hasEtcdLoad() && chosen.some((testCase) => clientCases.includes(testCase))) {
+  if (!hasEtcdLoad() && chosen.some((testCase) => withEtcdLoad.includes(testCase))) {
     console.log(
-      "bench: without etcd's load generator the client cases are left out: npm run build-go -w @quorate/conformance -- benchmark",
+      "bench: without etcd's load generator its cases are left out: npm run build-go -w @quorate/conformance -- benchmark",
     );
-    chosen = chosen.filter((testCase) => !clientCases.includes(testCase));
+    chosen = chosen.filter((testCase) => !withEtcdLoad.includes(testCase));
   }
   const rounds = Number(options.rounds);
   console.log(

@@ -63,7 +63,7 @@ export function formatRow(row: Row): string {
 
 function columns([name = '', unit = '', ...numbers]: readonly string[]): string {
   const [etcd = '', quorate = '', ratio = '', goal = ''] = numbers;
-  const line = `${name.padEnd(34)} ${unit.padEnd(11)} ${etcd.padStart(12)} ${quorate.padStart(12)} ${ratio.padStart(8)}`;
+  const line = `${name.padEnd(36)} ${unit.padEnd(11)} ${etcd.padStart(12)} ${quorate.padStart(12)} ${ratio.padStart(8)}`;
   return `${line} ${goal.padStart(6)}`.trimEnd();
 }
 

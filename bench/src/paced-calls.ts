@@ -1,0 +1,29 @@
+import { setTimeout } from 'node:timers/promises';
+
+/**
+ * Starts calls at a fixed rate, however slow the responses are.
+ * @param goesOn gets the number of started calls
+ * @returns the ascending latencies in milliseconds; Infinity for a failure
+ */
+export async function callAtRate(
+  perSecond: number,
+  goesOn: (started: number) => boolean,
+  call: (i: number) => Promise<unknown>,
+): Promise<number[]> {
+  const calls: Promise<number>[] = [];
+  for (const startMs = performance.now(); goesOn(calls.length); await setTimeout(2)) {
+    const sentMs = performance.now();
+    while (calls.length < ((sentMs - startMs) * perSecond) / 1000 && goesOn(calls.length)) {
+      calls.push(
+        call(calls.length).then(
+          () => performance.now() - sentMs,
+          () => Infinity,
+        ),
+      );
+    }
+  }
+  return (await Promise.all(calls)).sort((a, b) => a - b);
+}
+
+export const percentile = (ascending: readonly number[], share: number): number =>
+  ascending[Math.ceil(ascending.length * share) - 1] ?? Number.NaN;
