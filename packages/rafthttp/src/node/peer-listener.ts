@@ -7,7 +7,8 @@ import type { TLSSocket } from 'node:tls';
 import { CodedError, type Logger } from '@quorate/base';
 import { guardServer, type Resolver, type TlsMaterial } from '@quorate/infrastructure/node';
 import { bindServer, createHttpServer, type HttpServerSettings } from '@quorate/transport/node';
-import type { HandlerResponse, IncomingPeerRequest, PeerHandler, PeerSink, PeerSinkEvents } from '../peer-http.ts';
+import type { HandlerResponse, IncomingPeerRequest, PeerHandler } from '../peer-http.ts';
+import { ResponseSink } from './response-sink.ts';
 
 export interface PeerListenOptions {
   readonly logger: Logger;
@@ -201,45 +202,4 @@ function respond(request: IncomingMessage, response: ServerResponse, result: Han
  */
 function isSoonComplete(request: IncomingMessage): boolean {
   return request.complete || Number(request.headers['content-length']) <= droppedBodyBytesMax;
-}
-
-/**
- * Each write is sent at once. A leader sends entries before it writes them to its own disk, so a write at the end of the turn would wait
- * for the disk.
- */
-class ResponseSink implements PeerSink {
-  events: PeerSinkEvents | undefined;
-  private readonly response: ServerResponse;
-  private isClosed = false;
-  private readonly flushed = (error?: Error | null): void => {
-    if (!this.isClosed && !error) this.events?.flushed();
-  };
-
-  constructor(response: ServerResponse) {
-    this.response = response;
-    response.once('close', () => {
-      if (this.isClosed) return;
-      this.isClosed = true;
-      this.events?.closed();
-    });
-  }
-
-  get queuedBytes(): number {
-    return this.isClosed ? 0 : this.response.writableLength;
-  }
-
-  write(bytes: Uint8Array): void {
-    if (this.isClosed) return;
-    this.response.write(bytes, this.flushed);
-    // Node buffers the parts of a chunk until the end of the turn.
-    this.response.socket?.uncork();
-  }
-
-  close(): void {
-    if (this.isClosed) return;
-    const isStuck = this.queuedBytes > 0;
-    this.isClosed = true;
-    if (isStuck) this.response.destroy();
-    else this.response.end();
-  }
 }

@@ -4,6 +4,9 @@ import type { ReadHeader } from './headers.ts';
 
 const headBytesMax = 64 * 1024;
 const lineFeed = 0x0a;
+const carriageReturn = 0x0d;
+const sizeDigitsMax = 12;
+const hexDigits = Int8Array.from({ length: 256 }, (_, code) => '0123456789abcdef'.indexOf(String.fromCharCode(code)));
 
 /** The events of a response. The last one is `end`. */
 export interface ResponseEvents {
@@ -41,7 +44,9 @@ export class ResponseParser {
     let position = 0;
     while (position < bytes.length && this.expected !== 'nothing') {
       const isData = this.expected === 'body' || this.expected === 'chunk' || this.expected === 'rest';
-      position = isData ? this.readData(bytes, position) : this.readLine(bytes, position);
+      position = isData
+        ? this.readData(bytes, position)
+        : (this.readPlainLine(bytes, position) ?? this.readLine(bytes, position));
     }
   }
 
@@ -57,6 +62,23 @@ export class ResponseParser {
     if (this.expected === 'chunk') this.expected = 'separator';
     else this.finish();
     return end;
+  }
+
+  /** Reads the line before or after a chunk without strings, if it is complete and has the usual form. Each message has two of them. */
+  private readPlainLine(bytes: Uint8Array, start: number): number | undefined {
+    if (this.line !== '') return undefined;
+    let size = 0;
+    let at = start;
+    for (; at < bytes.length && at - start < sizeDigitsMax; at++) {
+      const digit = hexDigits[bytes[at] as number] as number;
+      if (digit < 0) break;
+      size = size * 16 + digit;
+    }
+    if (at + 1 >= bytes.length || bytes[at] !== carriageReturn || bytes[at + 1] !== lineFeed) return undefined;
+    if (this.expected === 'separator' && at === start) this.expected = 'size';
+    else if (this.expected === 'size' && at > start) this.expectChunk(size);
+    else return undefined;
+    return at + 2;
   }
 
   private readLine(bytes: Uint8Array, position: number): number {
@@ -93,9 +115,13 @@ export class ResponseParser {
   private beginChunk(line: string): void {
     const size = /^[0-9a-f]{1,12}(?=[ \t]*(;|$))/i.exec(line);
     if (size === null) throw badMessage(`invalid size of a chunk: ${JSON.stringify(line.slice(0, 20))}`);
+    this.expectChunk(Number.parseInt(size[0], 16));
+  }
+
+  private expectChunk(size: number): void {
     this.headBytes = 0;
-    this.missing = Number.parseInt(size[0], 16);
-    this.expected = this.missing === 0 ? 'trailer' : 'chunk';
+    this.missing = size;
+    this.expected = size === 0 ? 'trailer' : 'chunk';
   }
 
   private finishHead(): void {
