@@ -5,6 +5,7 @@ import { saveCompileCache } from './compile-cache.ts';
 import { type Configuration, logNotes, readConfiguration } from './configuration.ts';
 import { dataDirKind } from './data-dir-kind.ts';
 import { describeError, isListenError, stackOf } from './describe-error.ts';
+import { optimizeEarly } from './early-optimization.ts';
 import { openFilesMax, reservedFiles } from './open-files.ts';
 import { notifyServiceManager } from './service-manager.ts';
 import { stopOnSignals } from './signals.ts';
@@ -47,6 +48,7 @@ export async function serve(args: readonly string[], environment: Environment): 
     await notifyServiceManager(logger, environment);
     if (logger instanceof StartLog) logger.ready(member.clientUrls, config);
     saveCompileCache();
+    optimizeEarly();
   } catch (error) {
     logStartFailure(outcome, error);
     // Open connections and files would keep the process alive.
