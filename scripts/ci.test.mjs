@@ -16,7 +16,7 @@ function runCi(stubs) {
     const programs = {
       dirname: 'echo .',
       etcd: '',
-      chromium: '',
+      'chromium-headless-shell': '',
       go: '',
       node: '',
       nice: 'shift 2; exec "$@"',

@@ -4,7 +4,8 @@ import { accessSync, constants } from 'node:fs';
 import { delimiter, join } from 'node:path';
 import { type Browser, chromium } from 'playwright-core';
 
-const names = ['chromium', 'chromium-browser', 'google-chrome'];
+/** The first one has no user interface of its own, so a new page takes much less time. */
+const names = ['chromium-headless-shell', 'chromium', 'chromium-browser', 'google-chrome'];
 
 /** Without them, the browser looks for updates and other services of its maker. */
 const quietFlags = [
@@ -18,7 +19,8 @@ const quietFlags = [
 
 /** Returns the path of a Chromium on PATH, or undefined. */
 export function findChromium(): string | undefined {
-  const paths = (process.env.PATH ?? '').split(delimiter).flatMap((folder) => names.map((name) => join(folder, name)));
+  const folders = (process.env.PATH ?? '').split(delimiter);
+  const paths = names.flatMap((name) => folders.map((folder) => join(folder, name)));
   return paths.find((path) => {
     try {
       accessSync(path, constants.X_OK);
