@@ -56,4 +56,6 @@ export async function reusablePorts(count: number): Promise<number[]> {
 }
 
 /** Finds `count` different free loopback ports, in the same way as {@link reusablePorts}. */
-export const freePorts: (count: number) => Promise<number[]> = reusablePorts;
+export function freePorts(count: number): Promise<number[]> {
+  return reusablePorts(count);
+}
