@@ -88,6 +88,11 @@ async function main(): Promise<void> {
     await compareClients(Number(options.rounds), kinds);
     return;
   }
+  await compareServers(kinds, etcd);
+}
+
+/** @param etcd its version */
+async function compareServers(kinds: readonly ServerKind[], etcd: string | undefined): Promise<void> {
   if (findProgram('h2load') === undefined) {
     console.error('bench: h2load is required to generate the load (Debian: apt-get install nghttp2-client)');
     process.exitCode = 1;
