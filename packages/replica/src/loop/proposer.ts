@@ -153,8 +153,12 @@ export class Proposer<Result, Failure, Author> {
     return () => this.confChanges.delete(sequence);
   }
 
-  /** Proposes all queued entries whose callers still wait. The calls fail when raft rejects them. */
-  proposeAll(node: RawNode): void {
+  /**
+   * Proposes all queued entries whose callers still wait. The calls fail when raft rejects them.
+   * @returns the sequence after those of all entries that raft has received
+   */
+  proposeAll(node: RawNode): number {
+    const { endSequence } = this.pendingCalls;
     const batch = this.queue.drainEntries((sequence) => this.pendingCalls.has(sequence));
     this.addLeaderProposals(node, batch);
     const { entries, sequences } = batch;
@@ -170,6 +174,7 @@ export class Proposer<Result, Failure, Author> {
       this.confChanges.delete(sequence);
       call.failed(this.failures.dropped);
     }
+    return endSequence;
   }
 
   /** Adds the leader's own proposals to the batch. Those of an earlier term fail: no other leader may receive them. */
@@ -218,6 +223,11 @@ export class Proposer<Result, Failure, Author> {
     this.pendingCalls.expire(nowMs, (sequence, sinceMs) =>
       this.queue.has(sequence) ? this.failures.notProposed : failureOf(sinceMs),
     );
+  }
+
+  /** Fails the calls before this sequence, whose entries a former leader has received. */
+  failLost(endSequence: number): void {
+    this.pendingCalls.failAll(this.failures.timeoutAfterLeaderLoss, endSequence);
   }
 
   failAll(failure: Failure): void {

@@ -7,6 +7,7 @@ import {
   createConfState,
   createMessage,
   type Entry,
+  EntryType,
   MemoryStorage,
   type Message,
   MessageType,
@@ -169,6 +170,45 @@ test('a proposal waits while a follower has lost its leader, for three election 
     }
     replica.stop();
   }
+});
+
+test('a proposal that a former leader has lost fails soon after an entry of the new one, and is not sent again', async () => {
+  const { setup, replica } = makeReplica({}, [1n, 2n, 3n]);
+  const failures: string[] = [];
+  const propose = (name: string) =>
+    replica.propose(4, new Uint8Array(3), { applied() {}, failed: (failure) => failures.push(`${name}: ${failure}`) });
+  const receive = async (message: Partial<Message>, heartbeats: number) => {
+    replica.receive(createMessage({ type: MessageType.MsgHeartbeat, to: 1n, from: 3n, term: 6, ...message }));
+    await setup.clock.advanceAsync(heartbeats * heartbeatMs);
+  };
+  const append = (index: number, logTerm: number) => {
+    const entries = [{ type: EntryType.Normal, term: 6, index: index + 1, data: new Uint8Array(0) }];
+    return { type: MessageType.MsgApp, index, logTerm, entries, commit: 4 };
+  };
+  replica.start();
+  await setup.clock.settleAsync();
+  propose('old');
+  await receive({ from: 2n, term: 5 }, 1);
+  await receive({}, 5);
+  assert.deepEqual(failures, [], 'the new leader may still commit the entry');
+  propose('new');
+  await receive(append(3, 1), 2);
+  assert.deepEqual(failures, [], 'the former leader may still forward the proposal');
+  await receive(append(4, 6), 5);
+  assert.deepEqual(failures, [], 'the entry that has arrived meanwhile may be the proposal');
+  await receive({ commit: 5 }, 2);
+  assert.deepEqual(failures, ['old: timeoutAfterLeaderLoss']);
+  await receive({ commit: 5 }, 5);
+  assert.equal(replica.pendingProposals, 1);
+  const proposals = setup.sent.filter(({ type }) => type === MessageType.MsgProp);
+  assert.deepEqual(
+    proposals.map(({ to, entries }) => [to, entries.length]),
+    [
+      [2n, 1],
+      [3n, 1],
+    ],
+  );
+  replica.stop();
 });
 
 test('a replica that is far behind in applying rejects requests before it checks them, and priority requests only at twice the gap', async () => {

@@ -13,6 +13,7 @@ import {
 import type { PeerTransport } from '@quorate/rafthttp';
 import { ApplyQueue } from './apply-queue.ts';
 import { defaultLimits, type ReplicaDeps, type ReplicaLimits, type ReplicaOptions } from './contract.ts';
+import { LostProposals } from './lost-proposals.ts';
 import { noPeers } from './no-peers.ts';
 import type { Failures, PendingRead, ProposalOutcome } from './outcomes.ts';
 import { PendingReads } from './pending-reads.ts';
@@ -37,6 +38,7 @@ export class Replica<Result, Failure, Author = never> {
   private readonly limits: ReplicaLimits;
   private readonly failures: Failures<Failure>;
   private readonly proposer: Proposer<Result, Failure, Author>;
+  private readonly lostProposals: LostProposals;
   private readonly turnTime: TurnTime;
   private readonly watchdog: Watchdog;
   /** A read runs only when `machine.appliedIndex` has reached its read index, and never during the installation of a snapshot. */
@@ -71,6 +73,7 @@ export class Replica<Result, Failure, Author = never> {
     this.limits = { ...defaultLimits, ...options.limits };
     this.proposer = proposer;
     this.failures = proposer.failures;
+    this.lostProposals = new LostProposals(2 * options.heartbeatMs);
     this.turnTime = new TurnTime(clock);
     // Contexts must be unique in the cluster, because a leader distinguishes ReadIndex requests by their context alone.
     this.reads = new PendingReads({
@@ -285,6 +288,13 @@ export class Replica<Result, Failure, Author = never> {
     this.lastTickMs = nowMs;
     try {
       this.tickRaft(this.watchdog.tick(nowMs, this.state === 'persisting' ? this.persistingSinceMs : undefined));
+      const { machine, raftStorage } = this.deps;
+      const log = {
+        appliedTerm: this.appliedTerm,
+        appliedIndex: machine.appliedIndex,
+        lastIndex: raftStorage.lastIndex(),
+      };
+      this.proposer.failLost(this.lostProposals.tick(nowMs, log));
       this.proposer.expire(nowMs, (sinceMs) => this.failures[this.role.timeoutFailure(sinceMs)]);
       for (const context of this.reads.tick(nowMs, this.failures.timeout)) this.requestReadIndex(context);
     } catch (error) {
@@ -352,7 +362,7 @@ export class Replica<Result, Failure, Author = never> {
       !this.role.isTransferring() &&
       !this.role.isLeaderDisconnected()
     )
-      this.proposer.proposeAll(this.deps.node);
+      this.lostProposals.proposed(this.role.term, this.proposer.proposeAll(this.deps.node));
     const context = this.reads.startReadIndex(this.lastTickMs);
     if (context !== undefined) this.requestReadIndex(context);
   }

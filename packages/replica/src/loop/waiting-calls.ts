@@ -74,8 +74,13 @@ export class WaitingCalls<Result, Failure> {
     }
   }
 
-  failAll(failure: Failure): void {
-    while (this.count > 0) this.fail(this.oldest, failure);
+  /** All calls so far have lower sequences than this one. */
+  get endSequence(): number {
+    return this.next;
+  }
+
+  failAll(failure: Failure, endSequence = Infinity): void {
+    while (this.count > 0 && this.oldest < endSequence) this.fail(this.oldest, failure);
   }
 
   /** Fails the call with this sequence, if it still waits. */
