@@ -18,9 +18,10 @@ const [endpoints = '', name = '', ttl = ''] = process.argv.slice(2);
 const report = (message: HolderReport) => process.send?.(message);
 const client = connect(endpoints);
 const lock = await client.lock(name, { ttlSeconds: Number(ttl) });
+// The parent may suspend this process as soon as it has the report.
+let lastMs = performance.now();
 report({ name: 'locked', token: lock.token });
 
-let lastMs = performance.now();
 const timer = setInterval(async () => {
   const nowMs = performance.now();
   const pauseMs = nowMs - lastMs;
