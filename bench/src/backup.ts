@@ -12,6 +12,7 @@ import { BackupJob, encryptionFlag, quorateCommand } from './backup-job.ts';
 import { type AcknowledgedPut, putAtRate, readStatus } from './backup-load.ts';
 import { type BackupTarget, directoryTarget, listRevisionFiles, openFiles, seaweedTarget } from './backup-target.ts';
 import { fill } from './loads.ts';
+import { percentile } from './paced-calls.ts';
 import { type Server, type ServerKind, startServer } from './servers.ts';
 
 export interface BackupOptions {
@@ -57,10 +58,6 @@ async function addJob(cleanup: CleanupStack, server: Server, store: StoreKind) {
   const flags = store === 'encrypted directory' ? [encryptionFlag(join(folder, 'key'))] : [];
   const job = await BackupJob.start(target, { endpoint: server.url, logFile: join(folder, 'log'), flags });
   return { job: cleanup.add(job, () => job.kill()), target, folder };
-}
-
-function percentile(values: readonly number[], share: number): number {
-  return [...values].sort((a, b) => a - b)[Math.ceil(values.length * share) - 1] ?? Number.NaN;
 }
 
 /** Returns the rate of acknowledgements, which is below the requested one on a machine that is too slow. */

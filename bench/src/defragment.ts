@@ -13,7 +13,7 @@ const putMsMax = 250;
 const marginMs = 5_000;
 const options = { timeoutMs: 600_000 };
 
-/** Puts until `work` is done. @returns the ascending latencies; Infinity for a failure */
+/** Puts until `work` is done. @returns the latencies; Infinity for a failure */
 async function putDuring(server: Server, prefix: string, work: () => Promise<unknown>): Promise<number[]> {
   const client = connect(server.port);
   const put = (i: number) =>
@@ -65,7 +65,7 @@ export async function measureDefragment(kind: ServerKind, megabytes: number): Pr
     const elections = Number((await status()).raftTerm) - Number(before.raftTerm);
     const disk = `the leader's slowest log sync was within ${slowestSyncMs(syncs, await readLogSyncs(leader))} ms`;
     console.log(`  ${name}, ${seconds} s: ${formatLatencies(latencies)}, ${elections} elections; ${disk}`);
-    if (kind === 'quorate' && (elections > 0 || (latencies.at(-1) as number) > putMsMax)) process.exitCode = 1;
+    if (kind === 'quorate' && (elections > 0 || percentile(latencies, 1) > putMsMax)) process.exitCode = 1;
   };
   const filled = fillWhileDown(follower, async () => {
     await fill(leader.port, { keys: Math.ceil((megabytes * 1e6) / value.length), prefix: 'data/', value });

@@ -3,7 +3,7 @@ import { setTimeout } from 'node:timers/promises';
 /**
  * Starts calls at a fixed rate, however slow the responses are.
  * @param goesOn gets the number of started calls
- * @returns the ascending latencies in milliseconds; Infinity for a failure
+ * @returns the latencies in milliseconds; Infinity for a failure
  */
 export async function callAtRate(
   perSecond: number,
@@ -22,8 +22,8 @@ export async function callAtRate(
       );
     }
   }
-  return (await Promise.all(calls)).sort((a, b) => a - b);
+  return Promise.all(calls);
 }
 
-export const percentile = (ascending: readonly number[], share: number): number =>
-  ascending[Math.ceil(ascending.length * share) - 1] ?? Number.NaN;
+export const percentile = (values: readonly number[], share: number): number =>
+  values.toSorted((a, b) => a - b)[Math.ceil(values.length * share) - 1] ?? Number.NaN;

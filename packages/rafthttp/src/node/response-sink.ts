@@ -9,7 +9,7 @@ const lineEnd = '\r\n';
 
 /**
  * Writes the chunks of a response to its socket, each with one system call and at once. A leader sends entries before it writes them to its
- * own disk. `ServerResponse.write` waits for the end of the turn, and Node.js 24 then makes four system calls for each chunk.
+ * own disk. `ServerResponse.write` waits for the end of the turn, and Node.js 24 then writes the parts of a chunk separately.
  */
 export class ResponseSink implements PeerSink {
   events: PeerSinkEvents | undefined;
