@@ -88,6 +88,16 @@ export interface RaftConfig {
    * until another leader is elected (section 4.2.2 of the thesis).
    */
   readonly stepDownOnRemoval?: boolean;
+  /**
+   * A follower does not acknowledge an append message that only raises its commit index. To every leader, this looks like a lost message
+   * that it did not need. Default false.
+   */
+  readonly skipCommitAcks?: boolean;
+  /**
+   * A follower adds its term to its read index requests. If it forms a quorum with the leader of that term, as two of three voters do, the
+   * leader responds without a round of heartbeats. Leaders of etcd's raft ignore the term. Default false.
+   */
+  readonly confirmOwnReads?: boolean;
   /** Receives internal events, which can be checked against a model; see {@link traceEventToJson}. */
   readonly tracer?: RaftTracer;
 }
@@ -125,6 +135,8 @@ export function resolveConfig(config: RaftConfig): Settings {
     disableProposalForwarding: config.disableProposalForwarding ?? false,
     disableConfChangeValidation: config.disableConfChangeValidation ?? false,
     stepDownOnRemoval: config.stepDownOnRemoval ?? false,
+    skipCommitAcks: config.skipCommitAcks ?? false,
+    confirmOwnReads: config.confirmOwnReads ?? false,
     tracer: config.tracer,
   };
   if (settings.id === NONE) refuse('cannot use none as id');

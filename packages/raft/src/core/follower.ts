@@ -65,6 +65,9 @@ function forward(raft: RaftState, message: Message, what: string): void {
   forwarded.from = message.from;
   forwarded.entries = message.entries;
   forwarded.context = message.context;
+  // The field `term` must stay empty, or a follower that forwards the request would fail.
+  if (message.type === MessageType.MsgReadIndex && message.from === NONE && raft.settings.confirmOwnReads)
+    forwarded.logTerm = raft.term;
   raft.send(forwarded);
 }
 
@@ -99,8 +102,11 @@ export function handleAppend(raft: RaftState, message: Message): void {
     raft.send(response);
     return;
   }
+  const { committed } = log;
   const lastNew = log.maybeAppend(message.logTerm, message.index, message.entries, message.commit);
   if (lastNew !== undefined) {
+    // A leader that needs the response repeats the message after the next heartbeat, when it no longer raises the commit index.
+    if (raft.settings.skipCommitAcks && message.entries.length === 0 && log.committed > committed) return;
     response.index = lastNew;
     raft.send(response);
     return;

@@ -1,6 +1,8 @@
 import type { Entry } from '../entry.ts';
 import { hex } from '../hex.ts';
 import { draftMessage, type Message, MessageType } from '../message.ts';
+import { jointVoteResult } from '../quorum/joint.ts';
+import { VoteResult } from '../quorum/vote-result.ts';
 import { NONE } from '../state.ts';
 import { ReadOnlyOption } from './config.ts';
 import type { RaftState } from './raft-state.ts';
@@ -28,7 +30,7 @@ function startRead(raft: RaftState, leader: LeaderRole, request: Message): void 
   // but that voter is another node, which may be the leader by now.
   const isSoleVoter = raft.tracker.isSingleton() && raft.tracker.config.incoming.has(raft.id);
   const hasLease = raft.settings.readOnlyOption === ReadOnlyOption.LeaseBased && !leader.isLeaseVoid;
-  if (isSoleVoter || hasLease) {
+  if (isSoleVoter || hasLease || isConfirmedBySender(raft, request)) {
     sendReadIndex(raft, request, index);
     return;
   }
@@ -37,6 +39,15 @@ function startRead(raft: RaftState, leader: LeaderRole, request: Message): void 
     return;
   }
   broadcastHeartbeatWith(raft, leader.reads.lastContext());
+}
+
+/**
+ * Tells whether the request itself proves what a heartbeat response would: that its sender was in this term after the read began. If the
+ * sender and this leader are a quorum, no later leader was elected before the read.
+ */
+function isConfirmedBySender(raft: RaftState, { from, logTerm: senderTerm }: Message): boolean {
+  if (senderTerm !== raft.term) return false;
+  return jointVoteResult(raft.tracker.config, (id) => id === raft.id || id === from) === VoteResult.Won;
 }
 
 /** Starts the reads that were postponed until the first entry of the term is committed. */

@@ -48,6 +48,8 @@ export function makeRaftNode(deps: RaftNodeDeps, options: RaftNodeOptions): RawN
     maxInflightMsgs: inflightMessagesMax,
     maxInflightBytes: inflightBytesMax,
     checkQuorum: true,
+    skipCommitAcks: true,
+    confirmOwnReads: true,
     preVote: options.preVote,
     stepDownOnRemoval: options.stepDownOnRemoval === true,
     logger: raftLogger(deps.logger, options.logsDebug === true),
