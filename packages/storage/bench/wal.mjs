@@ -42,8 +42,6 @@ function benchEncode() {
 async function benchSync(preallocation, batchSize, syncs) {
   const directory = `${root}/${preallocation}-${batchSize}`;
   const wal = await Wal.create(deps, { directory, preallocation }, metadata);
-  // Wait until the background work is done, to measure the steady state.
-  await new Promise((resolve) => setTimeout(resolve, 400));
   const batches = entries(1, batchSize);
   const samples = [];
   const start = performance.now();

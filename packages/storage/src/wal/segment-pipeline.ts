@@ -1,17 +1,14 @@
 import type { Disk, DiskFile } from '@quorate/base';
-import { ZeroFiller } from './zero-filler.ts';
 
 /** A file that will become the next segment. */
 export interface PreparedSegment {
   readonly path: string;
   readonly file: DiskFile;
-  readonly filler: ZeroFiller | undefined;
 }
 
 export interface PipelineOptions {
   readonly directory: string;
   readonly segmentBytes: number;
-  readonly preallocation: 'zeros' | 'sparse';
   readonly unsafeNoSync: boolean;
 }
 
@@ -19,33 +16,23 @@ export interface PipelineOptions {
 export class SegmentPipeline {
   private readonly disk: Disk;
   private readonly options: PipelineOptions;
-  private readonly onFailure: (error: unknown) => void;
   private count = 0;
   private prepared: Promise<PreparedSegment> | undefined;
-  private ready: PreparedSegment | undefined;
 
-  constructor(disk: Disk, options: PipelineOptions, onFailure: (error: unknown) => void) {
+  constructor(disk: Disk, options: PipelineOptions) {
     this.disk = disk;
     this.options = options;
-    this.onFailure = onFailure;
   }
 
-  /**
-   * Reports that the log has reached `position` in the current segment. In the second half of the segment the next one is prepared. It is
-   * filled with zeros as fast as the log grows, so that the disk gets no burst of writes.
-   */
+  /** Reports that the log has reached `position` in the current segment. In the second half of the segment the next one is prepared. */
   advance(position: number): void {
-    const past = position - this.options.segmentBytes / 2;
-    if (past < 0) return;
-    if (this.prepared === undefined) this.begin();
-    this.ready?.filler?.allow(2 * past);
+    if (this.prepared === undefined && position >= this.options.segmentBytes / 2) this.begin();
   }
 
   /** Returns the file of the next segment, which the caller then owns. */
   takeSegment(): Promise<PreparedSegment> {
     const prepared = this.prepared ?? this.begin();
     this.prepared = undefined;
-    this.ready = undefined;
     return prepared;
   }
 
@@ -55,8 +42,7 @@ export class SegmentPipeline {
     this.prepared = undefined;
     if (prepared === undefined) return;
     try {
-      const { file, filler, path } = await prepared;
-      await filler?.stop();
+      const { file, path } = await prepared;
       await file.close();
       await this.disk.remove(path);
     } catch {
@@ -67,18 +53,13 @@ export class SegmentPipeline {
   private begin(): Promise<PreparedSegment> {
     const prepared = this.prepare(`${this.options.directory}/${this.count++ % 2}.tmp`);
     this.prepared = prepared;
-    prepared.then(
-      (segment) => {
-        if (this.prepared === prepared) this.ready = segment;
-      },
-      // The caller of takeSegment() gets the failure.
-      () => undefined,
-    );
+    // The caller of takeSegment() gets the failure.
+    prepared.catch(() => undefined);
     return prepared;
   }
 
   private async prepare(path: string): Promise<PreparedSegment> {
-    const { segmentBytes, preallocation, unsafeNoSync } = this.options;
+    const { segmentBytes, unsafeNoSync } = this.options;
     const file = await this.disk.open(path, { write: true, create: true, syncsWrites: !unsafeNoSync });
     try {
       // A file that a crash has left may contain records.
@@ -89,7 +70,6 @@ export class SegmentPipeline {
       await file.close();
       throw error;
     }
-    const filler = preallocation === 'zeros' ? new ZeroFiller(file, 0, segmentBytes, this.onFailure) : undefined;
-    return { path, file, filler };
+    return { path, file };
   }
 }

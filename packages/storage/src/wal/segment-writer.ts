@@ -34,6 +34,7 @@ export class SegmentWriter {
   private readonly options: SegmentWriterOptions;
   private readonly syncSeconds: Histogram;
   private readonly pipeline: SegmentPipeline;
+  private readonly onFailure: (error: unknown) => void;
   private file: DiskFile;
   private filler: ZeroFiller | undefined;
   private position: number;
@@ -56,13 +57,17 @@ export class SegmentWriter {
     this.segments = segments;
     this.position = position;
     this.file = (segments.at(-1) as OpenSegment).file;
-    this.pipeline = new SegmentPipeline(deps.disk, options, onFailure);
+    this.pipeline = new SegmentPipeline(deps.disk, options);
+    this.onFailure = onFailure;
     const help = 'The latency distributions of fsync called by WAL.';
     this.syncSeconds = deps.metrics.histogram('etcd_disk_wal_fsync_duration_seconds', help, fsyncBuckets);
-    if (options.preallocation === 'zeros') {
-      this.filler = new ZeroFiller(this.file, position, options.segmentBytes, onFailure);
-      this.filler.allow(options.segmentBytes);
-    }
+    this.filler = this.newFiller();
+  }
+
+  private newFiller(): ZeroFiller | undefined {
+    const { preallocation, segmentBytes, unsafeNoSync } = this.options;
+    if (preallocation === 'sparse' || unsafeNoSync) return undefined;
+    return new ZeroFiller(this.file, segmentBytes, this.onFailure);
   }
 
   /** Writes the records of the slab and makes them durable. Only one call may run at a time. */
@@ -74,6 +79,7 @@ export class SegmentWriter {
       await this.finishSegment();
       await this.beginSegment(cut, slabChunks(slab, cut.at, cuts[i + 1]?.at ?? slab.length));
     }
+    this.filler?.fillAhead();
     this.pipeline.advance(this.position);
   }
 
@@ -81,7 +87,7 @@ export class SegmentWriter {
     if (records.length === 0) return;
     const { position } = this;
     for (const { length } of records) this.position += length;
-    const pendingZeros = this.filler?.reserve(this.position);
+    const pendingZeros = this.filler?.reserve(position, this.position);
     if (pendingZeros !== undefined) await pendingZeros;
     if (!sync || this.options.unsafeNoSync) return this.file.write(records, position);
     const startMs = this.clock.nowMs();
@@ -115,9 +121,9 @@ export class SegmentWriter {
   /** Begins a segment. It gets its name only when its first records are durable, so that no reader finds a segment without them. */
   private async beginSegment(cut: SegmentCut, records: readonly Uint8Array[]): Promise<void> {
     const { directory } = this.options;
-    const { file, filler, path } = await this.pipeline.takeSegment();
+    const { file, path } = await this.pipeline.takeSegment();
     this.file = file;
-    this.filler = filler;
+    this.filler = this.newFiller();
     this.position = 0;
     await this.writeRecords(records, true);
     const name = segmentName(cut.sequence, cut.index);
@@ -126,7 +132,6 @@ export class SegmentWriter {
     await this.disk.syncDirectory(directory);
     this.observeSync(startMs);
     this.segments.push({ name, sequence: cut.sequence, index: cut.index, file });
-    filler?.allow(this.options.segmentBytes);
     this.logger.info('created a new WAL segment', { path: `${directory}/${name}` });
   }
 

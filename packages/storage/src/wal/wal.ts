@@ -26,8 +26,8 @@ export interface WalOptions {
   /** The log begins a new segment after an append that reaches this size. The default is 64,000,000, as in etcd. */
   readonly segmentBytes?: number;
   /**
-   * `sparse`, the default, only sets the size of a segment's file. `zeros` writes its blocks before the log reaches them. Syncs of short
-   * records then take less time on some disks, but the disk gets twice as many bytes.
+   * `sparse` only sets the size of a segment's file. `zeros`, the default, also writes the next blocks before the log reaches them, as long
+   * as the writes are short. Their syncs then take less time.
    */
   readonly preallocation?: 'zeros' | 'sparse';
   readonly unsafeNoSync?: boolean;
@@ -403,7 +403,7 @@ function resolveOptions(options: WalOptions): SegmentWriterOptions {
   return {
     directory: options.directory,
     segmentBytes: options.segmentBytes ?? 64_000_000,
-    preallocation: options.preallocation ?? 'sparse',
+    preallocation: options.preallocation ?? 'zeros',
     unsafeNoSync: options.unsafeNoSync ?? false,
   };
 }

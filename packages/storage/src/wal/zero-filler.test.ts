@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { type DiskFile, type DiskOperation, hasCode, MemoryDisk } from '@quorate/base';
 import { ZeroFiller } from './zero-filler.ts';
 
-const pieceBytes = 256 * 1024;
+const pieceBytes = 128 * 1024;
 const create = { write: true, create: true } as const;
 
 interface BlockedFile {
@@ -34,59 +34,66 @@ function fail(error: unknown): void {
   throw error;
 }
 
+/** Reserves `count` writes of `bytes` from `start` on, as the log does. @returns the position after them */
+function reserveWrites(filler: ZeroFiller, start: number, count: number, bytes: number): number {
+  for (let at = start; at < start + count * bytes; at += bytes) {
+    assert.equal(filler.reserve(at, at + bytes), undefined);
+    filler.fillAhead();
+  }
+  return start + count * bytes;
+}
+
 test('the log waits only for a zero write that covers its own position', async () => {
   const { disk, file, release } = await blockedFile();
-  const filler = new ZeroFiller(file, 100, 4 * pieceBytes, fail);
-  filler.allow(4 * pieceBytes);
-  assert.equal(filler.reserve(4096), undefined);
-  let waited = false;
-  const wait = filler.reserve(5000);
-  assert.ok(wait !== undefined);
-  const waiting = wait.then(() => {
-    waited = true;
+  const filler = new ZeroFiller(file, 4 * pieceBytes, fail);
+  const position = reserveWrites(filler, 0, 20, 1024);
+  let hasWaited = false;
+  const waiting = filler.reserve(position, position + 5000)?.then(() => {
+    hasWaited = true;
   });
-  await new Promise(setImmediate);
-  assert.equal(waited, false);
+  await release();
+  assert.equal(hasWaited, false);
   await release();
   await waiting;
-  // Now the sync of the first piece is running, and no write.
-  assert.equal(filler.reserve(6000), undefined);
-  assert.equal(disk.operations('datasync'), 1);
-  const stopped = filler.stop();
-  await release();
-  await stopped;
+  assert.equal(hasWaited, true);
   assert.equal(disk.operations('write'), 1);
 });
 
-test('the filler writes only between the reserved position and the allowed end', async () => {
+test('the filler stays ahead of short writes, and within the segment', async () => {
   const disk = new MemoryDisk();
   const file = await disk.open('/segment', create);
-  const filler = new ZeroFiller(file, 0, 3 * pieceBytes, fail);
-  assert.equal(filler.reserve(10_000), undefined);
-  await file.write([new Uint8Array(10_000).fill(1)], 0);
-  filler.allow(pieceBytes);
-  await new Promise(setImmediate);
-  assert.equal(file.size(), pieceBytes);
-  assert.equal(disk.operations('write'), 2);
-  filler.allow(100 * pieceBytes);
-  await new Promise(setImmediate);
-  assert.equal(file.size(), 3 * pieceBytes);
+  const size = 3 * pieceBytes;
+  const filler = new ZeroFiller(file, size, fail);
+  for (let at = 0; at < size; at += 1024) {
+    if (at > 16 * 1024) assert.ok(file.size() >= at + 1024 && file.size() <= at + 2 * pieceBytes, `at ${at}`);
+    await file.write([new Uint8Array(1024).fill(1)], at);
+    reserveWrites(filler, at, 1, 1024);
+    await new Promise(setImmediate);
+  }
   await filler.stop();
-  const bytes = await disk.readFile('/segment');
-  assert.equal(bytes.lastIndexOf(1), 9999);
+  assert.deepEqual(await disk.readFile('/segment'), new Uint8Array(size).fill(1));
+});
+
+test('a log with long writes among its short ones gets no zeros', async () => {
+  const disk = new MemoryDisk();
+  const filler = new ZeroFiller(await disk.open('/segment', create), 100 * pieceBytes, fail);
+  for (let at = 0; at < 10 * pieceBytes; ) at = reserveWrites(filler, reserveWrites(filler, at, 15, 100), 1, 10_000);
+  await filler.stop();
+  assert.equal(disk.operations('write'), 0);
 });
 
 test('a failed write is reported, but a full disk only stops the filling', async () => {
   for (const fault of ['fail', 'no-space'] as const) {
     const disk = new MemoryDisk({ onOperation: (operation) => (operation === 'write' ? fault : undefined) });
     const errors: unknown[] = [];
-    const filler = new ZeroFiller(await disk.open('/segment', create), 0, pieceBytes, (error) => errors.push(error));
-    filler.allow(pieceBytes);
-    await filler.stop();
+    const filler = new ZeroFiller(await disk.open('/segment', create), 4 * pieceBytes, (error) => errors.push(error));
+    const position = reserveWrites(filler, 0, 16, 1024);
+    await new Promise(setImmediate);
     assert.deepEqual(
       errors.map((error) => hasCode(error, 'io/EIO')),
       fault === 'fail' ? [true] : [],
     );
-    assert.equal(filler.reserve(pieceBytes), undefined);
+    reserveWrites(filler, position, 300, 1024);
+    assert.equal(disk.operations('write'), 1);
   }
 });

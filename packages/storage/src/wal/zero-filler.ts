@@ -1,79 +1,73 @@
 import { type DiskFile, hasCode } from '@quorate/base';
 
-const pieceBytes = 256 * 1024;
+const pieceBytes = 128 * 1024;
 const pageBytes = 4096;
 const zeros = new Uint8Array(pieceBytes);
+/** For longer writes, writing every byte twice costs more than it saves. */
+const shortWriteBytes = 8 * 1024;
+/** The filling begins after this number of short writes in a row, so that a quiet log and a mixed load do not pay for it. */
+const shortWritesMin = 16;
 
 /**
- * Writes zeros into a segment ahead of the log, in pieces, in the background. The log then writes into blocks that already exist. Such a
- * write changes no metadata of the file, so its fdatasync is cheaper (bench/wal.mjs measures it), and the disk cannot run out of space. The
- * content of the file does not change: it is zero after the last record in any case, and the log depends on that.
+ * Writes zeros into a segment ahead of short writes, in the background. The log then writes into blocks that already exist. Such a write
+ * changes no metadata of the file, so its sync is cheaper (bench/wal.mjs measures it). The content of the file does not change: it is zero
+ * after the last record in any case, and the log depends on that.
  */
 export class ZeroFiller {
   private readonly file: DiskFile;
   private readonly size: number;
   private readonly onFailure: (error: unknown) => void;
   /** The filler has written zeros up to `filled`, and the log has written records up to `reserved`. */
-  private filled: number;
-  private reserved: number;
-  private allowed: number;
-  private stopped = false;
-  private running: Promise<void> | undefined;
+  private filled = 0;
+  private reserved = 0;
+  private shortWrites = 0;
+  private isStopped = false;
   private piece: { readonly from: number; readonly written: Promise<void> } | undefined;
 
   /**
-   * Fills the file from `from` up to `size`, but never further than {@link allow} permits.
+   * @param size the end of the segment
    * @param onFailure is called after a failed write or sync. A full disk only stops the filling, because the log may still fit.
    */
-  constructor(file: DiskFile, from: number, size: number, onFailure: (error: unknown) => void) {
+  constructor(file: DiskFile, size: number, onFailure: (error: unknown) => void) {
     this.file = file;
     this.size = size;
     this.onFailure = onFailure;
-    this.filled = from;
-    this.reserved = from;
-    this.allowed = from;
-  }
-
-  /** Continues the filling up to `end`. */
-  allow(end: number): void {
-    this.allowed = Math.max(this.allowed, Math.min(end, this.size));
-    if (this.running !== undefined || this.stopped || this.filled >= this.allowed) return;
-    this.running = this.run();
   }
 
   /**
-   * Reserves the file up to `end` for the log. The log must call this before it writes there.
+   * Reserves `[start, end)` for the log. The log must call this before it writes there.
    * @returns a promise to wait for first, when zeros are being written to the same place.
    */
-  reserve(end: number): Promise<void> | undefined {
-    this.reserved = Math.max(this.reserved, end);
+  reserve(start: number, end: number): Promise<void> | undefined {
+    this.reserved = end;
+    this.shortWrites = end - start <= shortWriteBytes ? this.shortWrites + 1 : 0;
     return this.piece !== undefined && end > this.piece.from ? this.piece.written : undefined;
+  }
+
+  /** Writes the next piece if the log will soon need it. */
+  fillAhead(): void {
+    if (this.shortWrites < shortWritesMin || this.filled - this.reserved > pieceBytes / 2) return;
+    if (this.piece !== undefined || this.isStopped) return;
+    // The gap lets the next write of the log begin without waiting.
+    const from = Math.max(this.filled, Math.ceil((this.reserved + shortWriteBytes) / pageBytes) * pageBytes);
+    this.filled = Math.min(from + pieceBytes, this.size);
+    if (from < this.filled) this.piece = { from, written: this.write(from, this.filled) };
   }
 
   /** Stops the filling and resolves when no write is running. */
   async stop(): Promise<void> {
-    this.stopped = true;
-    await this.running;
+    this.isStopped = true;
+    await this.piece?.written;
   }
 
-  private async run(): Promise<void> {
-    try {
-      while (!this.stopped) {
-        const from = Math.max(this.filled, Math.ceil(this.reserved / pageBytes) * pageBytes);
-        const end = Math.min(from + pieceBytes, this.allowed);
-        if (from >= end) break;
-        const written = this.file.write([end - from === pieceBytes ? zeros : zeros.subarray(0, end - from)], from);
-        this.piece = { from, written: written.catch(() => undefined) };
-        await written;
-        this.piece = undefined;
-        this.filled = end;
-        await this.file.datasync();
-      }
-    } catch (error) {
-      this.stopped = true;
-      this.piece = undefined;
+  private write(from: number, end: number): Promise<void> {
+    const failed = (error: unknown) => {
+      this.isStopped = true;
       if (!hasCode(error, 'disk/no-space')) this.onFailure(error);
-    }
-    this.running = undefined;
+    };
+    const written = this.file.writeAndDatasync([zeros.subarray(0, end - from)], from);
+    return written.catch(failed).then(() => {
+      this.piece = undefined;
+    });
   }
 }
