@@ -1,11 +1,13 @@
 import type { ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
-import { allocate } from '@quorate/api';
+import { tryWrite } from '@quorate/base/node';
 import type { PeerSink, PeerSinkEvents } from '../peer-http.ts';
 
 /** Copying a chunk up to this size costs less than passing its three parts to the socket. */
 const copiedBytesMax = 8 * 1024;
 const lineEnd = '\r\n';
+/** Each write is finished with this memory when it returns, so all sinks share it. */
+const chunk = new Uint8Array(copiedBytesMax + 8);
 
 /**
  * Writes the chunks of a response to its socket, each with one system call and at once. A leader sends entries before it writes them to its
@@ -41,8 +43,11 @@ export class ResponseSink implements PeerSink {
     // An empty chunk would end the response.
     if (this.isClosed || bytes.length === 0) return;
     if (socket === null) this.response.write(bytes, this.flushed);
-    else if (bytes.length <= copiedBytesMax) socket.write(chunkOf(bytes), this.flushed);
-    else {
+    else if (bytes.length <= copiedBytesMax) {
+      const length = fillChunk(bytes);
+      const written = tryWrite(socket, chunk, length);
+      if (written < length) socket.write(chunk.slice(written, length), this.flushed);
+    } else {
       socket.cork();
       socket.write(`${bytes.length.toString(16)}${lineEnd}`, 'latin1');
       socket.write(bytes);
@@ -60,15 +65,14 @@ export class ResponseSink implements PeerSink {
   }
 }
 
-/** A chunk is its size in hexadecimal digits, CR LF, the bytes and CR LF. */
-function chunkOf(bytes: Uint8Array): Uint8Array {
+/** A chunk is its size in hexadecimal digits, CR LF, the bytes and CR LF. @returns its length */
+function fillChunk(bytes: Uint8Array): number {
   const size = bytes.length.toString(16);
   const start = size.length + 2;
   const end = start + bytes.length;
-  const chunk = allocate(end + 2);
   for (let i = 0; i < size.length; i++) chunk[i] = size.charCodeAt(i);
   chunk.set(bytes, start);
   chunk[start - 2] = chunk[end] = 0x0d;
   chunk[start - 1] = chunk[end + 1] = 0x0a;
-  return chunk;
+  return end + 2;
 }

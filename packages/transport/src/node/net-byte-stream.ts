@@ -1,5 +1,7 @@
 import type { Socket } from 'node:net';
+import { nextTick } from 'node:process';
 import { TLSSocket } from 'node:tls';
+import { tryWrite } from '@quorate/base/node';
 import type { ByteStream, ByteStreamHandler, Peer, PeerCertificate } from '@quorate/transport';
 import { afterWrite } from './after-write.ts';
 import { FairSocketReader } from './fair-socket-reader.ts';
@@ -68,7 +70,10 @@ export class NetByteStream implements ByteStream {
     this.writingBytes = 0;
     for (let i = 0; i <= last; i++) this.writingBytes += (chunks[i] as Uint8Array).length;
     if (last === 0) {
-      this.socket.write(chunks[0] as Uint8Array, this.onSocketWritten);
+      const only = chunks[0] as Uint8Array;
+      const written = tryWrite(this.socket, only);
+      if (written === only.length) nextTick(this.onSocketWritten);
+      else this.socket.write(written === 0 ? only : only.subarray(written), this.onSocketWritten);
       return;
     }
     this.socket.cork();
