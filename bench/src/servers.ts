@@ -8,11 +8,18 @@ import { readUsage, type Usage } from './process-usage.ts';
 
 const root = dirname(dirname(dirname(fileURLToPath(import.meta.url))));
 
-export type ServerKind = 'etcd' | 'quorate';
+/** The floor is the minimal program in `floor/`. */
+export type ServerKind = 'etcd' | 'quorate' | 'floor';
 
 const builtEtcd = join(root, 'conformance', '.bin', 'etcd37');
 /** The etcd that the conformance suites have built, or else the one on the PATH. */
 export const etcdCommand = existsSync(builtEtcd) ? builtEtcd : 'etcd';
+
+const commands: Record<ServerKind, readonly [string, ...string[]]> = {
+  etcd: [etcdCommand],
+  quorate: [join(root, 'bin', 'quorate')],
+  floor: [process.execPath, join(root, 'bench', 'dist', 'floor', 'main.js')],
+};
 
 /** A running server with its own data directory. */
 export interface Server {
@@ -115,9 +122,9 @@ async function launch(kind: ServerKind, directory: string, address: MemberAddres
     ...(isSecure ? ['--auto-tls', '--peer-auto-tls', `--listen-metrics-urls=${metricsUrl}`] : []),
   ];
   const log = openSync(`${directory}/log`, 'a');
-  const command = kind === 'etcd' ? etcdCommand : join(root, 'bin', 'quorate');
+  const [command, ...words] = commands[kind];
   const startedAt = performance.now();
-  const child = spawn(command, flags, { stdio: ['ignore', log, log] });
+  const child = spawn(command, [...words, ...flags], { stdio: ['ignore', log, log] });
   closeSync(log);
   let failure: string | undefined;
   child.once('exit', (code, signal) => {

@@ -1,0 +1,56 @@
+import { constants, fdatasync, fsyncSync, mkdirSync, openSync, write, writeSync, writev } from 'node:fs';
+
+const segmentBytes = 64_000_000;
+const commitIntervalMs = 100;
+const page = Buffer.alloc(4096);
+
+const orThrow = (next: () => void) => (error: Error | null) => {
+  if (error !== null) throw error;
+  next();
+};
+
+/** Makes the writes and syncs of a member: a log with one sync for a batch, and a database with two syncs for a commit. */
+export class Files {
+  private readonly log: number;
+  private readonly database: number;
+  private logPosition = 0;
+  private databasePosition = page.length;
+  private applied: Buffer[] = [];
+
+  constructor(directory: string) {
+    mkdirSync(directory);
+    const zeros = Buffer.alloc(1_000_000);
+    const filled = openSync(`${directory}/log`, 'w');
+    for (let size = 0; size < segmentBytes; size += zeros.length) writeSync(filled, zeros);
+    fsyncSync(filled);
+    this.log = openSync(`${directory}/log`, constants.O_WRONLY | constants.O_DSYNC);
+    this.database = openSync(`${directory}/db`, 'w');
+    this.commit();
+  }
+
+  /** The log begins again when it is full, so that no second file must be prepared. */
+  append(entries: readonly Buffer[], done: () => void): void {
+    const bytes = Buffer.concat(entries);
+    if (this.logPosition + bytes.length > segmentBytes) this.logPosition = 0;
+    write(this.log, bytes, 0, bytes.length, this.logPosition, orThrow(done));
+    this.logPosition += bytes.length;
+  }
+
+  store(entry: Buffer): void {
+    this.applied.push(entry);
+  }
+
+  private commit(): void {
+    const { applied, database } = this;
+    const next = () => void setTimeout(() => this.commit(), commitIntervalMs);
+    const sync = (then: () => void) => orThrow(() => fdatasync(database, orThrow(then)));
+    if (applied.length === 0) {
+      next();
+      return;
+    }
+    const writeMeta = () => write(database, page, 0, page.length, 0, sync(next));
+    writev(database, applied, this.databasePosition, sync(writeMeta));
+    for (const { length } of applied) this.databasePosition += length;
+    this.applied = [];
+  }
+}
