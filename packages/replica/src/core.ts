@@ -2,6 +2,7 @@
 
 export { DirectoryMonitor } from './log/directory-monitor.ts';
 export { GuardedDisk } from './log/guarded-disk.ts';
+export { PackedStorage } from './log/packed-storage.ts';
 export { findSnapshots, type RaftLog, raftStorageOf, type Snapshots } from './log/recovery.ts';
 export { SizeMarks } from './log/size-marks.ts';
 export { type SnapshotPolicy, Snapshotter } from './log/snapshotter.ts';

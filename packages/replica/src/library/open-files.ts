@@ -1,5 +1,5 @@
 import { type CleanupStack, CodedError, silentLogger } from '@quorate/base';
-import { emptyConfState, isEmptyHardState, MemoryStorage } from '@quorate/raft';
+import { emptyConfState, isEmptyHardState } from '@quorate/raft';
 import {
   DataDirectory,
   type DataDirectoryLayout,
@@ -12,6 +12,7 @@ import {
   Wal,
   type WalSnapshot,
 } from '@quorate/storage';
+import { PackedStorage } from '../log/packed-storage.ts';
 import { findSnapshots, raftStorageOf } from '../log/recovery.ts';
 import { type LogStatus, LogStatusFile } from '../lost-log/log-status.ts';
 import { AppliedIndexFile } from './applied-index-file.ts';
@@ -28,7 +29,7 @@ export interface NodeFiles {
   readonly directory: DataDirectory;
   readonly wal: Wal;
   readonly snapshots: SnapshotStore;
-  readonly raftStorage: MemoryStorage;
+  readonly raftStorage: PackedStorage;
   /** The snapshot at the start of the log. */
   readonly start: WalSnapshot;
   readonly logStatus: LogStatus;
@@ -124,7 +125,7 @@ async function openOrCreate(context: NodeContext, opened: CleanupStack): Promise
   await snapshots.removeLeftovers();
   await removeFiles(deps, layout.snap, await snapshots.statesExcept(start.index), 'removed an unused snapshot');
   const raftStorage = isEmpty
-    ? new MemoryStorage()
+    ? new PackedStorage()
     : raftStorageOf({ ...start, confState: start.confState ?? emptyConfState }, content);
   return { identity, directory, wal, snapshots, raftStorage, start, logStatus, logStatusFile, applied };
 }

@@ -1,4 +1,4 @@
-import { type Entry, emptyBytes, type HardState, MemoryStorage, type SnapshotMetadata } from '@quorate/raft';
+import { type Entry, emptyBytes, type HardState, type SnapshotMetadata } from '@quorate/raft';
 import {
   lastSnapshotEntries,
   type Snapshot,
@@ -7,6 +7,7 @@ import {
   type WalSnapshot,
   zeroSnapshot,
 } from '@quorate/storage';
+import { PackedStorage } from './packed-storage.ts';
 
 /** The snapshots that a restart may start from. */
 export interface Snapshots {
@@ -41,8 +42,8 @@ export interface RaftLog {
 }
 
 /** Creates raft's storage for a restart. */
-export function raftStorageOf({ index, term, confState }: SnapshotMetadata, log: RaftLog): MemoryStorage {
-  const storage = new MemoryStorage();
+export function raftStorageOf({ index, term, confState }: SnapshotMetadata, log: RaftLog): PackedStorage {
+  const storage = new PackedStorage();
   if (index > 0) storage.applySnapshot({ data: emptyBytes, metadata: { index, term, confState } });
   storage.setHardState(log.hardState);
   storage.append(log.entries);

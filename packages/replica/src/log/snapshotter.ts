@@ -1,7 +1,8 @@
 import type { Clock, Logger, Timer } from '@quorate/base';
-import { type ConfState, emptyBytes, type MemoryStorage, type Ready, type Snapshot } from '@quorate/raft';
+import { type ConfState, emptyBytes, type Ready, type Snapshot } from '@quorate/raft';
 import type { SnapshotStore, Wal } from '@quorate/storage';
 import type { AppliedEntries, RaftStatus } from '../loop/contract.ts';
+import type { PackedStorage } from './packed-storage.ts';
 
 /** The decisions about snapshots that depend on the kind of state. */
 export interface SnapshotPolicy {
@@ -20,7 +21,7 @@ export interface SnapshotterDeps {
   readonly logger: Logger;
   readonly wal: Wal;
   readonly snapshots: SnapshotStore;
-  readonly raftStorage: MemoryStorage;
+  readonly raftStorage: PackedStorage;
   readonly policy: SnapshotPolicy;
   /** Returns the last index that raft knows to be applied. Raft may still read the entries after it. */
   readonly raftApplied: () => number;
@@ -37,6 +38,7 @@ export interface SnapshotterOptions {
   readonly snapshotsMax: number;
 }
 
+const packEveryEntries = 16;
 const compactEveryEntriesDefault = 1000;
 const compactEveryBytesDefault = 64 * 1024 * 1024;
 
@@ -73,6 +75,7 @@ export class Snapshotter {
     const isCompactionDue =
       index - this.compactedIndex >= compactEveryEntries || bytes - this.compactedBytes >= compactEveryBytes;
     if ((isCompactionDue || isSnapshotDue) && index > this.compactedIndex) this.compactMemory(entries, configuration);
+    if (index - this.deps.raftStorage.packedIndex >= packEveryEntries) this.pack(configuration);
     if (!isSnapshotDue) return;
     this.isForced = false;
     this.lastBytes = bytes;
@@ -85,6 +88,11 @@ export class Snapshotter {
         if (!this.stopped) this.deps.onFatal(error);
       },
     );
+  }
+
+  /** A single member keeps too few entries to gain from it. */
+  private pack({ voters, learners }: ConfState): void {
+    if (voters.length + learners.length > 1) this.deps.raftStorage.pack(this.deps.raftApplied());
   }
 
   private isDue(index: number, bytes: number): boolean {

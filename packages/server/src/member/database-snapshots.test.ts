@@ -2,8 +2,8 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { MemoryDisk, noMetrics, SeededRandom, silentLogger } from '@quorate/base';
 import { NodeClock } from '@quorate/base/node';
-import { type ConfState, createConfState, EntryType, MemoryStorage, type Progress } from '@quorate/raft';
-import { Snapshotter } from '@quorate/replica/core';
+import { type ConfState, createConfState, EntryType, type Progress } from '@quorate/raft';
+import { PackedStorage, Snapshotter } from '@quorate/replica/core';
 import { Cluster } from '@quorate/state-machine';
 import { openBackend, SnapshotStore, Wal } from '@quorate/storage';
 import { DatabaseSnapshots, type DatabaseSnapshotsDeps, type DatabaseSnapshotsOptions } from './database-snapshots.ts';
@@ -23,7 +23,7 @@ async function makeSnapshotter(entries: number, raftApplied = entries, limits: P
     { directory: '/wal', segmentBytes: mebibyte, preallocation: 'sparse' },
     new Uint8Array(0),
   );
-  const raftStorage = new MemoryStorage();
+  const raftStorage = new PackedStorage();
   const all = Array.from({ length: entries }, (_, i) => ({
     index: i + 1,
     term: 1,

@@ -1,5 +1,5 @@
-import type { ConfState, MemoryStorage } from '@quorate/raft';
-import type { LogStatus, LogStatusFile } from '@quorate/replica/core';
+import type { ConfState } from '@quorate/raft';
+import type { LogStatus, LogStatusFile, PackedStorage } from '@quorate/replica/core';
 import type { Bootstrap, Cluster, MemberInfo } from '@quorate/state-machine';
 import type { Backend, DataDirectory, SnapshotStore, Wal } from '@quorate/storage';
 
@@ -11,7 +11,7 @@ export interface MemberStorage {
   readonly backend: Backend;
   readonly wal: Wal;
   readonly snapshots: SnapshotStore;
-  readonly raftStorage: MemoryStorage;
+  readonly raftStorage: PackedStorage;
   readonly logStatusFile: LogStatusFile;
   /** The status at the start. */
   readonly logStatus: LogStatus;

@@ -1,6 +1,13 @@
 import { CleanupStack, CodedError, hasCode } from '@quorate/base';
-import { type ConfState, emptyConfState, isEmptyHardState, MemoryStorage } from '@quorate/raft';
-import { findSnapshots, type LogStatus, LogStatusFile, type RaftLog, raftStorageOf } from '@quorate/replica/core';
+import { type ConfState, emptyConfState, isEmptyHardState } from '@quorate/raft';
+import {
+  findSnapshots,
+  type LogStatus,
+  LogStatusFile,
+  PackedStorage,
+  type RaftLog,
+  raftStorageOf,
+} from '@quorate/replica/core';
 import { Cluster, memberIdText } from '@quorate/state-machine';
 import {
   type Backend,
@@ -106,7 +113,7 @@ async function createStorage(
     wal,
     logStatus,
     isFirstStart: true,
-    raftStorage: new MemoryStorage(),
+    raftStorage: new PackedStorage(),
     snapshot: zeroSnapshot,
     confState: emptyConfState,
   };
@@ -158,7 +165,7 @@ async function reopenStorage(deps: MemberDeps, config: MemberConfig, files: File
   };
   if (start.index === 0 && isEmptyHardState(content.hardState)) {
     const first = await repeatFirstStart(deps, config, memberId, clusterId);
-    return { ...common, raftStorage: new MemoryStorage(), bootstrap: first.bootstrap, firstPeers: first.firstPeers };
+    return { ...common, raftStorage: new PackedStorage(), bootstrap: first.bootstrap, firstPeers: first.firstPeers };
   }
   // The configuration is that of the database's index, not that of the start of the log.
   const metadata = { ...start, confState };
