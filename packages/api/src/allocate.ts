@@ -1,30 +1,38 @@
 /** Node's function that allocates memory without clearing it. It does not exist in a browser. */
 const native = (globalThis as { Buffer?: { allocUnsafeSlow(size: number): Uint8Array } }).Buffer;
 
-const slabSize = 8192;
-/** Larger arrays get their own memory. Sharing would save little time and keep more memory alive. */
-const sharedSizeMax = 1024;
-
 function allocateUncleared(size: number): ArrayBufferLike {
   return native ? native.allocUnsafeSlow(size).buffer : new ArrayBuffer(size);
 }
 
-// Each part of a slab is handed out only once, so that all callers can share it.
-let slab = allocateUncleared(slabSize);
-let used = 0;
+/** Each part of a slab is handed out only once, so that all callers can share it. */
+interface Slabs {
+  readonly slabSize: number;
+  current: ArrayBufferLike;
+  used: number;
+}
+
+const slabsOf = (slabSize: number): Slabs => ({ slabSize, current: allocateUncleared(slabSize), used: 0 });
+const small = slabsOf(8 * 1024);
+const medium = slabsOf(32 * 1024);
+const smallSizeMax = 1024;
+/** Larger arrays get their own memory. Sharing would save little time and keep more memory alive. */
+const mediumSizeMax = 4096;
 
 /**
- * Allocates bytes with undefined content: the caller must write all of them. Small arrays are parts of a shared slab, because a new
- * ArrayBuffer costs more than half a microsecond. An array that is kept for long can therefore keep 8 KiB alive.
+ * Allocates bytes with undefined content: the caller must write all of them. Short arrays are parts of a shared slab, because a new
+ * ArrayBuffer costs more than half a microsecond. An array that is kept for long can therefore keep 8 KiB alive, or 32 KiB if it is longer
+ * than 1 KiB.
  */
 export function allocate(size: number): Uint8Array {
-  if (size > sharedSizeMax) return new Uint8Array(allocateUncleared(size));
-  if (used + size > slabSize) {
-    slab = allocateUncleared(slabSize);
-    used = 0;
+  if (size > mediumSizeMax) return new Uint8Array(allocateUncleared(size));
+  const slabs = size > smallSizeMax ? medium : small;
+  if (slabs.used + size > slabs.slabSize) {
+    slabs.current = allocateUncleared(slabs.slabSize);
+    slabs.used = 0;
   }
-  const bytes = new Uint8Array(slab, used, size);
-  used += size;
+  const bytes = new Uint8Array(slabs.current, slabs.used, size);
+  slabs.used += size;
   return bytes;
 }
 

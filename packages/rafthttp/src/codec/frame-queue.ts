@@ -1,4 +1,5 @@
-import { allocateUnsafe, concatBytes, copyBytes, readUint64BE } from '@quorate/base';
+import { allocate } from '@quorate/api';
+import { allocateUnsafe, concatBytes, readUint64BE } from '@quorate/base';
 import { badMessage } from './bad-message.ts';
 
 /** Receives a frame, which is `[start, end)` of memory that nobody changes afterwards. */
@@ -91,7 +92,8 @@ export class FrameQueue {
       count++;
     }
     if (count === 0) return 0;
-    const copy = copyBytes(chunk, this.offset, end);
+    const copy = allocate(end - this.offset);
+    copy.set(chunk.subarray(this.offset, end));
     this.consume(copy.length);
     for (let start = 0; start < copy.length; ) {
       const next = start + lengthSize + readUint64BE(copy, start);
@@ -171,7 +173,10 @@ export class FrameQueue {
       this.offset -= (chunks[this.head] as Uint8Array).length;
       this.head++;
     }
-    if (this.head === chunks.length || this.head > readChunksMax) {
+    if (this.head === 1 && chunks.length === 1) {
+      chunks.pop();
+      this.head = 0;
+    } else if (this.head === chunks.length || this.head > readChunksMax) {
       chunks.splice(0, this.head);
       this.head = 0;
     }

@@ -23,6 +23,7 @@ import { TurnTime } from './turn-time.ts';
 import { Watchdog } from './watchdog.ts';
 
 const readRetryMs = 500;
+const resolved = Promise.resolve();
 
 /**
  * Drives raft. All requests and messages of one turn of the event loop form one batch. `turn` then processes raft's `Ready`: persist, send,
@@ -65,6 +66,7 @@ export class Replica<Result, Failure, Author = never> {
   private isWaitingForDisk = false;
   private ticker: Timer | undefined;
   private lastTickMs: number;
+  private readonly nextTurn = () => this.turn();
 
   constructor(deps: ReplicaDeps<Result, Failure, Author>, options: ReplicaOptions) {
     const { clock, metrics, proposer } = deps;
@@ -258,7 +260,12 @@ export class Replica<Result, Failure, Author = never> {
   receive(message: Message): boolean {
     if (this.state === 'stopped' || this.received.length >= this.limits.receivedMessagesMax) return false;
     this.received.push(message);
-    this.schedule();
+    // Proposals gain from a larger batch. Any other message waits only for those that were read together with it.
+    if (message.type === MessageType.MsgProp || this.state !== 'idle') this.schedule();
+    else {
+      this.state = 'scheduled';
+      void resolved.then(this.nextTurn);
+    }
     return true;
   }
 
@@ -277,7 +284,7 @@ export class Replica<Result, Failure, Author = never> {
   private schedule(): void {
     if (this.state !== 'idle') return;
     this.state = 'scheduled';
-    this.deps.clock.defer(() => this.turn());
+    this.deps.clock.defer(this.nextTurn);
   }
 
   private tick(): void {
