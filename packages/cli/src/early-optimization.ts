@@ -1,4 +1,5 @@
 import { setFlagsFromString } from 'node:v8';
+import { maySetFlag, type Runtime } from './v8-flags.ts';
 
 /**
  * By default a function runs 400 to 900 times before Maglev compiles it, and TurboFan follows after 3,000 calls. A member with a few
@@ -10,14 +11,13 @@ const thresholds = {
   '--invocation-count-for-turbofan': 30_000,
 };
 
-/** These are the versions of Node.js 24 to 26. V8 prints an error for a flag that it does not know. */
+/** These are the versions of Node.js 24 to 26. */
 const v8WithThresholds = /^1[34]\./;
 
 /** Returns the flags for this runtime, without those that the user has set. */
-export function optimizationFlags({ versions, execArgv }: Pick<NodeJS.Process, 'versions' | 'execArgv'>): string[] {
-  if (versions.bun !== undefined || versions.deno !== undefined || !v8WithThresholds.test(versions.v8)) return [];
-  const given = execArgv.map((argument) => argument.replaceAll('_', '-').replace(/=.*/, ''));
-  return Object.entries(thresholds).flatMap(([name, value]) => (given.includes(name) ? [] : [`${name}=${value}`]));
+export function optimizationFlags(runtime: Runtime): string[] {
+  const allowed = Object.entries(thresholds).filter(([name]) => maySetFlag(runtime, v8WithThresholds, name));
+  return allowed.map(([name, value]) => `${name}=${value}`);
 }
 
 /** Call it once the member serves. The start would compile code that runs only once, and V8 accepts cached code only with the same flags. */

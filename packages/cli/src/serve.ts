@@ -10,6 +10,7 @@ import { openFilesMax, reservedFiles } from './open-files.ts';
 import { notifyServiceManager } from './service-manager.ts';
 import { stopOnSignals } from './signals.ts';
 import { StartLog } from './terminal.ts';
+import { limitYoungGeneration } from './young-generation.ts';
 
 /** Runs a member until a signal stops it. An error is logged as one entry and ends the process with an exit code. */
 export async function serve(args: readonly string[], environment: Environment): Promise<void> {
@@ -49,6 +50,7 @@ export async function serve(args: readonly string[], environment: Environment): 
     if (logger instanceof StartLog) logger.ready(member.clientUrls, config);
     saveCompileCache();
     optimizeEarly();
+    limitYoungGeneration();
   } catch (error) {
     logStartFailure(outcome, error);
     // Open connections and files would keep the process alive.

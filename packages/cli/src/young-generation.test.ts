@@ -1,0 +1,28 @@
+import assert from 'node:assert/strict';
+import { execFileSync } from 'node:child_process';
+import { test } from 'node:test';
+
+/** Returns the size of the young generation in MiB after allocations that survive a collection, with this clock between them. */
+function sizeAfterLoad(msPerCollection: number): number {
+  const program = `
+    import { setImmediate } from 'node:timers/promises';
+    import { getHeapSpaceStatistics } from 'node:v8';
+    import { limitYoungGeneration } from ${JSON.stringify(new URL('./young-generation.js', import.meta.url).href)};
+    let collections = 0;
+    const { PerformanceEntry } = globalThis;
+    Object.defineProperty(PerformanceEntry.prototype, 'startTime', { get: () => collections++ * ${msPerCollection} });
+    limitYoungGeneration();
+    const kept = [];
+    for (let turn = 0; turn < 1000; turn++) {
+      for (let i = 0; i < 5000; i++) kept[(turn % 10) * 5000 + i] = { turn };
+      await setImmediate();
+    }
+    console.log(getHeapSpaceStatistics().find(({ space_name }) => space_name === 'new_space').space_size / 2 ** 20);`;
+  const flags = ['--max-semi-space-size=32', '--input-type=module'];
+  return Number(execFileSync(process.execPath, [...flags, '-e', program], { encoding: 'utf8' }));
+}
+
+test('the young generation grows when collections are frequent, and not when they are rare', () => {
+  const [rare, frequent] = [sizeAfterLoad(1000), sizeAfterLoad(10)];
+  assert.ok(rare <= 8 && frequent >= 32, `${rare} and ${frequent} MiB`);
+});

@@ -1,0 +1,32 @@
+import { PerformanceObserver } from 'node:perf_hooks';
+import { setFlagsFromString } from 'node:v8';
+import { maySetFlag } from './v8-flags.ts';
+
+const growthFlag = '--semi-space-growth-factor';
+/** With longer pauses between collections, a larger young generation saves less than one percent of the processor time. */
+const frequentMs = 150;
+const frequentCollectionsMin = 2;
+
+/** These are the versions of Node.js 20 to 26. */
+const v8WithGrowthFactor = /^1[1-4]\./;
+
+/**
+ * Lets the young generation grow only while collections are frequent. V8 doubles it whenever as many bytes have survived as it holds, however
+ * long that took, so that even a light load ends with 64 MiB. V8 itself shrinks it when the member is idle.
+ */
+export function limitYoungGeneration(): void {
+  if (!maySetFlag(process, v8WithGrowthFactor, growthFlag)) return;
+  let lastMs = Number.NEGATIVE_INFINITY;
+  let frequentCollections = 0;
+  let factor = 1;
+  setFlagsFromString(`${growthFlag}=${factor}`);
+  new PerformanceObserver((list) => {
+    for (const { startTime } of list.getEntries()) {
+      frequentCollections = startTime - lastMs < frequentMs ? frequentCollections + 1 : 0;
+      lastMs = startTime;
+    }
+    const next = frequentCollections >= frequentCollectionsMin ? 2 : 1;
+    if (next !== factor) setFlagsFromString(`${growthFlag}=${next}`);
+    factor = next;
+  }).observe({ entryTypes: ['gc'] });
+}
