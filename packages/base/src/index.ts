@@ -17,6 +17,7 @@ export * from './metrics.ts';
 export { type Buckets, bucketsOf, parseMetrics, quantileBetween, type Sample } from './metrics-text.ts';
 export { parentOf } from './parent-of.ts';
 export * from './random.ts';
+export { SequentialWriter } from './sequential-writer.ts';
 export { Slice, SliceScheduler, type SliceSchedulerOptions, type SliceShare } from './slices.ts';
 export { finishSteps, type Steps } from './steps.ts';
 export { encodingOf } from './text-encoding.ts';

@@ -1,44 +1,46 @@
-import { allocateUnsafe, copyBytes, crc32c, type DiskFile, emptyBytes } from '@quorate/base';
+import { allocateUnsafe, copyBytes, crc32c, type DiskFile, emptyBytes, SequentialWriter } from '@quorate/base';
 import type { Bucket } from './bucket.ts';
 import { bucketHeaderBytes, inlinePageDivisor, writeBucketHeader } from './bucket-header.ts';
 import { bboltError } from './errors.ts';
 import { encodeMeta, type Meta } from './meta.ts';
 import { Node } from './node.ts';
 import { bucketElementFlag, elementBytes, type Page, pageHeaderBytes } from './page.ts';
+import { appendJoined, PageBuffers } from './page-buffers.ts';
+import type { ReadTransaction } from './read-transaction.ts';
 import type { Slice } from './slice.ts';
 
 /** Pages are filled up to this part, except for the last one of a level. */
 export const compactFillPercent = 0.9;
 const writeBytesMax = 1024 * 1024;
-/** One sync of a whole large file would delay the syncs of all other files on the same disk. */
-const unsyncedBytesMax = 4 * 1024 * 1024;
 
-/** Receives the finished bytes of the file from front to back. */
-export interface CompactSink {
-  append(chunks: readonly Uint8Array[]): Promise<void>;
-}
+/** Receives the finished bytes of the file from front to back. It has copied them when it resolves. */
+type CompactSink = (bytes: Uint8Array) => Promise<void>;
 
 /** Writes a database without free pages in one pass, bucket by bucket in key order. The caller writes the two meta pages last. */
-export class CompactWriter {
+class CompactWriter {
   private readonly sink: CompactSink;
+  private readonly source: ReadTransaction;
   private readonly pageSize: number;
   private readonly slice: Slice;
   private nextId = 2;
   private pending: Uint8Array[] = [];
   private pendingBytes = 0;
+  private readonly buffers = new PageBuffers();
 
-  constructor(sink: CompactSink, pageSize: number, slice: Slice) {
+  constructor(sink: CompactSink, source: ReadTransaction, slice: Slice) {
     this.sink = sink;
-    this.pageSize = pageSize;
+    this.source = source;
+    this.pageSize = source.pageSize;
     this.slice = slice;
   }
 
   /** Writes everything from page 2 on. @returns the content of the meta pages. */
-  async copy(root: Bucket, txid: number): Promise<Meta> {
+  async copy(): Promise<Meta> {
+    const { pageSize, txid } = this.source;
+    const root = this.source.root();
     const rootId = await this.copyTree(root);
     await this.flush();
-    const { pageSize, nextId } = this;
-    return { pageSize, rootId, rootSequence: root.sequence, freelistId: undefined, highWaterMark: nextId, txid };
+    return { pageSize, rootId, rootSequence: root.sequence, freelistId: undefined, highWaterMark: this.nextId, txid };
   }
 
   /** Writes the bucket. @returns the value of its element in the parent. */
@@ -65,20 +67,33 @@ export class CompactWriter {
     const levels: Level[] = [];
     const threshold = this.pageSize * compactFillPercent;
     let leaf = new Node(true);
-    const cursor = bucket.cursor();
+    const finishLeaf = () => {
+      this.writePage(leaf, leaf.count, levels, 0);
+      leaf = new Node(true);
+    };
+    // A scan overwrites its element with the next leaf, so the elements of an unfinished page are copied here.
+    const held = allocateUnsafe(this.pageSize);
+    const cursor = this.source.scanOf(bucket).cursor();
     for (let found = cursor.first(); found; found = cursor.next()) {
       const { key, isBucket } = cursor;
       const inner = isBucket ? bucket.bucket(key) : undefined;
       const value = inner === undefined ? (cursor.value ?? emptyBytes) : await this.copyBucket(inner);
-      if (leaf.count > 0 && leaf.bytes + elementBytes + key.length + value.length > threshold) {
-        this.writePage(leaf, leaf.count, levels, 0);
-        leaf = new Node(true);
+      const flags = isBucket ? bucketElementFlag : 0;
+      const bytes = elementBytes + key.length + value.length;
+      if (leaf.count > 0 && leaf.bytes + bytes > threshold) finishLeaf();
+      if (leaf.bytes + bytes > threshold) {
+        leaf.pushLeaf(key, 0, key.length, value, 0, value.length, flags);
+        finishLeaf();
+      } else {
+        const at = leaf.bytes;
+        held.set(key, at);
+        held.set(value, at + key.length);
+        leaf.pushLeaf(held, at, key.length, held, at + key.length, value.length, flags);
       }
-      leaf.pushLeaf(key, 0, key.length, value, 0, value.length, isBucket ? bucketElementFlag : 0);
       if (this.pendingBytes >= writeBytesMax) await this.flush();
       if (this.slice.spent()) await this.slice.rest();
     }
-    if (leaf.count > 0 || levels.length === 0) this.writePage(leaf, leaf.count, levels, 0);
+    if (leaf.count > 0 || levels.length === 0) finishLeaf();
     return this.finish(levels);
   }
 
@@ -87,10 +102,10 @@ export class CompactWriter {
     const { pageSize } = this;
     const slots = Math.max(1, Math.ceil((node.count === 0 ? pageHeaderBytes : node.sizeOf(0, end)) / pageSize));
     const id = this.nextId;
-    const bytes = allocateUnsafe(slots * pageSize);
+    const bytes = this.buffers.take(slots * pageSize);
     node.encode(0, end, id, slots - 1, bytes, 0, bytes.length);
     this.nextId += slots;
-    this.pending.push(bytes);
+    appendJoined(this.pending, bytes);
     this.pendingBytes += bytes.length;
     levels[height] ??= { node: new Node(false), lastId: 0, pageCount: 0 };
     const level = levels[height] as Level;
@@ -126,10 +141,10 @@ export class CompactWriter {
   }
 
   private async flush(): Promise<void> {
-    const chunks = this.pending;
+    for (const bytes of this.pending) await this.sink(bytes);
     this.pending = [];
     this.pendingBytes = 0;
-    if (chunks.length > 0) await this.sink.append(chunks);
+    this.buffers.release();
   }
 }
 
@@ -142,29 +157,17 @@ interface Level {
 }
 
 /** Writes a compact copy into an empty file, makes it durable and reads it back. @throws CodedError bbolt/corrupt */
-export async function compactInto(
-  file: DiskFile,
-  root: Bucket,
-  pageSize: number,
-  txid: number,
-  slice: Slice,
-): Promise<void> {
-  let position = 2 * pageSize;
-  let syncedPosition = position;
+export async function compactInto(file: DiskFile, source: ReadTransaction, slice: Slice): Promise<void> {
+  let position = 2 * source.pageSize;
   let checksum = 0;
-  const sink: CompactSink = {
-    async append(chunks) {
-      await file.write(chunks, position);
-      for (const chunk of chunks) {
-        position += chunk.length;
-        checksum = crc32c(checksum, chunk);
-      }
-      if (position - syncedPosition < unsyncedBytesMax) return;
-      await file.datasync();
-      syncedPosition = position;
-    },
-  };
-  const meta = await new CompactWriter(sink, pageSize, slice).copy(root, txid);
+  const meta = await SequentialWriter.run(file, position, (writer) => {
+    const sink: CompactSink = (bytes) => {
+      position += bytes.length;
+      checksum = crc32c(checksum, bytes);
+      return writer.append(bytes);
+    };
+    return new CompactWriter(sink, source, slice).copy();
+  });
   await file.datasync();
   const metaPages = encodeMetaPages(meta);
   await file.write([metaPages], 0);

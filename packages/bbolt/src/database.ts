@@ -247,7 +247,7 @@ export class Database {
     try {
       const file = await this.disk.open(path, { write: true, create: true, exclusive: true });
       try {
-        await compactInto(file, transaction.root(), this.pageSize, transaction.txid, new Slice(this.clock));
+        await compactInto(file, transaction, new Slice(this.clock));
       } catch (error) {
         await freeInSteps(file);
         await file.close();

@@ -36,8 +36,10 @@ export class PageBuffers {
   }
 }
 
-/** Returns one view of `a` and `b` when `b` directly follows `a` in the same memory, and undefined otherwise. */
-export function joined(a: Uint8Array, b: Uint8Array): Uint8Array | undefined {
-  if (a.buffer !== b.buffer || a.byteOffset + a.length !== b.byteOffset) return undefined;
-  return new Uint8Array(a.buffer, a.byteOffset, a.length + b.length);
+/** Adds `bytes` to the chunks, as a part of the last one if it directly follows that in the same memory. */
+export function appendJoined(chunks: Uint8Array[], bytes: Uint8Array): void {
+  const last = chunks.at(-1);
+  if (last === undefined || last.buffer !== bytes.buffer || last.byteOffset + last.length !== bytes.byteOffset)
+    chunks.push(bytes);
+  else chunks[chunks.length - 1] = new Uint8Array(last.buffer, last.byteOffset, last.length + bytes.length);
 }

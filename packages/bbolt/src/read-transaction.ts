@@ -55,7 +55,12 @@ export class ReadTransaction implements BucketPages {
    */
   scan(name: Uint8Array): Pick<ReadableBucket, 'cursor'> | undefined {
     const bucket = this.bucket(name);
-    if (bucket === undefined || bucket.rootId === 0) return bucket;
+    return bucket === undefined ? undefined : this.scanOf(bucket);
+  }
+
+  /** Does the same as {@link scan} for a bucket of this transaction at any depth. */
+  scanOf(bucket: Bucket): Pick<ReadableBucket, 'cursor'> {
+    if (bucket.rootId === 0) return bucket;
     const pages = new ScanPages(this.pager, this.highWaterMark, this.checkOpen);
     return new Bucket(pages, { rootId: bucket.rootId, sequence: bucket.sequence }, undefined);
   }

@@ -3,6 +3,8 @@ import type { BucketPages } from './bucket.ts';
 import type { Page } from './page.ts';
 import type { Pager } from './pager.ts';
 
+const scratchBytesMax = 4 * 1024 * 1024;
+
 /** Provides the pages of one walk from leaf to leaf. A leaf that is not cached is read into memory that the next leaf overwrites. */
 export class ScanPages implements BucketPages {
   readonly pageSize: number;
@@ -11,7 +13,8 @@ export class ScanPages implements BucketPages {
   private readonly checkOpen: () => void;
   private scratch: Uint8Array;
   private readonly allocate = (size: number): Uint8Array => {
-    if (size > this.scratch.length) return allocateUnsafe(size);
+    if (size > scratchBytesMax) return allocateUnsafe(size);
+    if (size > this.scratch.length) this.scratch = allocateUnsafe(size);
     return size === this.scratch.length ? this.scratch : this.scratch.subarray(0, size);
   };
 

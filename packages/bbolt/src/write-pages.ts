@@ -1,5 +1,5 @@
 import type { DiskFile } from '@quorate/base';
-import { joined } from './page-buffers.ts';
+import { appendJoined } from './page-buffers.ts';
 
 /** Limits how many bytes and buffers one write call gets. */
 const writeBytesMax = 1024 * 1024;
@@ -25,10 +25,7 @@ export async function writePages(file: DiskFile, pageSize: number, pages: readon
     let size = 0;
     do {
       const { bytes, value } = sorted[i] as NewPage;
-      const last = run.at(-1);
-      const both = last === undefined ? undefined : joined(last, bytes);
-      if (both === undefined) run.push(bytes);
-      else run[run.length - 1] = both;
+      appendJoined(run, bytes);
       size += bytes.length;
       if (value !== undefined) {
         run.push(value);

@@ -1,4 +1,12 @@
-import { CodedError, type DiskFile, type Histogram, hasCode, messageOf, type Random } from '@quorate/base';
+import {
+  CodedError,
+  type DiskFile,
+  type Histogram,
+  hasCode,
+  messageOf,
+  type Random,
+  SequentialWriter,
+} from '@quorate/base';
 import { freeInSteps } from '@quorate/bbolt';
 import { purgeFiles, removeFiles } from '../datadir/purge-files.ts';
 import { hex16 } from '../wal/segment-name.ts';
@@ -12,8 +20,6 @@ export interface SnapshotStoreDeps extends WalDeps {
 
 const suffix = '.snap';
 const databaseSuffix = '.snap.db';
-/** One sync of a whole large file would delay the syncs of the log on the same disk for longer than an election timeout. */
-const unsyncedBytesMax = 16 * 1024 * 1024;
 /** Bounds in seconds: 0.1, doubled 9 times. */
 const databaseBuckets: readonly number[] = Array.from({ length: 10 }, (_, i) => 2 ** i / 10);
 
@@ -147,14 +153,12 @@ export class SnapshotStore {
     });
     let size = 0;
     try {
-      let syncedBytes = 0;
-      for await (const chunk of chunks) {
-        await file.write([chunk], size);
-        size += chunk.length;
-        if (size - syncedBytes < unsyncedBytesMax) continue;
-        await file.datasync();
-        syncedBytes = size;
-      }
+      await SequentialWriter.run(file, 0, async (writer) => {
+        for await (const chunk of chunks) {
+          await writer.append(chunk);
+          size += chunk.length;
+        }
+      });
       const syncMs = clock.nowMs();
       await file.sync();
       this.databaseSyncSeconds.observe((clock.nowMs() - syncMs) / 1000);
