@@ -23,6 +23,8 @@ interface CaseCommon {
   readonly meaning: string;
   /** Needs a metric that only Quorate has. */
   readonly quorateOnly?: true;
+  /** The minimal member of `floor/` can serve the load. */
+  readonly hasFloor?: boolean;
   /** Clients and members use TLS. */
   readonly isSecure?: boolean;
 }

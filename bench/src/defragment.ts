@@ -68,9 +68,11 @@ export async function measureDefragment(kind: ServerKind, megabytes: number): Pr
     if (kind === 'quorate' && (elections > 0 || percentile(latencies, 1) > putMsMax)) process.exitCode = 1;
   };
   const filled = fillWhileDown(follower, async () => {
+    const startMs = performance.now();
     await fill(leader.port, { keys: Math.ceil((megabytes * 1e6) / value.length), prefix: 'data/', value });
+    const seconds = ((performance.now() - startMs) / 1000).toFixed(1);
     await setTimeout(marginMs);
-    console.log(`${kind}, ${(Number((await status()).dbSize) / 1e6).toFixed(0)} MB`);
+    console.log(`${kind}, ${(Number((await status()).dbSize) / 1e6).toFixed(0)} MB, filled in ${seconds} s`);
     await measure('at rest', () => setTimeout(marginMs));
   });
   let restarted: Server | undefined;

@@ -75,6 +75,7 @@ async function measure(load: EverydayLoad, members: readonly Server[], phase: 'f
 const loadCase = (load: EverydayLoad): Case => ({
   name: `everyday-${load.name}`,
   meaning: `three members, fresh and warm: ${load.requests} ${load.meaning}`,
+  hasFloor: load.goals !== undefined,
   runCluster: async ({ members }) => {
     const fresh = await measure(load, members, 'fresh');
     for (let run = 1; run < warmUpRuns; run++) await load.run(members, load.requests);

@@ -19,6 +19,7 @@ const { values: options } = parseArgs({
     case: { type: 'string', multiple: true },
     rounds: { type: 'string', default: '3' },
     only: { type: 'string' },
+    floor: { type: 'boolean', default: false },
     json: { type: 'string' },
     defragment: { type: 'string' },
     transfer: { type: 'boolean', default: false },
@@ -46,9 +47,10 @@ async function runOnce(testCase: Case, kind: ServerKind): Promise<readonly Figur
 
 async function runCase(testCase: Case, kinds: readonly ServerKind[], rounds: number): Promise<Row[]> {
   const samples = new Samples();
+  const chosen: ServerKind[] = testCase.quorateOnly ? kinds.filter((one) => one === 'quorate') : [...kinds];
+  if (options.floor && testCase.hasFloor) chosen.push('floor');
   for (let round = 0; round < rounds; round++) {
-    for (const kind of testCase.quorateOnly ? kinds.filter((one) => one === 'quorate') : kinds)
-      for (const figure of await runOnce(testCase, kind)) samples.add(kind, figure);
+    for (const kind of chosen) for (const figure of await runOnce(testCase, kind)) samples.add(kind, figure);
   }
   return samples.rows();
 }

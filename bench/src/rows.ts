@@ -7,6 +7,7 @@ export interface Row {
   readonly unit: Figure['unit'];
   readonly etcd: number | undefined;
   readonly quorate: number | undefined;
+  readonly floor?: number | undefined;
   /** The factor by which Quorate is better: a higher rate, or less of anything else. */
   readonly ratio: number | undefined;
   /** The ratio that Quorate must reach, here or in the figure `substitute`. */
@@ -33,7 +34,7 @@ export class Samples {
       const quorate = median(byKind.get('quorate') ?? []);
       const hasBoth = etcd !== undefined && quorate !== undefined;
       const ratio = hasBoth ? (unit === 'per second' ? quorate / etcd : etcd / quorate) : undefined;
-      return { name, unit, etcd, quorate, ratio, goal, substitute };
+      return { name, unit, etcd, quorate, floor: median(byKind.get('floor') ?? []), ratio, goal, substitute };
     });
   }
 }
@@ -48,7 +49,7 @@ export function rowsBelowGoal(rows: readonly Row[]): Row[] {
   return rows.filter((row) => best(row) < 1).sort((a, b) => best(a) - best(b));
 }
 
-const headings = ['figure', 'unit', 'etcd', 'quorate', 'ratio', 'goal'];
+const headings = ['figure', 'unit', 'etcd', 'quorate', 'ratio', 'goal', 'floor'];
 
 export function heading(): string {
   return columns(headings);
@@ -58,13 +59,14 @@ export function formatRow(row: Row): string {
   return columns([
     ...[row.name, row.unit, formatValue(row.etcd), formatValue(row.quorate)],
     ...[formatRatio(row.ratio), row.goal === undefined ? '' : formatRatio(row.goal)],
+    row.floor === undefined ? '' : formatValue(row.floor),
   ]);
 }
 
 function columns([name = '', unit = '', ...numbers]: readonly string[]): string {
-  const [etcd = '', quorate = '', ratio = '', goal = ''] = numbers;
+  const [etcd = '', quorate = '', ratio = '', goal = '', floor = ''] = numbers;
   const line = `${name.padEnd(36)} ${unit.padEnd(11)} ${etcd.padStart(12)} ${quorate.padStart(12)} ${ratio.padStart(8)}`;
-  return `${line} ${goal.padStart(6)}`.trimEnd();
+  return `${line} ${goal.padStart(6)} ${floor.padStart(10)}`.trimEnd();
 }
 
 const formatRatio = (ratio: number | undefined): string => (ratio === undefined ? '-' : `${ratio.toFixed(2)}x`);
