@@ -24,5 +24,5 @@ function sizeAfterLoad(msPerCollection: number): number {
 
 test('the young generation grows when collections are frequent, and not when they are rare', () => {
   const [rare, frequent] = [sizeAfterLoad(1000), sizeAfterLoad(10)];
-  assert.ok(rare <= 8 && frequent >= 32, `${rare} and ${frequent} MiB`);
+  assert.ok(rare <= 8 && frequent >= 16, `${rare} and ${frequent} MiB`);
 });

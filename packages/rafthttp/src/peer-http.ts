@@ -79,7 +79,7 @@ export interface PeerSink {
 
 /** The events that a sink reports to its writer. */
 export interface PeerSinkEvents {
-  /** The network has sent a part of the written bytes. */
+  /** The network has sent a part of the written bytes. A sink need not report bytes that it sends at once. */
   flushed(): void;
   /** The other end has closed the connection. This occurs once, and not if the writer closes it. */
   closed(): void;
