@@ -403,7 +403,19 @@ const reads = [
   {
     name: 'read without a quorum',
     why: 'A leader that does not know of its replacement returns old data.',
-    edits: [edit('core/read-index.js', 'if (isSoleVoter || hasLease) {', 'if (true) {')],
+    edits: [
+      edit('core/read-index.js', 'if (isSoleVoter || hasLease || isConfirmedBySender(raft, request)) {', 'if (true) {'),
+    ],
+  },
+  {
+    name: 'read is confirmed by a sender of any term',
+    why: 'The sender may follow a later leader.',
+    edits: [edit('core/read-index.js', 'if (senderTerm !== raft.term)', 'if (false)')],
+  },
+  {
+    name: 'read is confirmed by its sender without a quorum',
+    why: 'The other voters may have elected a later leader.',
+    edits: [edit('core/read-index.js', '(id) => id === raft.id || id === from', '() => true')],
   },
   {
     name: 'read before the first commit of the term',

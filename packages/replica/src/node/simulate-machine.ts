@@ -96,7 +96,7 @@ export async function simulateMachine<Command, Result, Snapshot>(
   const work = proposeUnderFaults(
     cluster,
     Array.from({ length: commands }, () => command(() => between(random, 0, 1))),
-  );
+  ).then(() => checker.restoreInOrder(cluster.hosts[0]?.id ?? '', machine() as Machine));
   let isOver = false;
   void Promise.allSettled([work]).then(() => {
     isOver = true;

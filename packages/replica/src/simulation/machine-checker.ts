@@ -31,6 +31,7 @@ interface Observation {
 
 /** Records are read so much later that further commands are applied first. */
 const recordDelayMs = 80;
+const checkedRestoresMax = 10;
 
 const impure = 'apply may use the time, random numbers, or data outside of its machine';
 
@@ -46,6 +47,7 @@ export class MachineChecker {
   private readonly deps: MachineCheckerDeps;
   private readonly first = new Map<number, Observation>();
   private instances = 0;
+  private hasRecords = false;
 
   constructor(deps: MachineCheckerDeps) {
     this.deps = deps;
@@ -57,12 +59,7 @@ export class MachineChecker {
     /** It is undefined between a restore and the next command. */
     let applied: number | undefined;
     let isRestored = false;
-    const failed =
-      (method: string, position = applied ?? 0) =>
-      (cause: unknown): never => {
-        this.report({ nodes: [node], position, text: `${method} has failed: ${messageOf(cause)}`, cause });
-        throw cause;
-      };
+    const failed = (method: string) => this.failed(node, method, applied ?? 0);
     return {
       apply: (command, position) => {
         isRestored ||= applied === undefined && position > 1;
@@ -91,16 +88,38 @@ export class MachineChecker {
       },
       restore: async (snapshot) => {
         applied = undefined;
-        const records = recordsOf(snapshot);
-        const given = records === undefined ? this.copy(snapshot, 'snapshot') : await this.drain(records);
-        const argument = records === undefined ? snapshot : this.copies(given as unknown[]);
-        const position = [...this.first].find(([, { state }]) => this.deps.isEqual(state, given))?.[0] ?? 0;
-        if (position > 0) this.restores++;
-        await this.waitFor((async () => machine.restore(argument))()).catch(failed('restore', position));
-        const state = await this.stateOf(machine).catch(failed('snapshot', position));
-        const text = 'the state after restore is not that of its snapshot; restore must replace all of the old state';
-        this.expectEqual([given, state], { nodes: [node], position, text });
+        if ((await this.restore(node, machine, snapshot)) > 0) this.restores++;
       },
+    };
+  }
+
+  /** Restores some of the states in their order into one machine. The faults alone do not always make a node that has a state get a later one. */
+  async restoreInOrder(node: string, machine: Machine): Promise<void> {
+    const step = Math.ceil(this.first.size / checkedRestoresMax);
+    for (let position = 1; position <= this.first.size; position += step) {
+      const state = this.first.get(position)?.state;
+      const snapshot = this.hasRecords ? this.copies(state as unknown[]) : this.copy(state, 'snapshot');
+      await this.restore(node, machine, snapshot);
+    }
+  }
+
+  /** @returns the position of the snapshot */
+  private async restore(node: string, machine: Machine, snapshot: unknown): Promise<number> {
+    const records = recordsOf(snapshot);
+    const given = records === undefined ? this.copy(snapshot, 'snapshot') : await this.drain(records);
+    const argument = records === undefined ? snapshot : this.copies(given as unknown[]);
+    const position = [...this.first].find(([, { state }]) => this.deps.isEqual(state, given))?.[0] ?? 0;
+    await this.waitFor((async () => machine.restore(argument))()).catch(this.failed(node, 'restore', position));
+    const state = await this.stateOf(machine).catch(this.failed(node, 'snapshot', position));
+    const text = 'the state after restore is not that of its snapshot; restore must replace all of the old state';
+    this.expectEqual([given, state], { nodes: [node], position, text });
+    return position;
+  }
+
+  private failed(node: string, method: string, position: number): (cause: unknown) => never {
+    return (cause) => {
+      this.report({ nodes: [node], position, text: `${method} has failed: ${messageOf(cause)}`, cause });
+      throw cause;
     };
   }
 
@@ -142,6 +161,7 @@ export class MachineChecker {
   private async stateOf(machine: Machine): Promise<unknown> {
     const snapshot = machine.snapshot();
     const records = recordsOf(snapshot);
+    this.hasRecords = records !== undefined;
     return records === undefined ? this.copy(snapshot, 'snapshot') : this.waitFor(this.drain(records));
   }
 
