@@ -410,11 +410,13 @@ const reads = [
   {
     name: 'read is confirmed by a sender of any term',
     why: 'The sender may follow a later leader.',
+    clustersMayMiss: 'A request goes to the leader of its term, and reaches an earlier one only by forwarding.',
     edits: [edit('core/read-index.js', 'if (senderTerm !== raft.term)', 'if (false)')],
   },
   {
     name: 'read is confirmed by its sender without a quorum',
     why: 'The other voters may have elected a later leader.',
+    clustersMayMiss: 'It needs a read at a follower that is cut off together with the old leader.',
     edits: [edit('core/read-index.js', '(id) => id === raft.id || id === from', '() => true')],
   },
   {

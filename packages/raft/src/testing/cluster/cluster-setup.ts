@@ -29,7 +29,7 @@ export function drawSetup(seed: number, random: SeededRandom): ClusterSetup {
     nodes,
     voters: members.slice(0, members.length - learners.length),
     learners,
-    options: drawOptions(random),
+    options: { ...drawOptions(random), skipCommitAcks: seed % 2 === 0, confirmOwnReads: seed % 3 !== 0 },
     sendsEarly: random.chance(0.5),
     durableApply: random.chance(0.6),
   };
@@ -66,6 +66,8 @@ export function withoutNode(setup: ClusterSetup, node: number): ClusterSetup | u
 const plainOptions: Partial<NodeOptions> = {
   asyncStorageWrites: false,
   preVote: false,
+  skipCommitAcks: false,
+  confirmOwnReads: false,
   checkQuorum: false,
   readOnlyOption: ReadOnlyOption.Safe,
   stepDownOnRemoval: false,
