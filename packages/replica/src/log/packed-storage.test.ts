@@ -55,3 +55,13 @@ function compare(seed: number): void {
 test('a packed storage behaves as a plain one', () => {
   for (let seed = 0; seed < 15; seed++) compare(seed);
 });
+
+test('entries that are read again and again are unpacked once', () => {
+  const storage = new PackedStorage();
+  const entry = (index: number): Entry => ({ term: 1, index, type: EntryType.Normal, data: new Uint8Array(30) });
+  storage.append(Array.from({ length: 5000 }, (_, i) => entry(i + 1)));
+  storage.pack(4990);
+  const [first, second] = [storage.entries(7, 5001, 512 * 1024), storage.entries(7, 5001, 512 * 1024)];
+  assert.equal(first.length, 4994);
+  assert.ok(first.every((one, i) => one === second[i]));
+});

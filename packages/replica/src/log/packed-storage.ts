@@ -1,11 +1,12 @@
 import { allocateUnsafe, copyBytes } from '@quorate/base';
-import { countWithinSize, type Entry, EntryType, entrySize, MemoryStorage, type Snapshot } from '@quorate/raft';
+import { type Entry, EntryType, entrySize, MemoryStorage, type Snapshot } from '@quorate/raft';
 
 const blockBytes = 256 * 1024;
 const blockEntriesMax = 1024;
 /** Longer data stays in its own memory (decision 18). */
 const packedBytesMax = 16 * 1024;
 const freeBlocksMax = 32;
+const unpackedBlocksMax = 64;
 
 /** Consecutive entries. The data of each ends at its number in `ends`, where that of the next begins. */
 interface Block {
@@ -26,6 +27,8 @@ export class PackedStorage extends MemoryStorage {
   private readonly free: Uint8Array[] = [];
   /** The entries of the blocks that are long or change the configuration, in ascending order. */
   private readonly whole = new Map<number, Entry>();
+  /** Raft reads the same entries for each heartbeat response of a probed follower, and thousands of those arrive after a partition. */
+  private readonly unpacked = new Map<Block, readonly Entry[]>();
   /** The last compacted entry. It is valid only while there are blocks. */
   private compacted = { index: 0, term: 0 };
 
@@ -73,24 +76,38 @@ export class PackedStorage extends MemoryStorage {
   override entries(lo: number, hi: number, maxSize: number): readonly Entry[] {
     const { packedIndex } = this;
     if (lo > packedIndex || lo < this.firstIndex()) return super.entries(lo, hi, maxSize);
-    let entries: Entry[] = [];
+    const entries: Entry[] = [];
     let size = 0;
-    for (let index = lo; index < hi && index <= packedIndex && size <= maxSize; index++) {
-      const entry = this.whole.get(index) ?? this.unpack(index);
-      entries.push(entry);
+    const fits = (entry: Entry) => {
       size += entrySize(entry);
+      return size <= maxSize || entries.length === 0;
+    };
+    for (let index = lo; index < hi; ) {
+      const block = index <= packedIndex ? this.blockOf(index) : undefined;
+      const source = block === undefined ? super.entries(index, hi, maxSize) : this.unpack(block);
+      for (let at = index - (block?.firstIndex ?? index); at < source.length && index < hi; at++, index++) {
+        if (!fits(source[at] as Entry)) return entries;
+        entries.push(source[at] as Entry);
+      }
+      if (block === undefined) break;
     }
-    if (size <= maxSize && hi > packedIndex + 1)
-      entries = entries.concat(super.entries(packedIndex + 1, hi, maxSize - size));
-    return entries.slice(0, countWithinSize(entries, 0, entries.length, maxSize));
+    return entries;
   }
 
   /** Copies the data, because a message may still wait for its socket when the block is used again. */
-  private unpack(index: number): Entry {
-    const { firstIndex, bytes, terms, ends } = this.blockOf(index);
-    const at = index - firstIndex;
-    const data = copyBytes(bytes, at === 0 ? 0 : (ends[at - 1] as number), ends[at] as number);
-    return { term: terms[at] as number, index, type: EntryType.Normal, data };
+  private unpack(block: Block): readonly Entry[] {
+    const { firstIndex, terms, ends } = block;
+    const known = this.unpacked.get(block);
+    if (known?.length === ends.length) return known;
+    const bytes = copyBytes(block.bytes, 0, ends.at(-1));
+    const entries = terms.map((term, at): Entry => {
+      const index = firstIndex + at;
+      const data = bytes.subarray(at === 0 ? 0 : ends[at - 1], ends[at]);
+      return this.whole.get(index) ?? { term, index, type: EntryType.Normal, data };
+    });
+    if (this.unpacked.size === unpackedBlocksMax) this.unpacked.clear();
+    this.unpacked.set(block, entries);
+    return entries;
   }
 
   private blockOf(index: number): Block {
@@ -121,6 +138,7 @@ export class PackedStorage extends MemoryStorage {
     for (const block of this.blocks)
       if (!isNeeded(block) && this.free.length < freeBlocksMax) this.free.push(block.bytes);
     this.blocks = this.blocks.filter(isNeeded);
+    this.unpacked.clear();
     for (const index of this.whole.keys()) {
       if (index > lastIndex) break;
       this.whole.delete(index);
