@@ -192,6 +192,8 @@ test('a proposal that a former leader has lost fails soon after an entry of the 
   await receive({}, 5);
   assert.deepEqual(failures, [], 'the new leader may still commit the entry');
   propose('new');
+  await receive({}, 1);
+  setup.isConnected = false;
   await receive(append(3, 1), 2);
   assert.deepEqual(failures, [], 'the former leader may still forward the proposal');
   await receive(append(4, 6), 5);

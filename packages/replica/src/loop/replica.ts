@@ -75,7 +75,7 @@ export class Replica<Result, Failure, Author = never> {
     this.limits = { ...defaultLimits, ...options.limits };
     this.proposer = proposer;
     this.failures = proposer.failures;
-    this.lostProposals = new LostProposals(2 * options.heartbeatMs);
+    this.lostProposals = new LostProposals((id) => this.network.activeSince(id), 2 * options.heartbeatMs);
     this.turnTime = new TurnTime(clock);
     // Contexts must be unique in the cluster, because a leader distinguishes ReadIndex requests by their context alone.
     this.reads = new PendingReads({
@@ -369,7 +369,7 @@ export class Replica<Result, Failure, Author = never> {
       !this.role.isTransferring() &&
       !this.role.isLeaderDisconnected()
     )
-      this.lostProposals.proposed(this.role.term, this.proposer.proposeAll(this.deps.node));
+      this.lostProposals.proposed(this.role, this.proposer.proposeAll(this.deps.node));
     const context = this.reads.startReadIndex(this.lastTickMs);
     if (context !== undefined) this.requestReadIndex(context);
   }
