@@ -46,7 +46,7 @@ export class Replication {
 
   receive(from: number, type: number, number: number, payload: Buffer): void {
     if (type === Type.heartbeat) this.sendTo(from, Type.heartbeatResponse, number);
-    else if (type === Type.readIndex) this.read(() => this.sendTo(from, Type.readIndexResponse, number));
+    else if (type === Type.readIndex) this.sendTo(from, Type.readIndexResponse, number);
     else if (type === Type.heartbeatResponse || type === Type.readIndexResponse) {
       this.reads.get(number)?.();
       this.reads.delete(number);
@@ -56,8 +56,8 @@ export class Replication {
       const entries = type === Type.propose ? this.proposals : this.unwritten;
       for (let at = 0; at < payload.length; at += payload.readUInt32BE(at))
         entries.push(payload.subarray(at, at + payload.readUInt32BE(at)));
-      if (type === Type.append) this.applyCommitted();
-      this.schedule();
+      if (type === Type.propose) this.schedule();
+      else this.turn();
     }
   }
 

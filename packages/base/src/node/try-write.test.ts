@@ -37,10 +37,15 @@ test('bytes arrive in order when the buffer of the system fills up', {
   assert.ok((await buffer(reader)).equals(Buffer.concat(parts)));
 });
 
-test('nothing is written to a socket with TLS or a timeout, or after its end', async (t) => {
+test('nothing is written to a socket with TLS, a timeout or queued data, or after its end', async (t) => {
   const changes = [
     (socket: Socket) => new TLSSocket(socket).on('error', () => {}),
     (socket: Socket) => socket.setTimeout(60_000),
+    (socket: Socket) => {
+      socket.cork();
+      socket.write('earlier');
+      return socket;
+    },
     (socket: Socket) => socket.end(),
     (socket: Socket) => socket.destroy(),
   ];
