@@ -31,7 +31,9 @@ export const consensus = [
     name: 'read index without a quorum',
     why: 'A leader that was replaced without knowing it serves stale reads.',
     seeds: 250,
-    edits: [edit('core/read-index.js', 'if (isSoleVoter || hasLease || isConfirmedBySender(raft, request)) {', 'if (true) {')],
+    edits: [
+      edit('core/read-index.js', 'if (isSoleVoter || hasLease || isConfirmedBySender(raft, request)) {', 'if (true) {'),
+    ],
   },
   {
     name: 'read index before the first commit of a term',
