@@ -17,7 +17,7 @@ function sizeAfterLoad(msPerCollection: number): number {
       for (let i = 0; i < 5000; i++) kept[(turn % 10) * 5000 + i] = { turn };
       await setImmediate();
     }
-    console.log(getHeapSpaceStatistics().find(({ space_name }) => space_name === 'new_space').space_size / 2 ** 20);`;
+    process.stdout.write(String(getHeapSpaceStatistics().find(({ space_name }) => space_name === 'new_space').space_size / 2 ** 20));`;
   const flags = ['--max-semi-space-size=32', '--input-type=module'];
   return Number(execFileSync(process.execPath, [...flags, '-e', program], { encoding: 'utf8' }));
 }
