@@ -1,10 +1,12 @@
 import type { Socket } from 'node:net';
-import { nextTick } from 'node:process';
 import { TLSSocket } from 'node:tls';
 import { tryWrite } from '@quorate/base/node';
 import type { ByteStream, ByteStreamHandler, Peer, PeerCertificate } from '@quorate/transport';
 import { afterWrite } from './after-write.ts';
 import { FairSocketReader } from './fair-socket-reader.ts';
+
+/** The fake timers of a test replace `process.nextTick` and `queueMicrotask`, but not promises. */
+const resolved = Promise.resolve();
 
 function addressText(address: string | undefined, port: number | undefined): string {
   if (address === undefined) return 'unix';
@@ -72,7 +74,7 @@ export class NetByteStream implements ByteStream {
     if (last === 0) {
       const only = chunks[0] as Uint8Array;
       const written = tryWrite(this.socket, only);
-      if (written === only.length) nextTick(this.onSocketWritten);
+      if (written === only.length) void resolved.then(this.onSocketWritten);
       else this.socket.write(written === 0 ? only : only.subarray(written), this.onSocketWritten);
       return;
     }
