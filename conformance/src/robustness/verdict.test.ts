@@ -33,6 +33,22 @@ test('a low request rate hides no other failure', () => {
   assert.equal(verdictOf('FAIL', [tooSlow, '    main_test.go:178: the hashes differ', ...log]).kind, 'failed');
 });
 
+test('a fault that times out is slow only if the blocked member has kept up with a working cluster', () => {
+  const timeout = [
+    'main_test.go:142: failed triggering failpoint, err: context deadline exceeded',
+    'traffic.go:149: Traffic finished before failure was injected: context canceled',
+    "main_test.go:178: client didn't collect all events, max revision not set",
+    'main_test.go:183: context canceled',
+  ];
+  const samples = (step: number) =>
+    Array.from({ length: 30 }, (_, i) => `clusterRevision: ${9 + step * i}, blackholedMemberRevision: ${7 + step * i}`);
+  assert.equal(verdictOf('FAIL', [...samples(10), ...timeout, ...log]).kind, 'slow');
+  assert.equal(verdictOf('FAIL', [...samples(0), ...timeout, ...log]).kind, 'failed');
+  assert.equal(verdictOf('FAIL', [...timeout, ...log]).kind, 'failed');
+  assert.equal(verdictOf('FAIL', [...samples(10), ...timeout, ...log.slice(0, -1)]).kind, 'failed');
+  assert.equal(verdictOf('FAIL', [...samples(10), ...timeout, 'main_test.go:9: hashes differ', ...log]).kind, 'failed');
+});
+
 test('the reason of a failure omits the logs of the members', () => {
   assert.deepEqual(verdictOf('FAIL', ['/bin/etcd (m1) (7): {}\r']), verdictOf('FAIL', []));
 });

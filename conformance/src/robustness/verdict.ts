@@ -2,7 +2,7 @@ import { readOutcome } from '../upstream/outcome.ts';
 
 export type Verdict =
   | { readonly kind: 'validated'; readonly fault: string; readonly requests: number }
-  /** The history is valid, but it has fewer requests per second than etcd's tests demand. */
+  /** The history is valid, but it has fewer requests per second than etcd's tests demand or than their fault needs. */
   | { readonly kind: 'slow'; readonly reason: string }
   | { readonly kind: 'failed'; readonly reason: string };
 
@@ -15,6 +15,26 @@ const errorLine = /^\s*(?:(?:main_test|traffic)\.go:\d+:|Error Trace:|panic:).*/
 /** Matches a log line of a member, which begins with the path of its program. */
 const memberLine = /^\/[^\n]*\n/gm;
 
+/** These errors follow each other when a fault does not end in time. */
+const faultTimeout = [
+  'failed triggering failpoint, err: context deadline exceeded',
+  'Traffic finished before failure was injected',
+  "client didn't collect all events, max revision not set",
+  'context canceled',
+];
+
+/**
+ * Tells whether the fault timed out because the blocked member kept up with a working cluster. The test blocks only the member's responses,
+ * for the 5 s until it uses another connection. The member falls behind only if the leader sends its window of 512 messages and then 200
+ * more revisions in that time.
+ */
+function hasKeptUp(errors: readonly string[], output: string): boolean {
+  const samples = [...output.matchAll(/clusterRevision: (\d+), blackholedMemberRevision: (\d+)/g)];
+  const [earlier, last] = [samples.at(-20), samples.at(-1)];
+  if (earlier === undefined || last === undefined || Number(last[2]) <= Number(earlier[1])) return false;
+  return errors.length === faultTimeout.length && faultTimeout.every((text, i) => errors[i]?.includes(text));
+}
+
 /** Judges one run of a scenario by the output of `go test -v`. */
 export function readVerdict(scenario: string, output: string, exit: number | string): Verdict {
   const outcome = readOutcome(scenario, output.replace(memberLine, ''), exit);
@@ -23,7 +43,8 @@ export function readVerdict(scenario: string, output: string, exit: number | str
   const missing = validations.find((line) => !output.includes(line));
   if (results.includes('failed')) {
     const [error = '', ...others] = output.match(errorLine) ?? [];
-    const isSlow = missing === undefined && others.length === 0 && /Requiring minimal \S+ qps/.test(error);
+    const lacksRate = others.length === 0 && /Requiring minimal \S+ qps/.test(error);
+    const isSlow = missing === undefined && (lacksRate || hasKeptUp([error, ...others], output));
     return isSlow ? { kind: 'slow', reason: error.trim() } : { kind: 'failed', reason: outcome.output };
   }
   if (missing !== undefined) return { kind: 'failed', reason: `the output lacks "${missing}"` };
