@@ -64,8 +64,20 @@ export class ContentCollector implements WalContent {
       }
       if (offset < entries.length) entries.length = offset;
       entries.push(entry);
-    }
+    } else entries.length = 0;
     this.lastIndex = entry.index;
+  }
+
+  /**
+   * A snapshot from the leader replaces the whole log, but the old entries after its index stay in the files. With their lower term the
+   * log would look older than it is, and the member could vote for a candidate that lacks committed entries.
+   */
+  dropSuperseded(): void {
+    const { entries, snapshot } = this;
+    const isOlder = (entries[0]?.term ?? snapshot.term) < snapshot.term;
+    if (!isOlder || !this.snapshotFound || this.hardState.commit > snapshot.index) return;
+    entries.length = 0;
+    this.lastIndex = snapshot.index;
   }
 
   private addMetadata(metadata: Uint8Array): void {
@@ -91,8 +103,10 @@ export function dataOf(view: RecordView): Uint8Array {
 }
 
 /** Reads all records of the open segments into `collector`. */
-export function collect(files: readonly DiskFile[], clock: Clock, collector: ContentCollector): Promise<ReadEnd> {
-  return new RecordReader(files, clock).readAll((view) => collector.add(view));
+export async function collect(files: readonly DiskFile[], clock: Clock, collector: ContentCollector): Promise<ReadEnd> {
+  const end = await new RecordReader(files, clock).readAll((view) => collector.add(view));
+  collector.dropSuperseded();
+  return end;
 }
 
 /**

@@ -223,6 +223,25 @@ test('the log is read from a snapshot record, and rejects a snapshot with anothe
   assert.deepEqual(await verifyWal(deps, directory, zeroSnapshot), { term: 1, vote: 1n, commit: 9 });
 });
 
+for (const how of ['an entry at the index of the snapshot', 'an entry before it', 'a snapshot from the leader']) {
+  test(`entries after a snapshot do not return when they were replaced by ${how}`, async () => {
+    const deps = depsOf(await newDisk());
+    const snapshot = { index: 5, term: how === 'an entry before it' ? 2 : 4 };
+    const wal = await Wal.create(deps, options, metadata);
+    wal.append({ term: 3, vote: 1n, commit: 3 }, [...range(1, 4), ...range(4, 9, 3)]);
+    if (how !== 'a snapshot from the leader')
+      wal.append(undefined, range(snapshot.term === 2 ? 4 : 5, 6, snapshot.term));
+    await wal.saveSnapshot(snapshot);
+    wal.append({ term: 4, vote: 2n, commit: 5 }, []);
+    await wal.close();
+    const restarted = await Wal.open(deps, options, snapshot);
+    assert.deepEqual([restarted.content.entries, restarted.wal.lastIndex], [[], 5]);
+    restarted.wal.append(undefined, [entry(6, 4)]);
+    await restarted.wal.close();
+    assert.deepEqual(plain((await readWal(deps, directory, snapshot)).entries), plain([entry(6, 4)]));
+  });
+}
+
 test('the next sync makes the commit index durable that covers a received snapshot, but no other commit index', async () => {
   const disk = await newDisk();
   const deps = depsOf(disk);
