@@ -33,7 +33,7 @@ export { RawNode } from './raw-node.ts';
 export type { Ready } from './ready.ts';
 export * from './start-node.ts';
 export * from './state.ts';
-export { type BasicStatus, type Status, statusToJson } from './status.ts';
+export { type BasicStatus, type Inspection, type Status, statusToJson } from './status.ts';
 export {
   type RaftTracer,
   type TraceDetails,

@@ -17,6 +17,7 @@ import {
   type RaftError,
   RawNode,
   ReadOnlyOption,
+  StateType,
   statusToJson,
   type TraceEvent,
   traceEventToJson,
@@ -26,6 +27,34 @@ import { LocalCluster } from './testing/local-cluster.ts';
 
 const base = { electionTick: 10, heartbeatTick: 1, maxInflightMsgs: 256, random: () => 0 };
 const code = (error: RaftError | undefined) => error?.code;
+
+test('inspect() shows an entry as unstable until its Ready is done', () => {
+  const cluster = new LocalCluster(3);
+  const { raw } = cluster.elect(1n);
+  const { unstableOffset } = raw.inspect();
+  raw.propose(bytesOf('a'));
+  const proposed = raw.inspect();
+  assert.deepEqual(
+    proposed.unstableEntries.map(({ index }) => index),
+    [unstableOffset],
+  );
+  assert.deepEqual(
+    proposed.messages.map(({ to }) => to),
+    [2n, 3n, 1n],
+  );
+  cluster.settle();
+  const settled = raw.inspect();
+  assert.deepEqual([settled.unstableOffset, settled.unstableEntries, settled.messages], [unstableOffset + 1, [], []]);
+});
+
+test('setElectionOptions() changes the next election, but cannot take the lease from lease-based reads', () => {
+  const { raw } = new LocalCluster(3).node(1n);
+  raw.setElectionOptions({ preVote: true, checkQuorum: false });
+  raw.campaign();
+  assert.equal(raw.basicStatus().softState.state, StateType.PreCandidate);
+  const leased = new LocalCluster(3, { readOnlyOption: 'lease-based', checkQuorum: true }).node(1n).raw;
+  assert.throws(() => leased.setElectionOptions({ preVote: true, checkQuorum: false }), /CheckQuorum must be enabled/);
+});
 
 test('an invalid configuration is rejected', () => {
   const storage = new MemoryStorage();

@@ -1,7 +1,7 @@
 import { bootstrap, type Peer } from './bootstrap.ts';
 import { type AnyConfChange, toConfChangeV2 } from './conf-change.ts';
 import { encodeAnyConfChange } from './conf-change-codec.ts';
-import type { RaftConfig } from './core/config.ts';
+import { type RaftConfig, resolveConfig } from './core/config.ts';
 import { hup } from './core/election.ts';
 import { applyConfChange } from './core/membership.ts';
 import { proposePayloads } from './core/propose.ts';
@@ -36,7 +36,7 @@ import {
   type SoftState,
   StateType,
 } from './state.ts';
-import { type BasicStatus, basicStatusOf, type Status, statusOf } from './status.ts';
+import { type BasicStatus, basicStatusOf, type Inspection, inspectionOf, type Status, statusOf } from './status.ts';
 import type { Progress } from './tracker/progress.ts';
 
 const noReadStates: readonly ReadState[] = Object.freeze([]);
@@ -374,6 +374,11 @@ export class RawNode {
     return statusOf(this.raft);
   }
 
+  /** Returns the timers, the unstable log and the queued messages. Applications do not need them. */
+  inspect(): Inspection {
+    return inspectionOf(this.raft);
+  }
+
   /** Visits the progress of all nodes in ascending order of ids, without copying. The visitor must not keep or change it. */
   withProgress(visit: (id: bigint, progress: Progress) => void): void {
     for (const progress of this.raft.tracker.ordered) visit(progress.id, progress);
@@ -387,6 +392,15 @@ export class RawNode {
   /** Sets the random election timeout, in ticks, until the next change of role or term. For tests only. */
   setRandomizedElectionTimeout(ticks: number): void {
     this.raft.randomizedElectionTimeout = ticks;
+  }
+
+  /**
+   * Switches `preVote` and `checkQuorum` of a running node. For tests and demonstrations only.
+   * @throws {RaftError} raft/invalid-config when lease-based reads need `checkQuorum`
+   */
+  setElectionOptions({ preVote, checkQuorum }: { readonly preVote: boolean; readonly checkQuorum: boolean }): void {
+    const { tracer, ...settings } = this.raft.settings;
+    this.raft.settings = resolveConfig({ ...settings, preVote, checkQuorum, ...(tracer && { tracer }) });
   }
 }
 

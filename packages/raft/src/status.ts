@@ -1,6 +1,8 @@
 import type { Raft } from './core/raft.ts';
+import type { Entry } from './entry.ts';
 import { hex } from './hex.ts';
-import { type HardState, NONE, type SoftState, StateType } from './state.ts';
+import type { Message } from './message.ts';
+import { type HardState, NONE, type Snapshot, type SoftState, StateType } from './state.ts';
 import type { Configuration } from './tracker/configuration.ts';
 import type { Progress } from './tracker/progress.ts';
 
@@ -24,6 +26,37 @@ export interface Status extends BasicStatus {
   readonly config: Configuration;
   /** The progress of each node, including the leader itself, in ascending order of ids. It is empty on nodes that are not the leader. */
   readonly progress: ReadonlyMap<bigint, Progress>;
+}
+
+/** The inner state of a node, for debuggers and visualisations. It is a copy that does not change. */
+export interface Inspection {
+  /** The ticks since the last message of the leader; on a leader, since the last quorum check. */
+  readonly electionElapsed: number;
+  /** The number of ticks at which a follower or candidate starts an election. */
+  readonly electionTimeout: number;
+  /** The index of the first entry that is not known to be stored, even if there is none yet. */
+  readonly unstableOffset: number;
+  /** The entries from that index on. They replace the entries of the storage. */
+  readonly unstableEntries: readonly Entry[];
+  /** The snapshot that is not known to be stored. It replaces the whole storage. */
+  readonly unstableSnapshot: Snapshot | undefined;
+  /** The messages that wait for the next Ready, including the node's acknowledgements to itself. */
+  readonly messages: readonly Message[];
+  /** The confirmed reads that wait for the next Ready. */
+  readonly readIndexes: readonly number[];
+}
+
+export function inspectionOf(raft: Raft): Inspection {
+  const { unstable } = raft.log;
+  return {
+    electionElapsed: raft.electionElapsed,
+    electionTimeout: raft.randomizedElectionTimeout,
+    unstableOffset: unstable.offset,
+    unstableEntries: unstable.count === 0 ? [] : unstable.slice(unstable.offset, unstable.end),
+    unstableSnapshot: unstable.snapshot,
+    messages: [...raft.messages, ...raft.messagesAfterAppend],
+    readIndexes: raft.readStates.map(({ index }) => index),
+  };
 }
 
 export function basicStatusOf(raft: Raft): BasicStatus {

@@ -1,4 +1,4 @@
-/** The parts that the server and the library share. This module is not published. */
+/** The parts that the server, the library and the playground share. This module is not published. */
 
 export { DirectoryMonitor } from './log/directory-monitor.ts';
 export { GuardedDisk } from './log/guarded-disk.ts';
@@ -13,11 +13,17 @@ export {
 } from './loop/initial-election-tick-advance.ts';
 export { type LinearizableReads, readBarrier } from './loop/linearizable-reads.ts';
 export { noPeers } from './loop/no-peers.ts';
-export type { Failures, PendingRead, ProposalOutcome } from './loop/outcomes.ts';
+export {
+  type FailureName,
+  type Failures,
+  failureNames,
+  type PendingRead,
+  type ProposalOutcome,
+} from './loop/outcomes.ts';
 export { type EntryEncoder, Proposer } from './loop/proposer.ts';
-export { makeRaftNode } from './loop/raft-node.ts';
+export { makeRaftNode, raftConfigOf } from './loop/raft-node.ts';
 export { Replica } from './loop/replica.ts';
-export type { ReplicaMetrics } from './loop/replica-metrics.ts';
+export { noReplicaMetrics, type ReplicaMetrics } from './loop/replica-metrics.ts';
 export { RequestIds } from './loop/request-ids.ts';
 export { type LogStatus, LogStatusFile } from './lost-log/log-status.ts';
 export { LostLogGuard } from './lost-log/lost-log-guard.ts';

@@ -18,6 +18,8 @@ export interface DiskSpeed {
   readonly syncMs: number;
   /** The mean duration of any other operation. */
   readonly otherMs: number;
+  /** Each operation takes exactly its mean. */
+  readonly isSteady?: boolean;
   /** The disk has the rules of Windows. */
   readonly isWindows?: boolean;
 }
@@ -92,7 +94,8 @@ export class SimulatedDisk {
     const { random, nowMs, after } = this.deps;
     const mean = isSync[operation] === true ? this.speed.syncMs : this.speed.otherMs;
     const slowdown = path.endsWith(this.slowPathSuffix) ? this.slowdown : 1;
-    const tookMs = exponential(random, mean) * slowdown + Math.max(0, this.stalledUntilMs - nowMs());
+    const usualMs = this.speed.isSteady === true ? mean : exponential(random, mean);
+    const tookMs = usualMs * slowdown + Math.max(0, this.stalledUntilMs - nowMs());
     return new Promise((resolve) => after(tookMs, resolve));
   }
 }

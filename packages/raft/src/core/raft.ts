@@ -39,7 +39,7 @@ import { step } from './step.ts';
  */
 export class Raft implements RaftState {
   readonly id: bigint;
-  readonly settings: Settings;
+  settings: Settings;
   readonly logger: RaftLogger;
   readonly log: RaftLog;
   readonly tracker: ProgressTracker;

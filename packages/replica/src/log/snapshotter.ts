@@ -19,7 +19,7 @@ export interface SnapshotPolicy {
 export interface SnapshotterDeps {
   readonly clock: Clock;
   readonly logger: Logger;
-  readonly wal: Wal;
+  readonly wal: Pick<Wal, 'append' | 'sync' | 'saveSnapshot' | 'release' | 'purge'>;
   readonly snapshots: SnapshotStore;
   readonly raftStorage: PackedStorage;
   readonly policy: SnapshotPolicy;

@@ -1,5 +1,5 @@
 import type { Logger, Random } from '@quorate/base';
-import { type MemoryStorage, RawNode } from '@quorate/raft';
+import { type MemoryStorage, type RaftConfig, RawNode } from '@quorate/raft';
 import { raftLogger } from './raft-logger.ts';
 
 const heartbeatTick = 1;
@@ -36,7 +36,11 @@ export interface RaftNodeOptions {
 
 /** Creates the raft node that a replica drives. */
 export function makeRaftNode(deps: RaftNodeDeps, options: RaftNodeOptions): RawNode {
-  return new RawNode({
+  return new RawNode(raftConfigOf(deps, options));
+}
+
+export function raftConfigOf(deps: RaftNodeDeps, options: RaftNodeOptions): RaftConfig {
+  return {
     id: options.memberId,
     electionTick: Math.floor(options.electionMs / options.heartbeatMs),
     heartbeatTick,
@@ -53,5 +57,5 @@ export function makeRaftNode(deps: RaftNodeDeps, options: RaftNodeOptions): RawN
     preVote: options.preVote,
     stepDownOnRemoval: options.stepDownOnRemoval === true,
     logger: raftLogger(deps.logger, options.logsDebug === true),
-  });
+  };
 }
