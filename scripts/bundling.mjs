@@ -31,7 +31,7 @@ export function workspaceExport(specifier, condition) {
  * @param {readonly string[]} imported
  * @returns {import('esbuild').Plugin}
  */
-const workspaceSources = (imported) => ({
+export const workspaceSources = (imported) => ({
   name: 'workspace-sources',
   setup({ onResolve }) {
     onResolve({ filter: /^(@quorate\/[^/]+|quorate)(\/|$)/ }, ({ path }) => {

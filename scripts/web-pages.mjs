@@ -1,45 +1,58 @@
-// Bundles the dashboard into the files that a member serves at /dashboard/.
+// Bundles the web pages: the dashboard, which a member serves at /dashboard/, and the playground.
 import { readdirSync, readFileSync } from 'node:fs';
-import { basename, dirname, join } from 'node:path';
-import { fileURLToPath } from 'node:url';
+import { basename, join } from 'node:path';
 import { build } from 'esbuild';
-import { bundledLicenses } from '../../../scripts/package/licenses.mjs';
+import { root, workspaceSources } from './bundling.mjs';
+import { bundledLicenses } from './package/licenses.mjs';
 
-const folder = dirname(dirname(fileURLToPath(import.meta.url)));
-const root = dirname(dirname(folder));
+export const pages = ['dashboard', 'playground'];
+
+/**
+ * The packages of the workspace import these in files that a page does not use.
+ * @type {import('esbuild').Plugin}
+ */
+const unusedBuiltins = {
+  name: 'unused-builtins',
+  setup({ onResolve }) {
+    onResolve({ filter: /^node:/ }, ({ path }) => ({ path, external: true, sideEffects: false }));
+  },
+};
 
 /**
  * Returns the files by the names under which the page loads them: `index.html`, `app.js`, `app.css`, the scripts that are loaded on demand, the icon, and the
  * licences of the bundled packages.
+ * @param {string} page
  * @returns {Promise<Map<string, Buffer>>}
  */
-export async function bundleDashboard() {
+export async function bundlePage(page) {
+  const folder = join(root, 'packages', page);
+  // A browser loads no modules from `file:`, where the playground works too.
+  const isModule = page === 'dashboard';
   const { outputFiles, metafile } = await build({
     absWorkingDir: root,
     entryPoints: { app: join(folder, 'src/app/main.tsx'), style: join(folder, 'src/app/app.css') },
     outdir: folder,
     bundle: true,
-    splitting: true,
+    splitting: isModule,
     minify: true,
     write: false,
     metafile: true,
-    format: 'esm',
+    format: isModule ? 'esm' : 'iife',
     target: ['chrome111', 'firefox113', 'safari16.4'],
     jsx: 'automatic',
     jsxImportSource: 'preact',
     legalComments: 'none',
-    // `npm start` bundles the page without compiling the packages.
-    alias: Object.fromEntries(
-      ['api', 'base', 'transfer'].map((name) => [`@quorate/${name}`, `./packages/${name}/src/index.ts`]),
-    ),
+    // `npm start` bundles the pages without compiling the packages.
+    plugins: [workspaceSources([]), unusedBuiltins],
     logLevel: 'warning',
   });
   /** @type {Map<string, Buffer>} */
-  const files = new Map();
+  const files = new Map([['icon.svg', readFileSync(join(root, 'packages/dashboard/static/icon.svg'))]]);
   for (const name of readdirSync(join(folder, 'static'))) files.set(name, readFileSync(join(folder, 'static', name)));
   for (const { path, contents } of outputFiles) {
     files.set(basename(path) === 'style.css' ? 'app.css' : basename(path), Buffer.from(contents));
   }
-  files.set('third-party-licenses.txt', Buffer.from(bundledLicenses(Object.keys(metafile.inputs))));
+  const inputs = Object.values(metafile.outputs).flatMap((output) => Object.keys(output.inputs));
+  files.set('third-party-licenses.txt', Buffer.from(bundledLicenses(inputs)));
   return files;
 }

@@ -3,11 +3,11 @@
 import { spawnSync } from 'node:child_process';
 import { cpSync, mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { bundleDashboard } from '../../packages/dashboard/scripts/bundle.mjs';
 import { bundleCommonJs, bundleCtl, bundleModules, root } from '../bundling.mjs';
 import { markInstalled } from '../setup.mjs';
+import { bundlePage, pages } from '../web-pages.mjs';
 import { collectDeclarations, commonJsDeclarations } from './declarations.mjs';
-import { embeddedDashboard } from './embedded-dashboard.mjs';
+import { embeddedPages } from './embedded-pages.mjs';
 import { bundledLicenses } from './licenses.mjs';
 import { declarationsOf, dist, modules } from './modules.mjs';
 
@@ -38,7 +38,7 @@ async function buildPackage() {
     main: 'packages/cli/src/main.ts',
     'member-worker': 'packages/server/src/start/worker/member-worker.ts',
   };
-  const { files, inputs } = await bundleModules(dist, entryPoints, [], [embeddedDashboard]);
+  const { files, inputs } = await bundleModules(dist, entryPoints, [], [embeddedPages]);
   mkdirSync(dist);
   for (const [path, contents] of files) writeFileSync(path, contents);
   for (const [path, text] of collectDeclarations(Object.values(modules).map(declarationsOf))) write(path, text);
@@ -46,7 +46,7 @@ async function buildPackage() {
   for (const [name, contents] of Object.entries(await bundleCtl())) write(name, contents);
   const licenses = 'third-party-licenses.txt';
   write(licenses, bundledLicenses(inputs));
-  write(join('dashboard', licenses), (await bundleDashboard()).get(licenses) ?? '');
+  for (const page of pages) write(join(page, licenses), (await bundlePage(page)).get(licenses) ?? '');
   cpSync(join(root, 'packages', 'cli', 'bin'), join(dist, 'bin'), { recursive: true });
 }
 
@@ -56,7 +56,7 @@ async function writeCommonJs() {
   write(
     'all.cjs',
     await bundleCommonJs(names.map((name) => `export * as ${name} from './${modules[name]}';`).join('\n'), [
-      embeddedDashboard,
+      embeddedPages,
     ]),
   );
   for (const name of names) {

@@ -1,26 +1,31 @@
-import { bundleDashboard } from '../../packages/dashboard/scripts/bundle.mjs';
-
-const loader = `import { promisify } from 'node:util';
-import { gzip } from 'node:zlib';
-import { Dashboard } from '@quorate/gateway';
-export async function loadDashboard() {
-  const { files } = await import('dashboard-texts');
-  return Dashboard.create(new Map(files.map(([name, text]) => [name, Buffer.from(text)])), (bytes) => promisify(gzip)(bytes));
-}`;
+import { readFileSync } from 'node:fs';
+import { bundlePage } from '../web-pages.mjs';
 
 /**
- * Puts the dashboard into the code, because the executable and the bundle of a program have no files beside them.
+ * Puts the web pages into the code, because the executable and the bundle of a program have no files beside them. Each call of
+ * `readPageFiles` becomes the import of a module with the files of that page.
  * @type {import('esbuild').Plugin}
  */
-export const embeddedDashboard = {
-  name: 'embedded-dashboard',
+export const embeddedPages = {
+  name: 'embedded-pages',
   setup({ onLoad, onResolve }) {
-    onLoad({ filter: /start[\\/]dashboard-files\.ts$/ }, () => ({ contents: loader }));
-    onResolve({ filter: /^dashboard-texts$/ }, ({ path }) => ({ path, namespace: 'dashboard' }));
-    onLoad({ filter: /./, namespace: 'dashboard' }, async () => {
+    onLoad({ filter: /(dashboard-files|playground[\\/]main)\.ts$/ }, ({ path }) => ({
+      contents: readFileSync(path, 'utf8').replace(
+        /readPageFiles\('(\w+)'\)/,
+        "import('$1-texts').then(({ read }) => read())",
+      ),
+      loader: 'ts',
+    }));
+    onResolve({ filter: /^\w+-texts$/ }, ({ path }) => ({ path, namespace: 'page' }));
+    onLoad({ filter: /./, namespace: 'page' }, async ({ path }) => {
       const decoder = new TextDecoder('utf-8', { fatal: true });
-      const files = [...(await bundleDashboard())].map(([name, content]) => [name, decoder.decode(content)]);
-      return { contents: `export const files = ${JSON.stringify(files)};` };
+      const texts = [...(await bundlePage(path.replace('-texts', '')))].map(([name, content]) => [
+        name,
+        decoder.decode(content),
+      ]);
+      return {
+        contents: `export const read = () => new Map(${JSON.stringify(texts)}.map(([name, text]) => [name, Buffer.from(text)]));`,
+      };
     });
   },
 };

@@ -17,7 +17,7 @@ import { freePorts } from '@quorate/base/testing';
 import { inject } from 'postject';
 import { bundleCommonJs, root } from '../bundling.mjs';
 import { waitFor } from '../deploy/members.mjs';
-import { embeddedDashboard } from './embedded-dashboard.mjs';
+import { embeddedPages } from './embedded-pages.mjs';
 
 const folder = join(root, '.build', 'executable');
 const program = join(root, '.build', process.platform === 'win32' ? 'quorate.exe' : 'quorate');
@@ -49,7 +49,7 @@ function run(command, ...args) {
 async function buildExecutable() {
   rmSync(folder, { recursive: true, force: true });
   mkdirSync(folder, { recursive: true });
-  writeFileSync(join(folder, 'quorate.cjs'), await bundleCommonJs(entryPoint, [embeddedDashboard]));
+  writeFileSync(join(folder, 'quorate.cjs'), await bundleCommonJs(entryPoint, [embeddedPages]));
   const settings = {
     main: 'quorate.cjs',
     output: 'quorate.blob',

@@ -19,6 +19,11 @@ export async function run(args: readonly string[]): Promise<void> {
       process.exitCode = await runDashboard(rest, ownProgram());
       break;
     }
+    case 'playground': {
+      const { runPlayground } = await import('./playground/main.ts');
+      process.exitCode = await runPlayground(rest, ownProgram());
+      break;
+    }
     case 'backup': {
       const { runBackup } = await import('./backup/main.ts');
       process.exitCode = await runBackup(rest, ownProgram());

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { noMetrics, silentLogger } from '@quorate/base';
 import { cleanPath } from './clean-path.ts';
-import { Dashboard } from './dashboard.ts';
+import { StaticFiles } from './static-files.ts';
 import { DebugPages } from './debug-pages.ts';
 import { Health, type HealthSource } from './health.ts';
 import { HttpRouter, type HttpRouterDeps, type HttpRouterOptions, makeMetricsHandler } from './http-router.ts';
@@ -252,7 +252,7 @@ test('metrics listeners serve only metrics and health, for any host name', async
 
 test('browsers get the dashboard with a strict policy, and programs the same 404 as before', async () => {
   const files = new Map([['index.html', Buffer.from('<p>')]]);
-  const dashboard = await Dashboard.create(files, async (bytes) => Uint8Array.of(bytes.length));
+  const dashboard = await StaticFiles.create('/dashboard/', files, async (bytes) => Uint8Array.of(bytes.length));
   const setup = { deps: { dashboard: async () => dashboard } };
   const get = (target: string, headers: Record<string, string> = {}) =>
     serveExchange(new FakeExchange('GET', target, headers), setup);

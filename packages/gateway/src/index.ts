@@ -1,4 +1,5 @@
-export { Dashboard, dashboardRedirect, isDashboardPath } from './dashboard.ts';
+export { type Dashboard, dashboardRedirect, dashboardRoot, isDashboardPath } from './dashboard.ts';
+export { StaticFiles } from './static-files.ts';
 export { DebugPages } from './debug-pages.ts';
 export { Health, type HealthSource } from './health.ts';
 export { HttpRouter, makeMetricsHandler, type VersionSource } from './http-router.ts';

@@ -1,12 +1,12 @@
 import { readFileSync } from 'node:fs';
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';
-import type { AddressInfo } from 'node:net';
 import { endpointAddress, endpointProblem, printable } from '@quorate/infrastructure';
 import { type Dashboard, dashboardRedirect, isDashboardPath, loadDashboard } from 'quorate/parts';
 import { type CommandTree, ExitError, exitCodes, type Invocation, type Program } from '../command-line/command.ts';
 import type { FlagValues } from '../command-line/flag.ts';
 import { runCommand } from '../command-line/run-command.ts';
-import { describeError } from '../describe-error.ts';
+import { listen } from '../command-line/listen.ts';
+import { pageRequestOf } from './page-request.ts';
 import { refusal } from './access.ts';
 import { Forwarder, isForwarded, respond } from './forwarder.ts';
 
@@ -40,39 +40,24 @@ async function serve({ program, flags }: Invocation): Promise<void> {
   const scheme = flags.isSet('cacert') || flags.isSet('cert') ? 'https' : 'http';
   const endpoints = flags.list('endpoints').map((endpoint) => urlOf(endpoint, scheme));
   const forwarder = new Forwarder(endpoints, tlsOf(flags), (line) => program.stderr.write(`${printable(line)}\n`));
-  const [, host = '', port = ''] = /^(.*):(\d+)$/.exec(flags.text('listen-addr')) ?? [];
-  if (port === '') throw new ExitError(exitCodes.badArguments, '--listen-addr must have the form host:port');
   const server = createServer((request, response) => handle(dashboard, forwarder, request, response));
-  await new Promise<void>((resolve, reject) => {
-    server.on('error', reject);
-    server.listen(Number(port), host.replace(/^\[|\]$/g, ''), resolve);
-  }).catch((error: unknown) => {
-    throw new ExitError(exitCodes.failure, describeError(error));
-  });
-  const { address, family, port: bound } = server.address() as AddressInfo;
-  const shown = family === 'IPv6' ? `[${address}]` : address;
-  program.stdout.write(`The dashboard is ready on http://${shown}:${bound}/dashboard/. Stop: Ctrl-C.\n`);
+  const url = await listen(server, flags.text('listen-addr'));
+  program.stdout.write(`The dashboard is ready on ${url}/dashboard/. Stop: Ctrl-C.\n`);
 }
 
 function handle(dashboard: Dashboard, forwarder: Forwarder, request: IncomingMessage, response: ServerResponse): void {
-  const { url = '/', method = 'GET' } = request;
-  const path = url.replace(/\?.*$/s, '');
+  const own = pageRequestOf(request);
+  const { path, method } = own;
   const problem = refusal(request);
-  const own = { method, headers: { get: (name: string) => headerOf(request, name), entries: () => [] } };
   const location = dashboardRedirect(path, own);
   if (problem !== undefined) respond(response, 403, problem);
-  else if (isForwarded(url)) void forwarder.forward(request, response).catch(() => response.destroy());
+  else if (isForwarded(request.url ?? '/')) void forwarder.forward(request, response).catch(() => response.destroy());
   else if (location !== undefined) response.writeHead(302, { Location: location }).end();
   else if (method !== 'GET' || !isDashboardPath(path)) respond(response, 404, 'not found');
   else {
     const { status, headers, body } = dashboard.respond(path, own);
     response.writeHead(status, Object.fromEntries(headers)).end(body);
   }
-}
-
-function headerOf({ headers }: IncomingMessage, name: string): string | undefined {
-  const value = headers[name];
-  return Array.isArray(value) ? value[0] : value;
 }
 
 function urlOf(endpoint: string, defaultScheme: string): URL {

@@ -1,13 +1,12 @@
 /// <reference lib="dom" preserve="true" />
 import assert from 'node:assert/strict';
-import { readFileSync } from 'node:fs';
-import { createRequire } from 'node:module';
 import { after, before, describe, test } from 'node:test';
 import type { Browser, BrowserContextOptions, Page } from 'playwright-core';
 import { findChromium, launchChromium } from './browser.ts';
 import { etcd } from './cluster.ts';
 import type { Cluster } from './cluster-types.ts';
 import { Front } from './front.ts';
+import { errorsOf } from './page-checks.ts';
 import { type DashboardCommand, startDashboardCommand } from './processes.ts';
 
 export interface TestPage<Tested extends Cluster> {
@@ -80,39 +79,4 @@ export function dashboardSuite<Tested extends Cluster>(name: string, options: Su
       });
     });
   });
-}
-
-/** Collects what goes wrong in a page: exceptions, and what the content security policy has refused. */
-function errorsOf(page: Page): readonly string[] {
-  const errors: string[] = [];
-  page.on('pageerror', (error) => errors.push(error.stack ?? error.message));
-  page.on('console', (message) => {
-    // A response with an error status is a normal answer of the gateway.
-    if (message.type() === 'error' && !message.text().startsWith('Failed to load resource'))
-      errors.push(message.text());
-  });
-  return errors;
-}
-
-const axeSource = readFileSync(createRequire(import.meta.url).resolve('axe-core/axe.min.js'), 'utf8');
-
-/** Checks the page as it is now with axe. */
-export async function assertAccessible(page: Page): Promise<void> {
-  await page.evaluate(axeSource);
-  const violations = await page.evaluate(async () => {
-    const { axe } = window as unknown as { readonly axe: typeof import('axe-core') };
-    const results = await axe.run({ resultTypes: ['violations'] });
-    return results.violations.map(({ id, nodes }) => `${id}: ${nodes.map(({ html }) => html).join(' | ')}`);
-  });
-  assert.deepEqual(violations, []);
-}
-
-/** Checks that nobody has to scroll the page sideways. */
-export async function assertFits(page: Page): Promise<void> {
-  const [needed, available] = await page.evaluate(() => {
-    const { scrollWidth, clientWidth } = document.documentElement;
-    const main = document.querySelector('main');
-    return [Math.max(scrollWidth, main?.scrollWidth ?? 0), clientWidth] as const;
-  });
-  assert.ok(needed <= available, `the content is ${needed} pixels wide, the window ${available}`);
 }

@@ -46,6 +46,12 @@ export const usageText = `Usage:
 
   quorate backup --help
     Save a cluster continuously, and restore it to any moment.
+
+  quorate dashboard --help
+    Serve the web dashboard for any cluster.
+
+  quorate playground
+    Serve a page that shows Raft at work, step by step.
 `;
 
 /** Returns all flags with their defaults, from the flag table. */

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { startCluster } from '../../testing/cluster.ts';
-import { assertAccessible, assertFits, dashboardSuite } from '../../testing/dashboard-suite.ts';
+import { dashboardSuite } from '../../testing/dashboard-suite.ts';
+import { assertAccessible, assertFits } from '../../testing/page-checks.ts';
 import { post, writeSampleKeys, writeSampleLeases, writeSampleUsers } from '../../testing/sample-content.ts';
 
 const paths = [

@@ -4,7 +4,8 @@ import { readFile } from 'node:fs/promises';
 import { freePorts, waitUntil } from '@quorate/testing/network';
 import type { Page, Route } from 'playwright-core';
 import { etcd, startCluster } from '../../testing/cluster.ts';
-import { assertAccessible, dashboardSuite } from '../../testing/dashboard-suite.ts';
+import { dashboardSuite } from '../../testing/dashboard-suite.ts';
+import { assertAccessible } from '../../testing/page-checks.ts';
 import { quorate, startDashboardCommand, startProcessCluster } from '../../testing/processes.ts';
 import { post, put, writeSampleKeys } from '../../testing/sample-content.ts';
 

@@ -1,6 +1,7 @@
 import type { Page } from 'playwright-core';
 import { startCluster } from '../../testing/cluster.ts';
-import { assertAccessible, dashboardSuite } from '../../testing/dashboard-suite.ts';
+import { dashboardSuite } from '../../testing/dashboard-suite.ts';
+import { assertAccessible } from '../../testing/page-checks.ts';
 import { post, put } from '../../testing/sample-content.ts';
 
 const changes = (page: Page) => page.getByRole('list', { name: 'Changes' }).getByRole('listitem');

@@ -2,7 +2,8 @@ import assert from 'node:assert/strict';
 import { readFile } from 'node:fs/promises';
 import type { Page } from 'playwright-core';
 import { startCluster } from '../../testing/cluster.ts';
-import { assertAccessible, dashboardSuite } from '../../testing/dashboard-suite.ts';
+import { dashboardSuite } from '../../testing/dashboard-suite.ts';
+import { assertAccessible } from '../../testing/page-checks.ts';
 import { post, put, writeSampleKeys } from '../../testing/sample-content.ts';
 
 const item = (page: Page, name: string | RegExp) => page.getByRole('treeitem', { name });

@@ -1,7 +1,8 @@
 import assert from 'node:assert/strict';
 import type { Page } from 'playwright-core';
 import { etcd, startCluster } from '../../testing/cluster.ts';
-import { assertAccessible, dashboardSuite } from '../../testing/dashboard-suite.ts';
+import { dashboardSuite } from '../../testing/dashboard-suite.ts';
+import { assertAccessible } from '../../testing/page-checks.ts';
 import { quorate, startProcessCluster } from '../../testing/processes.ts';
 import {
   grantLease,

@@ -8,7 +8,7 @@ import { LoginDialog } from '../login/login-dialog.tsx';
 import { useDashboard } from './context.ts';
 import { NoticeArea } from './notice-area.tsx';
 import { formatRoute, type View, views } from './router.ts';
-import { type Theme, themes } from './theme.ts';
+import { ThemeSelect } from './theme-select.tsx';
 
 const titles: Readonly<Record<View, string>> = {
   keys: 'Keys',
@@ -44,17 +44,7 @@ function Header() {
             </button>
           </>
         )}
-        <select
-          aria-label="Colours"
-          value={theme.theme.value}
-          onChange={(event) => theme.set(event.currentTarget.value as Theme)}
-        >
-          {themes.map((name) => (
-            <option key={name} value={name}>
-              {name[0]?.toUpperCase() + name.slice(1)}
-            </option>
-          ))}
-        </select>
+        <ThemeSelect choice={theme} />
       </div>
     </header>
   );

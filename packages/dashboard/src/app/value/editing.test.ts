@@ -3,7 +3,8 @@ import type { Page } from 'playwright-core';
 import { keyValueOf } from '../../gateway/keys.ts';
 import type { RangeResponse } from '../../gateway/messages.ts';
 import { startCluster } from '../../testing/cluster.ts';
-import { assertAccessible, dashboardSuite } from '../../testing/dashboard-suite.ts';
+import { dashboardSuite } from '../../testing/dashboard-suite.ts';
+import { assertAccessible } from '../../testing/page-checks.ts';
 import { grantLease, post, put } from '../../testing/sample-content.ts';
 
 const click = (page: Page, name: string) => page.getByRole('button', { name, exact: true }).click();

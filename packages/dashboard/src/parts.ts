@@ -1,0 +1,5 @@
+/** The parts that the playground shares with the dashboard. This module is not published. */
+
+export { saveFile } from './app/shell/save-file.ts';
+export { ThemeChoice } from './app/shell/theme.ts';
+export { ThemeSelect } from './app/shell/theme-select.tsx';

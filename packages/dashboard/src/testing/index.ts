@@ -1,0 +1,2 @@
+export { findChromium, launchChromium } from './browser.ts';
+export { assertAccessible, assertFits, errorsOf } from './page-checks.ts';

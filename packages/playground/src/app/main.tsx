@@ -1,0 +1,19 @@
+import { ThemeChoice } from '@quorate/dashboard/parts';
+import { render } from 'preact';
+import { Address } from './address.ts';
+import { AddressContext } from './context.ts';
+import { handleKey } from './keys.ts';
+import { Page } from './panels/page.tsx';
+
+const root = document.getElementById('app');
+if (root !== null) {
+  const address = new Address(window);
+  window.addEventListener('keydown', (event) => handleKey(address.player, event));
+  void address.open();
+  render(
+    <AddressContext.Provider value={address}>
+      <Page theme={new ThemeChoice(window)} />
+    </AddressContext.Provider>,
+    root,
+  );
+}

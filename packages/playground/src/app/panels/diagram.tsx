@@ -1,0 +1,166 @@
+import { useComputed } from '@preact/signals';
+import { messageTypeName } from '@quorate/raft';
+import { nameOf } from '../../explain/words.ts';
+import { allMembers, coveredAt, isPlainHeartbeat } from '../../model/queries.ts';
+import type { Flight, Frame, NodeView } from '../../model/views.ts';
+import { useAddress, usePlayer } from '../context.ts';
+
+/** All lengths are percent of the diagram. */
+interface Point {
+  readonly x: number;
+  readonly y: number;
+}
+
+/** A message begins and ends this far from the centre of a node. */
+const nodeRadius = 14;
+/** The diagram shows no more messages on one link, because they would cover the others. */
+const flightsPerLinkMax = 4;
+
+function placesOf({ nodes }: Frame): Map<number, Point> {
+  const radius = nodes.length === 1 ? 0 : 38;
+  // A triangle is not as high as its circle.
+  const lowered = nodes.length === 3 ? 9 : 1;
+  return new Map(
+    nodes.map(({ id }, i) => {
+      const angle = (2 * Math.PI * i) / nodes.length;
+      return [id, { x: 50 + radius * Math.sin(angle), y: 50 + lowered - radius * Math.cos(angle) }];
+    }),
+  );
+}
+
+const styleAt = ({ x, y }: Point) => ({ left: `${x}%`, top: `${y}%` });
+
+export function roleOf({ id, raft }: NodeView, removed: readonly number[]): string {
+  if (raft === undefined) return removed.includes(id) ? 'removed' : 'down';
+  if (raft.role !== 'follower') return raft.role;
+  if (raft.members.learners.includes(id)) return 'learner';
+  if (allMembers(raft.members).includes(id)) return 'follower';
+  return removed.includes(id) ? 'removed' : 'starting';
+}
+
+function NodeButton({ node, place, role }: { readonly node: NodeView; readonly place: Point; readonly role: string }) {
+  const player = usePlayer();
+  const { id, raft, disk, isDiskStalled } = node;
+  const { term, vote } = raft ?? disk;
+  const hasTimer = raft !== undefined && ['follower', 'candidate', 'pre-candidate'].includes(role);
+  const select = () => {
+    player.node.value = id;
+  };
+  return (
+    <button
+      type="button"
+      class={`node ${role}`}
+      style={styleAt(place)}
+      aria-pressed={player.node.value === id}
+      onClick={select}
+    >
+      <strong>{nameOf(id)}</strong> <span class="role">{role}</span> <span>term {term}</span>{' '}
+      <span>{vote === 0 ? 'no vote' : `vote ${nameOf(vote)}`}</span>{' '}
+      <span class={hasTimer ? 'timer' : 'timer unused'}>
+        {hasTimer && <span style={{ width: `${100 * Math.min(1, raft.elapsedTicks / raft.timeoutTicks)}%` }} />}
+      </span>
+      {isDiskStalled && <span class="stalled">disk stalled</span>}
+    </button>
+  );
+}
+
+/** @param lane separates the messages of one link; the two directions use different sides */
+function placeOfFlight(from: Point, to: Point, covered: number, lane: number): Point {
+  const [dx, dy] = [to.x - from.x, to.y - from.y];
+  const length = Math.hypot(dx, dy) || 1;
+  const margin = Math.min(nodeRadius + length / 10, length * 0.4);
+  const along = (margin + covered * (length - 2 * margin)) / length;
+  const aside = 2.5 / length;
+  return { x: from.x + dx * along - dy * aside, y: from.y + dy * along + dx * aside + lane * 5 };
+}
+
+function FlightButton({ flight, place }: { readonly flight: Flight; readonly place: Point }) {
+  const player = usePlayer();
+  const { id, message } = flight;
+  const type = messageTypeName(message.type);
+  const isSmall = isPlainHeartbeat(message);
+  const select = () => {
+    player.message.value = id;
+    void player.pause();
+  };
+  // A moving button is hard to click, so the press already selects it.
+  return (
+    <button
+      type="button"
+      class={`flight${isSmall ? ' heartbeat' : ''}${message.reject ? ' rejection' : ''}${type.endsWith('Resp') ? ' response' : ''}`}
+      style={styleAt(place)}
+      aria-pressed={player.message.value === id}
+      aria-label={`${type} from ${nameOf(message.from)} to ${nameOf(message.to)}`}
+      onPointerDown={select}
+      onClick={select}
+    >
+      {isSmall ? '' : type.slice(3)}
+    </button>
+  );
+}
+
+function Flights() {
+  const { player, prefersNoMotion } = useAddress();
+  const frame = player.frame.value;
+  const places = placesOf(frame);
+  const onLink = new Map<string, number[]>();
+  return (
+    <>
+      {frame.around.flights.map((flight) => {
+        const { from, to } = flight.message;
+        const [start, end] = [from, to].map((id) => places.get(Number(id)));
+        const others = onLink.get(`${from} ${to}`) ?? [];
+        if (start === undefined || end === undefined || others.length === flightsPerLinkMax) return undefined;
+        const covered = prefersNoMotion ? 0.5 : coveredAt(flight, player.atMs.value);
+        const lane = others.filter((other) => Math.abs(other - covered) < 0.5).length;
+        onLink.set(`${from} ${to}`, [...others, covered]);
+        return <FlightButton key={flight.id} flight={flight} place={placeOfFlight(start, end, covered, lane)} />;
+      })}
+    </>
+  );
+}
+
+function Links() {
+  const player = usePlayer();
+  // The lines depend only on the nodes and the partition.
+  void useComputed(() => `${player.frame.value.nodes.map(({ id }) => id)} ${player.frame.value.around.cutOff}`).value;
+  const frame = player.frame.peek();
+  const places = [...placesOf(frame)];
+  const isCutOff = (id: number) => frame.around.cutOff.includes(id);
+  return (
+    <svg viewBox="0 0 100 100" preserveAspectRatio="none" aria-hidden="true">
+      {places.flatMap(([one, from], i) =>
+        places
+          .slice(i + 1)
+          .map(([other, to]) => (
+            <line
+              key={`${one} ${other}`}
+              class={isCutOff(one) === isCutOff(other) ? '' : 'cut'}
+              x1={from.x}
+              y1={from.y}
+              x2={to.x}
+              y2={to.y}
+            />
+          )),
+      )}
+    </svg>
+  );
+}
+
+export function Diagram() {
+  const frame = usePlayer().frame.value;
+  const { cutOff, removed } = frame.around;
+  const places = placesOf(frame);
+  return (
+    <section class="card diagram-card" aria-label="Nodes and messages">
+      <div class={frame.nodes.length > 4 ? 'diagram' : 'diagram few'}>
+        <Links />
+        {frame.nodes.map((node) => (
+          <NodeButton key={node.id} node={node} place={places.get(node.id) as Point} role={roleOf(node, removed)} />
+        ))}
+        <Flights />
+      </div>
+      {cutOff.length > 0 && <p class="problem partition">Cut off: {cutOff.map(nameOf).join(' ')}</p>}
+    </section>
+  );
+}

@@ -1,0 +1,120 @@
+import { useComputed } from '@preact/signals';
+import { entriesFromTo, entriesOf, listOf, membersOf, nameOf } from '../../explain/words.ts';
+import type { NodeAction } from '../../model/actions.ts';
+import { leaderOf, nodeOf, syncedIndexOf } from '../../model/queries.ts';
+import type { DiskView, HardStateView, NodeView } from '../../model/views.ts';
+import { usePlayer } from '../context.ts';
+import { ActionButton, Card, Facts } from './controls.tsx';
+
+/** Returns the selected node, or the first one in a frame that lacks it. */
+export function useSelectedNode(): NodeView {
+  const { frame, node } = usePlayer();
+  return useComputed(() => nodeOf(frame.value, node.value) ?? (frame.value.nodes[0] as NodeView)).value;
+}
+
+export const describeHardState = ({ term, vote, committed }: HardStateView): string =>
+  `term ${term}, ${vote === 0 ? 'no vote' : `vote ${nameOf(vote)}`}, commit ${committed}`;
+
+function describeDisk(disk: DiskView): string {
+  if (disk.term === 0 && disk.entries.length === 0) return 'nothing';
+  const snapshot = disk.snapshotIndex > 0 ? `, snapshot to ${disk.snapshotIndex}` : '';
+  return `${describeHardState(disk)}${snapshot}${disk.entries.length > 0 ? `, ${entriesOf(disk.entries)}` : ''}`;
+}
+
+function describeLoss(node: NodeView): string | undefined {
+  const { raft, disk } = node;
+  if (raft === undefined) return undefined;
+  const synced = Math.max(syncedIndexOf(node), raft.log.snapshotIndex);
+  const parts = [
+    raft.term !== disk.term && `term ${raft.term}`,
+    raft.vote !== 0 && (raft.vote !== disk.vote || raft.term !== disk.term) && `the vote for ${nameOf(raft.vote)}`,
+    raft.log.snapshotIndex > disk.snapshotIndex && `the snapshot to ${raft.log.snapshotIndex}`,
+    synced < raft.lastIndex && entriesFromTo(synced + 1, raft.lastIndex),
+    raft.committed !== disk.committed && `commit index ${raft.committed}`,
+  ].filter((part) => part !== false);
+  return listOf(parts) || 'nothing';
+}
+
+function NodeActions({ node }: { readonly node: NodeView }) {
+  const player = usePlayer();
+  const cutOff = useComputed(() => player.frame.value.around.cutOff).value;
+  const { id, raft, isDiskStalled } = node;
+  const button = (kind: NodeAction['kind'], label: string) => (
+    <ActionButton action={{ kind, node: id }}>{label}</ActionButton>
+  );
+  const isCutOff = cutOff.includes(id);
+  return (
+    <div class="actions">
+      {button('write', 'Write')}
+      {button('read', 'Read')}
+      {button('read-local', 'Read locally')}
+      {raft === undefined ? button('restart', 'Restart') : button('crash', 'Crash')}
+      <ActionButton
+        action={{ kind: 'partition', cutOff: isCutOff ? cutOff.filter((other) => other !== id) : [...cutOff, id] }}
+      >
+        {isCutOff ? 'Reconnect' : 'Cut off'}
+      </ActionButton>
+      {isDiskStalled ? button('resume', 'Resume disk') : button('stall', 'Stall disk')}
+      {button('timeout', 'Time out')}
+      {button('transfer', 'Make leader')}
+      {button('compact', 'Compact')}
+    </div>
+  );
+}
+
+export function NodeDetails() {
+  const node = useSelectedNode();
+  const { id, raft, disk, applied, value } = node;
+  return (
+    <Card title={`Node ${nameOf(id)}`} name="node">
+      <NodeActions node={node} />
+      <Facts
+        facts={{
+          Synced: describeDisk(disk),
+          'A crash loses': describeLoss(node),
+          State: raft === undefined ? 'the node is down' : `x=${value}, applied ${applied}`,
+          Leader: raft && (raft.leader === 0 ? 'none' : nameOf(raft.leader)),
+          Timer: raft && raft.role !== 'leader' && `tick ${raft.elapsedTicks} of ${raft.timeoutTicks}`,
+          Members: raft && membersOf(raft.members),
+        }}
+      />
+    </Card>
+  );
+}
+
+export function Progress() {
+  const { frame } = usePlayer();
+  const { raft } = useSelectedNode();
+  const newest = useComputed(() => leaderOf(frame.value)).value;
+  const leader = raft?.role === 'leader' ? raft : newest;
+  return (
+    <Card title={leader === undefined ? 'Progress' : `Progress at ${nameOf(leader.id)}`} name="progress">
+      {leader === undefined ? (
+        <p class="quiet">Only a leader tracks the other logs, and there is none.</p>
+      ) : (
+        <table>
+          <thead>
+            <tr>
+              {['node', 'match', 'next', 'state', 'in flight'].map((name) => (
+                <th key={name} scope="col">
+                  {name}
+                </th>
+              ))}
+            </tr>
+          </thead>
+          <tbody>
+            {leader.progress.map(({ id, match, next, flow, inflight, isPaused }) => (
+              <tr key={id}>
+                <th scope="row">{nameOf(id)}</th>
+                <td>{match}</td>
+                <td>{next}</td>
+                <td>{id === leader.id ? 'itself' : `${flow}${isPaused && flow !== 'snapshot' ? ', paused' : ''}`}</td>
+                <td>{inflight}</td>
+              </tr>
+            ))}
+          </tbody>
+        </table>
+      )}
+    </Card>
+  );
+}

@@ -1,0 +1,119 @@
+import { saveFile, type ThemeChoice, ThemeSelect } from '@quorate/dashboard/parts';
+import { useState } from 'preact/hooks';
+import { traceOf } from '../../cluster/run.ts';
+import { lessonLink } from '../address.ts';
+import { useAddress, usePlayer } from '../context.ts';
+import { Diagram } from './diagram.tsx';
+import { Guide } from './guide.tsx';
+import { Logs } from './logs.tsx';
+import { Members } from './members.tsx';
+import { MessageDetails } from './message-details.tsx';
+import { NodeDetails, Progress } from './node-details.tsx';
+import { ReadyDetails } from './ready-details.tsx';
+import { Clients, History, Transport } from './steps.tsx';
+
+function Header({ theme }: { readonly theme: ThemeChoice }) {
+  const address = useAddress();
+  const { player } = address;
+  const [link, setLink] = useState<string>();
+  const isLesson = player.performance.value !== undefined;
+  const copyLink = async () => {
+    await player.pause();
+    const text = address.update();
+    try {
+      await navigator.clipboard.writeText(text);
+      player.notice.value = 'The link is copied. It replays this run, and stops at this step.';
+    } catch {
+      // A page that is not served securely has no clipboard.
+      setLink(text);
+    }
+  };
+  const saveTrace = () => saveFile('trace.txt', new Blob([traceOf(player.run.value.frames)], { type: 'text/plain' }));
+  return (
+    <header class="top">
+      <h1 class="brand">
+        <img src="icon.svg" alt="" width="22" height="22" />
+        Quorate playground
+      </h1>
+      <nav aria-label="Modes">
+        <a href={lessonLink(address.lesson.value)} aria-current={isLesson ? 'page' : undefined}>
+          Lessons
+        </a>
+        <a href="#free" aria-current={isLesson ? undefined : 'page'}>
+          Free play
+        </a>
+      </nav>
+      <div class="session">
+        {link !== undefined && (
+          <input
+            aria-label="Link"
+            readOnly
+            value={link}
+            ref={(input) => input?.select()}
+            onBlur={() => setLink(undefined)}
+          />
+        )}
+        <button type="button" onClick={copyLink}>
+          Copy link
+        </button>
+        <button type="button" onClick={saveTrace}>
+          Save trace
+        </button>
+        <ThemeSelect choice={theme} />
+      </div>
+    </header>
+  );
+}
+
+function Problem() {
+  const { problem } = useAddress();
+  if (problem.value === '') return null;
+  const dismiss = () => {
+    problem.value = '';
+  };
+  return (
+    <div class="message error link-problem" role="alert">
+      <p>{problem.value}</p>
+      <button type="button" onClick={dismiss}>
+        Close
+      </button>
+    </div>
+  );
+}
+
+function Content() {
+  const { isBusy } = usePlayer();
+  return (
+    <main aria-busy={isBusy}>
+      <Problem />
+      <div class="head">
+        <Guide />
+        <Transport />
+      </div>
+      <div class="body">
+        <div class="side">
+          <Diagram />
+          <MessageDetails />
+          <Clients />
+        </div>
+        <div class="details">
+          <Logs />
+          <NodeDetails />
+          <ReadyDetails />
+          <Progress />
+          <History />
+          <Members />
+        </div>
+      </div>
+    </main>
+  );
+}
+
+export function Page({ theme }: { readonly theme: ThemeChoice }) {
+  return (
+    <>
+      <Header theme={theme} />
+      <Content />
+    </>
+  );
+}

@@ -1,0 +1,67 @@
+import type { Ready } from '@quorate/raft';
+import { roles } from '../../cluster/raft-viewer.ts';
+import { entriesOf, messagesOf, nameOf } from '../../explain/words.ts';
+import type { ReadyTask } from '../../model/views.ts';
+import { Card, Facts } from './controls.tsx';
+import { describeEntries } from './message-details.tsx';
+import { describeHardState, useSelectedNode } from './node-details.tsx';
+
+const taskNames: Readonly<Record<ReadyTask, string>> = {
+  append: 'append to the WAL',
+  sync: 'sync',
+  send: 'send',
+  apply: 'apply',
+  advance: 'advance',
+};
+
+function fieldsOf({
+  softState,
+  hardState,
+  snapshot,
+  entries,
+  committedEntries,
+  readStates,
+  messages,
+  mustSync,
+}: Ready) {
+  return {
+    softState:
+      softState &&
+      `${roles[softState.state]}, ${softState.leader === 0n ? 'no leader' : `leader ${nameOf(softState.leader)}`}`,
+    hardState:
+      hardState &&
+      describeHardState({ term: hardState.term, vote: Number(hardState.vote), committed: hardState.commit }),
+    snapshot: snapshot && `index ${snapshot.metadata.index}, term ${snapshot.metadata.term}`,
+    entries: describeEntries(entries),
+    committedEntries: committedEntries.length > 0 && entriesOf(committedEntries),
+    readStates: readStates.map(({ index }) => `index ${index}`).join(', ') || undefined,
+    messages: messagesOf(messages) || undefined,
+    mustSync: String(mustSync),
+  };
+}
+
+export function ReadyDetails() {
+  const { id, ready } = useSelectedNode();
+  return (
+    <Card title={`${ready?.waiting.length === 0 ? 'Last Ready' : 'Ready'} of ${nameOf(id)}`} name="ready">
+      {ready === undefined ? (
+        <p class="quiet">A Ready is the work that raft hands to the replica. This node has none.</p>
+      ) : (
+        <>
+          <ol class="tasks">
+            {ready.done.map((task) => (
+              <li key={task} class="done">
+                {taskNames[task]}
+                <span class="hidden">, done</span>
+              </li>
+            ))}
+            {ready.waiting.map((task) => (
+              <li key={task}>{taskNames[task]}</li>
+            ))}
+          </ol>
+          <Facts facts={fieldsOf(ready.content)} />
+        </>
+      )}
+    </Card>
+  );
+}

@@ -1,0 +1,99 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { runSteps } from '@quorate/simulation/node';
+import { defaultSettings } from '../model/actions.ts';
+import { nodeOf, syncedIndexOf } from '../model/queries.ts';
+import type { Frame, NodeView } from '../model/views.ts';
+import { randomRun } from '../testing/random-run.ts';
+import { limits, Run, traceOf } from './run.ts';
+
+const rounds = Number(process.env.QUORATE_ROUNDS ?? 7);
+
+/** A restart finds exactly what the page has shown as synced before the crash. */
+function checkRestart(frame: Frame, lastUp: NodeView | undefined): void {
+  const { raft, disk } = nodeOf(frame, frame.node) as NodeView;
+  if (frame.step.by !== 'Wal.open' || raft === undefined || lastUp?.raft === undefined) return;
+  assert.deepEqual(disk, lastUp.disk);
+  assert.deepEqual(raft.log, { snapshotIndex: disk.snapshotIndex, entries: disk.entries });
+  for (const { index, term } of lastUp.raft.log.entries) {
+    const survives =
+      index <= disk.snapshotIndex || disk.entries.some((entry) => entry.index === index && entry.term === term);
+    assert.equal(index <= syncedIndexOf(lastUp), survives, `entry ${index}`);
+  }
+}
+
+function checkFrames(frames: readonly Frame[]): void {
+  const lastUp = new Map<number, NodeView>();
+  const leaders = new Map<number, number>();
+  const committed = new Map<number, string>();
+  for (const frame of frames) {
+    const { by, text } = frame.step;
+    assert.notEqual(by, 'Replica.fail', text);
+    assert.match(text, /^[nA-Z][^.]*\.$/);
+    assert.doesNotMatch(text, /undefined|NaN|\bn0\b| {2}|entr(y|ies) 0 to| [,.]/);
+    const node = nodeOf(frame, frame.node);
+    if (node?.raft === undefined) continue;
+    checkRestart(frame, lastUp.get(node.id));
+    lastUp.set(node.id, node);
+    const { role, term, log } = node.raft;
+    if (role === 'leader') assert.equal(leaders.get(term) ?? node.id, node.id, `two leaders in term ${term}`);
+    if (role === 'leader') leaders.set(term, node.id);
+    for (const entry of log.entries.slice(0, node.raft.committed - log.snapshotIndex)) {
+      const content = `${entry.term} ${entry.label}`;
+      assert.equal(committed.get(entry.index) ?? content, content, `entry ${entry.index}`);
+      committed.set(entry.index, content);
+    }
+  }
+}
+
+test('random actions fail no node, and a crash loses exactly what the frames say', async () => {
+  const seeds = process.env.QUORATE_SEED
+    ? [Number(process.env.QUORATE_SEED)]
+    : Array.from({ length: rounds }, (_, i) => i + 1);
+  for (const seed of seeds) {
+    const run = await randomRun(seed, 150);
+    try {
+      checkFrames(run.frames);
+    } catch (cause) {
+      throw new Error(`replay with QUORATE_SEED=${seed}`, { cause });
+    }
+  }
+});
+
+test('the settings and the actions determine the trace, also up to any earlier frame', async () => {
+  for (const seed of [2, 4, 6]) {
+    const run = await randomRun(seed, 60);
+    const again = await Run.replay(runSteps, run.settings, run.actions, run.position);
+    assert.equal(traceOf(again.frames), traceOf(run.frames));
+    for (let index = 0; index < run.frames.length; index += 97) {
+      const { frames } = await run.upTo(index, (run.frames[index] as Frame).atMs);
+      assert.ok(frames.length > index);
+      assert.equal(frames.at(-1)?.event, run.frames[index]?.event);
+      assert.equal(traceOf(frames), traceOf(run.frames.slice(0, frames.length)));
+    }
+  }
+});
+
+test('another seed gives another run', async () => {
+  const end = { events: 1e9, atMs: 3000 };
+  const [first, second] = await Promise.all(
+    [1, 2].map((seed) => Run.replay(runSteps, { ...defaultSettings, seed }, [], end)),
+  );
+  assert.notEqual(traceOf(first?.frames ?? []), traceOf(second?.frames ?? []));
+});
+
+test('a run ends at its limits of steps, time and actions', async () => {
+  const far = { events: 1e9, atMs: Number.POSITIVE_INFINITY };
+  const busy = await Run.replay(runSteps, { ...defaultSettings, nodes: 7 }, [], far);
+  assert.ok(busy.isOver && busy.frames.length < limits.steps + 20);
+  const down = await Run.replay(
+    runSteps,
+    { ...defaultSettings, nodes: 1 },
+    [{ events: 1, atMs: 0, action: { kind: 'crash', node: 1 } }],
+    far,
+  );
+  assert.deepEqual([down.isOver, down.position.atMs], [true, limits.timeMs]);
+  const run = new Run(runSteps, defaultSettings);
+  for (let i = 0; i <= limits.actions; i++) await run.act({ kind: 'partition', cutOff: [] });
+  assert.deepEqual([run.actions.length, run.acceptsActions], [limits.actions, false]);
+});

@@ -1,0 +1,19 @@
+import { election, firstStart, preVote } from './elections.ts';
+import type { Lesson } from './lesson.ts';
+import { members } from './members.ts';
+import { readIndex } from './reads.ts';
+import { conflict, oldTerm, snapshot } from './repairs.ts';
+import { put, unstable } from './writes.ts';
+
+export const lessons: readonly Lesson[] = [
+  firstStart,
+  election,
+  preVote,
+  put,
+  unstable,
+  conflict,
+  oldTerm,
+  snapshot,
+  readIndex,
+  members,
+];

@@ -1,0 +1,48 @@
+import type { Action, NodeAction, Settings } from '../model/actions.ts';
+import type { Claim } from './claims.ts';
+
+/** A lesson cannot know the numbers of messages, so it drops all that a node has in flight. */
+export type LessonAction = Action | { readonly kind: 'drop-from'; readonly node: number };
+
+/** A stretch of a run: some actions, and then all steps up to the first at which the claims of `until` hold. */
+export interface Stretch {
+  readonly actions?: readonly LessonAction[];
+  readonly until: readonly Claim[];
+}
+
+export interface Scene extends Stretch {
+  /** Words in backticks are code. */
+  readonly text: string;
+  /** What the text says about the last step of the scene. The tests check it. */
+  readonly claims: readonly Claim[];
+  /** What the text says does not happen in any step of the scene. */
+  readonly never?: readonly Claim[];
+  /** The node whose details the page shows at the end; by default the node of the last step. */
+  readonly shows?: number;
+}
+
+export interface Lesson {
+  /** The name in links. */
+  readonly id: string;
+  readonly title: string;
+  /** The page shows it before the first scene. */
+  readonly introduction: string;
+  readonly settings?: Partial<Settings>;
+  /** What has happened before the lesson begins. */
+  readonly setup: readonly Stretch[];
+  readonly scenes: readonly Scene[];
+}
+
+export const at = (node: number, kind: NodeAction['kind']): NodeAction => ({ kind, node });
+export const cutOff = (...nodes: number[]): Action => ({ kind: 'partition', cutOff: nodes });
+
+/** Without both options a follower votes as soon as it is asked, so a lesson can choose each leader. */
+export const plainElections = { preVote: false, checkQuorum: false };
+
+export const founded: Stretch = { until: [{ node: 'all', applied: 3 }, { idle: true }] };
+
+/** n1 leads in term 2, and all logs have the terms 1 1 1 2. */
+export const elected: readonly Stretch[] = [
+  founded,
+  { actions: [at(1, 'timeout')], until: [{ node: 'all', applied: 4 }, { idle: true }] },
+];

@@ -1,0 +1,24 @@
+import { readdir, readFile } from 'node:fs/promises';
+import { fileURLToPath } from 'node:url';
+import { promisify } from 'node:util';
+import { gzip } from 'node:zlib';
+import { StaticFiles } from '@quorate/gateway';
+
+export type PageFiles = ReadonlyMap<string, Uint8Array>;
+
+/** The folder of a page is beside the bundled program. The modules of the checkout use that of the bundled command. */
+const parents = ['./', '../../../cli/dist/bundle/'];
+
+/** Reads the files of a web page. @returns undefined if the program does not contain them */
+export async function readPageFiles(page: string): Promise<PageFiles | undefined> {
+  for (const parent of parents) {
+    const folder = fileURLToPath(new URL(`${parent}${page}/`, import.meta.url));
+    const names = await readdir(folder).catch(() => []);
+    if (names.length > 0)
+      return new Map(await Promise.all(names.map(async (name) => [name, await readFile(`${folder}${name}`)] as const)));
+  }
+  return undefined;
+}
+
+export const staticFilesOf = (root: string, files: PageFiles): Promise<StaticFiles> =>
+  StaticFiles.create(root, files, (bytes) => promisify(gzip)(bytes));
