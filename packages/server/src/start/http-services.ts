@@ -17,7 +17,7 @@ import type { GrpcServer } from '@quorate/transport';
 import type { MemberConfig } from '../config/config.ts';
 import type { Member } from '../member/member.ts';
 import { loadDashboard } from './dashboard-files.ts';
-import { processVariables, profileCpu, profileHeap } from './process-debug.ts';
+import { commandLine, processVariables, profileCpu, profileHeap } from './process-debug.ts';
 
 export interface HttpServicesDeps {
   readonly member: Member;
@@ -52,7 +52,7 @@ export function makeHttpServices(deps: HttpServicesDeps, config: MemberConfig): 
   const debug = new DebugPages(
     {
       variables: () => ({ ...processVariables(), 'raft.status': member.raftStatus() }),
-      commandLine: () => process.argv,
+      commandLine,
       profileCpu,
       profileHeap,
     },

@@ -1,14 +1,20 @@
 import { Session } from 'node:inspector/promises';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { shownArguments } from '../config/secrets.ts';
 import { openFilesMax } from './process-metrics.ts';
 
 const samplingIntervalBytes = 64 * 1024;
+
+/** Returns the command line without secrets, because the debug pages need no user. */
+export function commandLine(): string[] {
+  return shownArguments(process.argv);
+}
 
 /** Returns the variables of the process for `/debug/vars`, as JSON. `memstats` has only those fields of Go that Node.js can fill. */
 export function processVariables(): Record<string, string> {
   const { rss, heapTotal, heapUsed, external, arrayBuffers } = process.memoryUsage();
   return {
-    cmdline: JSON.stringify(process.argv),
+    cmdline: JSON.stringify(commandLine()),
     file_descriptor_limit: String(openFilesMax()),
     memstats: JSON.stringify({
       Alloc: heapUsed + external,
