@@ -39,6 +39,7 @@ export interface EnumValues {
   readonly [name: string]: number;
 }
 
+/** Describes one field of a protobuf message. */
 export interface Field {
   /** The name in the .proto file and in JSON output. */
   readonly name: string;

@@ -204,10 +204,12 @@ export function unmarshalFailed(detail: string): ApiError {
   return new ApiError(GrpcStatus.Internal, `grpc: error unmarshalling request: ${detail}`);
 }
 
+/** Returns the error for a call of a service that the server does not have. */
 export function unknownService(service: string): ApiError {
   return new ApiError(GrpcStatus.Unimplemented, `unknown service ${service}`);
 }
 
+/** Returns the error for a call of a method that the service does not have. */
 export function unknownMethod(method: string, service: string): ApiError {
   return new ApiError(GrpcStatus.Unimplemented, `unknown method ${method} for service ${service}`);
 }

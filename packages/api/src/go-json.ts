@@ -6,6 +6,7 @@ import { JsonError, JsonNumber, JsonObject, type JsonValue, parseJsonDocument } 
  */
 export type GoJsonValue = string | bigint | number | boolean | null | GoJsonValue[] | GoJsonObject;
 
+/** The properties of a JSON object that was read as Go reads it. */
 export type GoJsonObject = Map<string, GoJsonValue>;
 
 /** Limits the depth of nested arrays and objects. */

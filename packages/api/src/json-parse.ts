@@ -21,6 +21,7 @@ export class JsonObject {
   }
 }
 
+/** Any parsed JSON value. */
 export type JsonValue = null | boolean | string | JsonNumber | JsonObject | readonly JsonValue[];
 
 /** Reports text that is not JSON, or JSON that is not the expected message. */

@@ -13,6 +13,7 @@ import { decodeUtf8Lossy, encodeUtf8 } from './utf8.ts';
  * A promotion ends with `,"isPromote":true`.
  */
 
+/** Returns a member in the JSON form that etcd uses for it. */
 export function memberJson(member: MemberInfo, isPromotion = false): string {
   const peerUrls = isPromotion && member.peerUrls.length === 0 ? 'null' : jsonStrings(member.peerUrls);
   let text = `{"id":${member.id},"peerURLs":${peerUrls}`;
@@ -37,6 +38,7 @@ export function membersJson(members: readonly MemberInfo[]): string {
   return `[${members.map((member) => memberJson(member)).join(',')}]`;
 }
 
+/** The context of a configuration change: the member, and whether the change promotes it. */
 export interface MemberContext {
   readonly member: MemberInfo;
   readonly isPromotion: boolean;

@@ -13,6 +13,7 @@ export function memberIdText(id: bigint): string {
   return id.toString(16);
 }
 
+/** Compares two ids, for sorting in ascending order. */
 export function compareIds(a: bigint, b: bigint): number {
   return a < b ? -1 : a > b ? 1 : 0;
 }

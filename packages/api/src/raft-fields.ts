@@ -51,12 +51,14 @@ interface Snapshot {
   readonly metadata: SnapshotMetadata;
 }
 
+/** Returns the number of bytes that `writeEntry` writes. */
 export function entryLength(entry: Entry): number {
   const dataLength = entry.data.length;
   const fixed = 4 + varintLength(entry.term) + varintLength(entry.index);
   return dataLength === 0 ? fixed : fixed + 1 + varintLength(dataLength) + dataLength;
 }
 
+/** Writes a `raftpb.Entry`, and returns the position after it. */
 export function writeEntry(entry: Entry, target: Uint8Array, start: number): number {
   const position = writeEntryHead(entry, target, start);
   target.set(entry.data, position);
@@ -82,6 +84,7 @@ function idsLength(ids: readonly bigint[]): number {
   return length;
 }
 
+/** Returns the number of bytes that `writeConfState` writes. */
 export function confStateLength(state: ConfState): number {
   const { voters, learners, votersOutgoing, learnersNext } = state;
   return idsLength(voters) + idsLength(learners) + idsLength(votersOutgoing) + idsLength(learnersNext) + 2;
@@ -92,6 +95,7 @@ function metadataLength({ confState, index, term }: SnapshotMetadata): number {
   return 1 + varintLength(length) + length + 2 + varintLength(index) + varintLength(term);
 }
 
+/** Returns the number of bytes that `writeSnapshot` writes. */
 export function snapshotLength({ data, metadata }: Snapshot): number {
   const length = metadataLength(metadata);
   const dataLength = data.length === 0 ? 0 : 1 + varintLength(data.length) + data.length;
@@ -107,6 +111,7 @@ function writeIds(tag: number, ids: readonly bigint[], target: Uint8Array, start
   return position;
 }
 
+/** Writes a `raftpb.ConfState`, and returns the position after it. */
 export function writeConfState(state: ConfState, target: Uint8Array, start: number): number {
   let position = writeIds(0x08, state.voters, target, start);
   position = writeIds(0x10, state.learners, target, position);
@@ -117,6 +122,7 @@ export function writeConfState(state: ConfState, target: Uint8Array, start: numb
   return position + 2;
 }
 
+/** Writes a `raftpb.Snapshot`, and returns the position after it. */
 export function writeSnapshot({ data, metadata }: Snapshot, target: Uint8Array, start: number): number {
   let position = start;
   if (data.length > 0) {

@@ -10,6 +10,7 @@ export interface HttpRoute {
   readonly path: string;
 }
 
+/** Describes a gRPC method, with the codecs of its request and its response. */
 export interface Method<Request, Response> {
   readonly name: string;
   /** The full name of the service, for example `etcdserverpb.KV`. */
@@ -27,6 +28,7 @@ export interface Method<Request, Response> {
 /** Every method can be assigned to this type. */
 export type AnyMethod = Method<object, object>;
 
+/** A gRPC service with its methods. */
 export interface Service<Methods> {
   readonly name: string;
   readonly methods: Methods;
@@ -222,6 +224,7 @@ export const services = {
   }),
 } as const;
 
+/** A key of `services`. */
 export type ServiceName = keyof typeof services;
 
 /** All methods of all services. */

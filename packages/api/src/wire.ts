@@ -19,6 +19,7 @@ export const WireType = { varint: 0, fixed64: 1, bytes: 2, groupStart: 3, groupE
 /** Limits the nesting of messages and groups, for example of a transaction in a transaction. */
 export const nestingMax = 100;
 
+/** The shared value of all empty byte fields. */
 export const emptyBytes: Uint8Array = new Uint8Array(0);
 
 /** Holds the position after the value that was read last. The next call of any reader overwrites it. */
@@ -159,6 +160,7 @@ export function readEnum(bytes: Uint8Array, position: number, end: number): numb
   return halves.low | 0;
 }
 
+/** Reads a varint as a boolean, and moves `cursor` after it. */
 export function readBool(bytes: Uint8Array, position: number, end: number): boolean {
   if (position < end) {
     const first = bytes[position] as number;
@@ -324,6 +326,7 @@ export function tagLength(fieldNumber: number): number {
   return varintLength(fieldNumber * 8);
 }
 
+/** Writes the tag of a field, and returns the position after it. */
 export function writeTag(fieldNumber: number, wireType: number, target: Uint8Array, position: number): number {
   return writeVarint(fieldNumber * 8 + wireType, target, position);
 }

@@ -5,6 +5,7 @@ import { compareSpans, type Page, PageFlag, parseInlinePage, parsePage } from '.
 import { PageSet } from './page-set.ts';
 import type { Slice } from './slice.ts';
 
+/** The result of checking a database file. */
 export interface CheckReport {
   /** Lists what makes the file invalid, at least everything that `bbolt check` reports. It is empty when the file is valid. */
   readonly errors: readonly string[];

@@ -30,12 +30,14 @@ import { freeInSteps, truncateStep } from './truncate-in-steps.ts';
 import { writePages } from './write-pages.ts';
 import { type TransactionOwner, WriteTransaction } from './write-transaction.ts';
 
+/** The dependencies of a `Database`. */
 export interface DatabaseDeps {
   readonly disk: Disk;
   readonly clock: Clock;
   readonly logger?: Logger;
 }
 
+/** The options for opening a `Database`. */
 export interface DatabaseOptions extends FileOptions {
   /** The page size of a new file; an existing one keeps its own. A power of two from 1024 to 65536; the default is 4096. */
   readonly pageSize?: number;
@@ -45,6 +47,7 @@ export interface DatabaseOptions extends FileOptions {
   readonly storeFreelist?: boolean;
 }
 
+/** The statistics of an open `Database`. */
 export interface DatabaseStats {
   readonly pageSize: number;
   /** Counts the pages below the high-water mark. */

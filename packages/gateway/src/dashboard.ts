@@ -80,4 +80,5 @@ export function dashboardRedirect(
   return isPage || path === '/dashboard' ? 'dashboard/' : undefined;
 }
 
+/** Returns true if the path of a request belongs to the dashboard. */
 export const isDashboardPath = (path: string): boolean => path.startsWith(root);

@@ -35,6 +35,7 @@ export interface TlsSettings {
 
 export type TlsVersion = 'TLS1.2' | 'TLS1.3';
 
+/** The settings of a listener or a client without TLS. */
 export const noTls: TlsSettings = {
   certFile: '',
   keyFile: '',

@@ -15,17 +15,20 @@ export type PeerLeaseResult<Found> =
   /** The member is not the leader, or cannot respond now. The caller retries, possibly with another member. */
   | { readonly kind: 'retry'; readonly reason: string };
 
+/** A lease as the leader reports it. */
 export interface PeerLease {
   readonly ttlSeconds: number;
   readonly grantedTtlSeconds: number;
   readonly keys: readonly Uint8Array[];
 }
 
+/** The result of asking the leader to promote a learner. */
 export type PeerPromotion =
   | { readonly kind: 'promoted'; readonly members: readonly MemberInfo[] }
   | { readonly kind: 'not-found' | 'not-ready' | 'not-learner' | 'timeout' }
   | { readonly kind: 'retry'; readonly reason: string };
 
+/** The hash of the keys of another member at a revision. */
 export interface PeerHash {
   readonly revision: number;
   readonly hash: number;

@@ -7,6 +7,7 @@ export const clusterVersion = '3.7.0';
 /** The version of the API, as etcd's tools report it. */
 export const apiVersion = '3.7';
 
+/** The version of this release of Quorate. */
 export const quorateVersion = '0.1.0';
 
 /** Returns `3.7` for `3.7.0`, as logs show cluster versions. */

@@ -104,6 +104,7 @@ function hasSnapshot(message: Message): message is Message & { readonly snapshot
   return message.type === MessageType.MsgSnap && message.snapshot !== undefined;
 }
 
+/** Encodes a raft message as `raftpb.Message`. */
 export function encodeMessage(message: Message): Uint8Array {
   const bytes = allocate(messageLength(message));
   writeMessage(message, bytes, 0);

@@ -14,6 +14,7 @@ import { RequestPool, responseBytesMax } from './request-pool.ts';
 import { openResponseStream } from './response-stream.ts';
 import { cancelled, unreachable } from './unreachable.ts';
 
+/** The options of `NodePeerDialer`. */
 export type NodePeerDialerOptions = PeerConnectOptions;
 
 /** Connects to other members over sockets. */

@@ -10,6 +10,7 @@ import { bindServer, createHttpServer, type HttpServerSettings } from '@quorate/
 import type { HandlerResponse, IncomingPeerRequest, PeerHandler } from '../peer-http.ts';
 import { ResponseSink } from './response-sink.ts';
 
+/** The options of `listenPeers`. */
 export interface PeerListenOptions {
   readonly logger: Logger;
   /** The certificates for `https` and `unixs` URLs. */

@@ -13,6 +13,7 @@ import { RateLimitedLogger } from './rate-limited-logger.ts';
 import { Reports } from './reports.ts';
 import type { StreamKind } from './stream-kind.ts';
 
+/** The dependencies of `makePeerTransport`. */
 export interface PeerTransportDeps {
   readonly clock: Clock;
   readonly logger: Logger;
@@ -20,6 +21,7 @@ export interface PeerTransportDeps {
   readonly dialer: PeerDialer;
 }
 
+/** The options of `makePeerTransport`. */
 export interface PeerTransportOptions {
   /** The version that this member reports to others, by default `etcdVersion`. It must not be below the version of the cluster. */
   readonly serverVersion?: string;

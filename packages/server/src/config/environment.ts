@@ -4,6 +4,7 @@ import { type RawSettings, UsageError } from './parse.ts';
 import { shownValue, shownVariable } from './secrets.ts';
 import { checkValue } from './values.ts';
 
+/** Environment variables by name, like `process.env`. */
 export type Environment = Readonly<Record<string, string | undefined>>;
 
 const conflictMessage =

@@ -17,6 +17,7 @@ export interface RawSettings {
   readonly warnings: SettingNote[];
 }
 
+/** A line for the log, from the time when the settings are read and no logger exists yet. */
 export interface SettingNote {
   readonly level: 'info' | 'warn';
   readonly message: string;
@@ -37,6 +38,7 @@ export function emptySettings(): RawSettings {
  */
 export type ReportFormat = 'usage' | 'help' | 'verify' | 'fatal' | 'plain';
 
+/** The data of a `UsageError`. */
 export interface UsageErrorData {
   readonly exitCode: number;
   /** @deprecated Use `format` of the error. */

@@ -10,6 +10,7 @@ import { autopilotOptions } from './make-autopilot.ts';
 import { Member } from './member.ts';
 import type { MemberDeps } from './member-deps.ts';
 
+/** The dependencies of `openPilotedMember`. */
 export interface PilotedMemberDeps extends MemberDeps {
   /** Lets `source` answer on the peer URLs until the member does. */
   readonly serveWaiting: (source: WaitingPeerSource) => void;

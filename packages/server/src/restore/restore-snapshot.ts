@@ -11,8 +11,10 @@ import {
 } from '@quorate/storage';
 import { type NewMember, type NewMemberDeps, startLog, writeMembership } from './new-member.ts';
 
+/** The dependencies of `restoreSnapshot`. */
 export type RestoreDeps = NewMemberDeps & SnapshotFileDeps;
 
+/** The options of `restoreSnapshot`. */
 export interface RestoreOptions extends CopyOptions {
   readonly snapshotPath: string;
   readonly layout: DataDirectoryLayout;

@@ -1,6 +1,7 @@
 import type { Disk, Logger } from '@quorate/base';
 import type { Member } from '../member/member.ts';
 
+/** The options of `startMember`. */
 export interface StartOptions {
   readonly logger: Logger;
   /** The member calls this when it has failed and no longer takes part in the cluster. The program should end the process. */
@@ -15,6 +16,7 @@ export interface StartOptions {
   readonly signal?: AbortSignal | undefined;
 }
 
+/** The options for stopping a member. */
 export interface StopOptions {
   /**
    * False closes all connections at once, without moving the leadership and without waiting for active requests, as if the process were

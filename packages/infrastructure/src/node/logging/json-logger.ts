@@ -6,6 +6,7 @@ import { LogSampler } from './sampler.ts';
 import { withSourcePositions } from './source-positions.ts';
 import { terminalLine } from './terminal-line.ts';
 
+/** The options of `createLogger`. */
 export interface LoggerOptions {
   readonly level: string;
   /** `terminal` is for a person who reads along. */
