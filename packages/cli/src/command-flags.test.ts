@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { type CommandGroup, CommandUsageError, readCommandLine } from './command-flags.ts';
+import { type CommandGroup, CommandUsageError, readCommandLine, treeOf } from './command-flags.ts';
 
 const group: CommandGroup = {
   name: 'relay',
@@ -14,7 +14,7 @@ const group: CommandGroup = {
 };
 
 function valuesOf(line: string): Record<string, string> {
-  const read = readCommandLine(group, line.split(' '));
+  const read = readCommandLine(treeOf(group), line.split(' '));
   assert.ok('values' in read, line);
   return Object.fromEntries(read.values);
 }
@@ -42,7 +42,7 @@ test('help describes the command on the same line', () => {
     ['start -h', /^start the relay\n.*--pause duration +how long \(default 1s\)/s],
     ['--help start', /^start the relay\n/],
   ] as const) {
-    const read = readCommandLine(group, line.split(' ').filter(Boolean));
+    const read = readCommandLine(treeOf(group), line.split(' ').filter(Boolean));
     assert.match('text' in read ? read.text : '', text, line);
   }
 });
@@ -58,7 +58,7 @@ test('an invalid command line is rejected with the message of etcd and the neare
     ['start --fast=x', /invalid argument "x" for "--fast" flag: strconv.ParseBool: parsing "x": invalid syntax\n/],
   ] as const) {
     assert.throws(
-      () => readCommandLine(group, line.split(' ')),
+      () => readCommandLine(treeOf(group), line.split(' ')),
       (error: unknown) => error instanceof CommandUsageError && message.test(error.message),
       line,
     );

@@ -1,5 +1,5 @@
 import { nearestName } from 'quorate/config';
-import type { Command, HelpStyle } from './command-line/command.ts';
+import type { Command, CommandTree } from './command-line/command.ts';
 import { findCommand } from './command-line/find-command.ts';
 import type { Flag } from './command-line/flag.ts';
 import { helpText, usageText } from './command-line/help.ts';
@@ -19,16 +19,19 @@ export type Invocation = { readonly text: string } | { readonly values: Readonly
 /** The command line is invalid. The message includes the usage text. */
 export class CommandUsageError extends Error {}
 
-const style: HelpStyle = { hidesRootFlags: true };
+export function treeOf({ name, purpose, flags }: CommandGroup): CommandTree {
+  const start: Command = { name: 'start', summary: purpose, flags, run: () => {} };
+  const root: Command = { name, summary: `${name} related command`, sharedFlags: flags, commands: [start] };
+  return { program: `quorate ${name}`, root, help: { hidesRootFlags: true } };
+}
 
 /**
  * Reads a command line as etcd does. Flags may come before `start`, and other words are ignored.
  * @throws CommandUsageError
  */
-export function readCommandLine({ name, purpose, flags }: CommandGroup, args: readonly string[]): Invocation {
-  const start: Command = { name: 'start', summary: purpose, flags, run: () => {} };
-  const root: Command = { name, summary: `${name} related command`, sharedFlags: flags, commands: [start] };
-  const found = findCommand(root, `quorate ${name}`, args);
+export function readCommandLine({ program, root, help: style }: CommandTree, args: readonly string[]): Invocation {
+  const flags = root.sharedFlags ?? [];
+  const found = findCommand(root, program, args);
   const fail = (problem: string, hint?: string): CommandUsageError =>
     new CommandUsageError(
       `Error: ${problem}\n${hint === undefined ? '' : `${hint}\n`}${usageText(found, style)}\n${problem}`,
@@ -36,7 +39,7 @@ export function readCommandLine({ name, purpose, flags }: CommandGroup, args: re
   if (found.isRoot) {
     const flag = args.find((argument) => argument.startsWith('-') && !['--', '-h', '--help'].includes(argument));
     if (flag === undefined) return { text: helpText(found, style) };
-    throw fail(`unknown flag: ${flag.replace(/=.*$/s, '')}`, `flags belong to: quorate ${name} start`);
+    throw fail(`unknown flag: ${flag.replace(/=.*$/s, '')}`, `flags belong to: ${program} start`);
   }
   try {
     const { values, wantsHelp } = readFlags(flags, found.rest);

@@ -1,4 +1,4 @@
-import type { Command, Program } from '../command-line/command.ts';
+import type { Command, CommandTree, Program } from '../command-line/command.ts';
 import type { Flag } from '../command-line/flag.ts';
 import { helpCommand } from '../command-line/help-command.ts';
 import { runCommand } from '../command-line/run-command.ts';
@@ -127,11 +127,13 @@ const root: Command = {
   ],
 };
 
+export const tree: CommandTree = {
+  program: 'quorate backup',
+  root,
+  help: { hidesRootFlags: false, repeatsErrors: true },
+};
+
 /** Runs `quorate backup` with these arguments. @returns the exit code */
 export function runBackup(args: readonly string[], program: Program): Promise<number> {
-  return runCommand(
-    { program: 'quorate backup', root, help: { hidesRootFlags: false, repeatsErrors: true } },
-    args,
-    program,
-  );
+  return runCommand(tree, args, program);
 }

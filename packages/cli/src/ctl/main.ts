@@ -1,4 +1,4 @@
-import type { Command, Program } from '../command-line/command.ts';
+import type { Command, CommandTree, Program } from '../command-line/command.ts';
 import { runCommand } from '../command-line/run-command.ts';
 import { accessCommands } from './commands/access.ts';
 import { clusterCommands } from './commands/cluster.ts';
@@ -21,8 +21,10 @@ const root: Command = {
   ],
 };
 
+export const tree: CommandTree = { program: 'quorate ctl', root, help: { hidesRootFlags: true } };
+
 /** Runs `etcdctl` with these arguments. @returns the exit code */
 export function runCtl(programName: string, args: readonly string[], program: Program): Promise<number> {
   const footer = `Use "${programName} options" for a list of global command-line options (applies to all commands).`;
-  return runCommand({ program: programName, root, help: { hidesRootFlags: true, footer } }, args, program);
+  return runCommand({ program: programName, root, help: { ...tree.help, footer } }, args, program);
 }

@@ -10,7 +10,7 @@ import { describeError } from '../describe-error.ts';
 import { refusal } from './access.ts';
 import { Forwarder, isForwarded, respond } from './forwarder.ts';
 
-const tree: CommandTree = {
+export const tree: CommandTree = {
   program: 'quorate dashboard',
   help: { hidesRootFlags: false },
   root: {

@@ -1,5 +1,5 @@
 import { parseDurationMs } from '@quorate/infrastructure';
-import { type CommandGroup, readCommandLine } from '../command-flags.ts';
+import { readCommandLine, treeOf } from '../command-flags.ts';
 import type { DiscoveryOptions } from '../discover-servers.ts';
 
 export interface GatewayConfig extends DiscoveryOptions {
@@ -8,16 +8,16 @@ export interface GatewayConfig extends DiscoveryOptions {
   readonly retryDelayMs: number;
 }
 
-const gateway: CommandGroup = {
+export const tree = treeOf({
   name: 'gateway',
-  purpose: 'start the gateway',
+  purpose: 'Forwards TCP connections to the members of a cluster',
   flags: [
     { name: 'discovery-srv', kind: 'string', default: '', meaning: 'DNS domain whose SRV records name the servers' },
     {
       name: 'discovery-srv-name',
       kind: 'string',
       default: '',
-      meaning: 'what the names of the services in it end with',
+      meaning: 'suffix of the service names in those records',
     },
     {
       name: 'endpoints',
@@ -29,7 +29,7 @@ const gateway: CommandGroup = {
       name: 'insecure-discovery',
       kind: 'bool',
       default: 'false',
-      meaning: 'takes SRV records of servers without TLS',
+      meaning: 'accepts SRV records of servers without TLS',
     },
     { name: 'listen-addr', kind: 'string', default: '127.0.0.1:23790', meaning: 'listen address' },
     {
@@ -42,14 +42,14 @@ const gateway: CommandGroup = {
       name: 'trusted-ca-file',
       kind: 'string',
       default: '',
-      meaning: 'authorities that the servers found by discovery-srv are checked by',
+      meaning: 'authorities that sign the certificates of the servers that discovery-srv finds',
     },
   ],
-};
+});
 
 /** Reads the command line after `quorate gateway`. A flag with a list may be repeated. @throws CommandUsageError */
 export function readGatewayFlags(args: readonly string[]): GatewayConfig | { readonly text: string } {
-  const read = readCommandLine(gateway, args);
+  const read = readCommandLine(tree, args);
   if ('text' in read) return read;
   const text = (name: string) => read.values.get(name) ?? '';
   return {

@@ -1,6 +1,6 @@
 import { hostname } from 'node:os';
 import { endpointAddress, endpointProblem, noTls, parseDurationMs, type TlsSettings } from '@quorate/infrastructure';
-import { readCommandLine } from '../command-flags.ts';
+import { readCommandLine, treeOf } from '../command-flags.ts';
 import type { Flag } from '../command-line/flag.ts';
 
 interface ProxyFlag extends Flag {
@@ -15,11 +15,11 @@ const flags: readonly ProxyFlag[] = [
     name: 'endpoints-auto-sync-interval',
     kind: 'duration',
     default: '0s',
-    meaning: 'How often the servers are looked up in the member list; 0 never',
+    meaning: 'How often the servers are looked up in the member list; 0 turns this off',
   },
   { name: 'discovery-srv', kind: 'string', default: '', meaning: 'Domain whose SRV records name the servers' },
   { name: 'discovery-srv-name', kind: 'string', default: '', meaning: 'Suffix of the service names in those records' },
-  { name: 'insecure-discovery', kind: 'bool', default: 'false', meaning: 'Takes records of servers without TLS' },
+  { name: 'insecure-discovery', kind: 'bool', default: 'false', meaning: 'Accepts SRV records of servers without TLS' },
   { name: 'metrics-addr', kind: 'strings', default: '', meaning: 'More URLs for metrics and health' },
   {
     name: 'advertise-client-url',
@@ -31,64 +31,94 @@ const flags: readonly ProxyFlag[] = [
     name: 'resolver-prefix',
     kind: 'string',
     default: '',
-    meaning: 'Key prefix under which proxies make themselves known',
+    meaning: 'Key prefix under which the proxy registers its address',
   },
-  { name: 'resolver-ttl', kind: 'int', default: '0', meaning: 'Seconds after which one that is gone is forgotten' },
+  {
+    name: 'resolver-ttl',
+    kind: 'int',
+    default: '0',
+    meaning: 'Seconds after which the registration of a stopped proxy expires',
+  },
   { name: 'namespace', kind: 'string', default: '', meaning: 'Prefix of all keys' },
-  { name: 'data-dir', kind: 'string', default: 'default.proxy', meaning: 'Where a certificate of its own is kept' },
+  { name: 'data-dir', kind: 'string', default: 'default.proxy', meaning: 'Directory for the certificate of auto-tls' },
   { name: 'max-send-bytes', kind: 'int', default: '1572864', meaning: 'Largest request to the servers' },
   { name: 'max-recv-bytes', kind: 'int', default: '2147483647', meaning: 'Largest response of the servers' },
-  { name: 'max-concurrent-streams', kind: 'uint32', default: '4294967295', meaning: 'Streams a connection' },
+  {
+    name: 'max-concurrent-streams',
+    kind: 'uint32',
+    default: '4294967295',
+    meaning: 'Limit of streams for each client connection',
+  },
   {
     name: 'dial-keepalive-time',
     kind: 'duration',
     default: '0s',
-    meaning: 'Pings servers after this long without anything heard; 0 never',
+    meaning: 'Pings a server after this time without data from it; 0 sends no pings',
   },
-  { name: 'dial-keepalive-timeout', kind: 'duration', default: '20s', meaning: 'How long such a ping may take' },
+  {
+    name: 'dial-keepalive-timeout',
+    kind: 'duration',
+    default: '20s',
+    meaning: 'How long the proxy waits for a server to answer a ping',
+  },
   {
     name: 'permit-without-stream',
     kind: 'bool',
     default: 'false',
-    meaning: 'Pings servers without a call under way, too',
+    meaning: 'Also pings servers while no call is active',
   },
   {
     name: 'grpc-keepalive-min-time',
     kind: 'duration',
     default: '5s',
-    meaning: 'Clients that ping more often are sent away',
+    meaning: 'Disconnects clients that ping more often than this',
   },
   {
     name: 'grpc-keepalive-interval',
     kind: 'duration',
     default: '2h0m0s',
-    meaning: 'Pings clients after this long without anything heard',
+    meaning: 'Pings a client after this time without data from it',
   },
-  { name: 'grpc-keepalive-timeout', kind: 'duration', default: '20s', meaning: 'How long such a ping may take' },
+  {
+    name: 'grpc-keepalive-timeout',
+    kind: 'duration',
+    default: '20s',
+    meaning: 'How long the proxy waits for a client to answer a ping',
+  },
   {
     name: 'cert',
     kind: 'string',
     default: '',
     meaning: 'Certificate shown to the servers; it must have no common name',
   },
-  { name: 'key', kind: 'string', default: '', meaning: 'Key of that certificate' },
-  { name: 'cacert', kind: 'string', default: '', meaning: 'Authorities that servers are checked by' },
-  { name: 'insecure-skip-tls-verify', kind: 'bool', default: 'false', meaning: 'Does not check the servers at all' },
+  { name: 'key', kind: 'string', default: '', meaning: 'Key of the certificate in cert' },
+  { name: 'cacert', kind: 'string', default: '', meaning: 'Authorities that sign the certificates of the servers' },
+  {
+    name: 'insecure-skip-tls-verify',
+    kind: 'bool',
+    default: 'false',
+    meaning: 'Accepts any certificate of the servers',
+  },
   { name: 'cert-file', kind: 'string', default: '', meaning: 'Certificate shown to clients' },
-  { name: 'key-file', kind: 'string', default: '', meaning: 'Key of that certificate' },
-  { name: 'trusted-ca-file', kind: 'string', default: '', meaning: 'Authorities that clients are checked by' },
+  { name: 'key-file', kind: 'string', default: '', meaning: 'Key of the certificate in cert-file' },
+  {
+    name: 'trusted-ca-file',
+    kind: 'string',
+    default: '',
+    meaning: 'Authorities that sign the certificates of the clients',
+  },
   { name: 'client-crl-file', kind: 'string', default: '', meaning: 'Revoked certificates of clients' },
   {
     name: 'auto-tls',
     kind: 'bool',
     default: 'false',
-    meaning: 'Shows clients a certificate of its own making',
+    meaning: 'Generates a self-signed certificate for the clients',
   },
   {
     name: 'self-signed-cert-validity',
     kind: 'int',
     default: '1',
-    meaning: 'Years that such a certificate is valid',
+    meaning: 'Years for which the certificate of auto-tls is valid',
   },
   {
     name: 'listen-cipher-suites',
@@ -104,7 +134,7 @@ const flags: readonly ProxyFlag[] = [
     default: 'false',
     meaning: 'Serves profiles below /debug/pprof/',
   },
-  { name: 'debug', kind: 'bool', default: 'false', meaning: 'Logs more' },
+  { name: 'debug', kind: 'bool', default: 'false', meaning: 'Logs at the level debug' },
   {
     name: 'experimental-serializable-ordering',
     kind: 'bool',
@@ -128,6 +158,12 @@ const flags: readonly ProxyFlag[] = [
       'it puts keys, values and passwords into the log; an audit log of the members (--audit-log) has who did what',
   },
 ];
+
+export const tree = treeOf({
+  name: 'grpc-proxy',
+  purpose: 'Serves the gRPC API in front of a cluster, with shared watches and a cache',
+  flags,
+});
 
 /** Times are in milliseconds. */
 export interface ProxyConfig {
@@ -178,7 +214,7 @@ export class ProxyUsageError extends Error {}
 
 /** Reads the command line after `quorate grpc-proxy`. @throws CommandUsageError, ProxyUsageError */
 export function readProxyFlags(args: readonly string[]): ProxyConfig | { readonly text: string } {
-  const read = readCommandLine({ name: 'grpc-proxy', purpose: 'start the grpc proxy', flags }, args);
+  const read = readCommandLine(tree, args);
   if ('text' in read) return read;
   const { values } = read;
   refuseUnsupported(values);

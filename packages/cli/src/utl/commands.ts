@@ -96,7 +96,7 @@ const oneFile = (args: readonly string[]): string | undefined =>
 /** The commands of `etcdutl`. */
 export const commands: Command = {
   name: 'etcdutl',
-  summary: '',
+  summary: 'Examines, restores and changes the files of a member of etcd or Quorate.',
   sharedFlags: [
     formatFlag,
     {

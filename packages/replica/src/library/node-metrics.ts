@@ -3,12 +3,13 @@ import type { ReplicaMetrics } from '../loop/replica-metrics.ts';
 import type { ReplicaStatus } from './api.ts';
 
 /** Storage and transport use etcd's names, which would set off the alerts of a real etcd. */
+export const replicaName = (name: string): string => name.replace(/^etcd_(debugging_)?/, 'replica_');
+
 export function renamed(metrics: Metrics): Metrics {
-  const rename = (name: string) => name.replace(/^etcd_(debugging_)?/, 'replica_');
   return {
-    counter: (name, ...rest) => metrics.counter(rename(name), ...rest),
-    gauge: (name, ...rest) => metrics.gauge(rename(name), ...rest),
-    histogram: (name, ...rest) => metrics.histogram(rename(name), ...rest),
+    counter: (name, ...rest) => metrics.counter(replicaName(name), ...rest),
+    gauge: (name, ...rest) => metrics.gauge(replicaName(name), ...rest),
+    histogram: (name, ...rest) => metrics.histogram(replicaName(name), ...rest),
   };
 }
 

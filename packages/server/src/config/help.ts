@@ -1,4 +1,5 @@
 import { type Flag, featureGates, flags } from './flag-table.ts';
+import { unsupportedFlags } from './unsupported-flags.ts';
 
 const width = 100;
 
@@ -15,15 +16,22 @@ function wrap(text: string, indent: string): string {
   return [...lines, line].join('\n');
 }
 
-function describe(flag: Flag): string {
-  const value = flag.kind === 'bool' ? `'${flag.default || 'false'}'` : `'${flag.default}'`;
+/** Returns the meaning of a flag with its values and its status. */
+export function describeFlag(flag: Flag): string {
+  const unsupported = unsupportedFlags.get(flag.name);
   const notes = [
+    unsupported === undefined ? '' : `Not supported: ${unsupported}.`,
     flag.values === undefined ? '' : `Values: ${flag.values.join(', ')}.`,
     flag.status === 'deprecated' ? 'Deprecated.' : '',
     flag.status === 'unsafe' ? 'Unsafe.' : '',
     flag.isQuorateOnly ? "Quorate's own." : '',
   ].filter((note) => note !== '');
-  return `  --${flag.name} ${value}\n${wrap([`${flag.meaning}.`, ...notes].join(' '), '    ')}`;
+  return [`${flag.meaning}.`, ...notes].join(' ');
+}
+
+function describe(flag: Flag): string {
+  const value = flag.kind === 'bool' ? `'${flag.default || 'false'}'` : `'${flag.default}'`;
+  return `  --${flag.name} ${value}\n${wrap(describeFlag(flag), '    ')}`;
 }
 
 /** Describes the command line briefly. */
@@ -40,6 +48,12 @@ export const usageText = `Usage:
 
   quorate --config-file
     Path to a configuration file. While it is given, other flags and environment variables are ignored.
+
+  quorate ctl --help | quorate utl --help
+    Use a running cluster, as etcdctl does; work on the files of a member, as etcdutl does.
+
+  quorate dashboard --help
+    Serve the web dashboard for a cluster.
 
   quorate gateway start | quorate grpc-proxy start
     Start a TCP gateway or a gRPC proxy in front of members.

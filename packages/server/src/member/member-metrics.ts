@@ -131,8 +131,7 @@ function alarmGauges(metrics: MetricsRegistry): (alarms: readonly etcdserverpb.A
     for (const { memberId, alarm } of alarms) {
       const labels = { server_id: memberId.toString(16), alarm_type: alarmName(alarm) };
       const key = Object.values(labels).join();
-      const help =
-        "Alarms for every member in cluster. 1 for 'server_id' label with current ID. 2 for 'alarm_type' label with type of this alarm";
+      const help = '1 while this alarm of this member is active, and 0 after it was disarmed.';
       const gauge = seen.get(key) ?? metrics.gauge('etcd_debugging_server_alarms', help, labels);
       seen.set(key, gauge);
       gauge.set(1);

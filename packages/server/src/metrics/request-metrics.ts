@@ -80,7 +80,7 @@ export class RequestMetrics implements ReplicaMetrics {
     if (what === 'request') return requestHistogram(this.metrics, kind, success);
     return this.metrics.histogram(
       'etcd_server_apply_duration_seconds',
-      'The latency distributions of v2 apply called by backend.',
+      'The time that the member takes to apply an entry.',
       executionBounds,
       { version: 'v3', op: kind, success },
     );
@@ -103,7 +103,7 @@ export class RequestMetrics implements ReplicaMetrics {
   }
 
   stalled(what: 'disk' | 'loop'): void {
-    const help = 'Times that the disk or the event loop held the member up.';
+    const help = 'Times that the disk or the event loop has blocked the member.';
     this.metrics.counter('quorate_watchdog_stalls_total', help, { what }).add(1);
   }
 
