@@ -1,5 +1,5 @@
-// Runs all checks of CI: types (the build of setup.mjs), lint and format, dead code, the size report, and all tests. The tests include the
-// layer check.
+// Runs all checks of CI: types (the build of setup.mjs), lint and format, dead code, the generated references, the size report, and all
+// tests. The tests include the layer check.
 import { spawnSync } from 'node:child_process';
 import { dirname } from 'node:path';
 import { fileURLToPath } from 'node:url';
@@ -11,6 +11,7 @@ const steps = [
   ['types of scripts', ['node_modules/typescript/bin/tsc', '--project', 'tsconfig.scripts.json']],
   ['lint and format', ['node_modules/@biomejs/biome/bin/biome', 'ci', '--error-on-warnings', '.']],
   ['dead code', ['node_modules/knip/bin/knip.js', '--no-progress', '--no-config-hints']],
+  ['generated references', ['scripts/docs/main.mjs', '--check']],
   ['size report', ['scripts/size-report.mjs']],
 ];
 if (!skipTests) steps.push(['tests', ['scripts/test.mjs']]);

@@ -20,17 +20,17 @@ const memberKinds = new Set([
 ]);
 
 /** @param {Node} node */
-const isPrivate = (node) => /^(?:private|protected)\b/.test(node.getText()) || /@internal\b/.test(docsOf(node));
+export const isPrivate = (node) => /^(?:private|protected)\b/.test(node.getText()) || /@internal\b/.test(docsOf(node));
 
 /** @param {Node} node */
-function docsOf(node) {
+export function docsOf(node) {
   // For a constant, the docstring is before the statement.
   const statement = node.kind === SyntaxKind.VariableDeclaration ? node.parent.parent : node;
   return (statement.jsDoc ?? []).map((doc) => doc.getText()).join('\n');
 }
 
 /** @param {Node} node */
-function children(node) {
+export function children(node) {
   /** @type {Node[]} */
   const found = [];
   node.forEachChild((child) => {
@@ -63,9 +63,12 @@ export class PublicApi {
    */
   exports = new Map();
 
-  /** @param {string} name the folder in `packages` */
-  constructor(name) {
-    this.index = fileURLToPath(new URL(`../packages/${name}/dist/index.d.ts`, import.meta.url));
+  /**
+   * @param {string} name the folder in `packages`
+   * @param {string} file the declarations of the module, relative to that folder
+   */
+  constructor(name, file = 'dist/index.d.ts') {
+    this.index = fileURLToPath(new URL(`../packages/${name}/${file}`, import.meta.url));
     this.folder = mkdtempSync(join(tmpdir(), 'quorate-api-'));
     const config = join(this.folder, 'tsconfig.json');
     const lib = ['ES2023', 'ESNext.Disposable'];

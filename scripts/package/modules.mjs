@@ -19,6 +19,12 @@ export const modules = {
   raft: 'packages/raft/src/index.ts',
 };
 
+/** These folders in `packages` are also published on their own. */
+export const libraries = ['raft', 'replica', 'bbolt', 'api', 'client', 'testing'];
+
+/** Only the other packages of the workspace use these modules of a library. */
+export const internalModules = ['./core', './simulation'];
+
 /** @param {string} source @param {string} extension */
 const compiled = (source, extension) => join(root, source.replace('/src/', '/dist/').replace(/\.ts$/, extension));
 

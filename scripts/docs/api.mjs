@@ -1,0 +1,189 @@
+// Generates a reference for each published module from its built declarations.
+import { readFileSync } from 'node:fs';
+import { join, relative, sep } from 'node:path';
+import { SyntaxKind } from 'typescript/unstable/ast';
+import { root } from '../bundling.mjs';
+import { internalModules, libraries, modules } from '../package/modules.mjs';
+import { children, docsOf, isPrivate, PublicApi } from '../public-api.mjs';
+import { code, codeList, compare, page, plain, wrap } from './markdown.mjs';
+
+/** @typedef {import('typescript/unstable/ast').Node} Node */
+/** @typedef {{ specifiers: string[], folder: string, declarations: string, path: string }} Module */
+
+/** @param {string} folder */
+const manifestOf = (folder) => JSON.parse(readFileSync(join(root, folder, 'package.json'), 'utf8'));
+
+/** Returns the modules of the package `quorate` and of the libraries. A module that is in both has two specifiers. */
+export function publishedModules() {
+  /** @type {Map<string, Module>} */
+  const found = new Map();
+  const add = (/** @type {string} */ specifier, /** @type {string} */ folder, /** @type {string} */ declarations) => {
+    const path = `api/${specifier.replace(/^@?quorate\//, '').replaceAll('/', '-')}.md`;
+    const module = found.get(`${folder}/${declarations}`) ?? { specifiers: [], folder, declarations, path };
+    module.specifiers.push(specifier);
+    found.set(`${folder}/${declarations}`, module);
+  };
+  for (const [subpath, target] of Object.entries(manifestOf('.').exports)) {
+    if (typeof target === 'string') continue;
+    const [, folder, , ...rest] = modules[target.module.replace(/^\.\/dist\/|\.js$/g, '')].split('/');
+    add(`quorate${subpath.slice(1)}`, folder, `dist/${rest.join('/').replace(/ts$/, 'd.ts')}`);
+  }
+  for (const folder of libraries) {
+    const { name, exports } = manifestOf(`packages/${folder}`);
+    for (const [subpath, target] of Object.entries(exports)) {
+      if (typeof target === 'string' || internalModules.includes(subpath)) continue;
+      add(`${name}${subpath.slice(1)}`, folder, target.types.slice(2));
+    }
+  }
+  return [...found.values()];
+}
+
+const blockTag = /\s+(?=@(?:param|returns|throws|deprecated|example)\b)/g;
+
+/** Removes the marks of a comment. @param {string} docs */
+const commentText = (docs) =>
+  docs
+    .replace(/\/\*\*|\*\//g, '')
+    .replace(/^[ \t]*\* ?/gm, '')
+    .replace(/\{@link\s+([^}]+)\}/g, '`$1`')
+    .trim();
+
+/** Turns a docstring into Markdown. Code, tables and drawings keep their lines. @param {string} docs */
+function prose(docs) {
+  const parts = commentText(docs)
+    .replace(blockTag, '\n\n')
+    .split(/(^```.*?^```)/ms);
+  const paragraphs = parts.flatMap((part) => (part.startsWith('```') ? [part] : part.split(/\n\s*\n|\n(?=- |\d\. )/)));
+  return paragraphs
+    .map((text) => text.replace(/^\n+|\s+$/g, ''))
+    .filter(Boolean)
+    .map((text) => {
+      if (/^(```|\|)/.test(text)) return text;
+      if (/^(?!- |\d\. ).*\S {3,}\S|^ {2}/.test(text)) return `\`\`\`text\n${text}\n\`\`\``;
+      const tagged = text
+        .replace(/^@param (\S+)/, 'Parameter `$1`:')
+        .replace(/^@(deprecated|example)/, '@$1:')
+        .replace(/^@(\w)/, (_, letter) => letter.toUpperCase());
+      return wrap(plain(tagged), /^(- |\d\. )/.test(text) ? '  ' : '');
+    });
+}
+
+/** Wraps the long docstrings of members. @param {string} text */
+function wrapComments(text) {
+  return text.replace(/^( *)\/\*\*.*?\*\/$/gms, (comment, indent) => {
+    if (comment.split('\n').every((line) => line.length <= 120) || comment.includes('```')) return comment;
+    const start = `${indent} * `;
+    // The placeholder has the width of the start of a line.
+    const lines = commentText(comment)
+      .replace(blockTag, '\n')
+      .split(/\n(?=\s*$|@|- )/m)
+      .map((part) => start + wrap('x'.repeat(start.length) + part.trim(), start).slice(start.length));
+    return [`${indent}/**`, ...lines.map((line) => line.trimEnd()), `${indent} */`].join('\n');
+  });
+}
+
+/** Returns a declaration without its private members. @param {Node} node @param {string} name as it is exported */
+function signatureOf(node, name) {
+  let text = node.getText();
+  const hidden = children(node).filter((child) => isPrivate(child) || child.getText().startsWith('#'));
+  for (const member of hidden.reverse())
+    text = text.slice(0, member.pos - node.getStart()) + text.slice(member.end - node.getStart());
+  const declared =
+    children(node)
+      .find(({ kind }) => kind === SyntaxKind.Identifier)
+      ?.getText() ?? name;
+  return wrapComments(
+    (node.kind === SyntaxKind.VariableDeclaration ? `const ${text};` : text)
+      .replaceAll('\r', '')
+      .replace(/^(export )?(declare )?/, '')
+      .replace(new RegExp(`\\b${declared}\\b`), name)
+      .replace(/import\("[^"]+"\)\./g, '')
+      .replace(/^(?: {4})+/gm, (indent) => indent.slice(indent.length / 2)),
+  );
+}
+
+/** @param {PublicApi} api @param {string} name @param {readonly Node[]} declarations */
+function section(api, name, declarations) {
+  const heading = `### ${code(name)}`;
+  const [first] = declarations;
+  if (first.kind === SyntaxKind.SourceFile) {
+    // The codecs of a `.proto` file all have the same form, so their names are enough.
+    const { checker } = api.project;
+    const symbol = checker.getSymbolAtLocation(first);
+    const names = symbol === undefined ? [] : checker.getExportsOfModule(symbol).map((one) => one.name);
+    return [heading, wrap(`This namespace has ${codeList(names.sort(compare))}.`)];
+  }
+  return [
+    heading,
+    ...declarations.flatMap((node) => [...prose(docsOf(node)), `\`\`\`ts\n${signatureOf(node, name)}\n\`\`\``]),
+  ];
+}
+
+/**
+ * Returns the types that a module does not export, but whose members belong to one that it does: through `extends`, or through an alias.
+ * @param {PublicApi} api
+ */
+function inheritedTypes(api) {
+  const known = new Set([...api.exports.values()].flat());
+  /** @type {Map<string, readonly Node[]>} */
+  const found = new Map();
+  /** @type {(node: Node) => Node[]} */
+  const namesIn = (node) => {
+    if (node.kind === SyntaxKind.Identifier) return [node];
+    return node.kind === SyntaxKind.TypeLiteral ? [] : children(node).flatMap(namesIn);
+  };
+  // The loop also visits what it adds to the set.
+  for (const node of known) {
+    const isAlias = node.kind === SyntaxKind.TypeAliasDeclaration;
+    const parts = children(node).filter(({ kind }) => isAlias || kind === SyntaxKind.HeritageClause);
+    for (const name of parts.flatMap(namesIn)) {
+      const symbol = api.project.checker.getSymbolAtLocation(name);
+      const declarations = (symbol === undefined ? [] : api.declarationsOf(symbol)).filter(
+        (one) =>
+          !known.has(one) &&
+          one.parent?.kind === SyntaxKind.SourceFile &&
+          /^[\w-]+\/dist\/(?!generated\/)/.test(
+            relative(join(root, 'packages'), one.getSourceFile().fileName).replaceAll(sep, '/'),
+          ),
+      );
+      for (const declaration of declarations) known.add(declaration);
+      if (declarations.length > 0) found.set(name.getText(), declarations);
+    }
+  }
+  return found;
+}
+
+/** @param {readonly Node[]} declarations */
+function groupOf(declarations) {
+  const has = (/** @type {number} */ kind) => declarations.some((node) => node.kind === kind);
+  if (has(SyntaxKind.FunctionDeclaration)) return 'Functions';
+  if (has(SyntaxKind.ClassDeclaration)) return 'Classes';
+  if (has(SyntaxKind.SourceFile)) return 'Namespaces';
+  return has(SyntaxKind.VariableDeclaration) ? 'Constants' : 'Types';
+}
+
+/** @param {Module} module */
+export function apiPage({ specifiers: [specifier, ...others], folder, declarations }) {
+  const api = new PublicApi(folder, declarations);
+  try {
+    const missing = api.undocumented(false).filter((name) => groupOf(api.exports.get(name) ?? []) !== 'Namespaces');
+    if (missing.length > 0) throw new Error(`these exports of ${specifier} have no docstring: ${missing.join(', ')}`);
+    /** @type {(title: string, entries: [string, readonly Node[]][]) => string[]} */
+    const group = (title, entries) => [
+      entries.length === 0 ? '' : `## ${title}`,
+      ...entries.sort(([a], [b]) => compare(a, b)).flatMap(([name, nodes]) => section(api, name, nodes)),
+    ];
+    return page(code(specifier), [
+      others.length === 0 ? '' : `The same module is published on its own as ${codeList(others)}.`,
+      ...['Functions', 'Classes', 'Constants', 'Types', 'Namespaces'].flatMap((title) =>
+        group(
+          title,
+          [...api.exports].filter(([, nodes]) => groupOf(nodes) === title),
+        ),
+      ),
+      ...group('Types that those above build on, which are not exported', [...inheritedTypes(api)]),
+    ]);
+  } finally {
+    api.close();
+  }
+}

@@ -1,0 +1,135 @@
+// Generates the references of the command line from the tables that the parsers and `--help` use.
+import { existsSync, readdirSync } from 'node:fs';
+import { join } from 'node:path';
+import { pathToFileURL } from 'node:url';
+import { connectionFlags } from '../../packages/cli/dist/backup/connection-flags.js';
+import { defaultOf } from '../../packages/cli/dist/command-line/flag.js';
+import { variableOf } from '../../packages/cli/dist/ctl/environment.js';
+import { globalFlags } from '../../packages/cli/dist/ctl/global-flags.js';
+import { environmentName } from '../../packages/server/dist/config/environment.js';
+import { featureGates, fileOnlySettings, flags } from '../../packages/server/dist/config/flag-table.js';
+import { describeFlag } from '../../packages/server/dist/config/help.js';
+import { root } from '../bundling.mjs';
+import { anchorOf, code, codeList, compare, page, plain, sentence, table, wrap } from './markdown.mjs';
+
+/** @typedef {import('../../packages/cli/dist/command-line/command.js').Command} Command */
+/** @typedef {import('../../packages/cli/dist/command-line/command.js').CommandTree} CommandTree */
+/** @typedef {import('../../packages/cli/dist/command-line/flag.js').Flag & { refused?: string }} Flag */
+
+export function memberFlagsPage() {
+  const shown = flags.filter(({ status }) => status !== 'hidden' && status !== 'removed');
+  const rows = shown.map((flag) => {
+    const key =
+      flag.fileKey === '' ? 'not in the file' : flag.fileKey === flag.name ? '' : `file: ${code(flag.fileKey)}`;
+    const variable = flag.name === 'version' ? '' : code(environmentName(flag));
+    const names = [code(`--${flag.name}`), variable, key].filter(Boolean).join('<br>');
+    return [names, flag.kind, code(flag.default), plain(describeFlag(flag))];
+  });
+  return page('Flags of a member', [
+    wrap(`\`quorate [flags]\` starts a member. Each flag has an environment variable, and setting both is an error. With
+      \`--config-file\` the member ignores other flags and the variables. A key in that file has the name of its flag,
+      unless the table says otherwise; a dot stands for a nested key.`),
+    wrap(`A duration is written like \`500ms\` or \`1m30s\`. Commas separate the items of a list. A \`bool\` without a
+      value is true. [Running Quorate](../operations.md) has examples and the flags of older versions of etcd.`),
+    '## Flags',
+    table(['flag and variable', 'type', 'default', 'meaning'], rows),
+    '## Settings that only the configuration file has',
+    table(
+      ['key', 'type', 'default', 'meaning'],
+      fileOnlySettings.map((flag) => [code(flag.fileKey), flag.kind, code(flag.default), plain(describeFlag(flag))]),
+    ),
+    '## Feature gates',
+    'Set them with `--feature-gates=NAME=true,NAME=false`.',
+    table(
+      ['gate', 'stage', 'default', 'meaning'],
+      featureGates.map((gate) => [code(gate.name), gate.stage, code(`${gate.default}`), plain(`${gate.meaning}.`)]),
+    ),
+  ]);
+}
+
+/**
+ * Returns the subcommands of `quorate`. Each is a folder of the package `cli` with a `main.ts`, and exports its `tree` there or from the
+ * file with its flags.
+ * @returns {Promise<CommandTree[]>}
+ */
+export async function subcommands() {
+  const cli = join(root, 'packages', 'cli');
+  const folders = readdirSync(join(cli, 'src')).filter((name) => existsSync(join(cli, 'src', name, 'main.ts')));
+  return Promise.all(
+    folders.sort(compare).map(async (folder) => {
+      for (const file of readdirSync(join(cli, 'src', folder)).filter((name) => /^(main|.*-flags)\.ts$/.test(name))) {
+        const { tree } = await import(pathToFileURL(join(cli, 'dist', folder, file.replace(/ts$/, 'js'))).href);
+        if (tree !== undefined) return tree;
+      }
+      throw new Error(`packages/cli/src/${folder}/main.ts must export its CommandTree as "tree"`);
+    }),
+  );
+}
+
+/** @param {readonly Flag[]} listed */
+function flagTable(listed) {
+  const rows = listed.map((flag) => {
+    const variable = globalFlags.includes(flag) && listed.every((one) => globalFlags.includes(one));
+    const names = codeList([...(flag.short === undefined ? [] : [`-${flag.short}`]), `--${flag.name}`]);
+    const meaning = flag.refused === undefined ? flag.meaning : `Not supported: ${flag.refused}`;
+    return [
+      variable ? `${names}<br>${code(variableOf(flag))}` : names,
+      flag.kind,
+      flag.isRequired ? 'required' : code(defaultOf(flag)),
+      plain(sentence(meaning)),
+    ];
+  });
+  return rows.length === 0 ? '' : table(['flag', 'type', 'default', 'meaning'], rows);
+}
+
+/**
+ * Returns a command and all commands below it.
+ * @param {Command} command
+ * @param {string} path
+ * @returns {{ command: Command, path: string }[]}
+ */
+function flatten(command, path) {
+  const below = (command.commands ?? []).filter(({ name }) => name !== 'help');
+  return [{ command, path }, ...below.flatMap((one) => flatten(one, `${path} ${one.name}`))];
+}
+
+/** @param {Command} command */
+function flagBlocks({ flags = [], sharedFlags = [], commands = [] }) {
+  // The gateway and the proxy have the same list twice.
+  const shared = commands.some((one) => one.flags === sharedFlags) ? [] : sharedFlags;
+  const connects = connectionFlags.every((flag) => flags.includes(flag));
+  return [
+    flagTable(connects ? flags.filter((flag) => !connectionFlags.includes(flag)) : flags),
+    ...(connects ? ['These flags and their variables describe the connection:', flagTable(connectionFlags)] : []),
+    ...(shared.length > 0 ? ['All of its commands have these flags:', flagTable(shared)] : []),
+  ];
+}
+
+/** @param {Command} command @param {string} path */
+const usageOf = ({ usage }, path) => code(usage === undefined ? path : `${path} ${usage}`);
+
+/** Returns the description of a subcommand in one sentence. @param {CommandTree} tree */
+export function summaryOf({ root: top }) {
+  const [only, second] = top.commands ?? [];
+  return plain(sentence(only !== undefined && second === undefined ? only.summary : top.summary));
+}
+
+/** Lists all commands in one table. Only a command with flags has a section. @param {CommandTree} tree */
+export function subcommandPage(tree) {
+  const [top, ...below] = flatten(tree.root, tree.program);
+  const hasFlags = (/** @type {Command} */ command) => flagBlocks(command).some(Boolean);
+  const rows = below
+    .filter(({ command }) => command.run !== undefined)
+    .map(({ command, path }) => {
+      const usage = usageOf(command, path.slice(tree.program.length + 1));
+      return [hasFlags(command) ? `[${usage}](#${anchorOf(path)})` : usage, plain(sentence(command.summary))];
+    });
+  return page(code(tree.program), [
+    wrap(summaryOf(tree)),
+    rows.length > 1 ? table(['command', 'meaning'], rows) : '',
+    ...flagBlocks(top.command),
+    ...below
+      .filter(({ command }) => hasFlags(command))
+      .flatMap(({ command, path }) => [`## ${code(path)}`, ...flagBlocks(command)]),
+  ]);
+}

@@ -1,0 +1,52 @@
+// Generates the reference of the metrics.
+import { relative, sep } from 'node:path';
+import { replicaName } from '../../packages/replica/dist/library/node-metrics.js';
+import { root } from '../bundling.mjs';
+import { findMetrics } from './find-metrics.mjs';
+import { code, codeList, compare, page, plain, sentence, table, wrap } from './markdown.mjs';
+import { productSources } from './sources.mjs';
+
+/** @typedef {import('./find-metrics.mjs').Metric} Metric */
+
+/** @param {readonly Metric[]} metrics */
+const metricTable = (metrics) =>
+  table(
+    ['name', 'type', 'labels', 'meaning'],
+    metrics.map(({ name, type, labels, help }) => [code(name), type, codeList(labels), plain(sentence(help))]),
+  );
+
+/** @param {RegExp} pattern of a path below `packages` @returns {(metric: Metric) => boolean} */
+const isIn = (pattern) => (metric) => pattern.test(relative(root, metric.file).split(sep).slice(1).join('/'));
+
+export function metricsPage() {
+  const all = findMetrics(productSources(root));
+  const sections = [/^autopilot\//, /^backup\//, /^replica\//, /\/absent-parts\.ts$/].map(isIn);
+  const [autopilot, backup, replica, absent] = sections.map((belongs) => all.filter(belongs));
+  const member = all.filter((metric) => !sections.some((belongs) => belongs(metric)));
+  // The replica library has the metrics of the transport and of the log under names of its own.
+  const shared = all
+    .filter(isIn(/^(rafthttp|storage\/src\/(wal|snap))\//))
+    .map((metric) => ({ ...metric, name: replicaName(metric.name) }));
+  return page('Metrics', [
+    wrap(`Some metrics appear only after their first event, such as the first snapshot or the first health check. A
+      histogram has the series \`NAME_bucket\`, \`NAME_sum\` and \`NAME_count\`.`),
+    '## Member',
+    wrap(`A member serves these at \`/metrics\`. \`grpc_server_handling_seconds\` needs \`--metrics=extensive\`.
+      [Running Quorate](../operations.md) says which to alert on.`),
+    metricTable(member),
+    '### With `--autopilot`',
+    metricTable(autopilot),
+    '### Always zero',
+    'These describe parts that only etcd has. They exist for the dashboards and alerts that use them.',
+    absent.map(({ name }) => `- ${code(name)}`).join('\n'),
+    '## gRPC proxy',
+    wrap(`\`quorate grpc-proxy\` forwards \`/metrics\` to a member. At \`/proxy/metrics\` it serves these metrics of a
+      member for its own clients: ${codeList(all.filter(isIn(/^transport\//)).map(({ name }) => name))}.`),
+    '## Backup',
+    'A [backup job](../backup.md) serves these at the address of `--listen-metrics`.',
+    metricTable(backup),
+    '## Replica library',
+    'A node of [quorate/replica](../../packages/replica/README.md) has these.',
+    metricTable([...replica, ...shared].sort((a, b) => compare(a.name, b.name))),
+  ]);
+}

@@ -1,0 +1,18 @@
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { dirname, join } from 'node:path';
+
+/**
+ * Returns a folder with these files, which is removed after the test.
+ * @param {import('node:test').TestContext} t
+ * @param {Readonly<Record<string, string>>} files
+ */
+export function temporaryFolder(t, files) {
+  const folder = mkdtempSync(join(tmpdir(), 'quorate-docs-'));
+  t.after(() => rmSync(folder, { recursive: true }));
+  for (const [path, text] of Object.entries(files)) {
+    mkdirSync(dirname(join(folder, path)), { recursive: true });
+    writeFileSync(join(folder, path), text);
+  }
+  return folder;
+}
