@@ -7,7 +7,7 @@ import { root } from '../bundling.mjs';
 import { createProject, npmInstall, run, tarballOf } from './commands.mjs';
 
 /** Returns the name of the tarball that a page installs. @param {string} page @param {string} text */
-function installedBy(page, text) {
+export function installedBy(page, text) {
   const [, source = ''] = /^npm install (?:--save-dev )?(\S+)/m.exec(text) ?? [];
   if (source === 'git+file:///path/to/the/clone') return 'quorate';
   const [, name] = /^\/path\/to\/the\/clone\/\.build\/packages\/([a-z-]+)-\*\.tgz$/.exec(source) ?? [];
