@@ -1,62 +1,107 @@
-// Checks the links between pages, and the pages that comments cite, such as `docs/spec/semantics.md#ranges`: the file and the heading must exist.
+// `npm run package` checks the pages of the installed packages in the same way.
 import assert from 'node:assert/strict';
-import { existsSync, readdirSync, readFileSync } from 'node:fs';
-import { dirname, join, relative, sep } from 'node:path';
+import { readFileSync } from 'node:fs';
+import { dirname, join } from 'node:path';
 import { test } from 'node:test';
 import { fileURLToPath } from 'node:url';
+import { brokenCitations, brokenLinks, unreachablePages } from './docs/links.mjs';
+import { temporaryFolder } from './docs/temporary-folder.mjs';
+import { relinkPages } from './package/relink.mjs';
 
 const root = dirname(dirname(fileURLToPath(import.meta.url)));
-const skipped = new Set(['node_modules', 'dist', 'generated', 'results', 'regressions', 'corpus', 'scenarios']);
 
-/**
- * @param {string} folder
- * @returns {Generator<string>}
- */
-function* files(folder) {
-  for (const entry of readdirSync(folder, { withFileTypes: true })) {
-    const path = join(folder, entry.name);
-    if (skipped.has(entry.name) || entry.name.startsWith('.')) continue;
-    if (entry.isDirectory()) yield* files(path);
-    else if (/\.(?:md|ts|mjs)$/.test(entry.name)) yield path;
-  }
-}
+/** The paths of the examples are put together, so that they are no citations themselves. */
+const docs = 'docs';
 
-/**
- * Returns the anchors of the headings in a page, as GitHub names them.
- * @param {string} text
- */
-function anchorsOf(text) {
-  const headings = text.replace(/^```.*?^```/gms, '').matchAll(/^#+ (.+)$/gm);
-  return new Set(
-    [...headings].map(([, heading = '']) =>
-      heading
-        .toLowerCase()
-        .replace(/[^\p{L}\p{N} _-]/gu, '')
-        .replace(/ /g, '-'),
-    ),
+test('the links of all pages lead to a file and a heading', () => assert.deepEqual(brokenLinks(root), []));
+
+test('the pages that comments cite exist', () => assert.deepEqual(brokenCitations(root), []));
+
+test('links lead to every page', () => {
+  // The READMEs beside these pages do not link to them yet.
+  const exempt = ['packages/raft/docs/claims.md', 'packages/simulator/MUTATIONS.md'];
+  assert.deepEqual(
+    unreachablePages(root).filter((page) => !exempt.includes(page)),
+    [],
   );
-}
+});
 
-/**
- * Returns the links of a page and the citations of a source file that lead nowhere.
- * @param {string} path
- */
-function brokenLinks(path) {
-  const text = readFileSync(path, 'utf8');
-  const isPage = path.endsWith('.md');
-  // A link is relative to its page. A citation is relative to the repository or to the package.
-  const bases = isPage ? [dirname(path)] : [root, join(root, ...relative(root, path).split(sep).slice(0, 2))];
-  const pattern = isPage ? /\]\((?![a-z]+:)([^)\s#]*)(?:#([^)\s]+))?\)/g : /\b(docs\/[\w/.-]+\.md)(?:#([\w-]+))?/g;
-  return [...text.matchAll(pattern)].filter(([, file = '', anchor]) => {
-    const target = file === '' ? path : bases.map((base) => join(base, file)).find(existsSync);
-    return target === undefined || (anchor !== undefined && !anchorsOf(readFileSync(target, 'utf8')).has(anchor));
+const targets = {
+  'a.md': '# `One` [word](a.md)\n## Twice\n## Twice\n<a id="own"></a>\n```\n# Comment\n```\n',
+  'a b.png': '',
+  'folder/README.md': '# Top\n',
+  'code.ts': 'one\ntwo\n',
+};
+
+test('links of every form are accepted, and code is not read as a link', (t) => {
+  const page = `[a](a.md#one-word) [a](a.md#twice-1 "title") [wrapped\ntext](./a.md#own) ![a](a%20b.png) ![a](<a b.png>)
+[a](folder/) [a](folder#top) [a](code.ts#L2) [a][Label] [label][] <img src="a%20b.png"> <https://example.com/a>
+[a](https://example.com/a_(b)) [a](mailto:a@example.com) \`[a](gone.md)\` list[0][1] <!-- [a](gone.md) -->
+
+[label]: a.md
+
+~~~
+[a](gone.md)
+~~~`;
+  assert.deepEqual(brokenLinks(temporaryFolder(t, { ...targets, 'README.md': page })), []);
+});
+
+for (const [link, problem] of [
+  ['[a](gone.md)', 'gone.md leads to no file'],
+  ['[`a`\nb](gone.md "title")', 'gone.md leads to no file'],
+  ['[a](A.md)', 'A.md leads to no file'],
+  ['[a](..)', '.. leads to no file'],
+  ['[a](/a.md)', '/a.md is not relative'],
+  ['[a]()', ' is empty'],
+  ['![a](gone.png)', 'gone.png leads to no file'],
+  ['[![a](gone.png)](a.md)', 'gone.png leads to no file'],
+  ['[a][b]\n\n[b]: gone.md', 'gone.md leads to no file'],
+  ['[a][b]', '[b] is not defined'],
+  ['<img alt="a"\n  src="gone.png">', 'gone.png leads to no file'],
+  ['<source srcset="a%20b.png 1x, gone.png 2x">', 'gone.png leads to no file'],
+  ["<a href='a.md#gone'>", 'a.md#gone leads to no heading'],
+  ['[a](#gone)', '#gone leads to no heading'],
+  ['[a](a.md#twice-2)', 'a.md#twice-2 leads to no heading'],
+  ['[a](a.md#comment)', 'a.md#comment leads to no heading'],
+  ['[a](code.ts#L3)', 'code.ts#L3 leads to no line'],
+  ['[a](https:/example.com)', 'https:/example.com is not a valid URL'],
+  ['<htps://example.com>', 'htps://example.com is not a valid URL'],
+]) {
+  test(`the link ${JSON.stringify(link)} is reported`, (t) => {
+    assert.deepEqual(brokenLinks(temporaryFolder(t, { ...targets, 'README.md': link })), [`README.md: ${problem}`]);
   });
 }
 
-test('links between pages and citations of pages lead to a file and a heading', () => {
-  const broken = [];
-  for (const path of files(root)) {
-    for (const [link] of brokenLinks(path)) broken.push(`${relative(root, path)}: ${link}`);
-  }
-  assert.deepEqual(broken, []);
+test('a citation of a missing page or heading is reported', (t) => {
+  const folder = temporaryFolder(t, {
+    [`${docs}/a.md`]: '# One',
+    [`packages/p/${docs}/b.md`]: '',
+    'packages/p/src/view.tsx': `// ${docs}/a.md#one ${docs}/b.md ${docs}/a.md#two\n{/* ${docs}/gone.md */}`,
+  });
+  const expected = [`${docs}/a.md#two`, `${docs}/gone.md`].map((target) => `packages/p/src/view.tsx: ${target}`);
+  assert.deepEqual(brokenCitations(folder), expected);
+});
+
+test('pages that link only to each other are reported', (t) => {
+  const folder = temporaryFolder(t, {
+    'README.md': '[a](a.md)',
+    'a.md': '[list](list)',
+    'list/one.md': '',
+    'b.md': `[c](${docs}/README.md)`,
+    [`${docs}/README.md`]: '[b](../b.md)',
+  });
+  assert.deepEqual(unreachablePages(folder), ['b.md', `${docs}/README.md`]);
+});
+
+test('a packed page keeps its pictures and own links, and names the files that stay in the repository', (t) => {
+  const page = '[`a`](../../a.md#one) [b](b.md) [c](c.md) <img src="p.png"> `[d](d.md)` [e](https://example.com)';
+  const repository = temporaryFolder(t, { 'packages/p/p.png': '' });
+  const folder = temporaryFolder(t, { 'README.md': page, 'c.md': '' });
+  assert.equal(brokenLinks(folder).length, 3);
+  relinkPages(repository, join(repository, 'packages', 'p'), folder);
+  assert.deepEqual(brokenLinks(folder), []);
+  assert.equal(
+    readFileSync(join(folder, 'README.md'), 'utf8'),
+    '`a` (`a.md` in the repository) b (`packages/p/b.md` in the repository) [c](c.md) <img src="p.png"> `[d](d.md)` [e](https://example.com)',
+  );
 });

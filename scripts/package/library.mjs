@@ -5,6 +5,8 @@ import { dirname, join } from 'node:path';
 import { bundleCommonJs, bundleModules, root } from '../bundling.mjs';
 import { collectDeclarations, commonJsDeclarations, publishedPath } from './declarations.mjs';
 import { bundledLicenses } from './licenses.mjs';
+import { internalModules } from './modules.mjs';
+import { relinkPages } from './relink.mjs';
 
 /** Programs use these packages directly too, so the others import them. Two copies would not know each other's errors. */
 const sharedPackages = ['quorate', '@quorate/client'];
@@ -17,8 +19,7 @@ const sharedPackages = ['quorate', '@quorate/client'];
 export async function stageLibrary(name, folder) {
   const source = join(root, 'packages', name);
   const manifest = JSON.parse(readFileSync(join(source, 'package.json'), 'utf8'));
-  // Only the other packages of the workspace use these modules.
-  for (const internal of ['./core', './simulation']) delete manifest.exports[internal];
+  for (const internal of internalModules) delete manifest.exports[internal];
   /** The exported modules, such as `./node`, and their built files. */
   const modules = Object.entries(manifest.exports).filter(([, target]) => typeof target === 'object');
   const pathOf = (/** @type {{ default: string }} */ target) => target.default.replace(/^\.\/dist\/(.*)\.js$/, '$1');
@@ -56,6 +57,7 @@ export async function stageLibrary(name, folder) {
   for (const extra of ['README.md', ...extras])
     if (existsSync(join(source, extra))) cpSync(join(source, extra), join(folder, extra), { recursive: true });
   cpSync(join(root, 'LICENSE'), join(folder, 'LICENSE'));
+  relinkPages(root, source, folder);
   const { dependencies = {}, devDependencies: _, scripts: __, files: ___, ...published } = manifest;
   if (imported.length > 0) {
     published.dependencies = Object.fromEntries(imported.map((shared) => [shared, dependencies[shared]]));

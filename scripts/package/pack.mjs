@@ -5,8 +5,8 @@ import { root } from '../bundling.mjs';
 import { npmCommand } from '../portable.mjs';
 import { run, tarballFolder } from './commands.mjs';
 import { stageLibrary } from './library.mjs';
-
-const libraries = ['raft', 'replica', 'bbolt', 'api', 'client', 'testing'];
+import { libraries } from './modules.mjs';
+import { relinkPages } from './relink.mjs';
 
 /** Copies what the package `quorate` contains. Its manifest has nothing that only a checkout needs. @returns {string} the folder */
 function stageMember() {
@@ -16,6 +16,7 @@ function stageMember() {
   const manifest = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8'));
   for (const file of [...manifest.files, 'README.md', 'LICENSE'])
     cpSync(join(root, file), join(folder, file), { recursive: true });
+  relinkPages(root, root, folder);
   const { scripts: _, devDependencies: __, workspaces: ___, ...published } = manifest;
   writeFileSync(join(folder, 'package.json'), `${JSON.stringify(published, null, 2)}\n`);
   return folder;

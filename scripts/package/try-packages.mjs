@@ -3,9 +3,12 @@ import { mkdtempSync, readdirSync, rmSync, statSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { root } from '../bundling.mjs';
+import { brokenLinks } from '../docs/links.mjs';
 import { npmCommand } from '../portable.mjs';
 import { addPrograms, createProject, npmInstall, run } from './commands.mjs';
+import { libraries } from './modules.mjs';
 import { tryReadmes } from './readmes.mjs';
+import { tryTutorial } from './tutorial.mjs';
 
 /** The limits for all packages together, and for the client, which also runs in serverless functions. */
 const installedBytesMax = 16_500_000;
@@ -23,6 +26,13 @@ function sizeOf(folder) {
     bytes += statSync(join(entry.parentPath, entry.name)).size;
   }
   return { files, bytes };
+}
+
+/** Each installed package must contain all that its pages link to. @param {string} modules the folder `node_modules` */
+async function checkLinks(modules) {
+  const names = ['quorate', ...libraries.map((name) => `@quorate/${name}`)];
+  const broken = names.flatMap((name) => brokenLinks(join(modules, name)).map((problem) => `${name}/${problem}`));
+  if (broken.length > 0) throw new Error(broken.join('\n'));
 }
 
 /** Reports a step that has just begun. @template T @param {string} what @param {Promise<T>} work */
@@ -57,6 +67,8 @@ export async function tryPackages(tarballs, hasRunners) {
   await step('require', node('member.cjs'));
   await step('the libraries', node('libraries.mjs'));
   await step('the code of the READMEs', tryReadmes(parent));
+  await step('the links in the READMEs', checkLinks(join(folder, 'node_modules')));
+  await step('the tutorial', tryTutorial(parent));
   const tsc = join(root, 'node_modules', 'typescript', 'bin', 'tsc');
   await step('TypeScript without @types/node', node(tsc, '-p', '.'));
   await step('TypeScript for a bundler', node(tsc, '-p', 'tsconfig.bundler.json'));
