@@ -13,7 +13,7 @@ export const quorate: string = fileURLToPath(new URL('../../../cli/bin/quorate',
 const logCharactersMax = 100_000;
 
 /** Starts a program and waits until its output matches. @returns the match */
-async function startProgram(
+export async function startProgram(
   command: string,
   args: readonly string[],
   ready: RegExp,
@@ -34,7 +34,7 @@ async function startProgram(
   return { child, match };
 }
 
-async function end(child: ChildProcess | undefined, signal: NodeJS.Signals): Promise<void> {
+export async function stopProgram(child: ChildProcess | undefined, signal: NodeJS.Signals): Promise<void> {
   if (child === undefined || child.exitCode !== null || child.signalCode !== null) return;
   const exited = once(child, 'exit');
   child.kill(signal);
@@ -59,7 +59,7 @@ export async function startDashboardCommand(
   child.stderr?.on('data', (chunk) => {
     log += chunk;
   });
-  return { url: match[1] ?? '', log: () => log, stop: () => end(child, 'SIGTERM') };
+  return { url: match[1] ?? '', log: () => log, stop: () => stopProgram(child, 'SIGTERM') };
 }
 
 type Flags = Readonly<Record<string, string | number | boolean>>;
@@ -91,7 +91,7 @@ class MemberProcess implements Member {
   }
 
   kill(): Promise<void> {
-    return end(this.child, 'SIGKILL');
+    return stopProgram(this.child, 'SIGKILL');
   }
 }
 

@@ -32,7 +32,7 @@ export class Player {
   readonly frameCount = signal(1);
   readonly frame: ReadonlySignal<Frame> = computed(() => this.run.value.frames[this.index.value] as Frame);
   readonly isPlaying = signal(false);
-  /** A replay is running. */
+  /** A command is running, which takes long if it replays the run. */
   readonly isBusy = signal(false);
   readonly speed = signal<Speed>('Normal');
   readonly showsRoutine = signal(false);
@@ -63,7 +63,9 @@ export class Player {
     this.isPlaying.value = false;
     return this.enqueue(async () => {
       this.notice.value = '';
+      this.isBusy.value = true;
       await change();
+      this.isBusy.value = false;
       this.deps.onSettled();
     });
   }
@@ -71,13 +73,11 @@ export class Player {
   /** Shows another run at this frame. */
   load(make: () => Promise<{ run: Run; index: number; performance?: Performance; notice?: string }>): Promise<void> {
     return this.command(async () => {
-      this.isBusy.value = true;
       const { run, index, performance, notice = '' } = await make();
       batch(() => {
         this.run.value = run;
         this.performance.value = performance;
         this.notice.value = notice;
-        this.isBusy.value = false;
         this.message.value = undefined;
         this.node.value = 1;
         this.show(index);
@@ -206,13 +206,13 @@ export class Player {
     return this.enqueue(async () => {
       this.isBusy.value = true;
       const run = await this.run.value.upTo(this.index.value, this.atMs.value);
+      const first = run.frames.length;
+      await run.act(action);
       this.isBusy.value = false;
-      if (!run.acceptsActions) {
+      if (run.frames.length === first) {
         this.notice.value = endNotice;
         return;
       }
-      const first = run.frames.length;
-      await run.act(action);
       batch(() => {
         this.run.value = run;
         this.performance.value = undefined;

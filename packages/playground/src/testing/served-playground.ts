@@ -1,0 +1,77 @@
+/// <reference lib="dom" preserve="true" />
+import assert from 'node:assert/strict';
+import { errorsOf, findChromium, launchChromium, quorate, startProgram, stopProgram } from '@quorate/dashboard/testing';
+import type { Browser, BrowserContextOptions, Page } from 'playwright-core';
+
+/** The command under test: that of the checkout, or the one that `QUORATE_COMMAND` names. */
+export const command: string = process.env.QUORATE_COMMAND ?? quorate;
+
+export interface ServedPlayground {
+  readonly url: string;
+  /** Runs `use` on a new page, and fails if the page logs an error or asks another server. */
+  withPage(
+    hash: string,
+    use: (page: Page) => Promise<void>,
+    options?: BrowserContextOptions,
+    url?: string,
+  ): Promise<void>;
+  stop(): Promise<void>;
+}
+
+/** Runs `quorate playground` and a browser. Returns undefined if there is no Chromium. */
+export async function servePlayground(): Promise<ServedPlayground | undefined> {
+  const executable = findChromium();
+  if (executable === undefined) return undefined;
+  const { child, match } = await startProgram(
+    command,
+    ['playground', '--listen-addr=127.0.0.1:0'],
+    /ready on (http:\S+\/)\./,
+  );
+  const url = match[1] ?? '';
+  const browser: Browser = await launchChromium(executable);
+  return {
+    url,
+    async withPage(hash, use, options = {}, base = url) {
+      const context = await browser.newContext({
+        viewport: { width: 1360, height: 860 },
+        reducedMotion: 'reduce',
+        ...options,
+      });
+      context.setDefaultTimeout(20_000);
+      const page = await context.newPage();
+      const errors = errorsOf(page);
+      const requests: string[] = [];
+      page.on('request', (request) => requests.push(request.url()));
+      await page.goto(`${base}${hash}`);
+      await settled(page);
+      await use(page);
+      await context.close();
+      assert.deepEqual(errors, []);
+      assert.deepEqual(
+        requests.filter((other) => !other.startsWith(new URL('.', base).href)),
+        [],
+      );
+    },
+    async stop() {
+      await browser.close();
+      await stopProgram(child, 'SIGTERM');
+    },
+  };
+}
+
+/** Waits until the page has done what it was asked to. */
+export async function settled(page: Page): Promise<void> {
+  await page.evaluate(() => new Promise(requestAnimationFrame));
+  await page.locator('main[aria-busy=false]').waitFor();
+}
+
+export async function press(page: Page, name: string | RegExp): Promise<void> {
+  await page.getByRole('button', { name, exact: true }).click();
+  await settled(page);
+}
+
+/** Returns the trace that the page saves. */
+export async function traceOfPage(page: Page): Promise<string> {
+  const [download] = await Promise.all([page.waitForEvent('download'), press(page, 'Save trace')]);
+  return Buffer.concat(await (await download.createReadStream()).toArray()).toString();
+}
