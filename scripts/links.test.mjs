@@ -18,12 +18,7 @@ test('the links of all pages lead to a file and a heading', () => assert.deepEqu
 test('the pages that comments cite exist', () => assert.deepEqual(brokenCitations(root), []));
 
 test('links lead to every page', () => {
-  // The READMEs beside these pages do not link to them yet.
-  const exempt = ['packages/raft/docs/claims.md', 'packages/simulator/MUTATIONS.md'];
-  assert.deepEqual(
-    unreachablePages(root).filter((page) => !exempt.includes(page)),
-    [],
-  );
+  assert.deepEqual(unreachablePages(root), []);
 });
 
 const targets = {

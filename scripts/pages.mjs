@@ -36,14 +36,25 @@ function fill(lines) {
   const textOf = (line) => line.replace(linePrefix, '');
   if (!lines.some((line) => line.length > columnsMax && piecesOf(textOf(line)).length > 1)) return lines;
   const [first, indentation, mark = ''] = linePrefix.exec(lines[0]) ?? [''];
-  const [head, ...rest] = piecesOf(lines.map(textOf).join(' '));
+  const filled = fillLines(lines.map(textOf).join(' '), first, `${indentation}${' '.repeat(mark.length)}`);
+  if (lines.at(-1)?.endsWith('  ')) filled[filled.length - 1] += '  ';
+  return filled;
+}
+
+/**
+ * Breaks text into lines.
+ * @param {string} text
+ * @param {string} first precedes the first line
+ * @param {string} indent precedes the others
+ */
+export function fillLines(text, first, indent) {
+  const [head = '', ...rest] = piecesOf(text);
   const filled = [`${first}${head}`];
   for (const piece of rest) {
     const longer = `${filled.at(-1)} ${piece}`;
     if (longer.length <= columnsMax) filled[filled.length - 1] = longer;
-    else filled.push(`${indentation}${' '.repeat(mark.length)}${piece}`);
+    else filled.push(`${indent}${piece}`);
   }
-  if (lines.at(-1)?.endsWith('  ')) filled[filled.length - 1] += '  ';
   return filled;
 }
 

@@ -1,6 +1,5 @@
 // Writes the pieces of a generated page.
-
-const columns = 120;
+import { fillLines } from '../pages.mjs';
 
 /** Every generated page begins with this line. */
 export const notice = '<!-- `npm run docs` generates this page from the source. Do not edit it. -->';
@@ -10,15 +9,7 @@ export const notice = '<!-- `npm run docs` generates this page from the source. 
  * @param {string} text
  * @param {string} indent precedes all lines but the first
  */
-export function wrap(text, indent = '') {
-  const [first = '', ...words] = text.trim().split(/\s+(?!(?:[-+*>=]|#+|\d+[.)])(?:\s|$))/);
-  const lines = [first];
-  for (const word of words.map((one) => one.replace(/\s+/g, ' '))) {
-    if (lines[lines.length - 1].length + 1 + word.length > columns) lines.push(indent + word);
-    else lines[lines.length - 1] += ` ${word}`;
-  }
-  return lines.join('\n');
-}
+export const wrap = (text, indent = '') => fillLines(text.trim().replace(/\s+/g, ' '), '', indent).join('\n');
 
 /** Escapes what Markdown would read as HTML or emphasis, outside code spans. @param {string} text */
 export const plain = (text) => text.replace(/`[^`]*`|[<*]/g, (found) => (found.length > 1 ? found : `\\${found}`));

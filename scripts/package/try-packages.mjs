@@ -44,6 +44,13 @@ async function step(what, work) {
   return work;
 }
 
+/** Runs the playground's tests in a browser against the command that is installed in this project. @param {string} folder */
+function tryPlayground(folder) {
+  const tests = join(root, 'packages', 'playground', 'dist', 'testing', 'installed.js');
+  const command = join(folder, 'node_modules', 'quorate', 'dist', 'bin', 'quorate.cjs');
+  return run(folder, [process.execPath, '--test-reporter=tap', tests, command]);
+}
+
 /**
  * @param {readonly string[]} tarballs
  * @param {boolean} hasRunners whether to try the test runners vitest and Jest, which npm installs for it
@@ -69,6 +76,14 @@ export async function tryPackages(tarballs, hasRunners) {
   await step('the code of the READMEs', tryReadmes(parent));
   await step('the links in the READMEs', checkLinks(join(folder, 'node_modules')));
   await step('the tutorial', tryTutorial(parent));
+  const lessons = await step('the lessons of the playground', tryPlayground(folder));
+  console.log(
+    lessons
+      .match(/^# (?:pass|skipped) \d+/gm)
+      ?.join(', ')
+      .replaceAll('# ', '')
+      .replace(/^/, ' '.repeat(16)),
+  );
   const tsc = join(root, 'node_modules', 'typescript', 'bin', 'tsc');
   await step('TypeScript without @types/node', node(tsc, '-p', '.'));
   await step('TypeScript for a bundler', node(tsc, '-p', 'tsconfig.bundler.json'));

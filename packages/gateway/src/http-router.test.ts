@@ -2,13 +2,13 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { noMetrics, silentLogger } from '@quorate/base';
 import { cleanPath } from './clean-path.ts';
-import { StaticFiles } from './static-files.ts';
 import { DebugPages } from './debug-pages.ts';
 import { Health, type HealthSource } from './health.ts';
 import { HttpRouter, type HttpRouterDeps, type HttpRouterOptions, makeMetricsHandler } from './http-router.ts';
 import type { HttpRequest } from './http-types.ts';
 import type { JsonGateway } from './json/json-gateway.ts';
 import { MetricsPage } from './metrics-page.ts';
+import { StaticFiles } from './static-files.ts';
 import { FakeExchange } from './testing/fake-exchange.ts';
 
 const healthy: HealthSource = {

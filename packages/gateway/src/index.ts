@@ -1,5 +1,4 @@
 export { type Dashboard, dashboardRedirect, dashboardRoot, isDashboardPath } from './dashboard.ts';
-export { StaticFiles } from './static-files.ts';
 export { DebugPages } from './debug-pages.ts';
 export { Health, type HealthSource } from './health.ts';
 export { HttpRouter, makeMetricsHandler, type VersionSource } from './http-router.ts';
@@ -15,3 +14,4 @@ export { JsonGateway } from './json/json-gateway.ts';
 export { MetricsPage } from './metrics-page.ts';
 export { RecentCalls } from './recent-calls.ts';
 export { sendWithBackpressure } from './send-with-backpressure.ts';
+export { StaticFiles } from './static-files.ts';

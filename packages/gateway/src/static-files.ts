@@ -72,4 +72,3 @@ export class StaticFiles {
     return { status: 200, headers: [...typed, ['Content-Encoding', 'gzip']], body: file.gzipped };
   }
 }
-

@@ -33,6 +33,6 @@ export {
   type RestoreOptions,
   restoreSnapshot,
 } from './restore/restore-snapshot.ts';
-export { type PageFiles, readPageFiles, staticFilesOf } from './start/page-files.ts';
 export { loadDashboard } from './start/dashboard-files.ts';
+export { type PageFiles, readPageFiles, staticFilesOf } from './start/page-files.ts';
 export { etcdVersion } from './version.ts';

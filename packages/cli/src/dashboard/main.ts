@@ -4,11 +4,11 @@ import { endpointAddress, endpointProblem, printable } from '@quorate/infrastruc
 import { type Dashboard, dashboardRedirect, isDashboardPath, loadDashboard } from 'quorate/parts';
 import { type CommandTree, ExitError, exitCodes, type Invocation, type Program } from '../command-line/command.ts';
 import type { FlagValues } from '../command-line/flag.ts';
-import { runCommand } from '../command-line/run-command.ts';
 import { listen } from '../command-line/listen.ts';
-import { pageRequestOf } from './page-request.ts';
+import { runCommand } from '../command-line/run-command.ts';
 import { refusal } from './access.ts';
 import { Forwarder, isForwarded, respond } from './forwarder.ts';
+import { pageRequestOf } from './page-request.ts';
 
 export const tree: CommandTree = {
   program: 'quorate dashboard',

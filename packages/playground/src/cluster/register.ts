@@ -1,5 +1,6 @@
 import { readUint32BE, utf8FromBytes, utf8ToBytes, writeUint32BE } from '@quorate/base';
 import {
+  ConfChangeTransition,
   ConfChangeType,
   type ConfChangeV2,
   type ConfState,
@@ -45,9 +46,11 @@ function labelOf(entry: Entry): string {
   if (change === undefined) return entry.data.length === 0 ? 'empty' : `x=${readUint32BE(entry.data, 8)}`;
   const [single, second] = change.changes;
   if (single === undefined) return 'leave';
-  if (second !== undefined || change.transition !== 0) return 'joint';
-  const sign = { [ConfChangeType.RemoveNode]: '−', [ConfChangeType.AddLearnerNode]: '+L' }[single.type as number];
-  return `${sign ?? '+'}${nameOf(single.nodeId)}`;
+  if (second !== undefined || change.transition !== ConfChangeTransition.Auto) return 'joint';
+  const part = { [ConfChangeType.RemoveNode]: 'remove', [ConfChangeType.AddLearnerNode]: 'learner' }[
+    single.type as number
+  ];
+  return `${part ?? 'voter'} ${nameOf(single.nodeId)}`;
 }
 
 export const membersViewOf = ({ voters, votersOutgoing, learners }: ConfState): MembersView => ({

@@ -65,9 +65,10 @@ export class SimulatedNode {
       { rate: 1, wallOffsetMs: this.crashes },
     );
     const deps = { ...this.deps, clock, disk: this.disk.disk, random: this.random };
-    this.process = new NodeProcess(deps, await openFiles(deps), settings);
+    const started = new NodeProcess(deps, await openFiles(deps), settings);
+    this.process = started;
     this.startedMs = scheduler.nowMs;
-    this.process.start(Array.from({ length: settings.nodes }, (_, i) => i + 1));
+    started.start(Array.from({ length: settings.nodes }, (_, i) => i + 1));
   }
 
   /** Ends the process as a power failure does. */

@@ -3,9 +3,6 @@ import assert from 'node:assert/strict';
 import { errorsOf, findChromium, launchChromium, quorate, startProgram, stopProgram } from '@quorate/dashboard/testing';
 import type { Browser, BrowserContextOptions, Page } from 'playwright-core';
 
-/** The command under test: that of the checkout, or the one that `QUORATE_COMMAND` names. */
-export const command: string = process.env.QUORATE_COMMAND ?? quorate;
-
 export interface ServedPlayground {
   readonly url: string;
   /** Runs `use` on a new page, and fails if the page logs an error or asks another server. */
@@ -18,13 +15,18 @@ export interface ServedPlayground {
   stop(): Promise<void>;
 }
 
-/** Runs `quorate playground` and a browser. Returns undefined if there is no Chromium. */
-export async function servePlayground(): Promise<ServedPlayground | undefined> {
+/**
+ * Runs `quorate playground` and a browser. Returns undefined if there is no Chromium.
+ * @param command the program and its first arguments; by default the command of the checkout
+ */
+export async function servePlayground([program = quorate, ...args]: readonly string[] = []): Promise<
+  ServedPlayground | undefined
+> {
   const executable = findChromium();
   if (executable === undefined) return undefined;
   const { child, match } = await startProgram(
-    command,
-    ['playground', '--listen-addr=127.0.0.1:0'],
+    program,
+    [...args, 'playground', '--listen-addr=127.0.0.1:0'],
     /ready on (http:\S+\/)\./,
   );
   const url = match[1] ?? '';

@@ -61,9 +61,6 @@ export const usageText = `Usage:
   quorate backup --help
     Save a cluster continuously, and restore it to any moment.
 
-  quorate dashboard --help
-    Serve the web dashboard for any cluster.
-
   quorate playground
     Serve a page that shows Raft at work, step by step.
 `;

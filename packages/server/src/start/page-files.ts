@@ -4,6 +4,7 @@ import { promisify } from 'node:util';
 import { gzip } from 'node:zlib';
 import { StaticFiles } from '@quorate/gateway';
 
+/** The files of a web page by their names. */
 export type PageFiles = ReadonlyMap<string, Uint8Array>;
 
 /** The folder of a page is beside the bundled program. The modules of the checkout use that of the bundled command. */
@@ -20,5 +21,6 @@ export async function readPageFiles(page: string): Promise<PageFiles | undefined
   return undefined;
 }
 
+/** Prepares the files for responses below the path `root`. */
 export const staticFilesOf = (root: string, files: PageFiles): Promise<StaticFiles> =>
   StaticFiles.create(root, files, (bytes) => promisify(gzip)(bytes));

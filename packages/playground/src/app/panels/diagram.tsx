@@ -74,10 +74,17 @@ function placeOfFlight(from: Point, to: Point, covered: number, lane: number): P
   return { x: from.x + dx * along - dy * aside, y: from.y + dy * along + dx * aside + lane * 5 };
 }
 
-function FlightButton({ flight, place }: { readonly flight: Flight; readonly place: Point }) {
+interface FlightProps {
+  readonly flight: Flight;
+  readonly place: Point;
+  /** The direction in radians. */
+  readonly angle: number;
+}
+
+function FlightButton({ flight, place, angle }: FlightProps) {
   const player = usePlayer();
   const { id, message } = flight;
-  const type = messageTypeName(message.type);
+  const type = messageTypeName(message.type).replace('Msg', '');
   const isSmall = isPlainHeartbeat(message);
   const select = () => {
     player.message.value = id;
@@ -94,7 +101,8 @@ function FlightButton({ flight, place }: { readonly flight: Flight; readonly pla
       onPointerDown={select}
       onClick={select}
     >
-      {isSmall ? '' : type.slice(3)}
+      {!isSmall && type}
+      {!isSmall && <span class="direction" style={{ rotate: `${angle}rad` }} />}
     </button>
   );
 }
@@ -114,7 +122,14 @@ function Flights() {
         const covered = prefersNoMotion ? 0.5 : coveredAt(flight, player.atMs.value);
         const lane = others.filter((other) => Math.abs(other - covered) < 0.5).length;
         onLink.set(`${from} ${to}`, [...others, covered]);
-        return <FlightButton key={flight.id} flight={flight} place={placeOfFlight(start, end, covered, lane)} />;
+        return (
+          <FlightButton
+            key={flight.id}
+            flight={flight}
+            place={placeOfFlight(start, end, covered, lane)}
+            angle={Math.atan2(end.y - start.y, end.x - start.x)}
+          />
+        );
       })}
     </>
   );

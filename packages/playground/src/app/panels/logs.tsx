@@ -1,12 +1,12 @@
 import { useComputed } from '@preact/signals';
-import { useEffect, useRef } from 'preact/hooks';
+import { useEffect, useMemo, useRef } from 'preact/hooks';
 import { nameOf } from '../../explain/words.ts';
 import { lastIndexOf, syncedIndexOf } from '../../model/queries.ts';
 import type { LogView, NodeView } from '../../model/views.ts';
 import { usePlayer } from '../context.ts';
 
 /** The table shows this number of indexes, up to the highest one. */
-const columnsMax = 60;
+const columnsMax = 40;
 const columnsMin = 10;
 const termColours = 6;
 
@@ -35,27 +35,29 @@ function rowOf(node: NodeView): Row {
   };
 }
 
-function statesAt({ stable, synced, committed, applied }: Row, index: number): string[] {
+function statesAt({ stable, synced, committed, applied }: Row, index: number): string {
   const progress = index <= applied ? ['applied'] : index <= committed ? ['committed'] : [];
-  return [index <= stable ? 'stable' : 'unstable', ...(index <= synced ? [] : ['unsynced']), ...progress];
+  return [index <= stable ? 'stable' : 'unstable', ...(index <= synced ? [] : ['unsynced']), ...progress].join(' ');
 }
 
-function Cell({
-  states,
-  kind,
-  children,
-}: {
-  readonly states: string[];
+interface CellProps {
   readonly kind: string;
-  readonly children: readonly string[];
-}) {
-  return (
-    <div class={`entry ${kind} ${states.join(' ')}`}>
-      {children.map((line) => (
-        <span key={line}>{line} </span>
-      ))}
-      <span class="hidden">{states.join(', ')}</span>
-    </div>
+  readonly states: string;
+  readonly title: string;
+  readonly detail: string;
+}
+
+function Cell({ kind, states, title, detail }: CellProps) {
+  // Preact skips an element that it has drawn before, and most cells stay as they are.
+  return useMemo(
+    () => (
+      <div class={`entry ${kind} ${states}`}>
+        <span>{title} </span>
+        <span>{detail} </span>
+        <span class="hidden">{states}</span>
+      </div>
+    ),
+    [kind, states, title, detail],
   );
 }
 
@@ -72,16 +74,17 @@ function LogRow({ row, first, last }: { readonly row: Row; readonly first: numbe
       </th>
       {snapshotColumns > 0 && (
         <td colSpan={snapshotColumns}>
-          <Cell kind="snapshot" states={statesAt(row, snapshotIndex)}>
-            {[snapshotColumns > 1 ? 'snapshot' : 'snap', `to ${snapshotIndex}`]}
-          </Cell>
+          <Cell kind="snapshot" states={statesAt(row, snapshotIndex)} title="snapshot" detail={`to ${snapshotIndex}`} />
         </td>
       )}
       {shown.map(({ index, term, label }) => (
         <td key={index}>
-          <Cell kind={`term-${term % termColours}`} states={statesAt(row, index)}>
-            {[label, `term ${term}`]}
-          </Cell>
+          <Cell
+            kind={`term-${term % termColours}`}
+            states={statesAt(row, index)}
+            title={label}
+            detail={`term ${term}`}
+          />
         </td>
       ))}
       {rest > 0 && (

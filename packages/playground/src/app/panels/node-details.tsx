@@ -58,6 +58,9 @@ function NodeActions({ node }: { readonly node: NodeView }) {
       {button('timeout', 'Time out')}
       {button('transfer', 'Make leader')}
       {button('compact', 'Compact')}
+      <ActionButton action={{ kind: 'change', voters: [], learners: [], removed: [id], staysJoint: false }}>
+        Remove
+      </ActionButton>
     </div>
   );
 }
