@@ -63,7 +63,7 @@ export class ObservedRaft extends RawNode {
   override campaign(): void {
     this.observe(
       () => super.campaign(),
-      (effect) => explainHup(effect, 'does not wait for its timer'),
+      (effect) => explainHup(effect, 'is made to time out'),
     );
   }
 

@@ -83,7 +83,11 @@ export class Requests {
   disconnect(node: number): void {
     for (const request of this.all) {
       if (request.node !== node || request.state !== 'waiting') continue;
-      this.end(request.id, 'failed', request.what === 'read' ? 'the node is down' : `the node is down; ${unknown}`);
+      this.end(
+        request.id,
+        'failed',
+        request.what === 'read' ? 'the connection was lost' : `the connection was lost; ${unknown}`,
+      );
     }
   }
 

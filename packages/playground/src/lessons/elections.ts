@@ -140,7 +140,7 @@ export const preVote: Lesson = {
       never: [{ node: 1, role: 'follower' }],
     },
     {
-      text: 'Now the leader is cut off. With CheckQuorum it notices that no majority responds, and steps down in the same term. Its clients learn that they must go elsewhere.',
+      text: 'Now the leader is cut off. With CheckQuorum it notices that no majority responds, and steps down in the same term.',
       actions: [cutOff(1)],
       until: [{ step: 'checkQuorum', on: 1 }],
       claims: [{ node: 1, role: 'follower', term: 5, leader: 0 }],

@@ -51,17 +51,17 @@ export const members: Lesson = {
       claims: [{ node: 1, synced: 9, committed: 8 }],
     },
     {
-      text: 'The partition ends, and a second entry leaves the joint configuration. n2 and n3 are removed.',
-      actions: [cutOff(), { kind: 'leave-joint' }],
-      until: [
-        { node: 1, applied: 10 },
-        { node: 4, applied: 10 },
-        { node: 5, applied: 10 },
-      ],
-      claims: [
-        { node: 1, members: 'voters n1 n4 n5' },
-        { request: 2, state: 'done' },
-      ],
+      text: 'The partition ends. With n2 and n3 the old voters have a majority too, and entry 9 is committed.',
+      actions: [cutOff()],
+      until: [{ node: 'all', applied: 9 }, { idle: true }],
+      claims: [{ request: 2, state: 'done' }],
+      shows: 1,
+    },
+    {
+      text: 'A second entry leaves the joint configuration. n2 and n3 are removed.',
+      actions: [{ kind: 'leave-joint' }],
+      until: [{ node: 'all', applied: 10 }],
+      claims: [{ node: 'all', members: 'voters n1 n4 n5' }],
       shows: 1,
     },
   ],

@@ -55,9 +55,9 @@ export const readIndex: Lesson = {
       claims: [{ request: 5, outcome: 'x=1' }],
     },
     {
-      text: 'A linearizable read at n1 gets no confirmation. It waits, and n1 asks again.',
+      text: 'A linearizable read at n1 has to wait. Its heartbeats cannot pass the partition, so no majority confirms it.',
       actions: [at(1, 'read')],
-      until: [{ step: 'startRead', on: 1 }],
+      until: [{ step: 'Replica.processReady', on: 1, says: 'MsgHeartbeat' }],
       claims: [{ request: 6, state: 'waiting' }],
     },
     {

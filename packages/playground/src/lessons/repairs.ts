@@ -72,7 +72,7 @@ export const conflict: Lesson = {
 
 export const oldTerm: Lesson = {
   id: 'old-term',
-  title: 'Why an old entry is not committed by counting',
+  title: 'Why counting commits no old entry',
   introduction:
     'A leader counts copies only for entries of its own term. This run shows why, as figure 8 of the Raft paper does. Each message carries one entry here, as if the entries were large.',
   settings: { ...plainElections, sendsSingly: true },
@@ -97,7 +97,7 @@ export const oldTerm: Lesson = {
       ],
     },
     {
-      text: 'At its second attempt n1 wins term 4, and appends the empty entry 6.',
+      text: 'So n1 needs two timeouts. It wins term 4, and appends the empty entry 6.',
       actions: [at(1, 'timeout'), at(1, 'timeout')],
       until: [{ step: 'Raft.becomeLeader', on: 1 }],
       claims: [{ node: 1, term: 4, terms: '1 1 1 2 2 4' }],

@@ -64,7 +64,7 @@ export const put: Lesson = {
 
 export const unstable: Lesson = {
   id: 'unstable',
-  title: 'From unstable to storage, and a crash between',
+  title: 'From unstable to storage, and a crash',
   introduction:
     'The log of raft has two parts: the stable entries in the storage, and the unstable ones, which it holds until the replica reports that they are stored. Unstable entries have a dashed border.',
   settings: plainElections,

@@ -85,7 +85,7 @@ test('the controls take their actions, and the copied link replays them in Node.
     await takes('Crash', /n2 crashes/, false);
     await takes('Restart', /n2 restarts/, false);
     await takes('Read', /n2 queues a client's read/, false);
-    await takes('Time out', /n2 does not wait for its timer/, false);
+    await takes('Time out', /n2 is made to time out/, false);
     await takes('Make leader', /n1 accepts no more proposals/, false);
     await takes('Add a learner', /n1 drops the change/, false);
     await page.locator('.parts select').nth(2).selectOption('no member');
@@ -106,10 +106,16 @@ test('the controls take their actions, and the copied link replays them in Node.
 
 test('with motion, a scene plays up to its end, and the keyboard plays and pauses', options, async () => {
   const use = async (page: Page) => {
+    const places = await page.evaluateHandle(() => {
+      const seen = new Set<string | undefined>();
+      const note = () => seen.add(document.querySelector<HTMLElement>('.flight:not(.heartbeat)')?.style.top);
+      new MutationObserver(note).observe(document.body, { subtree: true, attributes: true });
+      return seen;
+    });
     await page.keyboard.press('Shift+ArrowRight');
-    await page.getByRole('button', { name: 'Skip' }).waitFor();
+    await page.locator('.sentence', { hasText: 'n2 sends MsgAppResp to n1' }).waitFor();
     await page.getByRole('button', { name: 'Next' }).waitFor();
-    assert.match(await textOf(page, '.sentence'), /n2 sends MsgProp to n1/);
+    assert.ok((await places.evaluate(({ size }) => size)) > 4, 'the message has moved');
     await page.getByRole('link', { name: 'Free play' }).click();
     await page.getByLabel('Speed').selectOption('Real time');
     await page.locator('.node.leader').waitFor();
@@ -117,7 +123,7 @@ test('with motion, a scene plays up to its end, and the keyboard plays and pause
     await page.keyboard.press('Space');
     await page.getByRole('button', { name: 'Play' }).waitFor();
   };
-  await playground.withPage('#lesson=put', use, { reducedMotion: 'no-preference' });
+  await playground.withPage('#lesson=put/3', use, { reducedMotion: 'no-preference' });
 });
 
 test('a damaged or oversized link gets a message, and the page still works', options, async () => {

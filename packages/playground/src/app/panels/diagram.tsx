@@ -13,6 +13,7 @@ interface Point {
 
 /** A message begins and ends this far from the centre of a node. */
 const nodeRadius = 14;
+const labelHeight = 5.5;
 /** The diagram shows no more messages on one link, because they would cover the others. */
 const flightsPerLinkMax = 4;
 
@@ -30,8 +31,8 @@ function placesOf({ nodes }: Frame): Map<number, Point> {
 
 const styleAt = ({ x, y }: Point) => ({ left: `${x}%`, top: `${y}%` });
 
-export function roleOf({ id, raft }: NodeView, removed: readonly number[]): string {
-  if (raft === undefined) return removed.includes(id) ? 'removed' : 'down';
+function roleOf({ id, raft, disk }: NodeView, removed: readonly number[]): string {
+  if (raft === undefined) return removed.includes(id) ? 'removed' : disk.term === 0 ? 'off' : 'down';
   if (raft.role !== 'follower') return raft.role;
   if (raft.members.learners.includes(id)) return 'learner';
   if (allMembers(raft.members).includes(id)) return 'follower';
@@ -64,15 +65,32 @@ function NodeButton({ node, place, role }: { readonly node: NodeView; readonly p
   );
 }
 
-/** @param lane separates the messages of one link; the two directions use different sides */
-function placeOfFlight(from: Point, to: Point, covered: number, lane: number): Point {
+/** The two directions of a link use different sides of it. */
+function placeOfFlight(from: Point, to: Point, covered: number): Point {
   const [dx, dy] = [to.x - from.x, to.y - from.y];
   const length = Math.hypot(dx, dy) || 1;
   const margin = Math.min(nodeRadius + length / 10, length * 0.4);
   const along = (margin + covered * (length - 2 * margin)) / length;
   const aside = 2.5 / length;
-  return { x: from.x + dx * along - dy * aside, y: from.y + dy * along + dx * aside + lane * 5 };
+  return { x: from.x + dx * along - dy * aside, y: from.y + dy * along + dx * aside };
 }
+
+interface Label extends Point {
+  readonly width: number;
+}
+
+/** Moves a message up or down until it covers no earlier one, if there is such a place near its link. */
+function beside(earlier: readonly Label[], label: Label): Label {
+  const covers = (y: number) =>
+    earlier.some(
+      (other) =>
+        Math.abs(other.x - label.x) < (other.width + label.width) / 2 && Math.abs(other.y - y) < labelHeight * 0.99,
+    );
+  const y = [0, 1, -1, 2, -2].map((rows) => label.y + rows * labelHeight).find((candidate) => !covers(candidate));
+  return { ...label, y: y ?? label.y };
+}
+
+const shortTypeOf = ({ message }: Flight) => messageTypeName(message.type).replace('Msg', '');
 
 interface FlightProps {
   readonly flight: Flight;
@@ -84,7 +102,7 @@ interface FlightProps {
 function FlightButton({ flight, place, angle }: FlightProps) {
   const player = usePlayer();
   const { id, message } = flight;
-  const type = messageTypeName(message.type).replace('Msg', '');
+  const type = shortTypeOf(flight);
   const isSmall = isPlainHeartbeat(message);
   const select = () => {
     player.message.value = id;
@@ -111,22 +129,25 @@ function Flights() {
   const { player, prefersNoMotion } = useAddress();
   const frame = player.frame.value;
   const places = placesOf(frame);
-  const onLink = new Map<string, number[]>();
+  const onLink = new Map<string, number>();
+  const labels: Label[] = [];
   return (
     <>
       {frame.around.flights.map((flight) => {
         const { from, to } = flight.message;
         const [start, end] = [from, to].map((id) => places.get(Number(id)));
-        const others = onLink.get(`${from} ${to}`) ?? [];
-        if (start === undefined || end === undefined || others.length === flightsPerLinkMax) return undefined;
+        const others = onLink.get(`${from} ${to}`) ?? 0;
+        if (start === undefined || end === undefined || others === flightsPerLinkMax) return undefined;
         const covered = prefersNoMotion ? 0.5 : coveredAt(flight, player.atMs.value);
-        const lane = others.filter((other) => Math.abs(other - covered) < 0.5).length;
-        onLink.set(`${from} ${to}`, [...others, covered]);
+        const width = isPlainHeartbeat(flight.message) ? 3 : 7 + 1.9 * shortTypeOf(flight).length;
+        const label = beside(labels, { ...placeOfFlight(start, end, covered), width });
+        labels.push(label);
+        onLink.set(`${from} ${to}`, others + 1);
         return (
           <FlightButton
             key={flight.id}
             flight={flight}
-            place={placeOfFlight(start, end, covered, lane)}
+            place={label}
             angle={Math.atan2(end.y - start.y, end.x - start.x)}
           />
         );
@@ -168,7 +189,7 @@ export function Diagram() {
   const places = placesOf(frame);
   return (
     <section class="card diagram-card" aria-label="Nodes and messages">
-      <div class={frame.nodes.length > 4 ? 'diagram' : 'diagram few'}>
+      <div class={frame.nodes.length > 3 ? 'diagram' : 'diagram few'}>
         <Links />
         {frame.nodes.map((node) => (
           <NodeButton key={node.id} node={node} place={places.get(node.id) as Point} role={roleOf(node, removed)} />

@@ -111,7 +111,7 @@ export function Progress() {
                 <th scope="row">{nameOf(id)}</th>
                 <td>{match}</td>
                 <td>{next}</td>
-                <td>{id === leader.id ? 'itself' : `${flow}${isPaused && flow !== 'snapshot' ? ', paused' : ''}`}</td>
+                <td>{id === leader.id ? 'itself' : `${flow}${isPaused && flow !== 'snapshot' ? ' (paused)' : ''}`}</td>
                 <td>{inflight}</td>
               </tr>
             ))}

@@ -120,7 +120,7 @@ export function Clients() {
     <Card title="Clients" name="clients">
       {requests.length === 0 && <p class="quiet">No request yet.</p>}
       <ol>
-        {requests.map(({ id, node, what, state, outcome }) => (
+        {requests.toReversed().map(({ id, node, what, state, outcome }) => (
           <li key={id}>
             <span>
               {what} at {nameOf(node)}
