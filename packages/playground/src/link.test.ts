@@ -3,7 +3,15 @@ import { test } from 'node:test';
 import { crc32c, utf8ToBytes } from '@quorate/base';
 import { runSteps } from '@quorate/simulation/node';
 import { limits, Run, traceOf } from './cluster/run.ts';
-import { decodeReplay, encodeReplay, fingerprintOf, LinkError, linkCharactersMax, replayOf } from './link.ts';
+import {
+  cleanLink,
+  decodeReplay,
+  encodeReplay,
+  fingerprintOf,
+  LinkError,
+  linkCharactersMax,
+  replayOf,
+} from './link.ts';
 import { randomRun } from './testing/random-run.ts';
 
 function linkWith(content: unknown): string {
@@ -22,7 +30,7 @@ test('a link replays its run', async () => {
   assert.equal(traceOf(again.frames), traceOf(run.frames));
   assert.deepEqual([replay.frame, replay.fingerprint], [17, fingerprintOf(again.frames)]);
   assert.notEqual(fingerprintOf(again.frames.slice(1)), replay.fingerprint);
-  assert.deepEqual(decodeReplay(`${link}).`), replay);
+  assert.deepEqual(decodeReplay(cleanLink(`${link.replace('.', '%2E')}).`)), replay);
 });
 
 test('the longest run fits into a link', async () => {

@@ -44,6 +44,7 @@ const settingsFields: Fields = {
 
 const actionFields = new Map<unknown, Fields>([
   ...nodeActionKinds.map((kind): [string, Fields] => [kind, { node: isCount }]),
+  ['crash-after', { node: isCount, steps: isCount }],
   ['drop', { message: isCount }],
   ['delay', { message: isCount }],
   ['partition', { cutOff: isNodeList }],
@@ -92,14 +93,22 @@ export function encodeReplay({ settings, actions, end, frame, fingerprint }: Rep
   return `${content}.${checksumOf(content).toString(16)}`;
 }
 
+/** Undoes what programs for messages do to a link: they escape characters, and include the end of the sentence. */
+export function cleanLink(hash: string): string {
+  let end = hash.length;
+  while (end > 0 && '.,;:!?)>]'.includes(hash.charAt(end - 1))) end--;
+  return hash
+    .slice(0, end)
+    .replace(/%([2-7][\da-f])/gi, (_, digits: string) => String.fromCharCode(Number.parseInt(digits, 16)));
+}
+
 /** @throws LinkError with a message for the user */
 export function decodeReplay(text: string): Replay {
   if (text.length > linkCharactersMax)
     throw new LinkError(
       `This link is too long: it has ${text.length} characters, and the limit is ${linkCharactersMax}.`,
     );
-  // The end of a sentence often sticks to a link in a message.
-  const [, content = '', checksum] = /^([\w-]+)\.([0-9a-f]+)[.,;:!?)>\]]*$/.exec(text) ?? [];
+  const [, content = '', checksum] = /^([\w-]+)\.([0-9a-f]+)$/.exec(text) ?? [];
   if (checksum !== checksumOf(content).toString(16)) throw damaged();
   const [version, settings, last, ...actions] = parse(content);
   if (version !== format) throw new LinkError('This link was made by another release of the playground.');

@@ -5,8 +5,9 @@ import { ExitError, exitCodes } from './command.ts';
 
 /** Listens at the value of the flag `--listen-addr`. @returns the URL of the server, without a path */
 export async function listen(server: Server, flagValue: string): Promise<string> {
-  const [, host = '', port = ''] = /^(.*):(\d+)$/.exec(flagValue) ?? [];
-  if (port === '') throw new ExitError(exitCodes.badArguments, '--listen-addr must have the form host:port');
+  const [, host = '', port = ''] = /^([^/]*):(\d+)$/.exec(flagValue) ?? [];
+  if (port === '' || Number(port) > 65_535)
+    throw new ExitError(exitCodes.badArguments, '--listen-addr must have the form host:port, with a port up to 65535');
   await new Promise<void>((resolve, reject) => {
     server.on('error', reject);
     server.listen(Number(port), host.replace(/^\[|\]$/g, ''), resolve);

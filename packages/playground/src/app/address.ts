@@ -3,7 +3,7 @@ import { Run } from '../cluster/run.ts';
 import { lessons } from '../lessons/index.ts';
 import type { Lesson } from '../lessons/lesson.ts';
 import { perform } from '../lessons/perform.ts';
-import { decodeReplay, encodeReplay, fingerprintOf, LinkError, replayOf } from '../link.ts';
+import { cleanLink, decodeReplay, encodeReplay, fingerprintOf, LinkError, replayOf } from '../link.ts';
 import { defaultSettings, type Settings } from '../model/actions.ts';
 import { Player } from './player.ts';
 import { runSteps } from './run-steps.ts';
@@ -13,7 +13,7 @@ const updateMs = 400;
 
 export const lessonLink = ({ id }: Lesson): string => `#lesson=${id}`;
 
-/** Keeps the player and the address of the page in step: `#lesson=NAME`, `#lesson=NAME/SCENE`, `#free` or `#run=…`. */
+/** Keeps the player and the address of the page in step: `#lesson=NAME`, `#lesson=NAME/SCENE`, `#lesson=NAME@STEP`, `#free` or `#run=…`. */
 export class Address {
   readonly player: Player;
   /** Why the link that the user has opened does not work. */
@@ -22,16 +22,15 @@ export class Address {
   readonly lesson = signal(lessons[0] as Lesson);
   private readonly window: Window;
   private timer: number | undefined;
+  private updatedMs = Number.NEGATIVE_INFINITY;
+  /** The user may want to compare a damaged link with the original, so it stays until the next command. */
+  private keepsLink = false;
 
   constructor(window: Window) {
     this.window = window;
     this.player = new Player({
       prefersNoMotion: () => this.prefersNoMotion,
-      onSettled: () => {
-        window.clearTimeout(this.timer);
-        // The user may want to compare a damaged link with the original.
-        if (this.problem.value === '') this.timer = window.setTimeout(() => this.update(), updateMs);
-      },
+      onSettled: () => this.scheduleUpdate(),
     });
     window.addEventListener('hashchange', () => void this.open());
   }
@@ -40,10 +39,18 @@ export class Address {
     return this.window.matchMedia('(prefers-reduced-motion: reduce)').matches;
   }
 
+  private scheduleUpdate(): void {
+    const waitMs = this.updatedMs + updateMs - this.window.performance.now();
+    this.window.clearTimeout(this.timer);
+    if (this.keepsLink) this.keepsLink = false;
+    else if (waitMs <= 0) this.update();
+    else this.timer = this.window.setTimeout(() => this.update(), waitMs);
+  }
+
   /** Shows what the address names. */
   async open(): Promise<void> {
     this.window.clearTimeout(this.timer);
-    const [, kind = '', value = ''] = /^#([^=]*)=?(.*)$/s.exec(this.window.location.hash) ?? [];
+    const [, kind = '', value = ''] = /^#([^=]*)=?(.*)$/s.exec(cleanLink(this.window.location.hash)) ?? [];
     this.problem.value = '';
     try {
       if (kind === 'run') await this.openRun(value);
@@ -53,19 +60,22 @@ export class Address {
     } catch (error) {
       if (!(error instanceof LinkError)) throw error;
       this.problem.value = error.message;
+      this.keepsLink = true;
       await this.openLesson('');
     }
   }
 
   private openLesson(value: string): Promise<void> {
-    const [id = '', scene = '0'] = value.split('/');
+    const [, id, scene = '0', step] = /^([\w-]*)(?:\/(\d+)|@(\d+))?$/.exec(value) ?? [];
     const lesson = lessons.find((other) => id === '' || other.id === id);
     if (lesson === undefined) throw new LinkError('This link names a lesson that the playground does not have.');
+    if (Number(scene) > lesson.scenes.length)
+      throw new LinkError('This link names a scene that its lesson does not have.');
     return this.player.load(async () => {
       const performance = await perform(runSteps, lesson);
       const { run, stops } = performance;
       this.lesson.value = lesson;
-      return { run, performance, index: stops[Number(scene)] ?? stops[0] ?? 0 };
+      return { run, performance, index: Math.min(Number(step ?? stops[Number(scene)]), run.frames.length - 1) };
     });
   }
 
@@ -87,13 +97,17 @@ export class Address {
 
   /** Makes the address name what the page shows. @returns the whole link */
   update(): string {
-    const { performance, run, index } = this.player;
-    const scene = performance.value?.stops.indexOf(index.value) ?? -1;
-    const hash =
-      performance.value !== undefined && scene >= 0
-        ? `${lessonLink(performance.value.lesson)}${scene === 0 ? '' : `/${scene}`}`
-        : `#run=${encodeReplay(replayOf(run.value, index.value))}`;
-    this.window.history.replaceState(null, '', hash);
+    this.updatedMs = this.window.performance.now();
+    this.window.history.replaceState(null, '', this.hash());
     return this.window.location.href;
+  }
+
+  private hash(): string {
+    const { lesson, stops = [] } = this.player.performance.value ?? {};
+    const index = this.player.index.value;
+    if (lesson === undefined || index > (stops.at(-1) ?? 0))
+      return `#run=${encodeReplay(replayOf(this.player.run.value, index))}`;
+    const scene = stops.indexOf(index);
+    return `${lessonLink(lesson)}${scene < 0 ? `@${index}` : scene === 0 ? '' : `/${scene}`}`;
   }
 }

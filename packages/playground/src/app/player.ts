@@ -36,7 +36,11 @@ export class Player {
   readonly isBusy = signal(false);
   readonly speed = signal<Speed>('Normal');
   readonly showsRoutine = signal(false);
+  /** The node that the buttons act on. It follows the steps until the user has chosen one. */
   readonly node = signal(1);
+  /** The node whose Ready the page shows. It always follows the steps. */
+  readonly readyNode = signal(1);
+  private isNodeChosen = false;
   readonly message = signal<number | undefined>(undefined);
   readonly notice = signal('');
   private readonly deps: PlayerDeps;
@@ -80,6 +84,8 @@ export class Player {
         this.notice.value = notice;
         this.message.value = undefined;
         this.node.value = 1;
+        this.readyNode.value = 1;
+        this.isNodeChosen = false;
         this.show(index);
       });
     });
@@ -113,8 +119,16 @@ export class Player {
       this.moveTo(index);
       const frame = this.frame.value;
       const node = lesson?.scenes[stops.indexOf(index) - 1]?.shows ?? frame.node;
-      if (this.isVisible(frame) && nodeOf(frame, node) !== undefined) this.node.value = node;
+      if (!this.isVisible(frame) || nodeOf(frame, node) === undefined) return;
+      this.readyNode.value = node;
+      if (!this.isNodeChosen) this.node.value = node;
     });
+  }
+
+  select(node: number): void {
+    this.isNodeChosen = true;
+    this.node.value = node;
+    this.readyNode.value = node;
   }
 
   seek(index: number): Promise<void> {
@@ -142,7 +156,7 @@ export class Player {
       if (isFound) this.show(index);
       else {
         this.moveTo(index, Math.min(untilMs, run.position.atMs));
-        this.notice.value = run.isOver ? endNotice : 'Two seconds have passed with only heartbeats and ticks.';
+        this.notice.value = run.isOver ? endNotice : 'Two seconds have passed with no steps but heartbeats and ticks.';
       }
     });
   }
@@ -191,11 +205,14 @@ export class Player {
 
   /** Plays the next scene, or skips to the end of the one that is playing. */
   nextScene(): void {
+    if (this.nextStop() === undefined) return;
+    this.isNodeChosen = false;
     if (!this.isPlaying.value && !this.deps.prefersNoMotion()) this.play();
     else void this.command(() => this.show(this.nextStop() ?? this.index.value));
   }
 
   previousScene(): Promise<void> {
+    this.isNodeChosen = false;
     return this.command(() =>
       this.show(this.performance.value?.stops.findLast((stop) => stop < this.index.value) ?? this.index.value),
     );
@@ -205,19 +222,18 @@ export class Player {
   act(action: Action): Promise<void> {
     return this.enqueue(async () => {
       this.isBusy.value = true;
-      const run = await this.run.value.upTo(this.index.value, this.atMs.value);
-      const first = run.frames.length;
-      await run.act(action);
+      const result = await this.run.value.actAt(this.index.value, this.atMs.value, action);
       this.isBusy.value = false;
-      if (run.frames.length === first) {
+      if (result === undefined) {
         this.notice.value = endNotice;
         return;
       }
       batch(() => {
-        this.run.value = run;
+        if ('node' in action) this.select(action.node);
+        this.run.value = result.run;
         this.performance.value = undefined;
         this.notice.value = '';
-        this.moveTo(first);
+        this.moveTo(result.frame);
       });
       this.deps.onSettled();
     });

@@ -6,6 +6,7 @@ import {
   createConfChangeV2,
   type Message,
   MessageType,
+  RawNode,
 } from '@quorate/raft';
 import type { Scheduler } from '@quorate/simulation';
 import { messageOf, nameOf, namesOf } from '../explain/words.ts';
@@ -176,6 +177,9 @@ export class Cluster {
       case 'change':
         this.propose(confChangeOf(action));
         break;
+      case 'crash-after':
+        this.actAtNode({ kind: 'crash', node: action.node });
+        break;
       default:
         this.actAtNode(action);
     }
@@ -206,16 +210,21 @@ export class Cluster {
     this.record(0, { text: `All nodes now have PreVote ${first} and CheckQuorum ${second}.` });
   }
 
+  /** The node starts only if the leader has appended the change. */
   private addLearner(): void {
+    const { raft } = this.leader() as NodeProcess;
+    const { lastIndex } = raft.viewer.view();
+    this.propose(
+      createConfChangeV2({ changes: [{ type: ConfChangeType.AddLearnerNode, nodeId: BigInt(this.lastId + 1) }] }),
+    );
+    if (!raft.inspect().unstableEntries.some((entry) => entry.index > lastIndex && RawNode.isConfChange(entry))) return;
     const spare = [...this.nodes.values()].find(({ id }) => this.removed.includes(id));
     if (spare !== undefined && this.nodes.size === nodesMax) {
       this.nodes.delete(spare.id);
       this.flights.cutOff = this.flights.cutOff.filter((id) => id !== spare.id);
       this.stop(spare, { text: `The removed ${nameOf(spare.id)} makes room for a new node.` });
     }
-    const node = this.addNode();
-    this.propose(createConfChangeV2({ changes: [{ type: ConfChangeType.AddLearnerNode, nodeId: BigInt(node.id) }] }));
-    this.start(node);
+    this.start(this.addNode());
   }
 
   private propose(change: ConfChangeV2): void {
@@ -231,7 +240,7 @@ export class Cluster {
     const me = nameOf(id);
     if (kind === 'restart') this.start(node);
     else if (kind === 'crash')
-      this.stop(node, { by: 'MemoryDisk.crash', text: `${me} crashes, and keeps only what it has synced.` });
+      this.stop(node, { by: 'MemoryDisk.stop', text: `${me} crashes, and keeps only what it has synced.` });
     else if (kind === 'stall' || kind === 'resume') {
       node.stallDisk(kind === 'stall');
       this.record(id, { text: `The disk of ${me} ${kind === 'stall' ? 'stalls' : 'works again'}.` });

@@ -109,7 +109,9 @@ export class Register implements StateMachine<true>, AppliedEntries {
     const isValid = this.isValid(change);
     const ignored = { ...change, changes: change.changes.map((single) => ({ ...single, nodeId: 0n })) };
     const confState = this.deps.node.applyConfChange(isValid ? change : ignored);
-    const gone = idsOf(this.confState).filter((id) => !idsOf(confState).includes(id));
+    // A node whose addition was lost can be removed too.
+    const named = isValid ? change.changes.map(({ nodeId }) => nodeId) : [];
+    const gone = [...idsOf(this.confState), ...named].filter((id) => !idsOf(confState).includes(id));
     if (gone.length > 0) this.removed = [...new Set([...this.removed, ...gone.map(Number)])];
     this.confState = confState;
     const me = nameOf(this.deps.id);

@@ -39,8 +39,10 @@ export class Requests {
     const me = nameOf(node);
     replica.propose(0, writeRequest(value), {
       applied: () => {
-        this.end(id, 'done', 'OK');
-        this.onStep(node, { by: 'Proposer.complete', text: `${me} has applied the ${what}, and answers its client.` });
+        this.end(id, 'done', 'OK', {
+          by: 'Proposer.complete',
+          text: `${me} has applied the ${what}, and answers its client.`,
+        });
       },
       failed: (failure) => this.fail(id, node, 'WaitingCalls.fail', `the ${what}`, failures[failure]),
     });
@@ -53,10 +55,12 @@ export class Requests {
     const isImmediate = replica.isReadable();
     replica.linearizableRead({
       readable: () => {
-        this.end(id, 'done', `x=${register.value}`);
         const reason = isImmediate ? 'is the only voter' : 'has applied the read index';
         const text = `${me} ${reason}, and answers the read with x=${register.value}.`;
-        this.onStep(node, { by: isImmediate ? 'Replica.linearizableRead' : 'PendingReads.applied', text });
+        this.end(id, 'done', `x=${register.value}`, {
+          by: isImmediate ? 'Replica.linearizableRead' : 'PendingReads.applied',
+          text,
+        });
       },
       failed: (failure) =>
         this.fail(
@@ -75,8 +79,9 @@ export class Requests {
   }
 
   readLocally(node: number, { register }: NodeProcess): void {
-    this.end(this.add(node, 'local read'), 'done', `x=${register.value}`);
-    this.onStep(node, { text: `${nameOf(node)} answers a local read with x=${register.value}, without asking raft.` });
+    this.end(this.add(node, 'local read'), 'done', `x=${register.value}`, {
+      text: `${nameOf(node)} answers a local read with x=${register.value}, without asking raft.`,
+    });
   }
 
   /** The clients of a crashed node get no response. */
@@ -98,12 +103,15 @@ export class Requests {
     return id;
   }
 
-  private end(id: number, state: RequestView['state'], outcome: string): void {
-    this.all = this.all.map((request) => (request.id === id ? { ...request, state, outcome } : request));
+  /** A request that a crash has ended gets no second outcome. */
+  private end(id: number, state: RequestView['state'], outcome: string, step?: Explanation): void {
+    const waiting = this.all.find((request) => request.id === id && request.state === 'waiting');
+    if (waiting === undefined) return;
+    this.all = this.all.map((request) => (request === waiting ? { ...request, state, outcome } : request));
+    if (step !== undefined) this.onStep(waiting.node, step);
   }
 
   private fail(id: number, node: number, by: FunctionName, what: string, reason: string): void {
-    this.end(id, 'failed', reason);
-    this.onStep(node, { by, text: `${nameOf(node)} fails ${what}: ${reason}.` });
+    this.end(id, 'failed', reason, { by, text: `${nameOf(node)} fails ${what}: ${reason}.` });
   }
 }

@@ -1,6 +1,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { runSteps } from '@quorate/simulation/node';
+import { at } from '../lessons/lesson.ts';
+import { perform } from '../lessons/perform.ts';
+import { unstable } from '../lessons/writes.ts';
 import { defaultSettings } from '../model/actions.ts';
 import { nodeOf, syncedIndexOf } from '../model/queries.ts';
 import type { Frame, NodeView } from '../model/views.ts';
@@ -66,12 +69,37 @@ test('the settings and the actions determine the trace, also up to any earlier f
     const again = await Run.replay(runSteps, run.settings, run.actions, run.position);
     assert.equal(traceOf(again.frames), traceOf(run.frames));
     for (let index = 0; index < run.frames.length; index += 97) {
-      const { frames } = await run.upTo(index, (run.frames[index] as Frame).atMs);
-      assert.ok(frames.length > index);
-      assert.equal(frames.at(-1)?.event, run.frames[index]?.event);
-      assert.equal(traceOf(frames), traceOf(run.frames.slice(0, frames.length)));
+      const result = await again.actAt(index, (run.frames[index] as Frame).atMs, { kind: 'partition', cutOff: [] });
+      assert.ok(result !== undefined && result.frame > index);
+      assert.equal(result.run.frames[result.frame]?.event, run.frames[index]?.event);
+      assert.equal(traceOf(result.run.frames.slice(0, index + 1)), traceOf(run.frames.slice(0, index + 1)));
     }
   }
+});
+
+test('a crash follows the step that the user sees, even in the middle of an event', async () => {
+  const { run, stops } = await perform(runSteps, unstable);
+  // The leader has appended x=1, and would send it in the same event.
+  const index = stops[1] as number;
+  const { atMs } = run.frames[index] as Frame;
+  const result = await run.actAt(index, atMs, { kind: 'crash', node: 1 });
+  assert.equal(result?.frame, index + 1);
+  await result.run.act({ kind: 'restart', node: 1 });
+  await result.run.advance(() => false, atMs + 5000);
+  assert.doesNotMatch(traceOf(result.run.frames), /sets x/);
+  assert.match(traceOf(result.run.frames), /n1 applies the empty entry 5/);
+});
+
+test('a node starts only for a change that the leader appends, and can be removed if that is lost', async () => {
+  const { run } = await perform(runSteps, { ...unstable, scenes: [] });
+  const settle = () => run.advance(() => false, run.position.atMs + 500);
+  for (const kind of ['add-node', 'add-node'] as const) await run.act({ kind });
+  assert.equal(run.frames.at(-1)?.nodes.length, 4);
+  for (const action of [at(1, 'crash'), at(2, 'timeout')]) await run.act(action);
+  await settle();
+  await run.act({ kind: 'change', voters: [], learners: [], removed: [4], staysJoint: false });
+  await settle();
+  assert.deepEqual(run.frames.at(-1)?.around.removed, [4]);
 });
 
 test('another seed gives another run', async () => {

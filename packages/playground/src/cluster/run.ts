@@ -24,14 +24,28 @@ export class Run {
   private readonly scheduler: Scheduler;
   private readonly cluster: Cluster;
   private readonly history: { readonly timed: TimedAction; readonly firstFrame: number }[] = [];
+  /** The actions that a replay has not taken yet. */
+  private planned: TimedAction[] = [];
 
-  constructor(runSteps: RunSteps, settings: Settings) {
+  /** @param onFrame is called in the middle of each step */
+  constructor(runSteps: RunSteps, settings: Settings, onFrame?: (frame: Frame, index: number) => void) {
     this.runSteps = runSteps;
     this.settings = settings;
     this.scheduler = new Scheduler(runSteps);
     // Time passes only while an event is waiting, and a cluster of crashed nodes has none.
     this.scheduler.at(Number.POSITIVE_INFINITY, () => {});
-    this.cluster = new Cluster(this.scheduler, settings, (frame) => this.frames.push(frame));
+    this.cluster = new Cluster(this.scheduler, settings, (frame) => {
+      onFrame?.(frame, this.frames.length);
+      this.addFrame(frame);
+    });
+  }
+
+  private addFrame(frame: Frame): void {
+    this.frames.push(frame);
+    const action = this.planned[0]?.action;
+    if (action?.kind !== 'crash-after' || action.steps !== this.frames.length) return;
+    this.planned.shift();
+    this.take(action);
   }
 
   static async replay(
@@ -41,12 +55,20 @@ export class Run {
     end: Position,
   ): Promise<Run> {
     const run = new Run(runSteps, settings);
-    for (const timed of actions) {
-      await run.moveTo(timed);
-      await run.act(timed.action);
-    }
-    await run.moveTo(end);
+    await run.follow(actions, end);
     return run;
+  }
+
+  /** Takes each action at its position, and runs up to the end. */
+  async follow(actions: readonly TimedAction[], end: Position): Promise<void> {
+    this.planned = [...actions];
+    for (const timed of actions) {
+      await this.moveTo(timed);
+      if (this.planned[0] !== timed) continue;
+      this.planned.shift();
+      await this.act(timed.action);
+    }
+    await this.moveTo(end);
   }
 
   get position(): Position {
@@ -78,20 +100,39 @@ export class Run {
 
   /** Takes an action now, if the run accepts any. */
   async act(action: Action): Promise<void> {
-    if (!this.acceptsActions) return;
-    this.history.push({ timed: { ...this.position, action }, firstFrame: this.frames.length });
-    this.cluster.act(action);
+    this.take(action);
     // The promises of the action settle before this returns.
     await this.advance(() => true, 0);
   }
 
-  /** Returns a run that ends at this frame and time, or with the event of the frame. It is this run if that ends there already. */
-  async upTo(index: number, atMs: number): Promise<Run> {
+  private take(action: Action): void {
+    if (!this.acceptsActions) return;
+    this.history.push({ timed: { ...this.position, action }, firstFrame: this.frames.length });
+    this.cluster.act(action);
+  }
+
+  /**
+   * Takes an action at an earlier or the last frame, instead of everything after it. A node finishes the steps of its event before it gets
+   * another input; only a crash interrupts them.
+   * @returns the run with the action, which may be this one, and the action's first frame; undefined at the limits
+   */
+  async actAt(index: number, atMs: number, action: Action): Promise<{ run: Run; frame: number } | undefined> {
     const { event } = this.frames[index] as Frame;
     const kept = this.history.filter(({ firstFrame }) => firstFrame <= index).map(({ timed }) => timed);
+    const position = { events: event, atMs };
+    const isInside = this.frames[index + 1]?.event === event && this.history[kept.length]?.firstFrame !== index + 1;
     const isAtEnd = kept.length === this.history.length && event === this.frames.at(-1)?.event;
-    if (isAtEnd && atMs === this.scheduler.nowMs) return this;
-    return Run.replay(this.runSteps, this.settings, kept, { events: event, atMs });
+    let run: Run = this;
+    if (action.kind === 'crash' && isInside) {
+      const crash = { ...position, action: { kind: 'crash-after', node: action.node, steps: index + 1 } } as const;
+      run = await Run.replay(this.runSteps, this.settings, [...kept, crash], position);
+    } else {
+      if (!isAtEnd || atMs !== this.scheduler.nowMs)
+        run = await Run.replay(this.runSteps, this.settings, kept, position);
+      await run.act(action);
+    }
+    const taken = run.history[kept.length];
+    return taken && { run, frame: taken.firstFrame };
   }
 }
 

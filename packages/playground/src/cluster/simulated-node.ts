@@ -50,8 +50,7 @@ export class SimulatedNode {
     return this.at(this.deps.scheduler.nowMs + delayMs, callback);
   }
 
-  private at(atMs: number, callback: () => void): Timer {
-    const { crashes } = this;
+  private at(atMs: number, callback: () => void, crashes = this.crashes): Timer {
     return this.deps.scheduler.at(atMs, () => {
       if (crashes === this.crashes) callback();
     });
@@ -59,25 +58,39 @@ export class SimulatedNode {
 
   /** The disk takes no time during a start, so the process runs before the next event. */
   async start(settings: Settings): Promise<void> {
-    const { scheduler } = this.deps;
+    const { scheduler, send, onStep, onRemoved, onFatal } = this.deps;
+    const { crashes } = this;
+    // After a crash in the middle of an event, the code of the process runs to the end of that event. It must have no effect.
+    const whileUp =
+      <Value>(effect: (value: Value) => void) =>
+      (value: Value) => {
+        if (crashes === this.crashes) effect(value);
+      };
+    this.disk.disk.crash(this.random, 'synced');
     const clock = new SimulatedClock(
-      { scheduler, at: (atMs, callback) => this.at(atMs, callback) },
-      { rate: 1, wallOffsetMs: this.crashes },
+      { scheduler, at: (atMs, callback) => this.at(atMs, callback, crashes) },
+      { rate: 1, wallOffsetMs: crashes },
     );
-    const deps = { ...this.deps, clock, disk: this.disk.disk, random: this.random };
+    const effects = {
+      send: whileUp(send),
+      onStep: whileUp(onStep),
+      onRemoved: whileUp(onRemoved),
+      onFatal: whileUp(onFatal),
+    };
+    const deps = { ...this.deps, ...effects, clock, disk: this.disk.disk, random: this.random };
     const started = new NodeProcess(deps, await openFiles(deps), settings);
     this.process = started;
     this.startedMs = scheduler.nowMs;
     started.start(Array.from({ length: settings.nodes }, (_, i) => i + 1));
   }
 
-  /** Ends the process as a power failure does. */
+  /** Ends the process as a power failure does. The next start finds only what is synced. */
   crash(): void {
     this.diskAtCrash = this.process?.wal.synced ?? this.diskAtCrash;
     this.process = undefined;
     this.crashes++;
     this.stalled = [];
-    this.disk.disk.crash(this.random, 'synced');
+    this.disk.disk.stop();
   }
 
   stallDisk(isStalled: boolean): void {

@@ -32,7 +32,7 @@ export function explainProposal(effect: Effect, what: string): Explanation {
   const entries = entriesFromTo(before.lastIndex + 1, after.lastIndex);
   const text =
     after.log.entries.at(-1)?.label === 'empty'
-      ? `${me} appends the empty ${entries} instead of ${what}, because an earlier change may still be pending.`
+      ? `${me} appends the empty ${entries} instead of ${what}, because an earlier change is not complete.`
       : `${me} appends ${what} to its unstable log as ${entries}.`;
   return { by: 'appendAndAcknowledge', text };
 }
@@ -79,7 +79,10 @@ export function explainReady(id: number, ready: Ready): Explanation {
     ready.readStates.length > 0 && 'a read index',
     messages.length > 0 && counted(messages.length, 'message'),
   ].filter((part) => typeof part === 'string');
-  return { by: 'RawNode.ready', text: `${nameOf(id)} takes a Ready with ${listOf(parts) || 'only its own vote'}.` };
+  return {
+    by: 'RawNode.ready',
+    text: `${nameOf(id)} takes a Ready with ${listOf(parts) || 'only a response to itself'}.`,
+  };
 }
 
 export function explainAdvance(effect: Effect): Explanation {
@@ -87,7 +90,10 @@ export function explainAdvance(effect: Effect): Explanation {
   const me = nameOf(after.id);
   const stored = after.stableIndex > before.stableIndex;
   const conclusion =
-    explainCampaign(effect, 'counts its own stored vote') ?? explainCommit(effect, 'counts its own stored entries');
+    explainCampaign(
+      effect,
+      before.role === 'pre-candidate' ? 'counts its own pre-vote' : 'counts its own stored vote',
+    ) ?? explainCommit(effect, 'counts its own stored entries');
   if (conclusion !== undefined) return conclusion;
   if (after.lastIndex > before.lastIndex)
     return {

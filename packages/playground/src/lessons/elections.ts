@@ -49,7 +49,7 @@ export const election: Lesson = {
   setup: [founded],
   scenes: [
     {
-      text: 'The timer of n1 ends first. It begins term 2 and votes for itself, but only in memory so far.',
+      text: 'We let n1 time out first. It begins term 2 and votes for itself, but only in memory so far.',
       actions: [at(1, 'timeout')],
       until: [{ step: 'Raft.becomeCandidate', on: 1 }],
       claims: [{ node: 1, role: 'candidate', term: 2, vote: 1, syncedVote: 0 }],
@@ -78,7 +78,7 @@ export const election: Lesson = {
       claims: [{ node: 'all', leader: 1 }],
     },
     {
-      text: 'n1 crashes, and the timers of n2 and n3 end together. Each has voted for itself and refuses the other. The vote is split: term 3 has no leader.',
+      text: 'n1 crashes, and we let n2 and n3 time out together. Each has voted for itself and refuses the other. The vote is split: term 3 has no leader.',
       actions: [at(1, 'crash'), at(2, 'timeout'), at(3, 'timeout')],
       until: [{ step: 'handleVoteResponse', says: 'refusal' }],
       claims: [

@@ -42,7 +42,7 @@ export const members: Lesson = {
       shows: 1,
     },
     {
-      text: 'Now each decision needs a majority of the new voters and one of the old. With n2 and n3 cut off, three of five nodes have entry 9, and it is not committed.',
+      text: 'Now each decision needs a majority of the new voters and a majority of the old ones. With n2 and n3 cut off, three of five nodes have entry 9, and it is not committed.',
       actions: [cutOff(2, 3), at(1, 'write')],
       until: [
         { follower: 4, match: 9 },

@@ -35,7 +35,7 @@ export const put: Lesson = {
       claims: [{ node: 2, synced: 5, committed: 4, value: 0 }],
     },
     {
-      text: 'With the first response, two of three nodes have entry 5 on their disks. n1 commits it: no later leader can lack it.',
+      text: 'With the first response, n1 knows of two disks out of three that have entry 5. It commits the entry: no later leader can lack it.',
       until: [{ step: 'Raft.maybeCommit', on: 1 }],
       claims: [
         { node: 1, synced: 5, committed: 5, applied: 4 },

@@ -1,5 +1,5 @@
 import { unreachable } from '@quorate/base';
-import { allMembers, leaderOf, nodeOf } from './queries.ts';
+import { leaderOf, nodeOf } from './queries.ts';
 import type { ElectionOptions, Frame } from './views.ts';
 
 export const nodesMax = 7;
@@ -34,6 +34,8 @@ export interface MemberChange {
 export type Action =
   | NodeAction
   | MemberChange
+  /** A crash right after this number of steps, even if the event of the last one has more. */
+  | { readonly kind: 'crash-after'; readonly node: number; readonly steps: number }
   | { readonly kind: 'drop' | 'delay'; readonly message: number }
   | { readonly kind: 'partition'; readonly cutOff: readonly number[] }
   | { readonly kind: 'add-node' | 'leave-joint' }
@@ -61,6 +63,8 @@ export function refusalOf(frame: Frame, action: Action): string | undefined {
       return leader.members.outgoing.length > 0 ? undefined : 'the configuration is not joint';
     case 'change':
       return refusalOfChange(frame, action);
+    case 'crash-after':
+      return refusalAtNode(frame, { kind: 'crash', node: action.node });
     default:
       return refusalAtNode(frame, action);
   }
@@ -73,7 +77,6 @@ function refusalOfChange(frame: Frame, { voters, learners, removed }: MemberChan
   if (changed.length === 0) return 'nothing would change';
   if (new Set(changed).size < changed.length) return 'a node can have only one role';
   if (changed.some((id) => !nodeOf(frame, id) || frame.around.removed.includes(id))) return 'there is no such node';
-  if (removed.some((id) => !allMembers(members).includes(id))) return 'only a member can be removed';
   if (members.outgoing.length > 0) return 'the cluster must leave the joint configuration first';
   const keepsVoter = voters.length > 0 || members.voters.some((id) => !changed.includes(id));
   return keepsVoter ? undefined : 'a cluster needs a voter';

@@ -8,6 +8,8 @@ session.connect();
 session.post('Profiler.enable');
 session.post('Profiler.startPreciseCoverage', { callCount: true, detailed: false });
 const { functionFiles } = await import('./functions.ts');
+const { runSteps } = await import('@quorate/simulation/node');
+const { Run } = await import('../cluster/run.ts');
 const { randomRun } = await import('../testing/random-run.ts');
 
 /** Returns `URL NAME` for each function that was called since the last time, or is running now. */
@@ -36,21 +38,22 @@ test('each step names a function that has run in it, in the file that the page s
   const wrong: string[] = [];
   for (let seed = 1; seed <= rounds && unseen.size > 0; seed++) {
     // A report takes milliseconds, so a first run finds one step of each kind.
-    const { frames } = await randomRun(seed, 120);
+    const { frames, settings, actions, position } = await randomRun(seed, 120);
     const chosen = new Set<number>();
     for (const [index, { step }] of frames.entries()) {
       const kind = `${step.by} ${step.text.replace(/\b(n?\d+|Msg\w+|entr\w+|and|to)\b|\W/g, '').slice(0, 24)}`;
-      if (step.by !== undefined && index > 1 && !seenKinds.has(kind)) chosen.add(index);
+      if (step.by !== undefined && !seenKinds.has(kind)) chosen.add(index);
       seenKinds.add(kind);
     }
     if (chosen.size === 0) continue;
-    await randomRun(seed, 120, ({ step: { by, text } }, index) => {
+    const run = new Run(runSteps, settings, ({ step: { by, text } }, index) => {
       const calls = chosen.has(index) || chosen.has(index + 1) ? takeCalls().map(stemOf) : [];
       if (by === undefined || !chosen.has(index)) return;
       unseen.delete(by);
       const expected = `${stemOf(functionFiles[by])} ${by.split('.').at(-1)}`;
       if (!calls.includes(expected) && !asynchronous.has(by)) wrong.push(`${by}: ${text}`);
     });
+    await run.follow(actions, position);
   }
   assert.deepEqual(wrong, []);
   if (rounds >= 100) assert.deepEqual([...unseen], []);

@@ -60,7 +60,7 @@ export const functionFiles = {
   'Wal.append': wal,
   'Wal.flush': wal,
   'Wal.saveSnapshot': wal,
-  'MemoryDisk.crash': 'packages/base/src/memory-disk.ts',
+  'MemoryDisk.stop': 'packages/base/src/memory-disk.ts',
 } as const;
 
 export type FunctionName = keyof typeof functionFiles;

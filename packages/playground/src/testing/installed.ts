@@ -62,7 +62,7 @@ test('the controls take their actions, and the copied link replays them in Node.
       await press(page, button);
       assert.match(await textOf(page, '.sentence'), expected, button);
       // A step ends with this notice when the cluster has nothing more to do.
-      while (isPlayed && !(await textOf(page, '.status')).includes('only heartbeats')) {
+      while (isPlayed && !(await textOf(page, '.status')).includes('Two seconds have passed')) {
         await page.locator('body').press('ArrowRight');
         await settled(page);
       }
@@ -126,6 +126,22 @@ test('with motion, a scene plays up to its end, and the keyboard plays and pause
   await playground.withPage('#lesson=put/3', use, { reducedMotion: 'no-preference' });
 });
 
+test('a chosen node stays chosen, and a reload between two scenes stays in the lesson', options, async () => {
+  await playground.withPage('#lesson=put/3', async (page) => {
+    await press(page, /^n3 follower/);
+    await press(page, 'Step');
+    assert.deepEqual(
+      [await textOf(page, '.node-card h2'), await textOf(page, '.ready-card h2')],
+      ['Node n3', 'Ready of n1'],
+    );
+    const sentence = await textOf(page, '.sentence');
+    await page.waitForURL(/#lesson=put@\d+$/);
+    await page.reload();
+    await settled(page);
+    assert.deepEqual([await textOf(page, '.scene-count'), await textOf(page, '.sentence')], ['4 of 7', sentence]);
+  });
+});
+
 test('a damaged or oversized link gets a message, and the page still works', options, async () => {
   const links = { 'run=abc.123': /damaged/, [`run=${'a'.repeat(100_000)}`]: /too long/, 'lesson=<b>': /does not have/ };
   for (const [hash, expected] of Object.entries(links)) {
@@ -133,6 +149,7 @@ test('a damaged or oversized link gets a message, and the page still works', opt
       assert.match(await textOf(page, '[role=alert]'), expected);
       await press(page, 'Begin');
       assert.match(await textOf(page, '.source'), /^bootstrap/);
+      await page.waitForURL(/#lesson=first-start\/1$/);
     });
   }
 });

@@ -32,35 +32,30 @@ function drawAction(random: Random, { nodes, around }: Frame): Action {
   ]);
 }
 
-/** Takes random actions at random steps and times, as a user does. @param onFrame is called with each frame when it is made */
-export async function randomRun(
-  seed: number,
-  actions: number,
-  onFrame?: (frame: Frame, index: number) => void,
-): Promise<Run> {
+/** Takes random actions at random steps and times, as a user does. */
+export async function randomRun(seed: number, actions: number): Promise<Run> {
   const random = new SeededRandom(seed);
   const flag = () => chance(random, 0.5);
   const nodes = 1 + (seed % nodesMax);
-  const run = new Run(runSteps, {
+  let run = new Run(runSteps, {
     seed,
     nodes,
     preVote: flag(),
     checkQuorum: flag(),
     sendsSingly: chance(random, 0.3),
   });
-  const { frames } = run;
-  if (onFrame !== undefined) {
-    frames.push = (frame: Frame) => {
-      onFrame(frame, frames.length);
-      return Array.prototype.push.call(frames, frame);
-    };
-  }
   while (run.actions.length < actions && !run.isOver) {
+    const { frames, position } = run;
     const end = frames.length + nextBelow(random, 25);
-    await run.advance(() => frames.length >= end, run.position.atMs + nextBelow(random, 200));
+    await run.advance(() => frames.length >= end, position.atMs + nextBelow(random, 200));
     const last = frames.at(-1) as Frame;
+    // The step may be in the middle of the last event.
+    const index = Math.min(end, frames.length) - 1;
+    const isEarlier = frames[index]?.event === last.event && run.position.atMs === last.atMs;
     const action = drawAction(random, last);
-    if (refusalOf(last, action) === undefined || chance(random, 0.02)) await run.act(action);
+    if (refusalOf(last, action) !== undefined && !chance(random, 0.02)) continue;
+    const result = await run.actAt(isEarlier ? index : frames.length - 1, run.position.atMs, action);
+    run = result?.run ?? run;
   }
   return run;
 }

@@ -44,9 +44,14 @@ interface SwitchProps {
 }
 
 export function Switch({ isOn, onChange, children }: SwitchProps) {
+  const toggle = (box: HTMLInputElement) => {
+    // The box shows the state, and the change may be refused.
+    box.checked = isOn;
+    onChange(!isOn);
+  };
   return (
     <label class="switch">
-      <input type="checkbox" checked={isOn} onChange={(event) => onChange(event.currentTarget.checked)} />
+      <input type="checkbox" checked={isOn} onChange={(event) => toggle(event.currentTarget)} />
       {children}
     </label>
   );

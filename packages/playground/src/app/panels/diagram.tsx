@@ -44,16 +44,13 @@ function NodeButton({ node, place, role }: { readonly node: NodeView; readonly p
   const { id, raft, disk, isDiskStalled } = node;
   const { term, vote } = raft ?? disk;
   const hasTimer = raft !== undefined && ['follower', 'candidate', 'pre-candidate'].includes(role);
-  const select = () => {
-    player.node.value = id;
-  };
   return (
     <button
       type="button"
       class={`node ${role}`}
       style={styleAt(place)}
       aria-pressed={player.node.value === id}
-      onClick={select}
+      onClick={() => player.select(id)}
     >
       <strong>{nameOf(id)}</strong> <span class="role">{role}</span> <span>term {term}</span>{' '}
       <span>{vote === 0 ? 'no vote' : `vote ${nameOf(vote)}`}</span>{' '}

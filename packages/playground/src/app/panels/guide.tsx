@@ -1,5 +1,5 @@
 import { useComputed } from '@preact/signals';
-import { useEffect, useState } from 'preact/hooks';
+import { useEffect, useRef, useState } from 'preact/hooks';
 import { lessons } from '../../lessons/index.ts';
 import type { Performance } from '../../lessons/perform.ts';
 import { nodesMax } from '../../model/actions.ts';
@@ -103,8 +103,24 @@ function NewRun() {
 
 export function Guide() {
   const performance = usePlayer().performance.value;
+  const section = useRef<HTMLElement>(null);
+  const hasHadFocus = useRef(false);
+  // A change between a lesson and free play removes the control that has the focus.
+  useEffect(() => {
+    if (hasHadFocus.current && document.activeElement === document.body)
+      section.current?.focus({ preventScroll: true });
+  }, [performance === undefined]);
+  const noteFocus = () => {
+    hasHadFocus.current = true;
+  };
   return (
-    <section class="guide" aria-label={performance === undefined ? 'Free play' : 'Lesson'}>
+    <section
+      class="guide"
+      ref={section}
+      tabIndex={-1}
+      onFocusIn={noteFocus}
+      aria-label={performance === undefined ? 'Free play' : 'Lesson'}
+    >
       {performance === undefined ? <NewRun /> : <LessonGuide performance={performance} />}
     </section>
   );

@@ -7,8 +7,8 @@ import { usePlayer } from '../context.ts';
 import { ActionButton, Card, Facts } from './controls.tsx';
 
 /** Returns the selected node, or the first one in a frame that lacks it. */
-export function useSelectedNode(): NodeView {
-  const { frame, node } = usePlayer();
+export function useSelectedNode(which: 'node' | 'readyNode' = 'node'): NodeView {
+  const { frame, [which]: node } = usePlayer();
   return useComputed(() => nodeOf(frame.value, node.value) ?? (frame.value.nodes[0] as NodeView)).value;
 }
 

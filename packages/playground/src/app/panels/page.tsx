@@ -70,6 +70,7 @@ function Problem() {
   if (problem.value === '') return null;
   const dismiss = () => {
     problem.value = '';
+    document.querySelector<HTMLElement>('.guide')?.focus();
   };
   return (
     <div class="message error link-problem" role="alert">

@@ -41,7 +41,7 @@ function fieldsOf({
 }
 
 export function ReadyDetails() {
-  const { id, ready } = useSelectedNode();
+  const { id, ready } = useSelectedNode('readyNode');
   return (
     <Card title={`${ready?.waiting.length === 0 ? 'Last Ready' : 'Ready'} of ${nameOf(id)}`} name="ready">
       {ready === undefined ? (
