@@ -23,7 +23,11 @@ function fuzz(target: Target, options: Partial<FuzzOptions> = {}): Promise<Total
   }).run();
 }
 
+/** CI runs all inputs in a step of its own. */
+const share = process.env.QUORATE_ALL_INPUTS === undefined ? 0.2 : 1;
+
 for (const target of targets) {
+  const runs = Math.ceil(share * target.testRuns);
   describe(target.name, { skip: target.missing?.() ?? false }, () => {
     test('inputs that once failed pass', async () => {
       for (const [name, input] of regressionsOf(target.name)) {
@@ -32,8 +36,8 @@ for (const target of targets) {
       }
     });
 
-    test(`${target.testRuns} generated inputs pass`, async () => {
-      const { inputs, outcomes, findings } = await fuzz(target);
+    test(`${runs} generated inputs pass`, async () => {
+      const { inputs, outcomes, findings } = await fuzz(target, { runs });
       const descriptions = findings.map(({ stack, input }) => `${stack}\n${Buffer.from(input).toString('base64')}`);
       assert.deepEqual(
         descriptions,

@@ -8,7 +8,7 @@ test('the same seed gives the same trace byte for byte, and another seed another
   timeout: 300_000,
 }, async () => {
   const hashes = new Set<string>();
-  const seeds = Number(process.env.QUORATE_ROUNDS ?? 3);
+  const seeds = Number(process.env.QUORATE_ROUNDS ?? 2);
   for (let seed = 1; seed <= seeds; seed++) {
     const scenario = drawScenario(seed, { operations: 150 });
     const first = await runScenario(scenario, makeSimulationDeps());

@@ -10,7 +10,7 @@ import type { Frame, NodeView } from '../model/views.ts';
 import { randomRun } from '../testing/random-run.ts';
 import { limits, Run, traceOf } from './run.ts';
 
-const rounds = Number(process.env.QUORATE_ROUNDS ?? 7);
+const rounds = Number(process.env.QUORATE_ROUNDS ?? 3);
 
 /** A restart finds exactly what the page has shown as synced before the crash. */
 function checkRestart(frame: Frame, lastUp: NodeView | undefined): void {

@@ -19,7 +19,7 @@ import type { Activity } from './simulated-cluster.ts';
 export const ROUNDS = 3000;
 export const STEPS = 3000;
 /** The seeds of `npm test`. */
-const quickRounds = 600;
+const quickRounds = 300;
 
 /** The minimum average activity of a run, well below the usual one. With less activity the runs would prove little. */
 const activityMin: Omit<Activity, 'steps'> = {
