@@ -84,7 +84,7 @@ const hints: readonly (readonly [RegExp, string])[] = [
   ],
   [
     /closed|reset|GOAWAY|SETTINGS|socket hang up|HTTP2/i,
-    'If the server uses TLS, the endpoint must begin with https://.',
+    'If the server uses TLS, the endpoint must begin with https://. It may also want a valid --cert and --key.',
   ],
   [/user name is empty/, 'The cluster has users. Say who you are: --user NAME.'],
   [
