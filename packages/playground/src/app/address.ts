@@ -32,7 +32,8 @@ export class Address {
       prefersNoMotion: () => this.prefersNoMotion,
       onSettled: () => this.scheduleUpdate(),
     });
-    window.addEventListener('hashchange', () => void this.open());
+    // An update may replace the new address before this event arrives.
+    window.addEventListener('hashchange', ({ newURL }) => void this.open(new URL(newURL).hash));
   }
 
   get prefersNoMotion(): boolean {
@@ -48,9 +49,9 @@ export class Address {
   }
 
   /** Shows what the address names. */
-  async open(): Promise<void> {
+  async open(hash: string = this.window.location.hash): Promise<void> {
     this.window.clearTimeout(this.timer);
-    const [, kind = '', value = ''] = /^#([^=]*)=?(.*)$/s.exec(cleanLink(this.window.location.hash)) ?? [];
+    const [, kind = '', value = ''] = /^#([^=]*)=?(.*)$/s.exec(cleanLink(hash)) ?? [];
     this.problem.value = '';
     try {
       if (kind === 'run') await this.openRun(value);
