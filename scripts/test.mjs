@@ -1,7 +1,8 @@
 // Runs all built test files (`*.test.js`) of the workspace and the checks of the repository (`scripts/*.test.mjs`). `npm test --
-// packages/raft` runs one folder or file; further options go to node --test.
+// packages/raft` runs one folder or file; further options go to node --test. The tests that drive the dashboard in a browser
+// take a minute, so they run only when their folder is named, as CI does.
 import { spawnSync } from 'node:child_process';
-import { existsSync, readdirSync, statSync } from 'node:fs';
+import { existsSync, readdirSync, readFileSync, statSync } from 'node:fs';
 import { availableParallelism } from 'node:os';
 import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
@@ -24,9 +25,14 @@ function testFiles(folder) {
 
 const folders = process.argv.slice(2).filter((argument) => !argument.startsWith('-'));
 const options = process.argv.slice(2).filter((argument) => argument.startsWith('-'));
-const files = (
-  folders.length > 0 ? folders : ['packages', 'examples', 'bench', 'conformance', 'fuzz', 'scripts']
-).flatMap((folder) => testFiles(join(root, folder)));
+const needsBrowser = (path) => /^dashboardSuite\(/m.test(readFileSync(path, 'utf8'));
+const filesIn = (names) => names.flatMap((folder) => testFiles(join(root, folder)));
+const files =
+  folders.length > 0
+    ? filesIn(folders)
+    : filesIn(['packages', 'examples', 'bench', 'conformance', 'fuzz', 'scripts']).filter(
+        (path) => !needsBrowser(path),
+      );
 if (files.length === 0) {
   console.error('test: no test files found');
   process.exit(1);
