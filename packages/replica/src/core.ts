@@ -1,5 +1,6 @@
 /** The parts that the server, the library and the playground share. This module is not published. */
 
+export { entryEncoder, entryHeaderBytes } from './library/format/entries.ts';
 export { DirectoryMonitor } from './log/directory-monitor.ts';
 export { GuardedDisk } from './log/guarded-disk.ts';
 export { PackedStorage } from './log/packed-storage.ts';

@@ -189,7 +189,7 @@ export class Player {
   private async playFor(elapsedMs: number): Promise<void> {
     const run = this.run.value;
     const stop = this.nextStop();
-    const speed = Math.min(speeds['Real time'], speeds[this.speed.value] * hasteOf(this.frame.value));
+    const speed = Math.min(speeds['Real time'], speeds[this.speed.value] * speedFactorOf(this.frame.value));
     const untilMs = this.atMs.value + (elapsedMs * speed) / 1000;
     if (stop === undefined && untilMs >= run.position.atMs) await run.advance(() => false, untilMs);
     let index = this.index.value;
@@ -243,7 +243,7 @@ export class Player {
 const endNotice = `This run has reached its limit of ${limits.steps} steps, ${limits.actions} actions or one hour. Go back, or start a new run.`;
 
 /** Time passes faster while there is little to see. */
-function hasteOf({ around: { flights }, nodes }: Frame): number {
+function speedFactorOf({ around: { flights }, nodes }: Frame): number {
   if (nodes.some(({ ready, isDiskStalled }) => !isDiskStalled && ready?.waiting.length)) return 1;
   if (flights.length === 0) return 16;
   return flights.every(({ message }) => isPlainHeartbeat(message)) ? 3 : 1;

@@ -10,6 +10,7 @@ import {
 } from '@quorate/base';
 import { emptyConfState, type Message, MessageType, type Snapshot } from '@quorate/raft';
 import {
+  entryEncoder,
   type FailureName,
   failureNames,
   findSnapshots,
@@ -30,7 +31,7 @@ import { isPlainHeartbeat } from '../model/queries.ts';
 import type { Explanation } from '../model/views.ts';
 import { ObservedRaft } from './observed-raft.ts';
 import { afterAppend, emptyDisk, ObservedWal } from './observed-wal.ts';
-import { Register, writeEncoder } from './register.ts';
+import { Register } from './register.ts';
 
 /** These are the defaults of etcd. */
 export const heartbeatMs = 100;
@@ -178,7 +179,7 @@ export class NodeProcess {
         ...{ node: this.raft, raftStorage, log: this.wal, machine: this.register, snapshotter: this.snapshotter },
         slices: new SliceScheduler(clock),
         proposer: new Proposer(
-          { ...common, ids, encoder: writeEncoder, failures: failureNames },
+          { ...common, ids, encoder: entryEncoder, failures: failureNames },
           { requestTimeoutMs, requestBytesMax: 1024 },
         ),
         onFatal: (error) => this.fail(error),

@@ -31,7 +31,6 @@ const progressViewOf = (progress: Progress): ProgressView => ({
   flow: flows[progress.state],
   inflight: progress.inflights.count,
   isPaused: progress.isPaused(),
-  isActive: progress.recentActive,
 });
 
 /** Reads the views of one raft node. */

@@ -11,21 +11,16 @@ import {
   type Snapshot,
   toConfChangeV2,
 } from '@quorate/raft';
-import type { AppliedConfChange, AppliedEntries, EntryEncoder, StateMachine } from '@quorate/replica/core';
+import {
+  type AppliedConfChange,
+  type AppliedEntries,
+  entryHeaderBytes,
+  type StateMachine,
+} from '@quorate/replica/core';
 import { membersOf, nameOf } from '../explain/words.ts';
 import type { EntryView, Explanation, MembersView } from '../model/views.ts';
 
-/** A write has the form `| 8: request id | 4: value |`. */
-export const writeEncoder: EntryEncoder<never> = {
-  encode(_kind, request, idHigh, idLow) {
-    const data = new Uint8Array(12);
-    writeUint32BE(idHigh, data, 0);
-    writeUint32BE(idLow, data, 4);
-    data.set(request, 8);
-    return data;
-  },
-};
-
+/** Returns the request of a write. `entryEncoder` puts a kind of one byte and the request id before it. */
 export function writeRequest(value: number): Uint8Array {
   const request = new Uint8Array(4);
   writeUint32BE(value, request, 0);
@@ -43,7 +38,8 @@ export function entryViewOf(entry: Entry): EntryView {
 
 function labelOf(entry: Entry): string {
   const change = changeOf(entry);
-  if (change === undefined) return entry.data.length === 0 ? 'empty' : `x=${readUint32BE(entry.data, 8)}`;
+  if (change === undefined)
+    return entry.data.length === 0 ? 'empty' : `x=${readUint32BE(entry.data, entryHeaderBytes)}`;
   const [single, second] = change.changes;
   if (single === undefined) return 'leave';
   if (second !== undefined || change.transition !== ConfChangeTransition.Auto) return 'joint';
@@ -94,9 +90,9 @@ export class Register implements StateMachine<true>, AppliedEntries {
       this.finish(entry, { by: 'ApplyQueue.apply', text: `${me} applies the empty entry ${index}.` });
       return undefined;
     }
-    this.idHigh = readUint32BE(data, 0);
-    this.idLow = readUint32BE(data, 4);
-    this.value = readUint32BE(data, 8);
+    this.idHigh = readUint32BE(data, 1);
+    this.idLow = readUint32BE(data, 5);
+    this.value = readUint32BE(data, entryHeaderBytes);
     this.finish(entry, {
       by: 'ApplyQueue.apply',
       text: `${me} applies entry ${index}, which sets x to ${this.value}.`,

@@ -24,7 +24,6 @@ export interface ProgressView {
   readonly flow: 'probe' | 'replicate' | 'snapshot';
   readonly inflight: number;
   readonly isPaused: boolean;
-  readonly isActive: boolean;
 }
 
 export interface MembersView {

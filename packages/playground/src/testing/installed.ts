@@ -142,6 +142,13 @@ test('a chosen node stays chosen, and a reload between two scenes stays in the l
   });
 });
 
+test('a link whose run now has other steps gets a message', options, async () => {
+  const replay = replayOf(await randomRun(2, 5), 0);
+  await playground.withPage(`#run=${encodeReplay({ ...replay, fingerprint: 0 })}`, async (page) => {
+    assert.match(await textOf(page, '.status'), /made by another release/);
+  });
+});
+
 test('a damaged or oversized link gets a message, and the page still works', options, async () => {
   const links = { 'run=abc.123': /damaged/, [`run=${'a'.repeat(100_000)}`]: /too long/, 'lesson=<b>': /does not have/ };
   for (const [hash, expected] of Object.entries(links)) {
