@@ -46,8 +46,9 @@ test('a member starts with the keys of a restored snapshot', async (t) => {
 test('the revision of a restored snapshot can be raised, and older revisions are then compacted', async (t) => {
   const { dataDir, restore } = await start(t);
   assert.equal((await restore('--bump-revision=100', '--mark-compacted')).code, 0);
-  assert.deepEqual(await readWithMember(dataDir), { value: '3', revision: '105' });
+  // No member has finished the compaction yet.
   assert.match((await utl('inspect', dataDir)).stdout, / 105, compacted at 105\n/);
+  assert.deepEqual(await readWithMember(dataDir), { value: '3', revision: '105' });
 });
 
 test('the members of one restored cluster have the same cluster id and log', async (t) => {

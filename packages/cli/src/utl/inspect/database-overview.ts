@@ -26,14 +26,18 @@ export async function describeDatabase(database: Database, clock: NodeClock): Pr
   try {
     const { consistentIndex, consistentTerm } = new CommittedReader(transaction);
     const meta = (key: string) => bucketOf(transaction, BucketId.meta)?.get(latin1ToBytes(key));
-    const compacted = meta(MetaKey.finishedCompactRevision) ?? meta(MetaKey.scheduledCompactRevision);
+    // A compaction rejects reads as soon as it is scheduled.
+    const compactions = [MetaKey.scheduledCompactRevision, MetaKey.finishedCompactRevision].flatMap((key) => {
+      const mark = meta(key);
+      return mark === undefined ? [] : [readUint64BE(mark, 0)];
+    });
     const clusterVersion = bucketOf(transaction, BucketId.cluster)?.get(latin1ToBytes('clusterVersion'));
     return {
       sizeBytes: database.sizeBytes,
       storageVersion: storageVersion(bucketOf(transaction, BucketId.meta)),
       clusterVersion: clusterVersion === undefined ? '' : utf8FromBytes(clusterVersion),
       revision: lastRevision(transaction),
-      compactRevision: compacted === undefined ? undefined : readUint64BE(compacted, 0),
+      compactRevision: compactions.length === 0 ? undefined : Math.max(...compactions),
       appliedIndex: consistentIndex,
       appliedTerm: consistentTerm,
       members: membersOf(transaction),
