@@ -198,8 +198,6 @@ export class ClientConnection extends Http2Connection<ClientCall> {
     return (streamId & 1) === 0 || streamId >= this.nextId;
   }
 
-  protected override onPing(): void {}
-
   protected override onPingAck(): void {
     this.pingSentMs = Number.POSITIVE_INFINITY;
   }

@@ -78,7 +78,12 @@ export abstract class Http2Connection<S extends Http2Stream> extends ConnectionC
   /** Returns true if the peer has not used this id yet. Frames for such a stream are protocol errors. */
   protected abstract isIdle(streamId: number): boolean;
 
-  protected abstract onPing(): void;
+  /** Acknowledges the PING whose payload begins at `source[start]`. */
+  protected onPing(source: Uint8Array, start: number): void {
+    sendPing(this.output, true, source, start);
+    this.scheduleFlush();
+  }
+
   protected abstract onPingAck(): void;
   protected abstract onGoaway(lastStreamId: number, code: number, debug: string): void;
   /** The peer's SETTINGS have arrived, for the first time or again. */
@@ -384,9 +389,7 @@ export abstract class Http2Connection<S extends Http2Stream> extends ConnectionC
     } else if ((flags & FrameFlag.ack) !== 0) {
       this.onPingAck();
     } else if (this.countFlood(FloodKind.ping, 'PING frames')) {
-      sendPing(this.output, true, source, start);
-      this.scheduleFlush();
-      this.onPing();
+      this.onPing(source, start);
     }
   }
 

@@ -10,6 +10,7 @@ import { Http2Connection } from '../http2/http2-connection.ts';
 import { copyInto } from '../http2/output.ts';
 import type { StreamBytes } from '../http2/stream-bytes.ts';
 import { messagePrefixBytes, writeMessagePrefix } from '../http2/stream-sender.ts';
+import { BandwidthPings } from './bandwidth-pings.ts';
 import type { ByteCounters } from './byte-counters.ts';
 import type { EndedCalls } from './ended-calls.ts';
 import { HeadCache } from './head-cache.ts';
@@ -74,6 +75,7 @@ export class ServerConnection extends Http2Connection<ServerCall> {
   private readonly heads = new HeadCache();
   private readonly responses = new ResponseHeaders();
   private readonly pings: PingPolicy;
+  private readonly bandwidthPings = new BandwidthPings(this.output);
   private readonly onEnded: (connection: ServerConnection) => void;
   private prefaceBytes = 0;
   /** The total length of the large header blocks of active calls. */
@@ -400,7 +402,14 @@ export class ServerConnection extends Http2Connection<ServerCall> {
     return ageMs === 0 || (ageMs < rapidResetMs && !call.hasResponded);
   }
 
-  protected override onPing(): void {
+  override flush(): void {
+    if (this.bandwidthPings.isDue && this.isOpen) this.bandwidthPings.acknowledge();
+    super.flush();
+  }
+
+  protected override onPing(source: Uint8Array, start: number): void {
+    if (!this.bandwidthPings.hold(source, start)) super.onPing(source, start);
+    else if (this.bandwidthPings.isDue) this.scheduleFlush();
     if (this.pings.isTooMany(this.streams.size)) {
       this.connectionError(Http2Code.enhanceYourCalm, 'too_many_pings');
     }
@@ -450,6 +459,7 @@ export class ServerConnection extends Http2Connection<ServerCall> {
   override housekeep(nowMs: number): void {
     super.housekeep(nowMs);
     if (!this.isOpen) return;
+    if (this.bandwidthPings.acknowledge()) this.scheduleFlush();
     if (this.drainPhase === 'announced' && nowMs - this.drainStartedMs >= this.limits.lingerMs) {
       this.sendFinalGoaway();
       return;
