@@ -99,7 +99,6 @@ function nodeDeps({ tls, connectTimeoutMs = 5_000, responseBytesMax }: ConnectOp
           address: endpointAddress(endpoint) ?? endpoint,
           // The client itself decides when to connect again.
           ...{ backoffMinMs: 1, backoffMaxMs: 1, connectTimeoutMs },
-          hasReadBuffer: true,
           userAgent: 'quorate-client/0.1.0',
           limits: { frameBytesMax, ...(responseBytesMax === undefined ? {} : { messageBytesMax: responseBytesMax }) },
           ...(attempt === 0 ? {} : { lookup: rotatedLookup(attempt) }),

@@ -1,10 +1,10 @@
-import { createConnection, type LookupFunction, type NetConnectOpts, type Socket } from 'node:net';
+import { createConnection, type LookupFunction, type Socket } from 'node:net';
 import { type ConnectionOptions, connect as connectTls } from 'node:tls';
 import type { Clock, Logger, Random } from '@quorate/base';
 import { type Connect, type ConnectionObserver, GrpcClient, type GrpcClientSettings } from '@quorate/transport';
-import { connectWithReadBuffer } from './connect-with-read-buffer.ts';
 import { gunzip } from './gunzip.ts';
 import { NetByteStream } from './net-byte-stream.ts';
+import { readBytesMax } from './shared-read-buffer.ts';
 import { tcpKeepAlive } from './tcp-keep-alive.ts';
 
 export interface GrpcClientNodeDeps {
@@ -21,11 +21,7 @@ export interface GrpcClientNodeSettings extends Partial<Omit<GrpcClientSettings,
   readonly tls?: ConnectionOptions;
   /** Resolves the name of the host. The default is `dns.lookup`. */
   readonly lookup?: LookupFunction;
-  /** A connection without TLS keeps a buffer of 256 KiB for all its reads, which is faster. */
-  readonly hasReadBuffer?: boolean;
 }
-
-type ConnectPlain = (options: NetConnectOpts) => Socket;
 
 type Target =
   | { readonly path: string }
@@ -38,10 +34,10 @@ function parseAddress(address: string): Target {
   return { host, port: Number(address.slice(colon + 1)) };
 }
 
-function connector(target: Target, tls: ConnectionOptions | undefined, connectPlain: ConnectPlain): Connect {
+function connector(target: Target, tls: ConnectionOptions | undefined): Connect {
   return (onConnected, onFailed, onStarted) => {
     try {
-      const socket = connect(target, tls, connectPlain, onConnected, onFailed);
+      const socket = connect(target, tls, onConnected, onFailed);
       onStarted?.(() => socket.destroy());
     } catch (error) {
       // Node throws if the port is not a valid number.
@@ -53,7 +49,6 @@ function connector(target: Target, tls: ConnectionOptions | undefined, connectPl
 function connect(
   target: Target,
   tls: ConnectionOptions | undefined,
-  connectPlain: ConnectPlain,
   onConnected: Parameters<Connect>[0],
   onFailed: Parameters<Connect>[1],
 ): Socket {
@@ -61,10 +56,10 @@ function connect(
   const ready = (socket: Socket) => {
     socket.off('error', onError);
     socket.setKeepAlive(tcpKeepAlive.keepAlive, tcpKeepAlive.keepAliveInitialDelay);
-    onConnected(new NetByteStream(socket));
+    onConnected(new NetByteStream(socket, readBytesMax));
   };
   if (tls === undefined) {
-    const socket = connectPlain({ ...target, noDelay: true });
+    const socket = createConnection({ ...target, noDelay: true });
     socket.once('connect', () => ready(socket));
     socket.on('error', onError);
     return socket;
@@ -90,10 +85,10 @@ function serverName(target: Target): { servername?: string } {
 
 /** Creates a gRPC client over TCP, TLS or a unix socket. It connects with the first call. */
 export function createGrpcClient(deps: GrpcClientNodeDeps, settings: GrpcClientNodeSettings): GrpcClient {
-  const { address, tls, lookup, hasReadBuffer, ...rest } = settings;
+  const { address, tls, lookup, ...rest } = settings;
   const target = { ...parseAddress(address), ...(lookup && { lookup }) };
   return new GrpcClient(
-    { ...deps, connect: connector(target, tls, hasReadBuffer ? connectWithReadBuffer : createConnection) },
+    { ...deps, connect: connector(target, tls) },
     {
       authority: 'path' in target ? 'localhost' : address,
       gunzip,

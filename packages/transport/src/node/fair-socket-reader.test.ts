@@ -48,7 +48,7 @@ test('sockets whose data takes long to process take turns, and a paused socket s
           };
           setImmediate(resume);
         }
-      });
+      }, 64 * 1024);
       await once(socket, 'end');
       assert.equal(received, sentBytes);
     });

@@ -1,7 +1,8 @@
 import type { Socket } from 'node:net';
 import { performance } from 'node:perf_hooks';
 import { setImmediate } from 'node:timers';
-import { Fifo } from '@quorate/base';
+import { copyBytes, Fifo } from '@quorate/base';
+import { readIntoSharedBuffer } from './shared-read-buffer.ts';
 
 /** If the data of a socket takes longer than this to process, the socket waits before it is read again. */
 const longProcessingMs = 2;
@@ -55,18 +56,20 @@ export class FairSocketReader {
     this.socket = socket;
   }
 
-  /** Calls `onData` with the received data. */
-  read(onData: (bytes: Uint8Array) => void): void {
+  /** Calls `onData` with the received data, which is valid only during the call. */
+  read(onData: (bytes: Uint8Array) => void, bytesMax: number): void {
     this.onData = onData;
-    this.socket.on('data', (bytes: Uint8Array) => {
+    const receive = (bytes: Uint8Array) => {
       const startMs = performance.now();
       if (hasTime(startMs)) {
         this.process(bytes, startMs);
         return;
       }
-      this.held = bytes;
+      this.held = copyBytes(bytes);
       this.wait();
-    });
+    };
+    this.socket.on('data', receive);
+    readIntoSharedBuffer(this.socket, bytesMax, receive);
   }
 
   private process(bytes: Uint8Array, startMs: number): void {

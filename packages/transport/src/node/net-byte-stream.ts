@@ -41,14 +41,17 @@ export function peerOfSocket(socket: Socket): Peer {
 export class NetByteStream implements ByteStream {
   readonly peer: Peer;
   private readonly socket: Socket;
+  private readonly readBytes: number;
   private readonly reader: FairSocketReader;
   private handler: ByteStreamHandler | null = null;
   private reason = 'closed';
   private writingBytes = 0;
   private readonly onSocketWritten: () => void;
 
-  constructor(socket: Socket) {
+  /** @param readBytes limits one read, and so the time for which its data can block the event loop */
+  constructor(socket: Socket, readBytes = 64 * 1024) {
     this.socket = socket;
+    this.readBytes = readBytes;
     this.reader = new FairSocketReader(socket);
     this.peer = peerOfSocket(socket);
     const notify = () => this.handler?.onWritten();
@@ -59,7 +62,7 @@ export class NetByteStream implements ByteStream {
   setHandler(handler: ByteStreamHandler): void {
     this.handler = handler;
     const socket = this.socket;
-    this.reader.read((bytes) => handler.onData(bytes));
+    this.reader.read((bytes) => handler.onData(bytes), this.readBytes);
     socket.on('end', () => handler.onEnd());
     socket.on('error', (error) => {
       this.reason = error.message;

@@ -65,9 +65,11 @@ export class CapturedStream implements ByteStream {
     return this.ended || this.destroyed;
   }
 
-  /** Delivers these bytes to the connection. */
+  /** Delivers these bytes to the connection, in memory that changes afterwards, as that of a socket does. */
   feed(bytes: Uint8Array): void {
-    this.handler?.onData(bytes);
+    const received = copyBytes(bytes);
+    this.handler?.onData(received);
+    received.fill(0xaa);
   }
 
   /** Closes the stream at its other end. */
