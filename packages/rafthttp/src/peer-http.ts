@@ -74,6 +74,8 @@ export interface PeerSink {
   readonly queuedBytes: number;
   /** Writes bytes, which must not change afterwards. */
   write(bytes: Uint8Array): void;
+  /** A sink that has this method may collect written bytes until it is called. They do not count as queued. */
+  flush?(): void;
   close(): void;
 }
 

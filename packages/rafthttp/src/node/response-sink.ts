@@ -3,15 +3,18 @@ import type { Socket } from 'node:net';
 import { tryWrite } from '@quorate/base/node';
 import type { PeerSink, PeerSinkEvents } from '../peer-http.ts';
 
-/** Copying a chunk up to this size costs less than passing its three parts to the socket. */
-const copiedBytesMax = 8 * 1024;
+/** Copying a chunk up to this size costs less than passing its parts to the socket. */
+const copiedBytesMax = 64 * 1024;
+/** From this size on the collected bytes are sent without a flush. */
+const collectedBytesMax = 1024 * 1024;
 const lineEnd = '\r\n';
-/** Each write is finished with this memory when it returns, so all sinks share it. */
-const chunk = new Uint8Array(copiedBytesMax + 8);
+/** Each flush is finished with this memory when it returns, so all sinks share it. */
+const chunk = new Uint8Array(copiedBytesMax + 16);
 
 /**
- * Writes the chunks of a response to its socket, each with one system call and at once. A leader sends entries before it writes them to its
- * own disk. `ServerResponse.write` waits for the end of the turn, and Node.js 24 then writes the parts of a chunk separately.
+ * Collects the body of a response, and writes it to the socket as one chunk, with one system call and at once. A leader sends entries before
+ * it writes them to its own disk. `ServerResponse.write` waits for the end of the turn, and Node.js 24 then writes the parts of a chunk
+ * separately.
  */
 export class ResponseSink implements PeerSink {
   events: PeerSinkEvents | undefined;
@@ -19,6 +22,8 @@ export class ResponseSink implements PeerSink {
   /** It is null for HTTP/1.0, which has no chunks, and for a response that waits behind another one. */
   private readonly socket: Socket | null;
   private isClosed = false;
+  private collected: Uint8Array[] = [];
+  private collectedBytes = 0;
   private readonly flushed = (error?: Error | null): void => {
     if (!this.isClosed && !error) this.events?.flushed();
   };
@@ -39,18 +44,28 @@ export class ResponseSink implements PeerSink {
   }
 
   write(bytes: Uint8Array): void {
-    const { socket } = this;
     // An empty chunk would end the response.
     if (this.isClosed || bytes.length === 0) return;
-    if (socket === null) this.response.write(bytes, this.flushed);
-    else if (bytes.length <= copiedBytesMax) {
-      const length = fillChunk(bytes);
+    this.collected.push(bytes);
+    this.collectedBytes += bytes.length;
+    if (this.collectedBytes >= collectedBytesMax) this.flush();
+  }
+
+  flush(): void {
+    const { socket, collected: parts, collectedBytes: size } = this;
+    if (size === 0) return;
+    this.collected = [];
+    this.collectedBytes = 0;
+    if (this.isClosed) return;
+    if (socket === null) for (const part of parts) this.response.write(part, this.flushed);
+    else if (size <= copiedBytesMax) {
+      const length = fillChunk(parts, size);
       const written = tryWrite(socket, chunk, length);
       if (written < length) socket.write(chunk.slice(written, length), this.flushed);
     } else {
       socket.cork();
-      socket.write(`${bytes.length.toString(16)}${lineEnd}`, 'latin1');
-      socket.write(bytes);
+      socket.write(`${size.toString(16)}${lineEnd}`, 'latin1');
+      for (const part of parts) socket.write(part);
       socket.write(lineEnd, 'latin1', this.flushed);
       socket.uncork();
     }
@@ -58,6 +73,7 @@ export class ResponseSink implements PeerSink {
 
   close(): void {
     if (this.isClosed) return;
+    this.flush();
     const isStuck = this.queuedBytes > 0;
     this.isClosed = true;
     if (isStuck) this.response.destroy();
@@ -66,12 +82,16 @@ export class ResponseSink implements PeerSink {
 }
 
 /** A chunk is its size in hexadecimal digits, CR LF, the bytes and CR LF. @returns its length */
-function fillChunk(bytes: Uint8Array): number {
-  const size = bytes.length.toString(16);
-  const start = size.length + 2;
-  const end = start + bytes.length;
-  for (let i = 0; i < size.length; i++) chunk[i] = size.charCodeAt(i);
-  chunk.set(bytes, start);
+function fillChunk(parts: readonly Uint8Array[], size: number): number {
+  const digits = size.toString(16);
+  const start = digits.length + 2;
+  for (let i = 0; i < digits.length; i++) chunk[i] = digits.charCodeAt(i);
+  let end = start;
+  for (let i = 0; i < parts.length; i++) {
+    const part = parts[i] as Uint8Array;
+    chunk.set(part, end);
+    end += part.length;
+  }
   chunk[start - 2] = chunk[end] = 0x0d;
   chunk[start - 1] = chunk[end + 1] = 0x0a;
   return end + 2;

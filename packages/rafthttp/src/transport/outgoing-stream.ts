@@ -64,7 +64,9 @@ export class OutgoingStream {
     return {
       flushed: () => {
         connection.hasFlushed = true;
-        if (connection === this.connection) this.sendWaiting(connection);
+        if (connection !== this.connection) return;
+        this.sendWaiting(connection);
+        this.flush();
       },
       closed: () => {
         if (connection === this.connection) this.onConnectionLost('the peer closed the connection');
@@ -72,7 +74,12 @@ export class OutgoingStream {
     };
   }
 
-  /** Sends or queues a message. Returns false if the queue is full. There must be a connection. */
+  /** Sends what {@link trySend} has written. */
+  flush(): void {
+    this.connection?.sink.flush?.();
+  }
+
+  /** Writes or queues a message. Returns false if the queue is full. There must be a connection. */
   trySend(message: Message): boolean {
     const { connection } = this;
     if (connection === undefined || this.waiting.length - this.head >= this.context.limits.streamQueueMax) return false;
@@ -153,6 +160,7 @@ export class OutgoingStream {
       connection.stalls = 0;
       const bytes = encoder.encodeHeartbeat();
       sink.write(bytes);
+      this.flush();
       this.countSent(bytes.length);
     } else if (connection.hasFlushed) connection.stalls = 0;
     else if (++connection.stalls * limits.heartbeatMs >= limits.writeStallMs) {

@@ -83,7 +83,7 @@ class RaftHttp implements ListeningPeerTransport, PeerRegistry {
   }
 
   send(messages: readonly Message[]): void {
-    if (this.isStopped) return;
+    if (this.isStopped || messages.length === 0) return;
     const { local, source } = this.context;
     for (let i = 0; i < messages.length; i++) {
       const message = messages[i] as Message;
@@ -93,6 +93,7 @@ class RaftHttp implements ListeningPeerTransport, PeerRegistry {
       if (target !== undefined) target.send(message);
       else this.logIgnored(message, 'ignored message send request; unknown remote peer target');
     }
+    for (const peer of this.peers.values()) peer.flush();
   }
 
   setPeer(id: bigint, urls: readonly string[]): void {

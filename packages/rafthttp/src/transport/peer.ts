@@ -69,6 +69,12 @@ export class Peer {
     if (!channel.trySend(message)) this.drop(message);
   }
 
+  /** Must follow the last {@link send} of a batch. */
+  flush(): void {
+    this.outgoing.msgapp.flush();
+    this.outgoing.message.flush();
+  }
+
   stop(): void {
     for (const stream of this.incoming) stream.stop();
     for (const prober of this.probers) prober.stop();
