@@ -41,9 +41,11 @@ export interface PeerHash {
  * with a CodedError `peer/unreachable` (no connection, or no response in time) or `peer/bad-answer` (an unexpected status or body).
  */
 export interface PeerClient {
+  /** With `skipsNewMember`, the request fails instead of waiting for a member that starts without data. */
   members(
     url: string,
     timeoutMs: number,
+    options?: { readonly skipsNewMember: boolean },
   ): Promise<{ readonly clusterId: bigint; readonly members: readonly MemberInfo[] }>;
   version(url: string, timeoutMs: number): Promise<PeerVersion>;
   /** Returns false for members before 3.5, which do not support this request. */

@@ -3,7 +3,7 @@ import { type Clock, CodedError, utf8FromBytes, utf8ToBytes } from '@quorate/bas
 import type { PeerClient, PeerHash, PeerLease, PeerLeaseResult, PeerPromotion, PeerVersion } from '../peer-client.ts';
 import type { PeerDialer, PeerRequest, PeerResponse } from '../peer-http.ts';
 import { badResponse, hashRequestJson, parseHashJson, parseVersionJson } from '../protocol/documents.ts';
-import { idFromText, idText, PeerHeader } from '../protocol/headers.ts';
+import { idFromText, idText, PeerHeader, withoutWaiting } from '../protocol/headers.ts';
 import {
   decodeRenewResponse,
   decodeTimeToLiveResponse,
@@ -43,8 +43,13 @@ class HttpPeerClient implements PeerClient {
     });
   }
 
-  async members(url: string, timeoutMs: number): ReturnType<PeerClient['members']> {
-    const reply = checkStatus(await this.request(get(url, '/members'), timeoutMs));
+  async members(
+    url: string,
+    timeoutMs: number,
+    { skipsNewMember } = { skipsNewMember: false },
+  ): ReturnType<PeerClient['members']> {
+    const headers = skipsNewMember ? { Prefer: withoutWaiting } : {};
+    const reply = checkStatus(await this.request({ ...get(url, '/members'), headers }, timeoutMs));
     const clusterId = idFromText(reply.header('x-etcd-cluster-id') ?? '');
     if (clusterId === undefined) throw badResponse('members without the id of their cluster');
     try {

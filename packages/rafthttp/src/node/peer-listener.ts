@@ -8,6 +8,8 @@ import { CodedError, type Logger } from '@quorate/base';
 import { guardServer, type Resolver, type TlsMaterial } from '@quorate/infrastructure/node';
 import { bindServer, createHttpServer, type HttpServerSettings } from '@quorate/transport/node';
 import type { HandlerResponse, IncomingPeerRequest, PeerHandler } from '../peer-http.ts';
+import { withoutWaiting } from '../protocol/headers.ts';
+import { noMemberYet } from '../protocol/responses.ts';
 import { ResponseSink } from './response-sink.ts';
 
 /** The options of `listenPeers`. */
@@ -16,6 +18,8 @@ export interface PeerListenOptions {
   /** The certificates for `https` and `unixs` URLs. */
   readonly tls?: TlsMaterial;
   readonly resolver?: Resolver;
+  /** The member starts without data. Until it serves, it refuses the requests that ask not to wait for such a member. */
+  readonly isNewMember?: boolean;
 }
 
 /** The bound peer URLs. */
@@ -42,7 +46,7 @@ type RequestListener = HttpServerSettings['onRequest'];
  * @throws CodedError `peer/listen` for a URL that cannot be bound
  */
 export async function listenPeers(urls: readonly string[], options: PeerListenOptions): Promise<PeerListener> {
-  const requests = new WaitingRequests();
+  const requests = new WaitingRequests(options.isNewMember === true);
   const bound: BoundUrl[] = [];
   const closeAll = () => Promise.all(bound.map(({ server }) => closeServer(server)));
   try {
@@ -124,6 +128,11 @@ function secureServer(url: string, onRequest: RequestListener, options: PeerList
 class WaitingRequests {
   private handler: PeerHandler | undefined;
   private waiting: (() => void)[] = [];
+  private readonly isNewMember: boolean;
+
+  constructor(isNewMember: boolean) {
+    this.isNewMember = isNewMember;
+  }
 
   readonly handle = (request: IncomingMessage, response: ServerResponse): void => {
     // The `close` event reports a lost connection.
@@ -131,7 +140,8 @@ class WaitingRequests {
     const { handler } = this;
     if (response.destroyed) return;
     if (handler === undefined) {
-      this.waiting.push(() => this.handle(request, response));
+      if (this.isNewMember && request.headers.prefer === withoutWaiting) respond(request, response, noMemberYet);
+      else this.waiting.push(() => this.handle(request, response));
       return;
     }
     handler.handle(toPeerRequest(request)).then((result) => {

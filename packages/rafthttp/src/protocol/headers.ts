@@ -8,6 +8,9 @@ export const PeerHeader = {
   peerUrls: 'X-Peerurls',
 } as const;
 
+/** The value of the header `Prefer` (RFC 7240) with which a member asks not to wait for another that has no data yet. */
+export const withoutWaiting = 'wait=0';
+
 /** The oldest cluster version with which members of any release work. */
 const minClusterVersion = '3.0.0';
 /** The version that a missing header stands for. */

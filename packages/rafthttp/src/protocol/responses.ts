@@ -21,6 +21,8 @@ export function notFound(): WholeResponse {
   return plainError(404, '404 page not found');
 }
 
+export const noMemberYet: WholeResponse = { ...plainError(503, 'this process is no member yet'), isLast: true };
+
 export function jsonResponse(body: string, headers: Headers = noHeaders): WholeResponse {
   return { kind: 'whole', status: 200, headers: { ...headers, 'Content-Type': 'application/json' }, body };
 }

@@ -4,7 +4,14 @@ import type { HandlerResponse, IncomingPeerRequest, PeerHandler } from '../peer-
 import { defaultPeerLimits } from '../peer-limits.ts';
 import type { AutopilotHandler, WaitingPeerSource } from '../peer-source.ts';
 import { senderOf } from '../protocol/headers.ts';
-import { internalError, jsonResponse, methodNotAllowed, notFound, plainError } from '../protocol/responses.ts';
+import {
+  internalError,
+  jsonResponse,
+  methodNotAllowed,
+  noMemberYet,
+  notFound,
+  plainError,
+} from '../protocol/responses.ts';
 import { readSmallBody } from './small-body.ts';
 
 export const autopilotPath = '/quorate/autopilot';
@@ -32,7 +39,7 @@ export function makeWaitingHandler(clock: Clock, source: WaitingPeerSource): Pee
     async handle(request) {
       if (request.path === autopilotPath) return serveAutopilot(clock, request, (text) => source.autopilot(text));
       source.contacted(checkPeerUrls(senderOf((name) => request.header(name))?.urls ?? []) ?? []);
-      return { ...plainError(503, 'this process is no member yet'), isLast: true };
+      return noMemberYet;
     },
   };
 }

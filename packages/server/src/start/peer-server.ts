@@ -43,6 +43,7 @@ const withoutPeers: PeerServer = {
 export async function openPeerServer(
   deps: { readonly clock: Clock; readonly logger: Logger; readonly metrics: Metrics },
   config: MemberConfig,
+  isNewMember: boolean,
 ): Promise<PeerServer> {
   const { clock, logger, metrics } = deps;
   if (config.listenPeerUrls.length === 0) return withoutPeers;
@@ -50,7 +51,7 @@ export async function openPeerServer(
   logger.info('configuring peer listeners', { 'listen-peer-urls': urls });
   const tls = await openPeerTls(logger, config);
   const secure = tls === undefined ? {} : { tls };
-  const listener = await listenPeers(urls, { logger, ...secure });
+  const listener = await listenPeers(urls, { logger, isNewMember, ...secure });
   const dialer = new NodePeerDialer({ dialTimeoutMs: dialExtraMs + config.electionMs, ...secure });
   let serve = () => {};
   let closed: Promise<void> | undefined;

@@ -73,7 +73,8 @@ async function openAndServe(
   const resolvedConfig = await findBySrvRecords(platform, given);
   // Calls that end late still write to these, so they close after all connections.
   const recorders = cleanup.add(new CleanupStack());
-  const peers = cleanup.add(await openPeerServer(platform, resolvedConfig));
+  const isInitialized = await isMemberInitialized(platform, resolvedConfig);
+  const peers = cleanup.add(await openPeerServer(platform, resolvedConfig, !isInitialized));
   const tls = await openClientTls(
     logger,
     resolvedConfig,
@@ -88,7 +89,7 @@ async function openAndServe(
   if (audit !== undefined) recorders.add(audit);
   const tracing = await openTracing(platform, resolvedConfig.tracing);
   if (tracing !== undefined) recorders.add(tracing);
-  logConfiguration(logger, resolvedConfig, await isMemberInitialized(platform, resolvedConfig));
+  logConfiguration(logger, resolvedConfig, isInitialized);
   // A member registers for discovery only after it has bound its ports.
   const config = await findByRegistry(platform, sha1, resolvedConfig);
   const fatal = new FatalErrorReporter(onFatal);

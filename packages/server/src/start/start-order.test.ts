@@ -1,14 +1,15 @@
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
-import { get, type IncomingMessage } from 'node:http';
+import { createServer, get, type IncomingMessage, type OutgoingHttpHeaders } from 'node:http';
+import type { AddressInfo } from 'node:net';
 import { test } from 'node:test';
 import { silentLogger } from '@quorate/base';
 import { freePorts } from '@quorate/base/testing';
 import type { RunningMember, StartOptions } from './start-member.ts';
 import { startQuorate } from './start-quorate.ts';
 
-async function statusOf(url: string): Promise<number | undefined> {
-  const [response] = (await once(get(url, { agent: false }), 'response')) as [IncomingMessage];
+async function statusOf(url: string, headers: OutgoingHttpHeaders = {}): Promise<number | undefined> {
+  const [response] = (await once(get(url, { agent: false, headers }), 'response')) as [IncomingMessage];
   response.resume();
   return response.statusCode;
 }
@@ -67,4 +68,26 @@ test('a client port in use is reported before anything is written', async (t) =>
   const logger = { ...silentLogger, info: (text: string) => messages.push(text) };
   await assert.rejects(startQuorate({ inMemory: true, logger, clientUrls: taken.clientUrls }), { code: 'EADDRINUSE' });
   assert.deepEqual(messages, ['configuring client listeners', 'closing etcd server', 'closed etcd server']);
+});
+
+test('a member that starts without data refuses the check of another, and lets other requests wait', async (t) => {
+  // This peer accepts the member's own check and never answers it.
+  const silentPeer = createServer().listen(0, '127.0.0.1');
+  t.after(() => silentPeer.close());
+  await once(silentPeer, 'listening');
+  const [port] = (await freePorts(1)) as [number];
+  const url = `http://127.0.0.1:${port}`;
+  const cluster = `a=${url},b=http://127.0.0.1:${(silentPeer.address() as AddressInfo).port}`;
+  const abort = new AbortController();
+  const flags = { name: 'a', 'initial-cluster': cluster };
+  const start = startQuorate({ inMemory: true, peerUrls: [url], flags, signal: abort.signal });
+  t.after(() => {
+    abort.abort();
+    return assert.rejects(start);
+  });
+  const [check] = (await once(silentPeer, 'request')) as [IncomingMessage];
+  const waiting = statusOf(`${url}/members`);
+  assert.equal(await statusOf(`${url}/members`, { prefer: check.headers.prefer }), 503);
+  check.socket.destroy();
+  assert.equal(await waiting, 200);
 });

@@ -63,7 +63,8 @@ export async function describeNewCluster(
 async function isBootstrapped(deps: FirstStartDeps, config: MemberConfig, id: bigint): Promise<boolean> {
   const ask = async (url: string): Promise<boolean | undefined> => {
     try {
-      const { members } = await deps.peerClient.members(url, bootstrappedCheckMs);
+      // Otherwise members that start together would wait for each other until the timeout.
+      const { members } = await deps.peerClient.members(url, bootstrappedCheckMs, { skipsNewMember: true });
       return members.some((member) => member.id === id && member.clientUrls.length > 0);
     } catch (error) {
       // Usually the other members have not started yet.
