@@ -19,7 +19,8 @@ export class Files {
 
   constructor(directory: string) {
     mkdirSync(directory);
-    const zeros = Buffer.alloc(1_000_000);
+    // After longer writes the kernel would cache larger units, and write a whole one with each sync.
+    const zeros = Buffer.alloc(4 * page.length);
     const filled = openSync(`${directory}/log`, 'w');
     for (let size = 0; size < segmentBytes; size += zeros.length) writeSync(filled, zeros);
     fsyncSync(filled);

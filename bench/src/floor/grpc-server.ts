@@ -11,6 +11,8 @@ const ack = 1;
 const endHeaders = 4;
 const frameHeaderBytes = 9;
 const messageHeaderBytes = 5;
+/** The loads send only bandwidth pings, which Quorate also holds this long. */
+const pingDelayMs = 1000;
 const windowBytes = 2 ** 30;
 const responseHeaders = Buffer.from('\x88\x0f\x10\x10application/grpc', 'latin1');
 const trailers = Buffer.from('\x00\x0bgrpc-status\x010', 'latin1');
@@ -60,7 +62,7 @@ export function serveGrpc(socket: Socket, first: Buffer, handle: Handler): void 
       const call = calls.get(stream);
       if (call !== undefined) handle(call.path, payload.subarray(messageHeaderBytes), call.respond);
     } else if (type === Frame.reset) calls.delete(stream);
-    else if (type === Frame.ping && flags !== ack) send(type, ack, 0, payload);
+    else if (type === Frame.ping && flags !== ack) setTimeout(() => send(type, ack, 0, payload), pingDelayMs);
     else if (type === Frame.settings && flags !== ack) send(type, ack, 0, empty);
   };
   const onData = (chunk: Buffer) => {
