@@ -205,6 +205,12 @@ export class Member implements MemberContext, HealthSource, VersionSource {
     return this.parts.machine.appliedTerm;
   }
 
+  /** Returns the terms of the entry before the log in memory, and of its last entry. */
+  logTerms(): { readonly first: number; readonly last: number } {
+    const log = this.storage.raftStorage;
+    return { first: log.term(log.firstIndex() - 1), last: log.term(log.lastIndex()) };
+  }
+
   appliedIndex(): number {
     return this.parts.machine.appliedIndex;
   }

@@ -91,6 +91,16 @@ export const snapshots = [
     edits: [edit('bootstrap/open-database.js', 'await old?.retire();', ''), ...withoutCopyChecks],
   },
   {
+    name: 'replaced entries return after a snapshot',
+    why: 'After a restart the log ends in an old term, so the member votes for a candidate that lacks committed entries.',
+    seeds: 400,
+    isOpen: true,
+    edits: [
+      edit('wal/wal-content.js', 'collector.dropSuperseded();', ''),
+      edit('wal/wal-content.js', 'else\n            entries.length = 0;', ''),
+    ],
+  },
+  {
     name: 'log is compacted beyond the applied index of raft',
     why: 'When the member campaigns, raft scans entries after its applied index, which no longer exist.',
     seeds: 400,

@@ -29,3 +29,12 @@ test('a second leader in one term is reported', () => {
   const heartbeat = { type: MessageType.MsgHeartbeat, from: 2n, to: 1n, term: 5 };
   assert.deepEqual(textsOf(append, heartbeat), ['term 5 is led by 2, after 1']);
 });
+
+test('a log that ends in an older term than its snapshot is reported', () => {
+  const elections = new Elections();
+  for (const last of [4, 3, 2]) elections.opened('m1', { first: 3, last });
+  assert.deepEqual(
+    elections.violations.map(({ text }) => text),
+    ['the log of m1 ends in term 2, after a snapshot of term 3'],
+  );
+});

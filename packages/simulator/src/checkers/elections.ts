@@ -26,6 +26,13 @@ export class Elections {
     }
   }
 
+  /** A member whose log ends in an older term than its snapshot could vote for a candidate that lacks committed entries. */
+  opened(node: string, { first, last }: { readonly first: number; readonly last: number }): void {
+    if (last >= first) return;
+    const text = `the log of ${node} ends in term ${last}, after a snapshot of term ${first}`;
+    this.violations.push({ checker: 'elections', text });
+  }
+
   /** The votes of a member for itself end with its disk. Those for others still count. */
   forgetCandidacies(id: bigint): void {
     this.wipedIds.add(id);

@@ -129,6 +129,8 @@ export class SimulatedCluster {
         onMemberOpen: (node) => {
           const now = memberStateOf(node);
           if (now !== undefined) this.initialStates.set(node, now);
+          const terms = node.member?.logTerms();
+          if (terms !== undefined && !this.corruptedNodes.has(node)) this.elections.opened(node.name, terms);
         },
         onDown: (node, cause) => this.nodeWentDown(node, cause),
       },
