@@ -1,3 +1,4 @@
+export * from './is-node.ts';
 export * from './node-clock.ts';
 export * from './node-disk.ts';
 export * from './node-random.ts';

@@ -1,7 +1,5 @@
 import { writeSync } from 'node:fs';
-
-/** Other runtimes imitate the private parts of Node's sockets, with numbers that need not be descriptors. */
-const isNode = process.versions.bun === undefined && process.versions.deno === undefined;
+import { isNode } from './is-node.ts';
 
 /** The parts of a `net.Socket` that matter here. */
 export interface WritableSocket {

@@ -1,7 +1,5 @@
 import type { Socket } from 'node:net';
-
-/** Other runtimes imitate the private parts of Node's sockets. */
-const isNode = process.versions.bun === undefined && process.versions.deno === undefined;
+import { isNode } from '@quorate/base/node';
 
 export const readBytesMax = 256 * 1024;
 
