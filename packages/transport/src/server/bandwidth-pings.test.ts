@@ -3,7 +3,9 @@ import { test } from 'node:test';
 import { FrameFlag, FrameType, Http2Code } from '../http2/constants.ts';
 import { frame, unaryRequest } from '../testing/raw-frames.ts';
 import { ServerHarness } from '../testing/server-harness.ts';
-import { bandwidthPing } from './bandwidth-pings.ts';
+
+/** grpc-go calls this payload `bdpPing`. */
+const bandwidthPing: Uint8Array = Uint8Array.of(2, 4, 16, 16, 9, 14, 7, 7);
 
 function connect() {
   const harness = new ServerHarness();

@@ -1,8 +1,9 @@
+import { equalBytes } from '@quorate/base';
 import { sendPing } from '../http2/frame-writer.ts';
 import type { Output } from '../http2/output.ts';
 
 /** The payload of the pings with which grpc-go measures the bandwidth-delay product. Its keepalive pings have another one. */
-export const bandwidthPing: Uint8Array = Uint8Array.of(2, 4, 16, 16, 9, 14, 7, 7);
+const bandwidthPing = Uint8Array.of(2, 4, 16, 16, 9, 14, 7, 7);
 
 /** The client enlarges its window only if two thirds of 64 KiB, or more, arrive between its ping and the acknowledgement. */
 const quietBytesMax = 32 * 1024;
@@ -23,8 +24,7 @@ export class BandwidthPings {
 
   /** Holds the acknowledgement of the ping at `source[start]`. Returns false if the caller must send it. */
   hold(source: Uint8Array, start: number): boolean {
-    if (this.isHolding) return false;
-    for (let i = 0; i < bandwidthPing.length; i++) if (source[start + i] !== bandwidthPing[i]) return false;
+    if (this.isHolding || !equalBytes(source.subarray(start, start + 8), bandwidthPing)) return false;
     this.isHolding = true;
     return true;
   }
