@@ -1,3 +1,4 @@
+import { runAutopilotSuite } from './autopilot/suite.ts';
 import { runClientSuite } from './client/suite.ts';
 import { runClientsSuite } from './clients.ts';
 import { runChaosSuite } from './cluster/chaos-suite.ts';
@@ -46,6 +47,7 @@ const suites: Partial<Record<SuiteName, Suite>> = {
   start: runStartSuite,
   kill: runKillSuite,
   mistakes: runMistakesSuite,
+  autopilot: runAutopilotSuite,
   chaos: runChaosSuite,
   partition: runPartitionSuite,
   mixed: runMixedSuite,

@@ -17,6 +17,7 @@ const suiteNames = [
   'start',
   'kill',
   'mistakes',
+  'autopilot',
   'chaos',
   'partition',
   'mixed',
@@ -34,6 +35,7 @@ const slowSuites: readonly SuiteName[] = [
   'client',
   'kill',
   'mistakes',
+  'autopilot',
   'dashboard',
   'upstream',
   'robustness',
@@ -50,7 +52,7 @@ export interface Options {
   readonly filter: string;
   readonly verbose: boolean;
   readonly keep: boolean;
-  /** Runs only the tests of the suites `upstream`, `robustness` and `mistakes` that CI runs. */
+  /** Runs only the tests of the suites `upstream`, `robustness`, `mistakes` and `autopilot` that CI runs. */
   readonly quick: boolean;
   readonly seed: number;
   readonly operations: number;
@@ -59,6 +61,8 @@ export interface Options {
   readonly minutes: number;
   readonly openWith: readonly ServerKind[];
   readonly mixWith: readonly ServerKind[];
+  /** The command of an earlier release, which the suite `autopilot` upgrades from. */
+  readonly previous: string | undefined;
 }
 
 export const usage = `usage: node conformance/dist/main.js [options]
@@ -74,8 +78,9 @@ export const usage = `usage: node conformance/dist/main.js [options]
   --minutes n              duration of the chaos, partition, client and robustness suites; 0, the default, selects the quick form of all cluster suites
   --open-with a,b          servers that must open the data directory after a kill (default etcd34,etcd37)
   --mix-with a,b           other servers of the mixed suite (default etcd34,etcd37)
+  --previous path          bin/quorate of an earlier release, which the autopilot suite upgrades from
   --verbose                print each step that passed
-  --quick                  run only the CI tests of the suites upstream, robustness and mistakes
+  --quick                  run only the CI tests of the suites upstream, robustness, mistakes and autopilot
   --keep                   keep scratch directories
   --help`;
 
@@ -126,6 +131,7 @@ export function parseOptions(args: readonly string[]): Options | undefined {
       minutes: { type: 'string', default: '0' },
       'open-with': { type: 'string', default: 'etcd34,etcd37' },
       'mix-with': { type: 'string', default: 'etcd34,etcd37' },
+      previous: { type: 'string' },
       verbose: { type: 'boolean', default: false },
       keep: { type: 'boolean', default: false },
       quick: { type: 'boolean', default: false },
@@ -150,5 +156,6 @@ export function parseOptions(args: readonly string[]): Options | undefined {
     minutes: parseInteger(values.minutes, 'minutes'),
     openWith: parseList(values['open-with'], serverKinds, 'open-with'),
     mixWith: parseList(values['mix-with'], serverKinds, 'mix-with'),
+    previous: values.previous,
   };
 }

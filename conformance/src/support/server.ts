@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { freePorts } from '@quorate/testing/network';
 import { Child } from './process.ts';
-import { type ServerKind, serverProgram } from './programs.ts';
+import { type Program, type ServerKind, serverProgram } from './programs.ts';
 import { sleep, waitUntil } from './text.ts';
 
 /** The membership flags of a server. */
@@ -19,6 +19,8 @@ export interface Membership {
 
 export interface LaunchOptions {
   readonly kind: ServerKind;
+  /** The path of another build, which runs instead of the program of that kind. */
+  readonly command?: string | undefined;
   readonly dataDir: string;
   readonly clientPort: number;
   readonly peerPort: number;
@@ -106,7 +108,8 @@ function membershipArgs(membership: Membership): string[] {
 
 /** Starts a server without waiting until it serves. */
 export function spawnServer(options: LaunchOptions): RunningServer {
-  const program = serverProgram(options.kind);
+  const { command, kind } = options;
+  const program: Program = command === undefined ? serverProgram(kind) : { found: true, command, args: [] };
   if (!program.found) throw new Error(program.reason);
   const client = `http://127.0.0.1:${options.clientPort}`;
   const peer = `http://127.0.0.1:${options.peerPort}`;

@@ -1,0 +1,13 @@
+import type { Options } from '../options.ts';
+import type { ServerKind } from '../support/programs.ts';
+import type { Site } from './site.ts';
+
+export interface Scenario {
+  /** States the promise. */
+  readonly name: string;
+  /** CI runs the scenario. */
+  readonly isQuick?: boolean;
+  /** The scenario is skipped without these programs. `previous` is the earlier release of the option `--previous`. */
+  readonly needs?: readonly (ServerKind | 'previous')[];
+  readonly run: (site: Site, options: Options) => Promise<void>;
+}

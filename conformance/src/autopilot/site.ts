@@ -1,0 +1,129 @@
+import assert from 'node:assert/strict';
+import { randomUUID } from 'node:crypto';
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { reusablePorts } from '@quorate/testing/network';
+import type { Message } from '../grpc/services.ts';
+import { type RunResult, run } from '../support/process.ts';
+import { type ToolName, toolProgram } from '../support/programs.ts';
+import { waitUntil } from '../support/text.ts';
+import { Machine, TIMEOUT_MS } from './machine.ts';
+
+export type Three = [Machine, Machine, Machine];
+
+/** These flags halve etcd's timeouts, because the autopilot measures most of its pauses in election timeouts. */
+export const timingFlags = ['--election-timeout=500', '--heartbeat-interval=50'];
+
+export const initialCluster = (machines: readonly Machine[]): string =>
+  `--initial-cluster=${machines.map(({ name, peerUrl }) => `${name}=${peerUrl}`)}`;
+
+/** The machines of one scenario. They may belong to several clusters. */
+export class Site {
+  readonly directory: string;
+  readonly machines: Machine[] = [];
+  /** Turn the autopilot on, with the join token of this site. */
+  readonly autopilotFlags: readonly string[];
+
+  constructor(directory: string) {
+    this.directory = directory;
+    this.autopilotFlags = ['--autopilot', this.newJoinToken(), ...timingFlags];
+  }
+
+  /** Writes a file with a new token, and returns the flag that names it. */
+  newJoinToken(): string {
+    const path = join(this.directory, `token-${randomUUID()}`);
+    writeFileSync(path, randomUUID());
+    return `--join-token-file=${path}`;
+  }
+
+  /** Adds a machine, without starting it. */
+  async add(...flags: readonly string[]): Promise<Machine> {
+    const [clientPort, peerPort] = (await reusablePorts(2)) as [number, number];
+    const name = `m${this.machines.length + 1}`;
+    const addresses = { clientPort, peerPort, peerUrl: `http://127.0.0.1:${peerPort}` };
+    const machine = new Machine({ name, kind: 'quorate', dataDir: join(this.directory, name), ...addresses });
+    machine.flags = flags;
+    this.machines.push(machine);
+    return machine;
+  }
+
+  /** Adds three machines with the flags of one new cluster, without starting them. */
+  async addThree(flags = this.autopilotFlags): Promise<Three> {
+    const machines: Three = [await this.add(), await this.add(), await this.add()];
+    for (const machine of machines) machine.flags = [...flags, initialCluster(machines)];
+    return machines;
+  }
+
+  /** Starts a cluster of three with the autopilot. */
+  async found(...moreFlags: readonly string[]): Promise<Three> {
+    const machines = await this.addThree([...this.autopilotFlags, ...moreFlags]);
+    await startAll(machines);
+    return machines;
+  }
+
+  /** Starts a cluster of one with the autopilot, and lets two members join it. */
+  async grow(): Promise<Three> {
+    const first = await this.add(...this.autopilotFlags);
+    await startAll([first]);
+    const flags = [...this.autopilotFlags, `--join=${first.peerUrl}`];
+    const machines: Three = [first, await this.add(...flags), await this.add(...flags)];
+    await startAll(machines);
+    return machines;
+  }
+
+  async close(): Promise<void> {
+    for (const machine of this.machines) machine.connection.close();
+    await killAll(this.machines);
+  }
+}
+
+/** Starts the machines that do not run, and waits until all form one cluster. */
+export async function startAll(machines: readonly Machine[]): Promise<void> {
+  for (const machine of machines) if (!machine.isRunning) machine.start();
+  await whenWhole(machines);
+}
+
+export async function killAll(machines: readonly Machine[]): Promise<void> {
+  await Promise.all(machines.map((machine) => machine.kill()));
+}
+
+/** Waits until each machine serves, and lists as many voters as there are machines. */
+export function whenWhole(machines: readonly Machine[]): Promise<void> {
+  const isWhole = async (machine: Machine) => {
+    assert.ok(machine.isRunning, `${machine.name} has exited`);
+    const result = await machine.call('Cluster.MemberList', { linearizable: true });
+    const members = result.ok ? (result.message.members as Message[]) : [];
+    return members.filter(({ isLearner }) => isLearner !== true).length === machines.length;
+  };
+  return waitUntil('a whole cluster', TIMEOUT_MS, async () =>
+    (await Promise.all(machines.map(isWhole))).every(Boolean),
+  );
+}
+
+/** Returns the member id of a machine that serves, in hexadecimal. */
+export async function idOf(machine: Machine): Promise<string> {
+  let id: string | undefined;
+  await waitUntil(`the status of ${machine.name}`, TIMEOUT_MS, async () => {
+    id = (await machine.status())?.memberId;
+    return id !== undefined;
+  });
+  return BigInt(id as string).toString(16);
+}
+
+/** Runs a tool of Quorate, whatever its exit status is. */
+export function tryTool(name: ToolName, ...args: readonly string[]): Promise<RunResult> {
+  const program = toolProgram(name, 'quorate');
+  assert.ok(program.found);
+  return run(program.command, [...program.args, ...args], { timeoutMs: TIMEOUT_MS });
+}
+
+/** Repeats a command of `quorate ctl` until it succeeds: a cluster refuses changes of its members for some seconds after a start. */
+export async function ctl(machine: Machine, ...args: readonly string[]): Promise<string> {
+  let stdout = '';
+  await waitUntil(`ctl ${args.join(' ')}`, TIMEOUT_MS, async () => {
+    const result = await tryTool('etcdctl', `--endpoints=${machine.endpoint}`, ...args);
+    stdout = result.stdout;
+    return result.exit === 0;
+  });
+  return stdout;
+}
