@@ -1,3 +1,203 @@
+import assert from 'node:assert/strict';
+import { execSync } from 'node:child_process';
+import { waitUntil } from '../support/text.ts';
+import { copyCount, followAdvice, mount, unmount } from './files.ts';
+import { type Machine, TIMEOUT_MS } from './machine.ts';
 import type { Scenario } from './scenario.ts';
+import {
+  ctl,
+  initialCluster,
+  killAll,
+  type Site,
+  startAll,
+  type Three,
+  timingFlags,
+  tryTool,
+  whenWhole,
+} from './site.ts';
 
-export const historyScenarios: readonly Scenario[] = [];
+const otherHistory = /same cluster id and another history/;
+
+/** Waits until the member reports another history. It fails as soon as the member repairs itself instead. */
+async function expectOtherHistory(machine: Machine): Promise<string> {
+  const line = await machine.expectLog(new RegExp(`${otherHistory.source}|moves the files`));
+  assert.match(line, otherHistory);
+  return line;
+}
+
+export async function instanceOf({ endpoint }: Machine): Promise<string | undefined> {
+  const page = await (await fetch(`http://${endpoint}/metrics`)).text();
+  return /^quorate_cluster_instance\{instance="(\w+)"\} 1$/m.exec(page)?.[1];
+}
+
+/** Waits until all members have the same instance id, and returns it. */
+export async function commonInstance(machines: readonly Machine[]): Promise<string> {
+  let ids: (string | undefined)[] = [];
+  await waitUntil('an instance id on all members', TIMEOUT_MS, async () => {
+    ids = await Promise.all(machines.map(instanceOf));
+    return !ids.includes(undefined);
+  });
+  assert.equal(new Set(ids).size, 1);
+  return ids[0] as string;
+}
+
+async function stopAll(machines: readonly Machine[]): Promise<void> {
+  await Promise.all(machines.map((machine) => machine.stop()));
+}
+
+/** Lets all members boot without their volumes. The empty cluster gets more entries than the real one has. */
+async function bootWithoutVolumes(machines: Three, flags = machines[0].flags): Promise<void> {
+  await machines[0].put('key', 'real');
+  await stopAll(machines);
+  for (const machine of machines) {
+    unmount(machine);
+    machine.kind = 'quorate';
+    machine.flags = flags;
+  }
+  await startAll(machines);
+  for (let i = 0; i < 30; i++) await machines[0].put('key', 'from the empty cluster');
+}
+
+async function remount(machine: Machine): Promise<void> {
+  await machine.kill();
+  mount(machine);
+  machine.start();
+}
+
+async function expectValue(machines: readonly Machine[], value: string): Promise<void> {
+  await whenWhole(machines);
+  for (const machine of machines) assert.deepEqual([await machine.get('key'), copyCount(machine)], [value, 0]);
+}
+
+async function mountOneByOne(machines: Three): Promise<void> {
+  const [first, second, third] = machines;
+  await remount(first);
+  assert.match(await expectOtherHistory(first), /the instance \w{16} \(founded empty\)/);
+  await expectOtherHistory(third);
+  await remount(second);
+  assert.equal(await second.get('key'), 'real');
+  await remount(third);
+  await expectValue(machines, 'real');
+}
+
+async function restore(machine: Machine, machines: Three, file: string): Promise<void> {
+  await machine.stop();
+  machine.removeData();
+  const own = [
+    `--data-dir=${machine.dataDir}`,
+    `--name=${machine.name}`,
+    `--initial-advertise-peer-urls=${machine.peerUrl}`,
+  ];
+  const { exit, stderr } = await tryTool('etcdutl', 'snapshot', 'restore', file, ...own, initialCluster(machines));
+  assert.equal(exit, 0, stderr);
+  machine.start();
+}
+
+async function restoreOneByOne(site: Site): Promise<void> {
+  const machines = await site.found();
+  const [first, second, third] = machines;
+  const file = `${site.directory}/backup.db`;
+  await first.put('key', 'saved');
+  await ctl(first, 'snapshot', 'save', file);
+  const ids = new Set<string>();
+  // The second restore meets a cluster that has begun with the same file.
+  for (let round = 0; round < 2; round++) {
+    await first.put('key', 'a mistake');
+    const before = await instanceOf(first);
+    await restore(first, machines, file);
+    await expectOtherHistory(first);
+    await restore(second, machines, file);
+    assert.equal(await second.get('key'), 'saved');
+    await restore(third, machines, file);
+    await expectValue(machines, 'saved');
+    ids.add(before as string).add(await commonInstance(machines));
+  }
+  assert.equal(ids.size, 3);
+}
+
+async function chooseTheirHistory(site: Site): Promise<void> {
+  const machines = await site.found();
+  await bootWithoutVolumes(machines);
+  await remount(machines[0]);
+  await followAdvice(machines[0], await expectOtherHistory(machines[0]));
+  await expectValue(machines, 'from the empty cluster');
+}
+
+async function chooseOwnHistory(site: Site): Promise<void> {
+  const machines = await site.found();
+  const [first, ...others] = machines;
+  await bootWithoutVolumes(machines);
+  await remount(first);
+  assert.match(await expectOtherHistory(first), /stop them.*start this member once with `--force-new-cluster`/);
+  await killAll(machines);
+  first.start('--force-new-cluster');
+  assert.equal(await first.get('key'), 'real');
+  for (const machine of others) {
+    machine.start();
+    await followAdvice(machine, await expectOtherHistory(machine));
+    assert.equal(await machine.get('key'), 'real');
+  }
+  await expectValue(machines, 'real');
+}
+
+/** etcd has no instance id, so nothing but the keys tells its empty cluster from the real one. */
+async function outvotedByEmptyEtcd(site: Site): Promise<void> {
+  const machines = await site.found();
+  const [first, ...others] = machines;
+  const flags = [...timingFlags, initialCluster(machines)];
+  await first.put('key', 'real');
+  await stopAll(machines);
+  const autopilotFlags = first.flags;
+  for (const machine of machines) {
+    unmount(machine);
+    [machine.kind, machine.flags] = ['etcd37', flags];
+  }
+  await startAll(machines);
+  for (let i = 0; i < 30; i++) await first.put('key', 'from the empty cluster');
+  [first.kind, first.flags] = ['quorate', autopilotFlags];
+  await remount(first);
+  const advice = await first.expectLog(/changes nothing|moves the files/);
+  assert.doesNotMatch(advice, /moves the files/);
+  await first.stop();
+  execSync(/`(rm .+?)`/.exec(advice)?.[1] ?? 'true');
+  await killAll(others);
+  for (const machine of others) mount(machine);
+  await startAll(machines);
+  await expectValue(machines, 'real');
+}
+
+export const historyScenarios: readonly Scenario[] = [
+  {
+    name: 'volumes that are mounted one by one into an empty cluster keep their data',
+    isQuick: true,
+    run: async (site) => {
+      const machines = await site.found();
+      await bootWithoutVolumes(machines);
+      await mountOneByOne(machines);
+    },
+  },
+  {
+    name: 'volumes of etcd that are mounted one by one into an empty cluster keep their data',
+    needs: ['etcd37'],
+    run: async (site) => {
+      const machines = await site.addThree(timingFlags);
+      for (const machine of machines) machine.kind = 'etcd37';
+      await startAll(machines);
+      await bootWithoutVolumes(machines, [...site.autopilotFlags, initialCluster(machines)]);
+      await mountOneByOne(machines);
+      await commonInstance(machines);
+    },
+  },
+  {
+    name: 'members that are restored one by one with the old token keep the restored data',
+    isQuick: true,
+    run: restoreOneByOne,
+  },
+  { name: 'the advice for the history of the others lets a member join them', run: chooseTheirHistory },
+  { name: 'the advice for the own history brings its data to all members', run: chooseOwnHistory },
+  {
+    name: 'an empty cluster of etcd does not replace the data of a member',
+    needs: ['etcd37'],
+    run: outvotedByEmptyEtcd,
+  },
+];

@@ -10,13 +10,21 @@ import type { Scenario } from './scenario.ts';
 import { Site } from './site.ts';
 import { spaceScenarios } from './space-scenarios.ts';
 import { strangerScenarios } from './stranger-scenarios.ts';
+import { upgradeScenarios } from './upgrade-scenarios.ts';
 
 /** The scenarios wait for timeouts most of the time. */
 const concurrency = 2;
 
 /** Puts members with the autopilot into situations in which a wrong decision loses data, and follows their advice literally. */
 export async function runAutopilotSuite(options: Options, report: Report): Promise<void> {
-  const queue = [historyScenarios, strangerScenarios, repairScenarios, spaceScenarios, doctorScenarios]
+  const queue = [
+    historyScenarios,
+    strangerScenarios,
+    repairScenarios,
+    upgradeScenarios,
+    spaceScenarios,
+    doctorScenarios,
+  ]
     .flat()
     .filter(({ name, isQuick }) => name.includes(options.filter) && (isQuick === true || !options.quick));
   const work = async () => {

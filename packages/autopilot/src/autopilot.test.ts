@@ -51,10 +51,11 @@ class Fixture {
       {
         ...{ clock: this.clock, logger: silentLogger, metrics: noMetrics, quota: {} as Quota, history: undefined },
         member: this.makeMember(),
+        advice: { choose: () => '' },
         peerClient: this.makePeerClient() as PeerClient,
         onFatal: (error) => this.failures.push(error),
       },
-      { electionMs, peerAccess: 'members', learnersMax: 1 },
+      { electionMs, peerAccess: 'members', learnersMax: 1, clusterToken: 'a' },
     );
     this.autopilot.start();
   }
@@ -92,6 +93,7 @@ class Fixture {
       store: () => store,
       appliedIndex: () => 9,
       isAuthEnabled: () => false,
+      isOtherCluster: () => false,
       catchUp: async () => this.reads.shift() ?? true,
       changeAsLeader: async ({ type, nodeId }) => {
         this.proposals.push(type);
@@ -157,6 +159,18 @@ test('a member serves when no comparison has a result', async () => {
   const fixture = new Fixture();
   fixture.getReady();
   await fixture.advance(0);
+  assert.equal(fixture.isUsable, true);
+});
+
+test('after a failed initial check a member serves only once a majority has its keys', async () => {
+  const fixture = new Fixture();
+  assert.equal(fixture.autopilot.demandMajority(), true);
+  fixture.hashes = [2, undefined];
+  fixture.getReady();
+  await fixture.advance(3);
+  assert.equal(fixture.isUsable, false);
+  fixture.hashes = [2, ownHash];
+  await fixture.advance(2);
   assert.equal(fixture.isUsable, true);
 });
 

@@ -2,20 +2,26 @@ import { delay } from '@quorate/base';
 import { PeriodicTask } from '@quorate/infrastructure';
 import type { Quota } from '@quorate/state-machine';
 import { ActionLog } from './actions.ts';
-import type { AutopilotDeps, PilotedMember } from './contract.ts';
+import type { Advice, AutopilotDeps, PilotedMember } from './contract.ts';
 import { Admissions, type AdmissionsOptions } from './members/admissions.ts';
 import { awaitPromotion } from './members/await-promotion.ts';
 import { HashComparison } from './members/hash-comparison.ts';
-import { AutopilotClient, decodeRequest, encodeMessage } from './protocol.ts';
+import { AutopilotClient, decodeRequest, encodeMessage, signedText } from './protocol.ts';
 import type { HistorySize } from './space/history-size.ts';
 import { SpaceKeeper } from './space/space-keeper.ts';
 import { lostMajorityAdvice } from './start/decide-start.ts';
 
 export interface RunningAutopilotDeps extends AutopilotDeps {
   readonly member: PilotedMember;
+  readonly advice: Pick<Advice, 'choose'>;
   readonly quota: Quota;
   /** It is undefined if the operator has configured the retention. */
   readonly history: HistorySize | undefined;
+}
+
+export interface RunningAutopilotOptions extends AdmissionsOptions {
+  /** A digest of `--initial-cluster-token`. */
+  readonly clusterToken: string;
 }
 
 /** The part of a running member that keeps its space, compares its data and admits other members. */
@@ -25,15 +31,16 @@ export class Autopilot {
     readonly client: AutopilotClient;
     readonly isStopped: () => boolean;
   };
-  private readonly options: AdmissionsOptions;
+  private readonly options: RunningAutopilotOptions;
   private readonly admissions: Admissions;
   private readonly comparison: HashComparison;
   private readonly tasks: PeriodicTask[] = [];
   private hasLeader = true;
+  private staysLearner = false;
   private comparesRegularly = false;
   private isStopped = false;
 
-  constructor(deps: RunningAutopilotDeps, options: AdmissionsOptions) {
+  constructor(deps: RunningAutopilotDeps, options: RunningAutopilotOptions) {
     const client = new AutopilotClient(deps.peerClient, deps.joinToken);
     this.deps = { ...deps, client, log: new ActionLog(deps), isStopped: () => this.isStopped };
     this.options = options;
@@ -76,10 +83,19 @@ export class Autopilot {
     const compare = () => comparison.runIfDue();
     void this.guarded(compare).then(() => this.every(this.options.electionMs, compare));
     const promotion = new Promise<void>((resolve) => {
-      const deps = { ...this.deps, isVerified: () => comparison.verdict === 'agrees', onRefused: resolve };
+      const onRefused = () => {
+        this.staysLearner = true;
+        resolve();
+      };
+      const deps = { ...this.deps, isVerified: () => comparison.verdict === 'agrees', onRefused };
       void this.guarded(() => awaitPromotion(deps, this.options).then(resolve));
     });
     await Promise.all([comparison.passed, promotion]);
+  }
+
+  /** Lets {@link whenUsable} wait until a majority has the keys of this member. Returns false in a cluster that cannot compare them. */
+  demandMajority(): boolean {
+    return this.comparison.demandMajority();
   }
 
   /** Tells whether another voter has other keys and no majority decides. A snapshot would then make a majority of data that may be wrong. */
@@ -91,9 +107,14 @@ export class Autopilot {
   async handle(text: string): Promise<string> {
     const request = decodeRequest(text);
     if (request.kind !== 'status') return encodeMessage(await this.admissions.handle(request));
-    const { member } = this.deps;
-    const progress = { appliedIndex: member.appliedIndex(), revision: member.store().currentRevision };
-    return encodeMessage({ kind: 'member', id: member.memberId, leader: member.raft.leader, ...progress });
+    const { member, joinToken } = this.deps;
+    return encodeMessage({
+      ...{ kind: 'member', id: member.memberId, leader: member.raft.leader },
+      ...{ appliedIndex: member.appliedIndex(), revision: member.store().currentRevision },
+      clusterToken: this.options.clusterToken,
+      refusesJoinToken: joinToken?.verify(signedText(request), request.signature) === false,
+      staysLearner: this.staysLearner,
+    });
   }
 
   /** A member from before a restore follows the leader, but takes the new entries for its own old ones, and never gets ready. */
@@ -113,7 +134,7 @@ export class Autopilot {
     const advice =
       foreign.length === 0
         ? lostMajorityAdvice
-        : `Another cluster runs at ${foreign.join(', ')}, as after a restore of some members. Restore all from one file, or move the directories of one side aside`;
+        : `Another cluster runs at ${foreign.join(', ')}, as after a restore of some members. ${this.deps.advice.choose(foreign)}`;
     if (!this.isStopped) log.warn('waits for a majority', { entry: member.appliedIndex(), advice });
   }
 
@@ -122,7 +143,7 @@ export class Autopilot {
     const { member, peerClient } = this.deps;
     const ask = (url: string) =>
       peerClient.members(url, this.options.electionMs).then(
-        ({ clusterId }) => (clusterId === member.clusterId ? [] : [url]),
+        ({ clusterId, instance }) => (member.isOtherCluster(clusterId, instance) ? [url] : []),
         () => [],
       );
     return Promise.all(member.cluster.members.flatMap(({ peerUrls }) => peerUrls.map(ask)));

@@ -17,6 +17,18 @@ export interface AutopilotDeps {
   readonly onFatal: (error: unknown) => void;
 }
 
+/** Returns steps for an operator, with the paths of this member. The URLs are those of other members. */
+export interface Advice {
+  /** The member gives up its data and joins the others. */
+  rejoin(urls: readonly string[]): string;
+  /** The operator chooses between the history of this member and that of the others. */
+  choose(urls: readonly string[]): string;
+  /** The member gives up its data and starts with its usual flags. */
+  startAnew(): string;
+  /** The member forgets that it has found its files to be outdated. */
+  unmark(): string;
+}
+
 export interface AutopilotOptions {
   readonly electionMs: number;
   /**
@@ -36,6 +48,8 @@ export interface PilotedMember {
   store(): MvccStore;
   appliedIndex(): number;
   isAuthEnabled(): boolean;
+  /** Tells whether a member that reports this cluster id and this instance cannot exchange entries with this one. */
+  isOtherCluster(clusterId: bigint, instance: string | undefined): boolean;
   /** Resolves with true once this member has applied all that was committed before the call, which proves that a majority runs. */
   catchUp(): Promise<boolean>;
   /**

@@ -1,5 +1,7 @@
 export { Autopilot } from './autopilot.ts';
-export type { AutopilotOptions, PilotedMember } from './contract.ts';
+export type { Advice, AutopilotOptions, PilotedMember } from './contract.ts';
 export type { JoinToken } from './protocol.ts';
 export { HistorySize } from './space/history-size.ts';
-export { type Identity, MemberStart, restartCode } from './start/member-start.ts';
+export { MemberStart } from './start/member-start.ts';
+export { type Identity, restartCode } from './start/place-search.ts';
+export type { ClusterFlags } from './start/recognize-cluster.ts';

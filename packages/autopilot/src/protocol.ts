@@ -25,6 +25,12 @@ export interface MemberStatus {
   readonly leader: bigint;
   readonly appliedIndex: number;
   readonly revision: number;
+  /** A digest of the member's `--initial-cluster-token`. Earlier releases send neither this field nor the next two. */
+  readonly clusterToken?: string | undefined;
+  /** The member has a join token, and the request was not signed with it. */
+  readonly refusesJoinToken?: boolean;
+  /** The member is a learner that cannot get its promotion by itself. */
+  readonly staysLearner?: boolean;
 }
 
 /** Asks the leader to add a learner, in place of the member `replaces` unless that is 0. */
@@ -49,10 +55,17 @@ export type ChangeRequest = AdmitRequest | PromoteRequest;
 
 export type ChangeResponse =
   | { readonly kind: 'done'; readonly members: readonly MemberInfo[] }
-  /** After `later` the sender repeats the request. `forbidden` means that its credentials are not enough. */
-  | { readonly kind: 'later' | 'forbidden'; readonly reason: string };
+  /**
+   * After `later` the sender repeats the request. `forbidden` means that its credentials are not enough, and `keep-id` that the cluster has
+   * no place for another learner.
+   */
+  | { readonly kind: 'later' | 'forbidden' | 'keep-id'; readonly reason: string };
 
-type Message = { readonly kind: 'status' } | WaitingStatus | MemberStatus | ChangeRequest | ChangeResponse;
+interface StatusRequest {
+  readonly kind: 'status';
+}
+
+type Message = StatusRequest | WaitingStatus | MemberStatus | ChangeRequest | ChangeResponse;
 type Fields = Readonly<Record<string, unknown>>;
 
 const reasonLengthMax = 1_000;
@@ -66,7 +79,8 @@ export function encodeMessage(message: Message, signature?: string): string {
 }
 
 /** Returns the text that the signature of a request covers. */
-export function signedText(request: ChangeRequest): string {
+export function signedText(request: ChangeRequest | StatusRequest): string {
+  if (request.kind === 'status') return JSON.stringify([request.kind]);
   const details = request.kind === 'admit' ? [request.replaces, request.name, ...request.peerUrls] : [];
   return JSON.stringify([request.kind, request.clusterId, request.id, ...details].map(String));
 }
@@ -89,12 +103,10 @@ const countOf = (fields: Fields, key: string): number =>
   Number.isSafeInteger(fields[key]) ? (fields[key] as number) : invalid(key);
 
 /** @throws CodedError peer/bad-message */
-export function decodeRequest(
-  text: string,
-): { readonly kind: 'status' } | (ChangeRequest & { readonly signature: string }) {
+export function decodeRequest(text: string): (StatusRequest | ChangeRequest) & { readonly signature: string } {
   const fields = parseFields(text);
   const { kind, peerUrls } = fields;
-  if (kind === 'status') return { kind };
+  if (kind === 'status') return { kind, signature: typeof fields.signature === 'string' ? fields.signature : '' };
   const common = {
     clusterId: idOf(fields, 'clusterId'),
     id: idOf(fields, 'id') || invalid('id'),
@@ -123,7 +135,7 @@ export class AutopilotClient {
   }
 
   async status(url: string, timeoutMs: number): Promise<WaitingStatus | MemberStatus | undefined> {
-    const text = await this.client.autopilot?.(url, encodeMessage({ kind: 'status' }), timeoutMs);
+    const text = await this.client.autopilot?.(url, this.signed({ kind: 'status' }), timeoutMs);
     if (text === undefined) return undefined;
     const fields = parseFields(text);
     const { kind } = fields;
@@ -131,21 +143,29 @@ export class AutopilotClient {
     if (kind === 'empty' || kind === 'damaged' || kind === 'starting') return { kind, id };
     if (kind !== 'member') return invalid('kind');
     const [appliedIndex, revision] = [countOf(fields, 'appliedIndex'), countOf(fields, 'revision')];
-    return { kind, id, leader: idOf(fields, 'leader'), appliedIndex, revision };
+    return {
+      ...{ kind, id, leader: idOf(fields, 'leader'), appliedIndex, revision },
+      clusterToken: fields.clusterToken === undefined ? undefined : textOf(fields, 'clusterToken'),
+      refusesJoinToken: fields.refusesJoinToken === true,
+      staysLearner: fields.staysLearner === true,
+    };
   }
 
   /** Never rejects: a failure has the result `later`. */
   async change(url: string, request: ChangeRequest, timeoutMs: number): Promise<ChangeResponse | undefined> {
     try {
-      const body = encodeMessage(request, this.token?.sign(signedText(request)) ?? '');
-      const text = await this.client.autopilot?.(url, body, timeoutMs);
+      const text = await this.client.autopilot?.(url, this.signed(request), timeoutMs);
       if (text === undefined) return undefined;
       const fields = parseFields(text);
       const { kind } = fields;
       if (kind === 'done') return { kind, members: decodeMembers(utf8ToBytes(textOf(fields, 'members'))) };
-      return { kind: kind === 'forbidden' ? kind : 'later', reason: textOf(fields, 'reason') };
+      return { kind: kind === 'forbidden' || kind === 'keep-id' ? kind : 'later', reason: textOf(fields, 'reason') };
     } catch (error) {
       return { kind: 'later', reason: `the leader at ${url} has not responded: ${(error as Error).message}` };
     }
+  }
+
+  private signed(request: ChangeRequest | StatusRequest): string {
+    return encodeMessage(request, this.token?.sign(signedText(request)) ?? '');
   }
 }

@@ -1,6 +1,7 @@
 export { makePeerClient } from './client/http-peer-client.ts';
 export { decodeMessage, encodeMessage } from './codec/message-codec.ts';
 export { entryBytesMax } from './codec/message-stream-codec.ts';
+export { gatedHandler, type InstanceGate, identifyingDialer, type PeerSender } from './instance-gate.ts';
 export type {
   PeerClient,
   PeerHash,
@@ -20,6 +21,7 @@ export type {
 } from './peer-http.ts';
 export {
   type AutopilotHandler,
+  type InstanceSource,
   isMisdirected,
   type MemberPeerSource,
   type OutgoingSnapshot,
@@ -29,7 +31,7 @@ export {
   type WaitingPeerSource,
 } from './peer-source.ts';
 export { storeErrorText } from './protocol/error-text.ts';
-export { makeWaitingHandler } from './routes/autopilot-route.ts';
+export { makeWaitingHandler } from './routes/json-routes.ts';
 export {
   type ListeningPeerTransport,
   makePeerTransport,

@@ -41,12 +41,19 @@ export interface PeerHash {
  * with a CodedError `peer/unreachable` (no connection, or no response in time) or `peer/bad-answer` (an unexpected status or body).
  */
 export interface PeerClient {
-  /** With `skipsNewMember`, the request fails instead of waiting for a member that starts without data. */
+  /**
+   * With `skipsNewMember`, the request fails instead of waiting for a member that starts without data. etcd and earlier releases report
+   * no `instance`.
+   */
   members(
     url: string,
     timeoutMs: number,
     options?: { readonly skipsNewMember: boolean },
-  ): Promise<{ readonly clusterId: bigint; readonly members: readonly MemberInfo[] }>;
+  ): Promise<{
+    readonly clusterId: bigint;
+    readonly members: readonly MemberInfo[];
+    readonly instance?: string | undefined;
+  }>;
   version(url: string, timeoutMs: number): Promise<PeerVersion>;
   /** Returns false for members before 3.5, which do not support this request. */
   isDowngradeEnabled(url: string, timeoutMs: number): Promise<boolean>;
@@ -58,4 +65,6 @@ export interface PeerClient {
   leaseTimeToLive(url: string, id: bigint, wantsKeys: boolean, timeoutMs: number): Promise<PeerLeaseResult<PeerLease>>;
   /** Sends a request to the autopilot of the member. Returns undefined if it has none. */
   autopilot?(url: string, request: string, timeoutMs: number): Promise<string | undefined>;
+  /** Asks the member about the instance of its cluster. Returns undefined for etcd and earlier releases. */
+  instance?(url: string, request: string, timeoutMs: number): Promise<string | undefined>;
 }

@@ -1,5 +1,6 @@
 import type { MemberInfo } from '@quorate/api';
 import type { Message } from '@quorate/raft';
+import type { InstanceGate } from './instance-gate.ts';
 import type { PeerHash, PeerLease, PeerPromotion } from './peer-client.ts';
 
 /**
@@ -65,6 +66,13 @@ export interface MemberPeerSource {
   leaseTimeToLive(id: bigint, wantsKeys: boolean): Promise<PeerLease>;
   /** It is undefined on a member without an autopilot. */
   readonly autopilot?: AutopilotHandler | undefined;
+  readonly instance?: InstanceSource | undefined;
+}
+
+/** The instance of a member's cluster. */
+export interface InstanceSource extends InstanceGate {
+  /** Answers a request of another member about the instance. @throws CodedError for an invalid one */
+  handle(request: string): Promise<string>;
 }
 
 /** Answers a request of another member's autopilot. @throws CodedError for an invalid one */

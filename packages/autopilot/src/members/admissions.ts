@@ -1,3 +1,4 @@
+import type { MemberInfo } from '@quorate/api';
 import { emptyBytes } from '@quorate/base';
 import type { ConfChange } from '@quorate/raft';
 import { ConfChangeKind, encodeMember, encodePromotion } from '@quorate/state-machine';
@@ -51,13 +52,16 @@ export class Admissions {
   private async pursue(request: ChangeRequest, term: number): Promise<ChangeResponse> {
     const { member } = this.deps;
     const { cluster } = member;
-    const isSenderAtUrls = await this.isSenderAtUrls(request);
+    const [isSenderAtUrls, permanentIds] = await Promise.all([
+      this.isSenderAtUrls(request),
+      this.findPermanentLearners(request),
+    ]);
     for (;;) {
       // The sender runs no voter, so the majority that confirms this is one without its former self.
       if (!(await member.catchUp())) return later('the leader has no majority');
-      const view = { members: cluster.members, isRemoved: cluster.isRemoved(request.id), isSenderAtUrls };
+      const view = { members: cluster.members, isRemoved: cluster.isRemoved(request.id), isSenderAtUrls, permanentIds };
       const decision = decideChange({ ...view, learnersMax: this.options.learnersMax }, request);
-      if (decision.kind === 'later') return decision;
+      if ('reason' in decision) return decision;
       if (decision.kind === 'done') return { kind: 'done', members: cluster.members };
       if (!(await this.carryOut(decision, request, term))) return later('the change was not applied in time');
     }
@@ -69,6 +73,19 @@ export class Admissions {
     const ask = (url: string) => this.deps.client.status(url, 2 * this.options.electionMs).catch(() => undefined);
     const found = (await Promise.all(request.peerUrls.map(ask))).filter((status) => status !== undefined);
     return found.length > 0 && found.every(({ kind, id }) => kind !== 'member' && id === request.id);
+  }
+
+  /** A learner that does not respond may be one that is joining. */
+  private async findPermanentLearners(request: ChangeRequest): Promise<bigint[]> {
+    if (request.kind !== 'admit' || request.replaces === 0n) return [];
+    const isPermanent = (url: string) =>
+      this.deps.client.status(url, 2 * this.options.electionMs).then(
+        (status) => status === undefined || (status.kind === 'member' && status.staysLearner === true),
+        () => false,
+      );
+    const ask = async ({ id, peerUrls }: MemberInfo) =>
+      (await Promise.all(peerUrls.map(isPermanent))).includes(true) ? [id] : [];
+    return (await Promise.all(this.deps.member.cluster.members.filter(({ isLearner }) => isLearner).map(ask))).flat();
   }
 
   private carryOut(decision: ChangeDecision, request: ChangeRequest, term: number): Promise<boolean> {

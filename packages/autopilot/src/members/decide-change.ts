@@ -1,7 +1,7 @@
 import type { MemberInfo } from '@quorate/api';
 import { isStarted, memberIdText } from '@quorate/state-machine';
 import type { ChangeRequest } from '../protocol.ts';
-import { memberAt } from '../start/decide-start.ts';
+import { memberAt } from '../start/own-urls.ts';
 
 /** What a leader knows after it has confirmed its majority. */
 export interface LeaderView {
@@ -11,12 +11,14 @@ export interface LeaderView {
   readonly isRemoved: boolean;
   /** The process at the peer URLs of an admit request has asked for this id, so no member runs there. */
   readonly isSenderAtUrls: boolean;
+  /** These learners run, and only an operator promotes them. */
+  readonly permanentIds: readonly bigint[];
 }
 
 export type ChangeDecision =
   | { readonly kind: 'done' | 'add' | 'promote' }
   | { readonly kind: 'remove'; readonly id: bigint }
-  | { readonly kind: 'later'; readonly reason: string };
+  | { readonly kind: 'later' | 'keep-id'; readonly reason: string };
 
 const later = (reason: string): ChangeDecision => ({ kind: 'later', reason });
 const nameOf = ({ id, peerUrls }: MemberInfo): string => `${memberIdText(id)} at ${peerUrls}`;
@@ -39,7 +41,10 @@ export function decideChange(view: LeaderView, request: ChangeRequest): ChangeDe
   if (namesake !== undefined) return later(`${nameOf(namesake)} has this name; remove it if it is gone for good`);
   const learners = others.filter(({ isLearner }) => isLearner);
   const blocking = learners.length >= view.learnersMax ? learners : learners.filter((learner) => !isStarted(learner));
-  if (blocking.length > 0 || view.learnersMax < 1)
-    return later(`members join one at a time, within --max-learners; learners now: ${blocking.map(nameOf).join(', ')}`);
+  if (blocking.length > 0 || view.learnersMax < 1) {
+    const reason = `members join one at a time, within --max-learners; learners now: ${blocking.map(nameOf).join(', ')}`;
+    const isLasting = blocking.every(({ id }) => view.permanentIds.includes(id));
+    return { kind: former !== undefined && isLasting ? 'keep-id' : 'later', reason };
+  }
   return former === undefined ? { kind: 'add' } : { kind: 'remove', id: former.id };
 }

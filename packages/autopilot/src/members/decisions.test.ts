@@ -15,7 +15,10 @@ const admit: AdmitRequest = {
   ...{ name: 'm3', peerUrls: ['http://m3:2380'], reason: 'empty' },
 };
 const decide = (view: Partial<LeaderView>, request = admit) =>
-  decideChange({ members: voters, learnersMax: 1, isRemoved: false, isSenderAtUrls: true, ...view }, request);
+  decideChange(
+    { members: voters, learnersMax: 1, isRemoved: false, isSenderAtUrls: true, permanentIds: [], ...view },
+    request,
+  );
 
 test('a replacement removes the former self, and then adds the learner once', () => {
   assert.deepEqual(decide({}), { kind: 'remove', id: 3n });
@@ -31,9 +34,15 @@ test('no member is removed for a sender elsewhere, an outdated request, or a lea
     decide({}, { ...admit, replaces: 0n, peerUrls: ['http://new:2380'] }),
     decide({ members: [...voters, member(4, true)] }),
     decide({ members: [...voters, member(4, true, '')], learnersMax: 2 }),
-    decide({ learnersMax: 0 }),
+    decide({ members: [...voters.slice(0, 2), member(4, true)], permanentIds: [4n] }),
   ];
   assert.deepEqual(new Set(decisions.map(({ kind }) => kind)), new Set(['later']));
+});
+
+test('a member keeps its id where no place for a learner will become free', () => {
+  assert.equal(decide({ members: [...voters, member(4, true)], permanentIds: [4n] }).kind, 'keep-id');
+  assert.equal(decide({ learnersMax: 0 }).kind, 'keep-id');
+  assert.equal(decide({ members: [...voters, member(4, true)], permanentIds: [4n], learnersMax: 2 }).kind, 'remove');
 });
 
 test('only a majority that agrees on other data outvotes a member', () => {

@@ -31,6 +31,8 @@ export class HashComparison {
   /** Resolves when the first comparison has found no majority with other keys. */
   readonly passed: Promise<void>;
   private onPassed = () => {};
+  /** The member does not pass until a majority has its keys. */
+  private needsMajority = false;
   private dueMs = Number.NEGATIVE_INFINITY;
   private readonly deps: HashComparisonDeps;
   private readonly options: AutopilotOptions;
@@ -47,6 +49,17 @@ export class HashComparison {
     });
   }
 
+  /** Lets {@link passed} wait for a majority with the keys of this member. Returns false in a cluster that cannot compare. */
+  demandMajority(): boolean {
+    this.needsMajority = true;
+    return this.canCompare;
+  }
+
+  private get canCompare(): boolean {
+    const { version = undecidedVersion } = this.deps.member.cluster;
+    return version === undecidedVersion || compareVersions(version, versionMin) >= 0;
+  }
+
   /** @throws CodedError member/inconsistent */
   async runIfDue(): Promise<void> {
     const { clock, member } = this.deps;
@@ -60,7 +73,7 @@ export class HashComparison {
     this.unknownSinceMs = verdict === 'unknown' ? (this.unknownSinceMs ?? clock.nowMs()) : undefined;
     const isBrief = clock.nowMs() - (this.unknownSinceMs ?? Number.NEGATIVE_INFINITY) < disputeElections * electionMs;
     if (!isBrief || this.verdict !== 'disputed') this.verdict = verdict;
-    this.onPassed();
+    if (verdict === 'agrees' || !this.needsMajority) this.onPassed();
     const pauseMs =
       verdict === 'agrees'
         ? Math.max(pauseElectionsMin * electionMs, (member.cluster.members.length * this.hashMs) / timeShare)
@@ -68,7 +81,7 @@ export class HashComparison {
     this.dueMs = clock.nowMs() + pauseMs;
   }
 
-  /** @throws CodedError member/inconsistent if a majority has other keys twice */
+  /** @throws CodedError member/inconsistent if a majority has other keys twice; its data is `ahead` if this member has more revisions */
   async check(): Promise<Verdict> {
     const { clock, log } = this.deps;
     let { verdict, details } = await this.compare();
@@ -80,6 +93,7 @@ export class HashComparison {
       throw new CodedError(
         'member/inconsistent',
         `the keys of this member differ from those of a majority: ${details}`,
+        { data: details.includes('fewer revisions' satisfies Finding) ? 'ahead' : undefined },
       );
     const majority = verdict === 'agrees' ? 'has the keys of this member' : 'none';
     if (details !== '') log.warn('finds members with other keys; run `quorate ctl doctor`', { details, majority });
@@ -89,10 +103,10 @@ export class HashComparison {
   private async compare(): Promise<{ readonly verdict: Verdict; readonly details: string }> {
     const { member, log } = this.deps;
     if (!(await member.catchUp())) return { verdict: 'unknown', details: '' };
-    const { voters, version = undecidedVersion } = member.cluster;
+    const { voters, version } = member.cluster;
     const isOwn = ({ id }: MemberInfo) => id === member.memberId;
     if (voters.every(isOwn)) return { verdict: 'agrees', details: '' };
-    if (version !== undecidedVersion && compareVersions(version, versionMin) < 0) {
+    if (!this.canCompare) {
       log.warn('compares no hashes, because releases before etcd 3.6 compute them in different ways', { version });
       return { verdict: 'agrees', details: '' };
     }

@@ -1,5 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import type { Instance } from '@quorate/storage';
+import type { MemberStatus } from '../protocol.ts';
+import type { Damage } from './damage.ts';
 import { decideStart, lostMajorityAdvice, type StartView } from './decide-start.ts';
 import type { MemberPeer, Peer } from './survey.ts';
 
@@ -17,8 +20,15 @@ function running(id: number, leader: number, members = listOf(3), revision = 1):
 const plain = (id: number): MemberPeer => ({ ...running(id, 0), status: undefined });
 const empty: Peer = { kind: 'empty', url: 'u2', id: 2n };
 const silent: Peer = { kind: 'silent', url: 'u3', problem: 'refused' };
+const flags = { name: 'm1', clusterId: 7n, clusterToken: 'ours', hasDefaultToken: false, joins: false };
+const damage = { kind: 'unusable', text: 'damaged' } as const;
 const decide = (peers: Peer[], view: Partial<StartView> = {}) =>
-  decideStart({ ownUrls: ['u1'], isFounder: true, isDamaged: false, forbidden: undefined, peers, ...view });
+  decideStart({
+    ...{ flags, ownUrls: ['u1'], namedUrls: ['u2', 'u3'], isFounder: true, hasPast: false, peers },
+    ...{ own: undefined, damage: undefined, obstacle: undefined },
+    advice: { rejoin: () => '', choose: () => '', startAnew: () => '', unmark: () => '' },
+    ...view,
+  });
 
 test('a cluster is formed only by a founder without files, when every peer says that it has no data', () => {
   assert.equal(decide([empty, empty]).kind, 'form');
@@ -28,7 +38,8 @@ test('a cluster is formed only by a founder without files, when every peer says 
     { kind: 'starting', url: 'u3', id: 3n },
   ] as const)
     assert.equal(decide([empty, other]).kind, 'wait');
-  for (const view of [{ isFounder: false }, { isDamaged: true }]) assert.equal(decide([empty], view).kind, 'wait');
+  for (const view of [{ isFounder: false }, { damage }, { hasPast: true }])
+    assert.equal(decide([empty], view).kind, 'wait');
 });
 
 test('a member that has served asks the leader for a new id, and waits without one', () => {
@@ -46,7 +57,7 @@ test('a member keeps its id where no leader can replace it, and a new one then w
   const cases: [Peer[], Partial<StartView>][] = [
     [[plain(2), plain(3)], {}],
     [[running(2, 3), plain(3)], {}],
-    [[running(3, 3)], { forbidden: 'no token' }],
+    [[running(3, 3)], { obstacle: 'no token' }],
   ];
   for (const [peers, view] of cases) {
     assert.equal(decide(peers, view).kind, 'resume');
@@ -54,7 +65,7 @@ test('a member keeps its id where no leader can replace it, and a new one then w
   }
   assert.equal(decide([running(2, 0, listOf(2))]).kind, 'resume');
   assert.equal(decide([running(1, 0, listOf(2)), running(2, 0, listOf(2))]).kind, 'wait', 'the member runs elsewhere');
-  assert.equal(decide([running(2, 0, listOf(2))], { isDamaged: true }).kind, 'wait');
+  assert.equal(decide([running(2, 0, listOf(2))], { damage }).kind, 'wait');
 });
 
 test('a late founder writes the first entries only if no other member has served or was restored', () => {
@@ -65,4 +76,72 @@ test('a late founder writes the first entries only if no other member has served
   assert.deepEqual(isForming(running(2, 0, listOf(3, 0))), [1n, true]);
   assert.deepEqual(isForming(running(2, 0, listOf(3, 2))), [1n, false]);
   assert.deepEqual(isForming(running(2, 0, listOf(3, 0), 32)), [1n, false]);
+});
+
+const instanceOf = (digit: string) => ({ origin: 'founded', id: digit.repeat(16) }) as const;
+const withStatus = (peer: MemberPeer, status: Partial<MemberStatus>): MemberPeer => ({
+  ...peer,
+  status: { ...(peer.status as MemberStatus), ...status },
+});
+
+test('a directory is replaced only from its own instance, or without any instance if its files are unusable', () => {
+  const [a, b] = [instanceOf('a'), instanceOf('b')];
+  const different = { kind: 'different', text: '' } as const;
+  const cases: [own: Instance | undefined, theirs: Instance | undefined, Damage | undefined, string][] = [
+    [a, a, different, 'ask'],
+    [a, a, undefined, 'ask'],
+    [a, a, { kind: 'ahead', text: '' }, 'wait'],
+    [a, b, damage, 'wait'],
+    [a, b, undefined, 'wait'],
+    [a, { origin: 'founded' }, damage, 'wait'],
+    [undefined, b, damage, 'wait'],
+    [undefined, b, undefined, 'ask'],
+    [undefined, undefined, damage, 'ask'],
+    [undefined, { origin: 'unknown' }, different, 'wait'],
+    [a, undefined, different, 'wait'],
+  ];
+  for (const [i, [ours, instance, damage, kind]] of cases.entries()) {
+    const own = ours && { clusterId: 7n, instance: ours };
+    assert.equal(decide([{ ...running(3, 3), instance }], { own, damage }).kind, kind, `case ${i}`);
+  }
+  assert.equal(decide([running(3, 3)], { own: { clusterId: 8n, instance: a }, damage }).kind, 'wait');
+});
+
+test('beside two instances an empty member waits, and a damaged one asks its own', () => {
+  const leader = { ...running(2, 2), instance: instanceOf('a') };
+  const peers = [{ ...withStatus(running(3, 3), { appliedIndex: 99 }), instance: instanceOf('b') }, leader];
+  assert.equal(decide(peers).kind, 'wait');
+  const own = { clusterId: 7n, instance: leader.instance };
+  assert.deepEqual(decide(peers, { own, damage }), { kind: 'ask', leader, replaces: 1n });
+});
+
+test('a process that differs from the former member in its name or in a token neither takes its id nor replaces it', () => {
+  const leader = withStatus(running(3, 3), { clusterToken: 'theirs' });
+  const other = { ...flags, clusterId: 8n };
+  const strangers: [Peer, Partial<StartView>][] = [
+    [leader, { flags: { ...flags, name: 'other' } }],
+    [leader, { flags: other }],
+    [leader, { flags: { ...other, hasDefaultToken: true } }],
+    [leader, { flags: { ...other, joins: true }, ownUrls: ['u4'] }],
+    [leader, { flags: { ...other, clusterToken: 'theirs' }, namedUrls: [] }],
+    [leader, { namedUrls: [], ownUrls: ['u4'] }],
+    [withStatus(leader, { refusesJoinToken: true }), {}],
+    [withStatus(running(2, 0, listOf(2)), { refusesJoinToken: true }), {}],
+    [plain(2), { flags: other }],
+    [plain(2), { flags: { ...flags, name: 'other', joins: true } }],
+  ];
+  for (const [i, [peer, view]] of strangers.entries()) {
+    const decision = decide([peer], view);
+    assert.match(
+      decision.kind === 'wait' ? decision.reason : decision.kind,
+      /not the one that the flags describe/,
+      `case ${i}`,
+    );
+  }
+  const members: Partial<StartView>[] = [
+    { namedUrls: [] },
+    { flags: { ...other, clusterToken: 'theirs' } },
+    { flags: { ...other, name: 'other', joins: true, hasDefaultToken: true } },
+  ];
+  for (const [i, view] of members.entries()) assert.equal(decide([leader], view).kind, 'ask', `case ${i}`);
 });

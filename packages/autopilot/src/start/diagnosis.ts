@@ -1,28 +1,33 @@
-import { type Disk, hasCode } from '@quorate/base';
+import { type CodedError, type Disk, hasCode } from '@quorate/base';
 import { LogStatusFile } from '@quorate/replica/core';
 import { type DataDirectoryLayout, inspectDatabase } from '@quorate/storage';
 import { catchUpPeer } from '../catch-up-peer.ts';
-import type { AutopilotDeps, AutopilotOptions } from '../contract.ts';
+import type { Advice, AutopilotDeps, AutopilotOptions } from '../contract.ts';
 import type { AutopilotClient } from '../protocol.ts';
-import { isLeader, memberAt } from './decide-start.ts';
-import { type Peer, survey } from './survey.ts';
+import type { Damage } from './damage.ts';
+import { isLeader } from './decide-start.ts';
+import { memberAt } from './own-urls.ts';
+import { type Peer, runningOf, survey } from './survey.ts';
 
 export interface DiagnosisDeps extends AutopilotDeps {
   readonly disk: Disk;
+  readonly advice: Advice;
   /** Returns the finding if an error of the member means that its files are damaged or outdated. */
   readonly describeDamage: (error: unknown) => string | undefined;
 }
 
 export interface DiagnosisOptions extends AutopilotOptions {
   readonly layout: DataDirectoryLayout;
-  readonly ownUrls: readonly string[];
+  readonly advertisedUrls: readonly string[];
+  /** The URLs of this member in `--initial-cluster`. */
+  readonly initialUrls: readonly string[];
   /** The configured URLs of the other members. */
   readonly peerUrls: readonly string[];
 }
 
 export interface FailedMember {
   readonly id: bigint;
-  /** The peer URLs of the members that it knew last. */
+  /** The peer URLs of the other members that it knew last. */
   readonly knownUrls: readonly string[];
 }
 
@@ -41,30 +46,39 @@ export class Diagnosis {
     this.client = client;
   }
 
-  /** Returns the text of an error that a repair mends, and throws any other. */
-  async damageOf(error: unknown, failed?: FailedMember): Promise<string> {
+  /** Returns the damage that an error shows, and throws any other error. */
+  async damageOf(error: unknown, failed?: FailedMember): Promise<Damage> {
+    // An operator is in the middle of a restore.
+    if (hasCode(error, 'member/old-cluster')) throw error;
+    if (hasCode(error, 'member/removed')) return this.damageOfRemoved(error as CodedError, failed);
+    const text = this.deps.describeDamage(error);
+    if (text === undefined) throw error;
+    if (hasCode(error, 'member/inconsistent'))
+      return { kind: (error as CodedError).data === 'ahead' ? 'ahead' : 'different', text };
+    return { kind: hasCode(error, 'member/stale-log') ? 'different' : 'unusable', text };
+  }
+
+  /** A member that an operator has removed stays away. Only one whose id an earlier repair has replaced is damaged. */
+  private async damageOfRemoved(error: CodedError, failed: FailedMember | undefined): Promise<Damage> {
     const { deps, options } = this;
-    const askOthers = () => this.survey(failed?.knownUrls ?? [], options.ownUrls);
-    // Without a majority of the old cluster, an operator is in the middle of a restore.
-    if (hasCode(error, 'member/old-cluster') && !(await this.hasMajority(await askOthers()))) throw error;
-    const damage = deps.describeDamage(error);
-    if (damage !== undefined) return damage;
-    if (!hasCode(error, 'member/removed')) throw error;
-    // A member that an operator has removed stays away. These two have an id that an earlier repair has replaced.
     const { kind } = await new LogStatusFile(deps.disk, options.layout).load();
-    if (kind !== 'complete') return 'this member has started under an id that the cluster no longer has';
-    const leader = (await askOthers()).filter((peer) => peer.kind === 'member').find(isLeader);
-    const listed = memberAt(leader?.members ?? [], options.ownUrls);
+    if (kind !== 'complete')
+      return { kind: 'unusable', text: 'this member has started under an id that the cluster no longer has' };
+    const knownUrls = this.withoutOwn(failed?.knownUrls ?? (error.data as readonly string[] | undefined) ?? []);
+    const leader = runningOf(await this.surveyOthers(knownUrls)).find(isLeader);
+    const listed = memberAt(leader?.members ?? [], this.ownUrls);
     if (listed !== undefined && listed.id !== failed?.id)
-      return 'the directory is from before an earlier repair of this member';
+      return { kind: 'different', text: 'the directory is from before an earlier repair of this member' };
+    const urls = this.withoutOwn(
+      leader?.members.flatMap(({ peerUrls }) => peerUrls) ?? [...knownUrls, ...options.peerUrls],
+    );
     deps.logger.warn('autopilot leaves a removed member out', {
-      advice:
-        'To join again, move the directory aside. Keep it if --force-new-cluster has removed this member: it may have writes that the cluster lacks',
+      advice: `To join again, ${deps.advice.rejoin(urls)}. Keep the moved files if --force-new-cluster has removed this member: they may have writes that the cluster lacks`,
     });
     throw error;
   }
 
-  async findDatabaseWithoutLog(): Promise<string | undefined> {
+  async findDatabaseWithoutLog(): Promise<Damage | undefined> {
     const { database, wal } = this.options.layout;
     if (!(await this.deps.disk.exists(database))) return undefined;
     const file = await this.deps.disk.open(database);
@@ -72,7 +86,7 @@ export class Diagnosis {
     await file.close();
     try {
       if ((await inspectDatabase(this.deps, database)).consistentIndex === 0) return undefined;
-      return `${database} has entries, but ${wal} has no log`;
+      return { kind: 'unusable', text: `${database} has entries, but ${wal} has no log` };
     } catch (error) {
       return isSmall ? undefined : this.damageOf(error);
     }
@@ -84,10 +98,22 @@ export class Diagnosis {
     return survey(deps, [...peerUrls, ...moreUrls]);
   }
 
+  surveyOthers(moreUrls: readonly string[]): Promise<Peer[]> {
+    return this.survey(moreUrls, this.ownUrls);
+  }
+
+  withoutOwn(urls: readonly string[]): string[] {
+    return [...new Set(urls)].filter((url) => !this.ownUrls.includes(url));
+  }
+
+  private get ownUrls(): string[] {
+    return [...this.options.advertisedUrls, ...this.options.initialUrls];
+  }
+
   hasMajority(peers: readonly Peer[]): Promise<boolean> {
     const { peerClient } = this.deps;
     const timeoutMs = 2 * this.options.electionMs;
     const confirm = ({ url }: Peer) => catchUpPeer(peerClient, url, timeoutMs).then(() => true);
-    return Promise.any(peers.filter(({ kind }) => kind === 'member').map(confirm)).catch(() => false);
+    return Promise.any(runningOf(peers).map(confirm)).catch(() => false);
   }
 }

@@ -3,13 +3,15 @@ import { test } from 'node:test';
 import { CodedError, hasCode, MemoryDisk, messageOf, noMetrics, SeededRandom, silentLogger } from '@quorate/base';
 import { ManualClock } from '@quorate/base/testing';
 import type { PeerClient } from '@quorate/rafthttp';
-import { layoutOf, writeFileDurably } from '@quorate/storage';
+import { layoutOf, writeFileDurably, writeInstanceRecord } from '@quorate/storage';
 import { decodeRequest, encodeMessage } from '../protocol.ts';
-import { type Identity, MemberStart } from './member-start.ts';
+import { MemberStart } from './member-start.ts';
+import type { Identity } from './place-search.ts';
 
 const electionMs = 1_000;
 const layout = layoutOf('/data', '/data/member/wal');
 const urlOf = (id: number): string => `http://m${id}:2380`;
+const instanceId = 'a'.repeat(16);
 const damage = new CodedError('member/inconsistent', 'the keys differ');
 
 /** Member 1 has founded a cluster alone, so its flags name no peer. The members 2 and 3 have joined since, and member 2 leads. */
@@ -20,6 +22,8 @@ class Fixture {
   /** The URLs of the members that send raft requests to member 1 while it waits. */
   contacts: readonly string[] = [];
   arePeersEmpty = false;
+  /** The instance that the peers report. */
+  instance: string | undefined = `founded/${instanceId}`;
   onAdmitted = () => {};
   private readonly clock = new ManualClock();
   private readonly random = new SeededRandom(1);
@@ -33,13 +37,15 @@ class Fixture {
     const { disk } = fixture;
     for (const path of [layout.snap, layout.wal]) await disk.makeDirectory(path);
     await writeFileDurably(disk, `${layout.wal}/0000000000000000-0000000000000000.wal`, new Uint8Array(1));
+    const instance = { origin: 'founded', id: instanceId } as const;
+    await writeInstanceRecord(disk, layout, { clusterId: 7n, memberId: 1n, instance, confirmedIds: [], formerIds: [] });
     for (const path of ['/', layout.root, layout.member]) await disk.syncDirectory(path);
     return fixture;
   }
 
   /** The member finds its damage while it runs. */
-  async fail(): Promise<void> {
-    await this.makeStart().explainFailure(damage, { id: 1n, knownUrls: [urlOf(2), urlOf(3)] });
+  fail(error = damage): Promise<unknown> {
+    return this.makeStart().explainFailure(error, { id: 1n, knownUrls: [urlOf(2), urlOf(3)] });
   }
 
   /** Starts a process, and returns how it opens the member. With `openError`, opening the old files fails. */
@@ -74,9 +80,11 @@ class Fixture {
         describeDamage: (error) => (hasCode(error, damage.code) ? damage.message : undefined),
         serveWaiting: (source) => source.contacted(this.contacts),
         checkWanted: () => {},
+        advice: { rejoin: () => '', choose: () => '', startAnew: () => '', unmark: () => '' },
       },
       {
-        ...{ electionMs, layout, name: 'm1', ownUrls: [urlOf(1)], peerUrls: [], peerAccess: 'members' },
+        ...{ electionMs, layout, advertisedUrls: [urlOf(1)], initialUrls: [], peerUrls: [], peerAccess: 'members' },
+        flags: { name: 'm1', clusterId: 7n, clusterToken: 'a', hasDefaultToken: true, joins: false },
         ...{ hasPeerPort: true, isFounder: true, forceNewCluster: false },
       },
     );
@@ -86,7 +94,7 @@ class Fixture {
     return {
       version: async () => ({ server: '3.6.0', cluster: '3.6.0', storage: '3.6.0' }),
       isDowngradeEnabled: async () => false,
-      members: async () => ({ clusterId: 7n, members: this.members }),
+      members: async () => ({ clusterId: 7n, members: this.members, instance: this.instance }),
       autopilot: async (url, text) => {
         if (url === urlOf(1)) throw new Error('no response');
         const request = decodeRequest(text);
@@ -134,4 +142,31 @@ test('a member that crashes after its request to the leader never opens its old 
   // The damage does not show a second time, and no member contacts one that is removed.
   fixture.contacts = [];
   assert.equal(await fixture.start(), 'successor');
+});
+
+test('a wiped founder that crashes after its request to the leader founds no second cluster', async () => {
+  const fixture = await Fixture.create();
+  await fixture.disk.removeAll(layout.member);
+  await fixture.disk.syncDirectory(layout.root);
+  fixture.contacts = [urlOf(2)];
+  assert.equal(await fixture.start(), 'successor');
+  fixture.crash();
+  fixture.contacts = [];
+  assert.equal(await fixture.start(), 'successor');
+});
+
+test('files with other keys stay usable unless the majority has their instance and is not behind', async () => {
+  const ahead = new CodedError('member/inconsistent', 'the others have fewer revisions', { data: 'ahead' });
+  const cases = [
+    [`founded/${'b'.repeat(16)}`, damage],
+    ['restored@5', damage],
+    [undefined, damage],
+    [`founded/${instanceId}`, ahead],
+  ] as const;
+  for (const [instance, error] of cases) {
+    const fixture = await Fixture.create();
+    fixture.instance = instance;
+    assert.ok(hasCode(await fixture.fail(error), 'member/no-repair'), instance);
+    assert.equal(await fixture.start(), 'old files');
+  }
 });

@@ -1,5 +1,6 @@
 import type { MemberInfo } from '@quorate/api';
 import type { PeerClient } from '@quorate/rafthttp';
+import { type Instance, instanceFromText } from '@quorate/storage';
 import type { AutopilotClient, MemberStatus, WaitingStatus } from '../protocol.ts';
 
 export interface MemberPeer {
@@ -7,6 +8,8 @@ export interface MemberPeer {
   readonly url: string;
   readonly clusterId: bigint;
   readonly members: readonly MemberInfo[];
+  /** It is undefined for etcd and earlier releases. */
+  readonly instance?: Instance | undefined;
   /** It is undefined for a member without an autopilot. */
   readonly status: MemberStatus | undefined;
 }
@@ -16,6 +19,8 @@ export type Peer =
   | MemberPeer
   | (WaitingStatus & { readonly url: string })
   | { readonly kind: 'silent'; readonly url: string; readonly problem: string };
+
+export const runningOf = (peers: readonly Peer[]): MemberPeer[] => peers.filter((peer) => peer.kind === 'member');
 
 export interface SurveyDeps {
   readonly peerClient: PeerClient;
@@ -42,7 +47,8 @@ async function ask({ peerClient, client, timeoutMs }: SurveyDeps, url: string): 
   try {
     const status = await client.status(url, timeoutMs);
     if (status !== undefined && status.kind !== 'member') return { ...status, url };
-    return { kind: 'member', url, status, ...(await peerClient.members(url, timeoutMs)) };
+    const { clusterId, members, instance = '' } = await peerClient.members(url, timeoutMs);
+    return { kind: 'member', url, status, clusterId, members, instance: instanceFromText(instance) };
   } catch (error) {
     return { kind: 'silent', url, problem: (error as Error).message };
   }

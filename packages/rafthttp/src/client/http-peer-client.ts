@@ -11,7 +11,7 @@ import {
   encodeTimeToLiveRequest,
 } from '../protocol/lease-codec.ts';
 import { errorText } from '../protocol/responses.ts';
-import { autopilotPath } from '../routes/autopilot-route.ts';
+import { autopilotPath, instancePath } from '../routes/json-routes.ts';
 import { LeaseRenewals } from './lease-renewals.ts';
 
 export interface PeerClientDeps {
@@ -53,7 +53,8 @@ class HttpPeerClient implements PeerClient {
     const clusterId = idFromText(reply.header('x-etcd-cluster-id') ?? '');
     if (clusterId === undefined) throw badResponse('members without the id of their cluster');
     try {
-      return { clusterId, members: decodeMembers(reply.body) };
+      const instance = reply.header(PeerHeader.instance);
+      return { clusterId, members: decodeMembers(reply.body), ...(instance === undefined ? {} : { instance }) };
     } catch (cause) {
       throw cause instanceof JsonError ? badResponse(cause.message, cause) : cause;
     }
@@ -125,9 +126,18 @@ class HttpPeerClient implements PeerClient {
     return leaseResult(reply, () => decodeTimeToLiveResponse(reply.body, id));
   }
 
-  async autopilot(url: string, request: string, timeoutMs: number): Promise<string | undefined> {
+  autopilot(url: string, request: string, timeoutMs: number): Promise<string | undefined> {
+    return this.postJson(url, autopilotPath, request, timeoutMs);
+  }
+
+  instance(url: string, request: string, timeoutMs: number): Promise<string | undefined> {
+    return this.postJson(url, instancePath, request, timeoutMs);
+  }
+
+  /** Returns undefined if the member does not have the path. */
+  private async postJson(url: string, path: string, text: string, timeoutMs: number): Promise<string | undefined> {
     const headers = { 'Content-Type': 'application/json' };
-    const reply = await this.request(post(url, autopilotPath, headers, utf8ToBytes(request)), timeoutMs);
+    const reply = await this.request(post(url, path, headers, utf8ToBytes(text)), timeoutMs);
     return reply.status === 404 ? undefined : utf8FromBytes(checkStatus(reply).body);
   }
 

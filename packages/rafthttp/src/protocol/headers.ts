@@ -6,6 +6,8 @@ export const PeerHeader = {
   clusterId: 'X-Etcd-Cluster-Id',
   to: 'X-Raft-To',
   peerUrls: 'X-Peerurls',
+  /** Only Quorate has this header. */
+  instance: 'x-replica-instance',
 } as const;
 
 /** The value of the header `Prefer` (RFC 7240) with which a member asks not to wait for another that has no data yet. */

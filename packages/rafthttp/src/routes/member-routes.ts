@@ -21,7 +21,7 @@ import {
   type WholeResponse,
 } from '../protocol/responses.ts';
 import type { PeerContext } from '../transport/peer-context.ts';
-import { serveAutopilot } from './autopilot-route.ts';
+import { serveJson } from './json-routes.ts';
 import { readSmallBody } from './small-body.ts';
 
 /** A response about several leases does not wait longer for those that cannot be renewed yet, such as expired ones. */
@@ -40,7 +40,9 @@ export class MemberRoutes {
   /** GET /members */
   members(request: IncomingPeerRequest): HandlerResponse {
     if (request.method !== 'GET') return methodNotAllowed('GET');
-    return jsonResponse(`${membersJson(this.source.members())}\n`, this.clusterHeader());
+    const instance = this.source.instance?.text();
+    const headers = { ...this.clusterHeader(), ...(instance === undefined ? {} : { [PeerHeader.instance]: instance }) };
+    return jsonResponse(`${membersJson(this.source.members())}\n`, headers);
   }
 
   /** GET /version */
@@ -170,7 +172,12 @@ export class MemberRoutes {
   }
 
   autopilot(request: IncomingPeerRequest): Promise<HandlerResponse> {
-    return serveAutopilot(this.context.clock, request, this.source.autopilot);
+    return serveJson(this.context.clock, request, this.source.autopilot);
+  }
+
+  instance(request: IncomingPeerRequest): Promise<HandlerResponse> {
+    const { instance } = this.source;
+    return serveJson(this.context.clock, request, instance && ((text) => instance.handle(text)));
   }
 
   private readBody(request: IncomingPeerRequest): Promise<Uint8Array | HandlerResponse> {

@@ -1,10 +1,12 @@
 import { messageOf } from '@quorate/base';
+import { gatedHandler } from '../instance-gate.ts';
 import type { HandlerResponse, IncomingPeerRequest, PeerHandler } from '../peer-http.ts';
 import type { MemberPeerSource } from '../peer-source.ts';
+import { idText } from '../protocol/headers.ts';
 import { internalError, notFound } from '../protocol/responses.ts';
 import type { PeerContext } from '../transport/peer-context.ts';
 import type { PeerRegistry } from '../transport/peer-registry.ts';
-import { autopilotPath } from './autopilot-route.ts';
+import { autopilotPath, instancePath } from './json-routes.ts';
 import { MemberRoutes } from './member-routes.ts';
 import { RaftRoutes } from './raft-routes.ts';
 
@@ -27,6 +29,7 @@ const memberPaths = (member: MemberRoutes): Routes => [
   ['/leases', (request) => member.renewLease(request)],
   ['/quorate/leases', (request) => member.renewLeases(request)],
   [autopilotPath, (request) => member.autopilot(request)],
+  [instancePath, (request) => member.instance(request)],
   ['/leases/internal', (request) => member.leaseTimeToLive(request)],
   ['/downgrade/enabled', (request) => member.isDowngradeEnabled(request)],
 ];
@@ -48,7 +51,7 @@ export function makePeerRoutes(
   const below = routes.filter(([path]) => path.endsWith('/'));
   const routeOf = (path: string): Route | undefined =>
     exact.get(path) ?? below.find(([prefix]) => path.startsWith(prefix))?.[1];
-  return {
+  const handler: PeerHandler = {
     async handle(request) {
       try {
         return (await routeOf(request.path)?.(request)) ?? notFound();
@@ -58,4 +61,10 @@ export function makePeerRoutes(
       }
     },
   };
+  if (member?.instance === undefined) return handler;
+  const gated = gatedHandler(handler, member.instance);
+  const clusterId = idText(context.local.clusterId);
+  // The routes refuse and log a request from another cluster id as etcd does.
+  const hasOtherId = (request: IncomingPeerRequest) => (request.header('x-etcd-cluster-id') ?? clusterId) !== clusterId;
+  return { handle: (request) => (hasOtherId(request) ? handler : gated).handle(request) };
 }

@@ -1,7 +1,7 @@
 import { emptyBytes } from '@quorate/base';
 import { PeriodicTask } from '@quorate/infrastructure';
 import type { RawNode } from '@quorate/raft';
-import { entryBytesMax, type ListeningPeerTransport, makePeerTransport } from '@quorate/rafthttp';
+import { entryBytesMax, identifyingDialer, type ListeningPeerTransport, makePeerTransport } from '@quorate/rafthttp';
 import { DirectoryMonitor } from '../log/directory-monitor.ts';
 import { Snapshotter } from '../log/snapshotter.ts';
 import { InitialElectionTickAdvance } from '../loop/initial-election-tick-advance.ts';
@@ -15,13 +15,7 @@ import type { ListedMember } from '../lost-log/member-lists.ts';
 import { CommandSender } from './calls/command-sender.ts';
 import { MembershipCalls } from './calls/membership-calls.ts';
 import { ClusterMonitor } from './cluster/cluster-monitor.ts';
-import {
-  type Description,
-  describingHandler,
-  fetchDescription,
-  identifyingDialer,
-  isOtherCluster,
-} from './cluster/description.ts';
+import { type Description, describingHandler, fetchDescription, isOtherCluster } from './cluster/description.ts';
 import { removedError } from './cluster/first-start.ts';
 import { EntryKind, entryEncoder } from './format/entries.ts';
 import type { NodeContext, NodeLoop } from './node-context.ts';
@@ -279,7 +273,7 @@ export class NodeParts {
   private makeTransport(): ListeningPeerTransport {
     const { deps, settings, metrics } = this.context;
     const { state, loop, guard, policy } = this;
-    const dialer = identifyingDialer(deps.sockets.dialer, () => state.cluster.instance);
+    const dialer = identifyingDialer(deps.sockets.dialer, { text: () => state.cluster.instance });
     return makePeerTransport(
       { clock: deps.clock, logger: deps.detailLogger, metrics, dialer },
       { peerUrls: [settings.url] },

@@ -2,12 +2,14 @@ import { etcdserverpb } from '@quorate/api';
 import { Autopilot, type AutopilotOptions, type HistorySize, type PilotedMember } from '@quorate/autopilot';
 import { isSecure } from '@quorate/infrastructure';
 import { readBarrier } from '@quorate/replica/core';
-import type { Quota } from '@quorate/state-machine';
+import { makeMemberId, memberIdText, type Quota } from '@quorate/state-machine';
 import type { MemberConfig } from '../config/config.ts';
 import { encodeAlarm } from '../maintenance/alarm-request.ts';
+import { makeHistoryAdvice } from '../membership/instance/history-advice.ts';
 import type { MembershipChanges } from '../membership/membership-changes.ts';
 import type { MemberReplica } from '../replica/member-replica.ts';
 import { proposeCompaction, proposeRequest, RequestField } from '../replica/proposals.ts';
+import type { MemberDeps } from './member-deps.ts';
 import type { PartContext } from './part-context.ts';
 
 interface AutopilotParts {
@@ -22,7 +24,7 @@ const { AlarmType } = etcdserverpb;
 
 /** Returns undefined if the autopilot is off. */
 export function makeAutopilot(
-  { deps, config, storage, state }: PartContext,
+  { deps, config, storage, state, instance }: PartContext,
   { replica, changes, quota, history, appliedIndex }: AutopilotParts,
 ): Autopilot | undefined {
   if (config.autopilot === undefined) return undefined;
@@ -32,15 +34,24 @@ export function makeAutopilot(
     raft: replica,
     store: () => state.store,
     isAuthEnabled: () => state.auth.isEnabled,
+    isOtherCluster: (id, text) => id !== clusterId || instance.differsFrom(text),
     catchUp: async () => (await readBarrier(replica)) === undefined,
     changeAsLeader: (change, term) => changes.proposeAsLeader(change, term, config.electionMs),
     compact: (revision) => proposeCompaction(replica, revision),
     noSpaceIds: () => state.alarms.list(AlarmType.NOSPACE).map((alarm) => alarm.memberId),
     disarmNoSpace: (id) => proposeRequest(replica, RequestField.alarm, encodeAlarm(id, AlarmType.NOSPACE, false)),
   };
-  const options = { ...autopilotOptions(config), learnersMax: config.learnersMax };
-  return new Autopilot({ ...deps, member, quota, history }, options);
+  const options = {
+    ...autopilotOptions(config),
+    learnersMax: config.learnersMax,
+    clusterToken: clusterTokenDigest(deps, config),
+  };
+  return new Autopilot({ ...deps, member, quota, history, advice: makeHistoryAdvice(deps.clock, config) }, options);
 }
+
+/** Members compare their tokens without showing them, because discovery uses a token as a secret. */
+export const clusterTokenDigest = ({ sha1 }: Pick<MemberDeps, 'sha1'>, { initialClusterToken }: MemberConfig): string =>
+  memberIdText(makeMemberId(sha1, [], initialClusterToken));
 
 export function autopilotOptions({ electionMs, listenPeerUrls, peerTls, clientTls }: MemberConfig): AutopilotOptions {
   // Without a file of authorities, every public certificate would be enough.

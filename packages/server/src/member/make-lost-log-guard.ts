@@ -8,10 +8,20 @@ import type { PartContext } from './part-context.ts';
 const listed = (member: MemberInfo): ListedMember => ({ ...member, hasServed: hasServed(member) });
 
 /** Creates a guard that uses etcd's member lists, and so works beside Go members. */
-export function makeLostLogGuard({ deps, config, storage, notify }: PartContext, replica: MemberReplica): LostLogGuard {
+export function makeLostLogGuard(
+  { deps, config, storage, instance, notify }: PartContext,
+  replica: MemberReplica,
+): LostLogGuard {
   const { clock, logger, peerClient, onFatal } = deps;
   const { memberId, clusterId, cluster, raftStorage, logStatus, logStatusFile } = storage;
   const alone = 'If a majority is lost for good, start the member with the newest data with --force-new-cluster.';
+  /** Only a member without an id may be looking at its own past. With the autopilot a restored member waits instead of failing. */
+  const ignores = (text: string | undefined) => {
+    const { id, origin } = instance.current;
+    return (
+      instance.differsFrom(text) && (id !== undefined || (origin === 'restored' && config.autopilot !== undefined))
+    );
+  };
   return new LostLogGuard(
     {
       ...{ clock, logger, onFatal, memberId, raftStorage, logStatus, logStatusFile, replica },
@@ -19,7 +29,9 @@ export function makeLostLogGuard({ deps, config, storage, notify }: PartContext,
       firstPeers: storage.firstPeers.map(listed),
       fetchMembers: async (url, timeoutMs) => {
         const response = await peerClient.members(url, timeoutMs);
-        return response.clusterId === clusterId ? response.members.map(listed) : undefined;
+        return response.clusterId === clusterId && !ignores(response.instance)
+          ? response.members.map(listed)
+          : undefined;
       },
       onComplete: () => notify((part) => part.logCompleted?.(replica)),
     },

@@ -87,7 +87,11 @@ function restoreConfState(node: RawNode, { voters, learners }: ConfState): void 
     node.applyConfChange(createConfChange({ type: ConfChangeType.AddLearnerNode, nodeId }));
 }
 
-function makeApplier({ deps, storage, state, notify }: PartContext, quota: Quota, proposer: MemberProposer): Applier {
+function makeApplier(
+  { deps, storage, state, instance, notify }: PartContext,
+  quota: Quota,
+  proposer: MemberProposer,
+): Applier {
   const { cluster } = state;
   const membership = {
     setAttributes: (id: bigint, name: string, clientUrls: readonly string[]) => {
@@ -109,6 +113,7 @@ function makeApplier({ deps, storage, state, notify }: PartContext, quota: Quota
       ...{ store: state.store, alarms: state.alarms, leases: state.lessor, auth: state.auth, membership, quota },
       logger: deps.logger,
       onOverQuota: () => notify((part) => part.quotaExceeded?.()),
+      onMembershipEntry: (data, index) => instance.membershipEntryApplied(data, index),
       isAwaited: (idHigh, idLow) => proposer.isAwaited(idHigh, idLow),
     },
     storage.snapshot.index,

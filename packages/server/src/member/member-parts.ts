@@ -18,6 +18,7 @@ import { LeaderLeases } from '../services/leader-leases.ts';
 import { OpenStreams } from '../services/member-context.ts';
 import { checkpointLeases, Leadership, type LeadershipDeps, revokeLeases } from './leadership.ts';
 import { makeAutopilot } from './make-autopilot.ts';
+import { makeInstanceParts } from './make-instance.ts';
 import { makeLostLogGuard } from './make-lost-log-guard.ts';
 import { makeReplica, type ReplicaParts } from './make-replica.ts';
 import { openAccess } from './member-auth.ts';
@@ -71,6 +72,7 @@ export function makeParts(context: PartContext): MemberParts {
     options,
   );
   const { peers, changes, guard, versions } = makeMembership(context, replicaParts);
+  const instanceParts = makeInstanceParts(context, { replica, versions, appliedIndex });
   const autopilot = makeAutopilot(context, { replica, changes, quota, history, appliedIndex });
   const streams = new OpenStreams();
   const leadership = makeLeadership(context, replica, { peers, streams, expiry });
@@ -80,6 +82,7 @@ export function makeParts(context: PartContext): MemberParts {
   const peerRequestHandler = new PeerRequestHandler({
     ...{ clock, logger, disk, memberId, clusterId, snapshots, raftStorage, state, policy, storageVersion },
     ...{ history: peers.history, replica, leases, changes, access, autopilot },
+    instance: instanceParts.handler,
     deliver: (message) => guard.receive(message),
     onRemoved: () => peers.stopAfterRemoval(0),
   });
@@ -91,8 +94,8 @@ export function makeParts(context: PartContext): MemberParts {
     },
     stop: () => hub.close(),
   };
-  const data = [watches, { stop: () => state.close() }, snapshotter];
-  const tasks = [maintenance, noSpace, ...(autopilot === undefined ? [] : [autopilot])];
+  const data = [watches, { stop: () => state.close() }, snapshotter, context.instance];
+  const tasks = [instanceParts.monitor, maintenance, noSpace, ...(autopilot === undefined ? [] : [autopilot])];
   return {
     all: [monitor, access, peers, guard, leadership, versions, ...tasks, replica, replica.network, ...data],
     ...{
@@ -149,6 +152,7 @@ function makeMembership(context: PartContext, { node, machine, snapshotter, repl
       proposals: replica,
       backend: () => state.backend,
       isLeader: () => replica.isLeader,
+      firstCandidate: () => context.instance.firstCandidate(),
       mayPublish: () => guard.isComplete,
     },
     options,

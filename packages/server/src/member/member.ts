@@ -1,4 +1,4 @@
-import { CleanupStack, type Clock, type Logger, SliceScheduler } from '@quorate/base';
+import { CleanupStack, type Clock, hasCode, type Logger, SliceScheduler } from '@quorate/base';
 import type { HealthSource, VersionSource } from '@quorate/gateway';
 import { type ConfState, statusToJson } from '@quorate/raft';
 import { GuardedDisk } from '@quorate/replica/core';
@@ -11,6 +11,8 @@ import type { SlowRequests } from '../maintenance/slow-requests.ts';
 import type { FirstStart } from '../membership/bootstrap/first-start-contract.ts';
 import type { MemberStorage } from '../membership/bootstrap/member-storage.ts';
 import { openMemberStorage } from '../membership/bootstrap/open-storage.ts';
+import { ClusterInstance } from '../membership/instance/cluster-instance.ts';
+import { openInstance } from '../membership/instance/open-instance.ts';
 import { storageVersionOf } from '../membership/versions/storage-version.ts';
 import { rangeObserver } from '../metrics/call-metrics.ts';
 import type { Proposals } from '../replica/proposals.ts';
@@ -50,11 +52,18 @@ export class Member implements MemberContext, HealthSource, VersionSource {
   readonly peerRequestHandler: PeerRequestHandler;
   private readonly storage: MemberStorage;
   private readonly state: MemberState;
+  private readonly instance: ClusterInstance;
   private readonly parts: MemberParts;
   private readonly observeRange: CallObserver;
   private server: GrpcServer | undefined;
 
-  private constructor(deps: PartDeps, config: MemberConfig, storage: MemberStorage, state: MemberState) {
+  private constructor(
+    deps: PartDeps,
+    config: MemberConfig,
+    storage: MemberStorage,
+    state: MemberState,
+    instance: ClusterInstance,
+  ) {
     this.config = config;
     this.clock = deps.clock;
     this.slices = deps.slices;
@@ -67,6 +76,7 @@ export class Member implements MemberContext, HealthSource, VersionSource {
     this.cluster = state.cluster;
     this.storage = storage;
     this.state = state;
+    this.instance = instance;
     const notify: Notify = (event) => {
       const { all, machine, replica } = this.parts;
       for (const part of all) event(part, machine, replica);
@@ -77,6 +87,7 @@ export class Member implements MemberContext, HealthSource, VersionSource {
       config,
       storage,
       state,
+      instance,
       notify,
       flushResponses,
       requestTimeoutMs: requestTimeoutMs(config),
@@ -114,7 +125,15 @@ export class Member implements MemberContext, HealthSource, VersionSource {
     };
     const storage = await openMemberStorage(partDeps, config, first);
     try {
-      member = new Member(partDeps, config, storage, await MemberState.open(partDeps, config, storage));
+      const state = await MemberState.open(partDeps, config, storage);
+      const instance = new ClusterInstance(
+        { ...partDeps, isMember: (id) => storage.cluster.member(id) !== undefined },
+        await openInstance(partDeps.disk, storage, {
+          revision: state.store.currentRevision,
+          isForced: config.forceNewCluster,
+        }),
+      );
+      member = new Member(partDeps, config, storage, state, instance);
       return member;
     } catch (error) {
       await closeFiles(storage, storage.backend);
@@ -132,8 +151,14 @@ export class Member implements MemberContext, HealthSource, VersionSource {
    * Compares this member's data with that of the other members, if the configuration enables it. Call it before {@link start}.
    * @throws CodedError
    */
-  checkInitially(): Promise<void> {
-    return this.parts.maintenance.checkInitially();
+  async checkInitially(): Promise<void> {
+    try {
+      await this.parts.maintenance.checkInitially();
+    } catch (error) {
+      // This check cannot tell which member is wrong. The autopilot lets a majority decide before the member serves.
+      const isDeferred = hasCode(error, 'member/inconsistent') && this.parts.autopilot?.demandMajority() === true;
+      if (!isDeferred) throw error;
+    }
   }
 
   /** Joins raft. Resolves once the member has published its name and client URLs, so not before there is a leader. */
@@ -146,6 +171,7 @@ export class Member implements MemberContext, HealthSource, VersionSource {
     });
     for (const part of this.parts.all) part.start?.();
     await this.parts.versions.published;
+    await this.instance.whenSaved();
     if (this.parts.autopilot !== undefined) await this.parts.autopilot.whenUsable();
     this.serving.begin();
   }

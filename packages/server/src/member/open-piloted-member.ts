@@ -1,14 +1,18 @@
-import { type Identity, MemberStart } from '@quorate/autopilot';
+import { type ClusterFlags, type Identity, MemberStart } from '@quorate/autopilot';
 import type { WaitingPeerSource } from '@quorate/rafthttp';
+import { makeClusterId, makeMemberId } from '@quorate/state-machine';
 import { hasMemberData, layoutOf } from '@quorate/storage';
 import type { MemberConfig } from '../config/config.ts';
 import { checkInitialCluster, describeNewCluster } from '../membership/bootstrap/first-start.ts';
 import type { FirstStart } from '../membership/bootstrap/first-start-contract.ts';
 import { otherPeerUrls } from '../membership/bootstrap/join-cluster.ts';
 import { describeDamage } from '../membership/bootstrap/recovery-advice.ts';
-import { autopilotOptions } from './make-autopilot.ts';
+import { makeHistoryAdvice } from '../membership/instance/history-advice.ts';
+import { autopilotOptions, clusterTokenDigest } from './make-autopilot.ts';
 import { Member } from './member.ts';
 import type { MemberDeps } from './member-deps.ts';
+
+const defaultClusterToken = 'etcd-cluster';
 
 /** The dependencies of `openPilotedMember`. */
 export interface PilotedMemberDeps extends MemberDeps {
@@ -26,33 +30,45 @@ export async function openPilotedMember(deps: PilotedMemberDeps, config: MemberC
   const { autopilot, name, forceNewCluster } = config;
   if (autopilot === undefined) return Member.open(deps, config);
   const layout = layoutOf(config.dataDir, config.walDir);
-  const isFounder =
+  const wantsToFound =
     !autopilot.onlyJoins &&
     autopilot.hasRun !== true &&
     (config.initialCluster.has(name) || config.initialCluster.size === 0);
   const describeFounder = () => describeNewCluster(deps, config);
   // A mistake in the flags must not look like a wait for the others.
+  let flagsError: unknown;
   if (!(await hasMemberData(deps, layout))) {
     checkInitialCluster(config);
-    if (isFounder) await describeFounder();
+    if (wantsToFound)
+      flagsError = await describeFounder().then(
+        () => undefined,
+        (error: unknown) => error,
+      );
   }
-  const ownUrls = config.advertisePeerUrls.map(({ href }) => href);
+  const isFounder = wantsToFound && flagsError === undefined;
   const start = new MemberStart(
-    { ...deps, describeDamage },
+    { ...deps, describeDamage, advice: makeHistoryAdvice(deps.clock, config) },
     {
-      ...{ ...autopilotOptions(config), name, layout, isFounder, forceNewCluster },
-      // The cluster knows a founder under the spelling of `--initial-cluster`.
-      ownUrls: (autopilot.onlyJoins ? undefined : config.initialCluster.get(name)) ?? ownUrls,
+      ...{ ...autopilotOptions(config), layout, isFounder, flagsError, forceNewCluster },
+      flags: clusterFlagsOf(deps, config),
+      advertisedUrls: config.advertisePeerUrls.map(({ href }) => href),
+      initialUrls: config.initialCluster.get(name) ?? [],
       peerUrls: otherPeerUrls(config),
       hasPeerPort: config.listenPeerUrls.length > 0,
     },
   );
   const firstStartOf = async (identity: Identity): Promise<FirstStart> => {
     if (identity.kind === 'form') return describeFounder();
-    const { id: memberId, clusterId, members, isForming } = identity;
+    const { id: memberId, clusterId, instance, members, isForming } = identity;
     const founder = isFounder && isForming ? await describeFounder() : undefined;
-    if (founder?.memberId === memberId && founder.clusterId === clusterId) return founder;
-    return { memberId, clusterId, bootstrap: undefined, firstPeers: members.filter(({ id }) => id !== memberId) };
+    if (founder?.memberId === memberId && founder.clusterId === clusterId) return { ...founder, instance };
+    return {
+      memberId,
+      clusterId,
+      instance,
+      bootstrap: undefined,
+      firstPeers: members.filter(({ id }) => id !== memberId),
+    };
   };
   return start.open(async (identity) => {
     let member: Member | undefined;
@@ -63,11 +79,23 @@ export async function openPilotedMember(deps: PilotedMemberDeps, config: MemberC
       hasFailed = true;
       const { cluster, memberId } = member;
       const isAlone = cluster.members.length === 1 && cluster.members[0]?.id === memberId;
-      const knownUrls = cluster.members.flatMap(({ peerUrls }) => peerUrls);
+      const knownUrls = cluster.members.flatMap(({ id, peerUrls }) => (id === memberId ? [] : peerUrls));
       if (isAlone) deps.onFatal(error);
       else void start.explainFailure(error, { id: memberId, knownUrls }).then(deps.onFatal);
     };
     member = await Member.open({ ...deps, onFatal }, config, identity && (await firstStartOf(identity)));
     return member;
   });
+}
+
+function clusterFlagsOf(deps: MemberDeps, config: MemberConfig): ClusterFlags {
+  const { name, initialCluster, initialClusterToken: token, autopilot } = config;
+  const ids = [...initialCluster.values()].map((urls) => makeMemberId(deps.sha1, urls, token));
+  return {
+    name,
+    clusterId: ids.length === 0 ? undefined : makeClusterId(deps.sha1, ids),
+    clusterToken: clusterTokenDigest(deps, config),
+    hasDefaultToken: token === defaultClusterToken,
+    joins: autopilot !== undefined && (autopilot.onlyJoins || autopilot.joinUrls.length > 0),
+  };
 }

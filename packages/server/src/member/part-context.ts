@@ -1,5 +1,6 @@
 import type { MemberConfig } from '../config/config.ts';
 import type { MemberStorage } from '../membership/bootstrap/member-storage.ts';
+import type { ClusterInstance } from '../membership/instance/cluster-instance.ts';
 import type { PartDeps } from './member-deps.ts';
 import type { Notify } from './member-part.ts';
 import type { MemberState } from './member-state.ts';
@@ -10,6 +11,7 @@ export interface PartContext {
   readonly config: MemberConfig;
   readonly storage: MemberStorage;
   readonly state: MemberState;
+  readonly instance: ClusterInstance;
   readonly requestTimeoutMs: number;
   readonly notify: Notify;
   /** Writes the buffered responses to the sockets. */

@@ -4,6 +4,7 @@ import { CodedError, type Disk } from '@quorate/base';
 import type { MemoryStorage, Message, RawNode } from '@quorate/raft';
 import {
   type AutopilotHandler,
+  type InstanceSource,
   type OutgoingSnapshot,
   type PeerHash,
   type PeerLease,
@@ -43,6 +44,7 @@ export interface PeerRequestHandlerDeps extends Pick<MemberDeps, 'clock' | 'logg
   readonly storageVersion: () => string | undefined;
   readonly onRemoved: () => void;
   readonly autopilot: Pick<Autopilot, 'handle' | 'isDisputed'> | undefined;
+  readonly instance: InstanceSource;
 }
 
 /** Handles the requests that other members send to the peer port. */
@@ -50,6 +52,7 @@ export class PeerRequestHandler implements PeerSource {
   readonly memberId: bigint;
   readonly clusterId: bigint;
   readonly autopilot: AutopilotHandler | undefined;
+  readonly instance: InstanceSource;
   private readonly deps: PeerRequestHandlerDeps;
 
   constructor(deps: PeerRequestHandlerDeps) {
@@ -57,6 +60,7 @@ export class PeerRequestHandler implements PeerSource {
     this.memberId = deps.memberId;
     this.clusterId = deps.clusterId;
     this.autopilot = deps.autopilot?.handle.bind(deps.autopilot);
+    this.instance = deps.instance;
   }
 
   private get cluster(): Cluster {

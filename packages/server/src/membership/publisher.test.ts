@@ -8,6 +8,7 @@ function publisherOf(setup: VersionSetup): Publisher {
   return new Publisher({
     ...setup,
     name: 'a',
+    firstCandidate: () => undefined,
     clientUrls: ['http://a:9'],
     pollTimeoutMs: 2_000,
     requestTimeoutMs: 7_000,

@@ -1,9 +1,10 @@
-import { membershippb } from '@quorate/api';
+import { etcdserverpb, membershippb } from '@quorate/api';
 import type { Clock, Logger, Timer } from '@quorate/base';
 import { formatDuration } from '@quorate/infrastructure';
 import type { PeerClient } from '@quorate/rafthttp';
 import { type Cluster, encodeV2Attributes } from '@quorate/state-machine';
-import { type EntryProposals, RequestField } from '../replica/proposals.ts';
+import type { EntryProposals } from '../replica/proposals.ts';
+import { type Candidate, withCandidate } from './instance/candidate.ts';
 import { chooseForm, type EntryForm } from './versions/entry-form.ts';
 import { pollVersions } from './versions/member-versions.ts';
 import { peerWaitMs } from './versions/version-monitor.ts';
@@ -21,6 +22,8 @@ export interface PublisherDeps {
   readonly name: string;
   readonly clientUrls: readonly string[];
   readonly clusterId: bigint;
+  /** Returns the instance id to propose with the attributes, if the cluster is new. */
+  readonly firstCandidate: () => Candidate | undefined;
   /** After this time without success the member logs a warning. */
   readonly requestTimeoutMs: number;
   /** The timeout for reading another member's version. */
@@ -31,6 +34,7 @@ export interface PublisherDeps {
 export class Publisher {
   private readonly deps: PublisherDeps;
   private isPublishing = false;
+  private isPublished = false;
   private isStopped = false;
   private sinceMs: number | undefined;
   private retryTimer: Timer | undefined;
@@ -64,6 +68,16 @@ export class Publisher {
     if (this.isPublishing || this.isStopped || cluster.member(memberId) === undefined) return;
     this.isPublishing = true;
     this.publish();
+  }
+
+  /** Publishes the attributes once more, to carry a candidate. The caller repeats that if it has no effect. */
+  proposeCandidate(candidate: Candidate): void {
+    const { cluster, memberId, proposals } = this.deps;
+    if (!this.isPublished || this.isStopped) return;
+    const others = cluster.members.filter((member) => member.id !== memberId);
+    // All members run Quorate, which reads both forms.
+    const form = chooseForm(cluster.version, others, undefined) ?? 'v3';
+    proposals.proposeEntry((id) => this.encode(form, id, candidate), { applied() {}, failed() {} });
   }
 
   /** Stops all retries. */
@@ -100,10 +114,11 @@ export class Publisher {
   }
 
   private propose(form: EntryForm): void {
-    const { memberId, clusterId, name, clientUrls, proposals, logger } = this.deps;
+    const { clusterId, proposals, logger, firstCandidate } = this.deps;
     const outcome = {
       applied: () => {
         logger.info('published local member to cluster through raft', { ...this.fields(), 'cluster-id': clusterId });
+        this.isPublished = true;
         this.resolvePublished();
       },
       failed: (symbol: string) => {
@@ -112,14 +127,21 @@ export class Publisher {
         this.retry();
       },
     };
-    if (form === 'v2') {
-      proposals.proposeEntry((id) => encodeV2Attributes(id, memberId, name, clientUrls), outcome);
-      return;
-    }
+    proposals.proposeEntry((id) => this.encode(form, id, firstCandidate()), outcome);
+  }
+
+  private encode(form: EntryForm, id: bigint, candidate: Candidate | undefined): Uint8Array {
+    const { memberId, name, clientUrls } = this.deps;
+    const { InternalRaftRequest, RequestHeader } = etcdserverpb;
     const memberAttributes = membershippb.Attributes.create({ name, clientUrls: [...clientUrls] });
-    const request = membershippb.ClusterMemberAttrSetRequest.create({ memberId, memberAttributes });
-    const bytes = membershippb.ClusterMemberAttrSetRequest.encode(request);
-    proposals.propose(RequestField.clusterMemberAttrSet, bytes, outcome);
+    const clusterMemberAttrSet = membershippb.ClusterMemberAttrSetRequest.create({ memberId, memberAttributes });
+    const request =
+      form === 'v2'
+        ? encodeV2Attributes(id, memberId, name, clientUrls)
+        : InternalRaftRequest.encode(
+            InternalRaftRequest.create({ header: RequestHeader.create({ id }), clusterMemberAttrSet }),
+          );
+    return candidate === undefined ? request : withCandidate(request, candidate);
   }
 
   private warn(error: string): void {

@@ -1,5 +1,6 @@
 import type { Clock, Logger, Metrics } from '@quorate/base';
 import {
+  identifyingDialer,
   makePeerClient,
   makePeerTransport,
   makeWaitingHandler,
@@ -52,18 +53,21 @@ export async function openPeerServer(
   const tls = await openPeerTls(logger, config);
   const secure = tls === undefined ? {} : { tls };
   const listener = await listenPeers(urls, { logger, isNewMember, ...secure });
-  const dialer = new NodePeerDialer({ dialTimeoutMs: dialExtraMs + config.electionMs, ...secure });
+  const sockets = new NodePeerDialer({ dialTimeoutMs: dialExtraMs + config.electionMs, ...secure });
+  let member: PeerSource | undefined;
+  const dialer = identifyingDialer(sockets, { text: () => member?.instance?.text() });
   let serve = () => {};
   let closed: Promise<void> | undefined;
   const close = async () => {
     logForEach(logger, listener.urls, 'stopping serving peer traffic');
     await listener.close();
-    dialer.close();
+    sockets.close();
     logForEach(logger, listener.urls, 'stopped serving peer traffic');
   };
   return {
     client: makePeerClient({ clock, dialer }),
     connect: (source) => {
+      member = source;
       const peerUrls = config.advertisePeerUrls.map(({ href }) => href);
       const limits = { stallMs: config.raftReadTimeoutMs, writeStallMs: config.raftWriteTimeoutMs };
       const options = { serverVersion: etcdVersion, peerUrls, limits };

@@ -33,6 +33,8 @@ export class DataFaults {
       for (const name of await disk.list(directory))
         image.set(`${directory}/${name}`, await disk.readFile(`${directory}/${name}`));
     }
+    const instancePath = `${memberDirectory(node)}/quorate.instance`;
+    if (await disk.exists(instancePath)) image.set(instancePath, await disk.readFile(instancePath));
     this.images.set(node, image);
     this.piloted.cluster.startNode(node);
   }

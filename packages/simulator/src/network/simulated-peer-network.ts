@@ -11,6 +11,7 @@ import {
 import type { Network } from '@quorate/simulation';
 import { etcdVersion, type Member, type PeerNetwork } from 'quorate/parts';
 import type { SimulatedNode } from '../cluster/simulated-node.ts';
+import { admits } from './admits.ts';
 import { sendSnapshot } from './snapshot-transfer.ts';
 
 /** Returns the node with this URL. */
@@ -103,6 +104,7 @@ export class SimulatedPeerNetwork implements PeerNetwork {
     const { network, node, source } = this;
     const bytes = encodeMessage(message);
     const description = describe(message);
+    const instance = source.instance?.text();
     // A duplicated proposal would be applied twice. Connections do not duplicate messages, and raft does not detect duplicates.
     const mayDuplicate = message.type !== MessageType.MsgProp;
     const isSent = network.sendPacket(node.name, peer.name, mayDuplicate, () => {
@@ -112,17 +114,24 @@ export class SimulatedPeerNetwork implements PeerNetwork {
       }
       peer.at(network.scheduler.nowMs, () => {
         network.trace.add(peer.name, `from ${node.name}: ${description}`);
-        this.arrive(peer, decodeMessage(bytes), source.memberId);
+        this.arrive(peer, decodeMessage(bytes), source.memberId, instance);
       });
     });
     if (!isSent) this.unreachable(message.to);
   }
 
   /** Runs on the node of the receiver, as its peer handler does. */
-  private arrive(peer: SimulatedNode, message: Message, from: bigint): void {
+  private arrive(peer: SimulatedNode, message: Message, from: bigint, instance: string | undefined): void {
     const handler = peer.member?.peerRequestHandler;
     peer.waiting?.contacted([this.node.url]);
-    if (handler === undefined || isMisdirected(message, handler.memberId)) return;
+    if (
+      handler === undefined ||
+      !admits(handler, this.source.clusterId, instance, { id: from, urls: [this.node.url] })
+    ) {
+      if (handler !== undefined) this.unreachable(message.to);
+      return;
+    }
+    if (isMisdirected(message, handler.memberId)) return;
     if (!handler.isRemoved(from)) {
       // rafthttp learns the URLs of a sender from its headers: a member with an empty log knows no other members.
       this.peerNetworks.get(peer)?.addRemote(from, [this.node.url]);
@@ -165,12 +174,23 @@ export function peerClientOf(network: Network, node: SimulatedNode, nodeAt: Node
       if (member === undefined) throw new CodedError('peer/bad-answer', 'this process is no member yet');
       return request(member);
     });
+  /** The receiver checks the instance of the sender of such a request. */
+  const gatedCall: typeof call = (url, timeoutMs, request) => {
+    const instance = node.member?.peerRequestHandler.instance.text();
+    return call(url, timeoutMs, (member) => {
+      if (admits(member.peerRequestHandler, member.clusterId, instance)) return request(member);
+      throw new CodedError('peer/refused', 'cluster ID mismatch');
+    });
+  };
   return {
     members: (url, timeoutMs) =>
       call(url, timeoutMs, ({ peerRequestHandler: handler, clusterId }) => ({
         clusterId,
         members: [...handler.members()],
+        instance: handler.instance.text(),
       })),
+    instance: (url, request, timeoutMs) =>
+      call(url, timeoutMs, ({ peerRequestHandler: handler }) => handler.instance.handle(request)),
     autopilot: (url, request, timeoutMs) =>
       callPeer(network, node, nodeAt(url), timeoutMs, ({ member, waiting }) =>
         (member?.peerRequestHandler ?? waiting)?.autopilot?.(request),
@@ -181,18 +201,20 @@ export function peerClientOf(network: Network, node: SimulatedNode, nodeAt: Node
         cluster: handler.clusterVersion(),
       })),
     isDowngradeEnabled: (url, timeoutMs) =>
-      call(url, timeoutMs, ({ peerRequestHandler: handler }) => handler.isDowngradeEnabled()),
+      gatedCall(url, timeoutMs, ({ peerRequestHandler: handler }) => handler.isDowngradeEnabled()),
     promote: (url, id, authorization, timeoutMs) =>
-      call(url, timeoutMs, ({ peerRequestHandler: handler }) => handler.promote(id, authorization)),
+      gatedCall(url, timeoutMs, ({ peerRequestHandler: handler }) => handler.promote(id, authorization)),
     hashKeys: (url, revision, clusterId, timeoutMs) =>
-      call(url, timeoutMs, (member) => {
+      gatedCall(url, timeoutMs, (member) => {
         if (member.clusterId !== clusterId) throw new CodedError('peer/refused', 'cluster ID mismatch');
         return member.peerRequestHandler.hashKeys(revision);
       }),
     renewLease: (url, id, timeoutMs) =>
-      call(url, timeoutMs, ({ peerRequestHandler: handler }) => leaseResponse(handler.renewLease(id))),
+      gatedCall(url, timeoutMs, ({ peerRequestHandler: handler }) => leaseResponse(handler.renewLease(id))),
     leaseTimeToLive: (url, id, wantsKeys, timeoutMs) =>
-      call(url, timeoutMs, ({ peerRequestHandler: handler }) => leaseResponse(handler.leaseTimeToLive(id, wantsKeys))),
+      gatedCall(url, timeoutMs, ({ peerRequestHandler: handler }) =>
+        leaseResponse(handler.leaseTimeToLive(id, wantsKeys)),
+      ),
   };
 }
 

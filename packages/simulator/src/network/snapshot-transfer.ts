@@ -3,6 +3,7 @@ import type { Message } from '@quorate/raft';
 import { decodeMessage, encodeMessage, type PeerSource } from '@quorate/rafthttp';
 import type { Network } from '@quorate/simulation';
 import type { SimulatedNode } from '../cluster/simulated-node.ts';
+import { admits } from './admits.ts';
 
 /** A transfer fails when the other member is silent for this time. */
 const idleTimeoutMs = 5_000;
@@ -22,9 +23,11 @@ export async function sendSnapshot(transfer: Transfer): Promise<void> {
   const chunks = outgoing.chunks()[Symbol.asyncIterator]();
   try {
     const bytes = encodeMessage(outgoing.message);
+    const instance = source.instance?.text();
     await callRemote(network, from, to, () => {
       const handler = to.member?.peerRequestHandler;
       if (handler === undefined) throw new CodedError('peer/unreachable', 'it is not open yet');
+      if (!admits(handler, source.clusterId, instance)) throw new CodedError('peer/refused', 'cluster ID mismatch');
       const requestChunk = () =>
         callRemote(network, to, from, async () => {
           const next = await chunks.next();

@@ -24,6 +24,8 @@ export interface ApplierDeps {
   readonly auth: AuthStore;
   /** The applier calls it when a write exceeds the quota while no NOSPACE alarm is active. The member should then propose one. */
   readonly onOverQuota?: () => void;
+  /** The applier calls it with each entry that may set the attributes of a member. */
+  readonly onMembershipEntry?: (data: Uint8Array, index: number) => void;
   /**
    * Returns whether a client of this member waits for the request. Only then the responses of transactions are built. By default it is
    * always true.
@@ -153,7 +155,8 @@ export class Applier {
       if (!applyV2Request(old, this.deps.membership)) {
         this.deps.logger.warn('ignored a request of the version 2 store', { method: old.method, path: old.path });
       }
-      return { kind: 'done', revision: this.store.currentRevision };
+      this.deps.onMembershipEntry?.(data, index);
+      return this.done();
     }
     const request = etcdserverpb.InternalRaftRequest.decode(data);
     this.setId(request.id !== 0n ? request.id : (request.header?.id ?? 0n));
@@ -162,6 +165,7 @@ export class Applier {
     if (request.deleteRange !== undefined) return yield* this.deleteRange(request.deleteRange, identity);
     if (request.txn !== undefined) return yield* this.txn(request.txn, identity);
     if (request.leaseRevoke !== undefined) return yield* this.revokeLease(request.leaseRevoke.id, identity);
+    if (request.clusterMemberAttrSet !== undefined) this.deps.onMembershipEntry?.(data, index);
     return (
       this.applyKeyValue(request, identity) ??
       this.applyLease(request) ??

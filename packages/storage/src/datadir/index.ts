@@ -1,5 +1,7 @@
 export * from './data-directory.ts';
 export type { DirectoryUse, LockWait } from './directory-lock.ts';
+export * from './instance.ts';
+export * from './instance-file.ts';
 export * from './layout.ts';
 export * from './purge-files.ts';
 export * from './write-file-durably.ts';

@@ -1,5 +1,5 @@
 import { utf8FromBytes } from '@quorate/base';
-import type { PeerDialer, PeerHandler, PeerRequest } from '@quorate/rafthttp';
+import { gatedHandler, type PeerHandler } from '@quorate/rafthttp';
 import { parseJson } from '../format/items.ts';
 import type { NodeDeps } from '../node-context.ts';
 import type { Address, Member } from '../state/membership.ts';
@@ -18,7 +18,6 @@ export interface Description extends Address {
 }
 
 const path = '/replica/cluster';
-const instanceHeader = 'x-replica-instance';
 
 const areDifferent = (one: string | undefined, other: string | undefined): boolean =>
   one !== undefined && other !== undefined && one !== other;
@@ -58,27 +57,9 @@ export const startingHandler: PeerHandler = { handle: () => respond(503, 'the no
 
 /** Adds the description to the routes of raft, and rejects the requests of another instance. */
 export function describingHandler(raft: PeerHandler, describe: () => Description): PeerHandler {
+  const text = () => describe().instance;
+  const gated = gatedHandler(raft, { text, admits: (other) => !areDifferent(text(), other) });
   return {
-    handle(request) {
-      const own = describe();
-      if (request.path === path) return respond(200, JSON.stringify(own));
-      if (areDifferent(own.instance, request.header(instanceHeader))) return respond(412, 'cluster ID mismatch');
-      return raft.handle(request);
-    },
-  };
-}
-
-/** Adds the instance to each request. */
-export function identifyingDialer(dialer: PeerDialer, instanceOf: () => string | undefined): PeerDialer {
-  const identified = (request: PeerRequest) => {
-    const instance = instanceOf();
-    return instance === undefined
-      ? request
-      : { ...request, headers: { ...request.headers, [instanceHeader]: instance } };
-  };
-  return {
-    request: (request, fresh) => dialer.request(identified(request), fresh),
-    openStream: (request, events) => dialer.openStream(identified(request), events),
-    upload: (request, body) => dialer.upload(identified(request), body),
+    handle: (request) => (request.path === path ? respond(200, JSON.stringify(describe())) : gated.handle(request)),
   };
 }

@@ -1,6 +1,7 @@
 import type { Clock, Logger } from '@quorate/base';
 import type { PeerClient } from '@quorate/rafthttp';
 import type { Bootstrap, MemberInfo, Sha1 } from '@quorate/state-machine';
+import type { Instance } from '@quorate/storage';
 import type { HostResolver } from '../../config/url-match.ts';
 
 /** The dependencies of a member's first start. */
@@ -20,4 +21,6 @@ export interface FirstStart {
   readonly bootstrap: Bootstrap | undefined;
   /** The other members of the cluster. The transport must know them before the log lists them. */
   readonly firstPeers: readonly MemberInfo[];
+  /** The instance of the cluster, if the caller has chosen one. */
+  readonly instance?: Instance | undefined;
 }

@@ -24,6 +24,7 @@ import {
 } from '@quorate/storage';
 import type { MemberConfig } from '../../config/config.ts';
 import type { MemberDeps } from '../../member/member-deps.ts';
+import { recordFirstStart, recordForcedStart } from '../instance/open-instance.ts';
 import { checkClusterVersion } from './cluster-version-check.ts';
 import { describeNewCluster, prepareFirstStart } from './first-start.ts';
 import type { FirstStart } from './first-start-contract.ts';
@@ -103,6 +104,7 @@ async function createStorage(
   // The status must be durable before the log is: a log without one counts as complete.
   const logStatus: LogStatus = { kind: first.firstPeers.length > 0 ? 'unverified' : 'complete' };
   await files.logStatusFile.save(logStatus);
+  await recordFirstStart(deps.disk, layout, first);
   const metadata = encodeWalMetadata({ nodeId: first.memberId, clusterId: first.clusterId });
   const wal = opened.add(await Wal.create(deps, walOptionsOf(deps, config, layout), metadata));
   return {
@@ -173,6 +175,7 @@ async function reopenStorage(deps: MemberDeps, config: MemberConfig, files: File
   if (!config.forceNewCluster) return { ...restarted, raftStorage: raftStorageOf(metadata, content) };
   if (logStatus.kind !== 'complete')
     deps.logger.warn('forcing a new cluster from a log that may lack acknowledged writes');
+  await recordForcedStart(deps, layout, ids);
   const log = await forceSingleMember(deps, wal, memberId, content, backend.consistentIndex, confState);
   await files.logStatusFile.save({ kind: 'complete' });
   return { ...restarted, logStatus: { kind: 'complete' }, raftStorage: raftStorageOf(metadata, log) };
@@ -246,11 +249,12 @@ async function databaseAt(
 
 /**
  * Checks that the cluster still has this member and that this release supports its version.
- * @throws CodedError `member/removed`, `member/version-too-high`
+ * @throws CodedError `member/removed` with the peer URLs of the cluster as its data, `member/version-too-high`
  */
 function checkMembership(cluster: Cluster, memberId: bigint): void {
   if (cluster.isRemoved(memberId)) {
-    throw new CodedError('member/removed', 'the member has been permanently removed from the cluster');
+    const data = cluster.members.flatMap(({ peerUrls }) => peerUrls);
+    throw new CodedError('member/removed', 'the member has been permanently removed from the cluster', { data });
   }
   checkClusterVersion(cluster.version);
 }

@@ -12,7 +12,7 @@ const damagedDatabase =
 const damagedLog = /^wal\/(not-found|unexpected-eof|crc-mismatch|corrupt|metadata-conflict|snapshot-|slice-)/;
 
 const otherDamage =
-  /^(member\/(database-mismatch|stale-log|old-cluster|inconsistent)|snap\/|membership\/bad-|apply\/bad-entry|mvcc\/)/;
+  /^(member\/(database-mismatch|stale-log|inconsistent)|snap\/|membership\/bad-|apply\/bad-entry|mvcc\/)/;
 
 /** The message has the finding and then the way out, which an autopilot does not need. */
 class AdvisedError extends CodedError {
@@ -38,7 +38,8 @@ export function describeDamage(error: unknown): string | undefined {
 }
 
 /** Quotes a word for a POSIX shell if it needs that. */
-const quote = (word: string): string => (/^[\w@%+=:,./-]+$/.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`);
+export const quote = (word: string): string =>
+  /^[\w@%+=:,./-]+$/.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`;
 
 /** Returns the commands that give this member a new id and the data of the others. */
 export function replaceAdvice({ name, dataDir, walDir, advertisePeerUrls }: AdviceConfig, id?: bigint): string {

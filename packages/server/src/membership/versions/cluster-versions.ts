@@ -8,6 +8,7 @@ import type { MemberPart } from '../../member/member-part.ts';
 import type { EntryProposals } from '../../replica/proposals.ts';
 import { minorVersion } from '../../version.ts';
 import { checkClusterVersion } from '../bootstrap/cluster-version-check.ts';
+import type { Candidate } from '../instance/candidate.ts';
 import { Publisher } from '../publisher.ts';
 import { StorageVersion } from './storage-version.ts';
 import { VersionMonitor } from './version-monitor.ts';
@@ -24,6 +25,7 @@ export interface ClusterVersionsDeps {
   readonly clusterId: bigint;
   /** Tells whether the member may publish its attributes. */
   readonly mayPublish: () => boolean;
+  readonly firstCandidate: () => Candidate | undefined;
   readonly isLeader: () => boolean;
   readonly appliedIndex: () => number;
 }
@@ -57,6 +59,10 @@ export class ClusterVersions implements MemberPart {
   /** Resolves once the entry with the name and client URLs is applied. */
   get published(): Promise<void> {
     return this.publisher.published;
+  }
+
+  proposeCandidate(candidate: Candidate): void {
+    this.publisher.proposeCandidate(candidate);
   }
 
   start(): void {

@@ -1,7 +1,7 @@
 import { type ErrorSymbol, etcdserverpb } from '@quorate/api';
 import { type Logger, latin1FromBytes, silentLogger } from '@quorate/base';
 import { ManualClock } from '@quorate/base/testing';
-import { Cluster, encodeMember } from '@quorate/state-machine';
+import { Cluster, encodeMember, readV2Request } from '@quorate/state-machine';
 import { BucketId, createMemoryBackend } from '@quorate/storage';
 import { type EntryProposals, type ProposalOutcome, RequestField } from '../../../replica/proposals.ts';
 import { FakePeers, listed } from '../../bootstrap/testing/peers.ts';
@@ -55,8 +55,12 @@ export class VersionSetup {
   readonly proposals: EntryProposals = {
     propose: (field, request, outcome) => this.record(`${requestNames.get(field)} ${textOf(field, request)}`, outcome),
     proposeEntry: (encode, outcome) => {
-      const { method, path, val } = etcdserverpb.Request.decode(encode(7n));
-      this.record(`${method} ${path} ${val}`, outcome);
+      const data = encode(7n);
+      const old = readV2Request(data);
+      const request =
+        old === undefined ? etcdserverpb.InternalRaftRequest.decode(data).clusterMemberAttrSet : undefined;
+      const attributes = `clusterMemberAttrSet ${request?.memberId} ${request?.memberAttributes?.name}`;
+      this.record(old === undefined ? attributes : `${old.method} ${old.path} ${old.val}`, outcome);
     },
   };
 
@@ -85,10 +89,8 @@ export function urlOf(id: bigint): string {
 /** Describes a request as text. */
 function textOf(field: number, request: Uint8Array): string {
   const whole = etcdserverpb.InternalRaftRequest.decode(wrapped(field, request));
-  const { clusterVersionSet, clusterMemberAttrSet, downgradeInfoSet } = whole;
-  if (clusterVersionSet !== undefined) return clusterVersionSet.ver;
-  if (downgradeInfoSet !== undefined) return `${downgradeInfoSet.enabled}`;
-  return `${clusterMemberAttrSet?.memberId} ${clusterMemberAttrSet?.memberAttributes?.name}`;
+  const { clusterVersionSet, downgradeInfoSet } = whole;
+  return clusterVersionSet?.ver ?? `${downgradeInfoSet?.enabled}`;
 }
 
 /** Encodes the request as the replica does. Fields above 15 have tags of two bytes, and all requests here are shorter than 128 bytes. */

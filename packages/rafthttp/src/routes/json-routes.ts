@@ -2,7 +2,7 @@ import { checkPeerUrls } from '@quorate/api';
 import { type Clock, CodedError, utf8FromBytes } from '@quorate/base';
 import type { HandlerResponse, IncomingPeerRequest, PeerHandler } from '../peer-http.ts';
 import { defaultPeerLimits } from '../peer-limits.ts';
-import type { AutopilotHandler, WaitingPeerSource } from '../peer-source.ts';
+import type { WaitingPeerSource } from '../peer-source.ts';
 import { senderOf } from '../protocol/headers.ts';
 import {
   internalError,
@@ -15,12 +15,13 @@ import {
 import { readSmallBody } from './small-body.ts';
 
 export const autopilotPath = '/quorate/autopilot';
+export const instancePath = '/quorate/instance';
 
-/** POST /quorate/autopilot */
-export async function serveAutopilot(
+/** POST /quorate/autopilot and POST /quorate/instance */
+export async function serveJson(
   clock: Clock,
   request: IncomingPeerRequest,
-  handler: AutopilotHandler | undefined,
+  handler: ((request: string) => Promise<string>) | undefined,
 ): Promise<HandlerResponse> {
   if (handler === undefined) return notFound();
   if (request.method !== 'POST') return methodNotAllowed('POST');
@@ -37,7 +38,7 @@ export async function serveAutopilot(
 export function makeWaitingHandler(clock: Clock, source: WaitingPeerSource): PeerHandler {
   return {
     async handle(request) {
-      if (request.path === autopilotPath) return serveAutopilot(clock, request, (text) => source.autopilot(text));
+      if (request.path === autopilotPath) return serveJson(clock, request, (text) => source.autopilot(text));
       source.contacted(checkPeerUrls(senderOf((name) => request.header(name))?.urls ?? []) ?? []);
       return noMemberYet;
     },

@@ -1,0 +1,38 @@
+import { readBarrier } from '@quorate/replica/core';
+import { makeHistoryAdvice } from '../membership/instance/history-advice.ts';
+import { InstanceHandler } from '../membership/instance/instance-handler.ts';
+import { InstanceMonitor } from '../membership/instance/instance-monitor.ts';
+import { OtherHistories } from '../membership/instance/other-histories.ts';
+import type { ClusterVersions } from '../membership/versions/cluster-versions.ts';
+import type { MemberReplica } from '../replica/member-replica.ts';
+import type { PartContext } from './part-context.ts';
+
+interface InstanceParts {
+  readonly replica: MemberReplica;
+  readonly versions: ClusterVersions;
+  readonly appliedIndex: () => number;
+}
+
+/** Creates the parts that exchange the instance with other members. */
+export function makeInstanceParts(
+  { deps, config, storage, state, instance }: PartContext,
+  { replica, versions, appliedIndex }: InstanceParts,
+): { readonly monitor: InstanceMonitor; readonly handler: InstanceHandler } {
+  const { memberId, clusterId, cluster, firstPeers } = storage;
+  const member = {
+    ...{ ...deps, memberId, clusterId, cluster, instance, appliedIndex },
+    raft: replica,
+    revision: () => state.store.currentRevision,
+    catchUp: async () => (await readBarrier(replica)) === undefined,
+  };
+  const others = new OtherHistories({ ...deps, adviceFor: makeHistoryAdvice(deps.clock, config).choose });
+  const propose = versions.proposeCandidate.bind(versions);
+  const isConnected = (id: bigint) => replica.network.activeSince(id) !== undefined;
+  const monitor = new InstanceMonitor({ ...member, firstPeers, others, propose, isConnected }, config);
+  void versions.published.then(async () => {
+    instance.caughtUp(appliedIndex());
+    await instance.whenSaved();
+    monitor.hurry();
+  });
+  return { monitor, handler: new InstanceHandler({ ...member, monitor }, config) };
+}

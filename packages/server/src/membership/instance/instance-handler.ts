@@ -1,0 +1,74 @@
+import type { Timer } from '@quorate/base';
+import type { InstanceSource, PeerSender } from '@quorate/rafthttp';
+import { hasServed } from '@quorate/state-machine';
+import { areCompatible, instanceFromText, instanceText } from '@quorate/storage';
+import type { InstanceDeps, InstanceMonitor } from './instance-monitor.ts';
+import { decodeInstanceRequest, encodeInstanceMessage, type InstanceReport } from './instance-protocol.ts';
+
+export interface InstanceHandlerDeps extends InstanceDeps {
+  readonly monitor: Pick<InstanceMonitor, 'refused' | 'objectsTo'>;
+}
+
+/** Decides which requests of other members this one serves, and answers their questions about its instance. */
+export class InstanceHandler implements InstanceSource {
+  private readonly deps: InstanceHandlerDeps;
+  private readonly electionMs: number;
+
+  constructor(deps: InstanceHandlerDeps, { electionMs }: { readonly electionMs: number }) {
+    this.deps = deps;
+    this.electionMs = electionMs;
+  }
+
+  text(): string {
+    return instanceText(this.deps.instance.current);
+  }
+
+  admits(text: string, sender: PeerSender | undefined): boolean {
+    const { instance, cluster, monitor } = this.deps;
+    const other = instanceFromText(text);
+    if (other === undefined) return false;
+    if (areCompatible(instance.current, other)) return true;
+    if (sender === undefined) return false;
+    // Raft's routes tell such a member that it was removed. Otherwise those that --force-new-cluster has removed would continue.
+    const mayBeFormer =
+      other.id === undefined ? other.origin !== 'restored' : instance.record.formerIds.includes(other.id);
+    if (mayBeFormer && cluster.isRemoved(sender.id)) return true;
+    monitor.refused(sender.urls);
+    return false;
+  }
+
+  /** @throws CodedError peer/bad-message */
+  async handle(text: string): Promise<string> {
+    const { instance, monitor, clusterId, memberId, appliedIndex, revision } = this.deps;
+    const request = decodeInstanceRequest(text);
+    const hasCaughtUp = request.catchesUp && (await this.catchUpInTime());
+    // An id from an applied entry must not be missing in the report.
+    await instance.whenSaved();
+    const { id } = instance.current;
+    if (id !== undefined && id === request.instance.id) instance.confirm(request.memberId);
+    return encodeInstanceMessage({
+      ...{ clusterId, memberId, hasCaughtUp, appliedIndex: appliedIndex(), revision: revision() },
+      instance: instance.current,
+      standing: this.standingOf(request.memberId),
+      objects: monitor.objectsTo(request.instance),
+    });
+  }
+
+  private async catchUpInTime(): Promise<boolean> {
+    const { clock, raft, catchUp } = this.deps;
+    if (raft.leader === 0n) return false;
+    let timer: Timer | undefined;
+    const late = new Promise<boolean>((resolve) => {
+      timer = clock.setTimer(this.electionMs, () => resolve(false));
+    });
+    return Promise.race([catchUp(), late]).finally(() => timer?.cancel());
+  }
+
+  private standingOf(id: bigint): InstanceReport['standing'] {
+    const { instance, cluster } = this.deps;
+    if (cluster.isRemoved(id)) return 'removed';
+    if (instance.record.confirmedIds.includes(id)) return 'confirmed';
+    const member = cluster.member(id);
+    return member === undefined ? 'unlisted' : hasServed(member) ? 'served' : 'unserved';
+  }
+}

@@ -1,0 +1,173 @@
+import { checkPeerUrls } from '@quorate/api';
+import type { Clock, Timer } from '@quorate/base';
+import type { PeerClient } from '@quorate/rafthttp';
+import { type Cluster, hasServed, type MemberInfo } from '@quorate/state-machine';
+import { areCompatible, type Instance, instanceText } from '@quorate/storage';
+import type { Candidate } from './candidate.ts';
+import type { ClusterInstance } from './cluster-instance.ts';
+import { decodeInstanceReport, encodeInstanceMessage, type InstanceReport } from './instance-protocol.ts';
+import { findOtherHistory } from './judge-instance.ts';
+import type { OtherHistories } from './other-histories.ts';
+
+/** The member, as the parts for its instance see it. */
+export interface InstanceDeps {
+  readonly clock: Clock;
+  readonly memberId: bigint;
+  readonly clusterId: bigint;
+  readonly cluster: Pick<Cluster, 'members' | 'member' | 'isRemoved'>;
+  readonly raft: { readonly leader: bigint; readonly isLeader: boolean };
+  readonly instance: ClusterInstance;
+  readonly appliedIndex: () => number;
+  readonly revision: () => number;
+  /** Resolves with true once this member has applied all that was committed before the call. */
+  readonly catchUp: () => Promise<boolean>;
+}
+
+export interface InstanceMonitorDeps extends InstanceDeps {
+  readonly peerClient: Pick<PeerClient, 'instance'>;
+  /** The other members at a first start, which the log does not list yet. */
+  readonly firstPeers: readonly MemberInfo[];
+  readonly others: OtherHistories;
+  readonly isConnected: (id: bigint) => boolean;
+  /** Has no effect before the member has published its attributes. */
+  readonly propose: (candidate: Candidate) => void;
+}
+
+type Report = InstanceReport & { readonly url: string };
+
+/** The number of refused senders that one round asks. */
+const refusedUrlsMax = 32;
+/** A request gets an election timeout for the receiver to catch up, and this time for the connection. */
+const dialSlackMs = 1_000;
+/** The pause between two rounds while members lack an id or run etcd. A refused request shortens it. */
+const pauseElections = 3;
+
+/** Asks other members for their instance: to adopt its id, to find that none has one, and to report those with another history. */
+export class InstanceMonitor {
+  private readonly deps: InstanceMonitorDeps;
+  private readonly electionMs: number;
+  private readonly refusedUrls = new Set<string>();
+  private state: { readonly kind: 'new' | 'asking' | 'stopped' } | { readonly kind: 'pausing'; readonly timer: Timer } =
+    {
+      kind: 'new',
+    };
+  private isHurried = false;
+
+  constructor(deps: InstanceMonitorDeps, { electionMs }: { readonly electionMs: number }) {
+    this.deps = deps;
+    this.electionMs = electionMs;
+  }
+
+  start(): void {
+    void this.run();
+  }
+
+  stop(): void {
+    this.enter({ kind: 'stopped' });
+  }
+
+  /** This member has refused a request from these URLs. */
+  refused(urls: readonly string[]): void {
+    const known = this.deps.others.members;
+    const fresh = (checkPeerUrls(urls) ?? []).filter((url) => !known.some((member) => member.url === url));
+    for (const url of fresh) if (this.refusedUrls.size < refusedUrlsMax) this.refusedUrls.add(url);
+    if (fresh.length > 0) this.hurry();
+  }
+
+  /** Starts the next round soon. */
+  hurry(): void {
+    if (this.isHurried) return;
+    this.isHurried = true;
+    if (this.state.kind === 'pausing') this.pause();
+  }
+
+  /** Tells whether this member has found the instance to be another history than its own. */
+  objectsTo(instance: Instance): boolean {
+    return this.deps.others.members.some((other) => instanceText(other.instance) === instanceText(instance));
+  }
+
+  private enter(state: InstanceMonitor['state']): void {
+    if (this.state.kind === 'pausing') this.state.timer.cancel();
+    this.state = state;
+  }
+
+  private pause(): void {
+    const pauseMs = this.isHurried ? this.electionMs / 10 : pauseElections * this.electionMs;
+    this.enter({ kind: 'pausing', timer: this.deps.clock.setTimer(pauseMs, () => void this.run()) });
+  }
+
+  private async run(): Promise<void> {
+    this.enter({ kind: 'asking' });
+    this.isHurried = false;
+    await this.askOnce();
+    if (this.state.kind === 'asking') this.pause();
+  }
+
+  private async askOnce(): Promise<void> {
+    const { instance, cluster, memberId, raft, appliedIndex } = this.deps;
+    const before = { instance: instance.current, appliedIndex: appliedIndex() };
+    const urls = this.urlsToAsk();
+    let reports = await this.askAll(urls, false);
+    const hasNoId = (member: { readonly instance: Instance }) => member.instance.id === undefined;
+    // A member that is silent, or runs etcd for now, may have an id in its directory.
+    const isUnnamed = () =>
+      cluster.members.every(({ id }) => id === memberId || reports.some((report) => report.memberId === id)) &&
+      reports.every((report) => areCompatible(before.instance, report.instance));
+    const mayPropose = () => hasNoId(before) && raft.isLeader && isUnnamed();
+    const mayAdoptOldData = before.instance.origin === 'unknown' && !reports.every(hasNoId);
+    if (mayPropose() || mayAdoptOldData) reports = await this.askAll(urls, true);
+    if (this.state.kind === 'stopped') return;
+    if (instance.current !== before.instance) this.isHurried = true;
+    else if (!mayPropose()) await this.conclude(reports, before.appliedIndex);
+    else if (reports.every((report) => report.hasCaughtUp && report.appliedIndex >= before.appliedIndex))
+      this.deps.propose(instance.laterCandidate(before.appliedIndex));
+  }
+
+  private async conclude(reports: readonly Report[], appliedIndex: number): Promise<void> {
+    const { instance, cluster, memberId, others, revision } = this.deps;
+    const own = { instance: instance.current, hasServed: hasServed(cluster.member(memberId)), appliedIndex };
+    const judged = reports.map((report) => ({ ...report, evidence: findOtherHistory(own, report) }));
+    const offers = judged.filter((report) => report.instance.id !== undefined);
+    // One member with evidence speaks for its whole instance, because the others may know less.
+    const accepted = offers.filter((offer) =>
+      offers.every((each) => each.instance.id !== offer.instance.id || each.evidence === undefined),
+    );
+    const isAmbiguous = new Set(accepted.map((offer) => offer.instance.id)).size > 1;
+    if (isAmbiguous) for (const offer of accepted) offer.evidence = 'this member could join more than one history';
+    const found = judged.flatMap(({ evidence, ...report }) => (evidence === undefined ? [] : { ...report, evidence }));
+    others.update(found, own.instance, revision());
+    if (isAmbiguous || accepted[0] === undefined) return;
+    instance.adopt(accepted[0].instance);
+    for (const offer of accepted) instance.confirm(offer.memberId);
+    await instance.whenSaved();
+    // The next round lets the others confirm this member.
+    if (own.instance.id === undefined) this.isHurried = true;
+  }
+
+  private urlsToAsk(): string[] {
+    const { instance, cluster, memberId, firstPeers, others, raft, isConnected } = this.deps;
+    const { confirmedIds } = instance.record;
+    const listed = cluster.member(memberId) === undefined ? [...firstPeers, ...cluster.members] : cluster.members;
+    const isSettled = (id: bigint) => confirmedIds.includes(id) && isConnected(id) && raft.leader !== 0n;
+    const open = listed.filter(({ id }) => id !== memberId && !isSettled(id));
+    const urls = [
+      ...open.flatMap(({ peerUrls }) => peerUrls),
+      ...others.members.map(({ url }) => url),
+      ...this.refusedUrls,
+    ];
+    this.refusedUrls.clear();
+    return [...new Set(urls)];
+  }
+
+  /** Returns the reports of the members with this cluster id. etcd, earlier releases and silent members have none. */
+  private async askAll(urls: readonly string[], catchesUp: boolean): Promise<Report[]> {
+    const { peerClient, clusterId, memberId, instance } = this.deps;
+    const request = encodeInstanceMessage({ clusterId, memberId, instance: instance.current, catchesUp });
+    const ask = async (url: string): Promise<Report[]> => {
+      const text = await peerClient.instance?.(url, request, this.electionMs + dialSlackMs);
+      return text === undefined ? [] : [{ ...decodeInstanceReport(text), url }];
+    };
+    const reports = await Promise.all(urls.map((url) => ask(url).catch(() => [])));
+    return reports.flat().filter((report) => report.clusterId === clusterId);
+  }
+}

@@ -1,0 +1,70 @@
+/* The request and the response of /quorate/instance, as JSON (docs/spec/peer-protocol.md#instance). */
+import { CodedError } from '@quorate/base';
+import { memberIdFromText, memberIdText } from '@quorate/state-machine';
+import { type Instance, instanceFromText, instanceText } from '@quorate/storage';
+
+/** Both sides say who they are. */
+interface Introduction {
+  readonly clusterId: bigint;
+  readonly memberId: bigint;
+  readonly instance: Instance;
+}
+
+export interface InstanceRequest extends Introduction {
+  /** The receiver first applies all that is committed, if it can. */
+  readonly catchesUp: boolean;
+}
+
+const standings = ['confirmed', 'served', 'unserved', 'removed', 'unlisted'] as const;
+
+export interface InstanceReport extends Introduction {
+  /** What the receiver knows of the sender's member id. `confirmed` means that this id has shown the receiver's instance id before. */
+  readonly standing: (typeof standings)[number];
+  readonly hasCaughtUp: boolean;
+  readonly appliedIndex: number;
+  readonly revision: number;
+  /** The receiver has found that the sender's instance is not the history of its data. */
+  readonly objects: boolean;
+}
+
+export function encodeInstanceMessage(message: InstanceRequest | InstanceReport): string {
+  const { clusterId, memberId, instance } = message;
+  const texts = { clusterId: memberIdText(clusterId), memberId: memberIdText(memberId) };
+  return JSON.stringify({ ...message, ...texts, instance: instanceText(instance) });
+}
+
+function invalid(what: string): never {
+  throw new CodedError('peer/bad-message', `a message about the instance has no valid ${what}`);
+}
+
+function decode(text: string): [Introduction, Readonly<Record<string, unknown>>] {
+  let fields: Readonly<Record<string, unknown>>;
+  try {
+    fields = { ...JSON.parse(text) };
+  } catch {
+    return invalid('JSON');
+  }
+  const read = <Value>(key: string, parse: (text: string) => Value | undefined): Value =>
+    (typeof fields[key] === 'string' ? parse(fields[key]) : undefined) ?? invalid(key);
+  const ids = { clusterId: read('clusterId', memberIdFromText), memberId: read('memberId', memberIdFromText) };
+  return [{ ...ids, instance: read('instance', instanceFromText) }, fields];
+}
+
+/** @throws CodedError peer/bad-message */
+export function decodeInstanceRequest(text: string): InstanceRequest {
+  const [introduction, { catchesUp }] = decode(text);
+  return { ...introduction, catchesUp: catchesUp === true };
+}
+
+/** @throws CodedError peer/bad-message */
+export function decodeInstanceReport(text: string): InstanceReport {
+  const [introduction, fields] = decode(text);
+  return {
+    ...introduction,
+    standing: standings.find((each) => each === fields.standing) ?? invalid('standing'),
+    hasCaughtUp: fields.hasCaughtUp === true,
+    appliedIndex: Number(fields.appliedIndex),
+    revision: Number(fields.revision),
+    objects: fields.objects === true,
+  };
+}

@@ -1,0 +1,83 @@
+import type { Disk, Random } from '@quorate/base';
+import { hasServed } from '@quorate/state-machine';
+import {
+  type DataDirectoryLayout,
+  type Instance,
+  type InstanceRecord,
+  instanceText,
+  isBeginning,
+  readInstanceRecord,
+  unknownInstance,
+  writeInstanceRecord,
+} from '@quorate/storage';
+import type { FirstStart } from '../bootstrap/first-start-contract.ts';
+import type { MemberStorage } from '../bootstrap/member-storage.ts';
+import { newInstanceId } from './candidate.ts';
+import type { ClusterInstanceOptions } from './cluster-instance.ts';
+
+type Ids = Pick<InstanceRecord, 'clusterId' | 'memberId'>;
+
+/** A member that keeps `--force-new-cluster` in its flags gets a new id at each start. */
+const formerIdsMax = 16;
+/** The entries with which a new or a restored cluster begins have this term. No leader has it. */
+const bootstrapTerm = 1;
+
+const recordOf = ({ clusterId, memberId }: Ids, instance: Instance): InstanceRecord => ({
+  ...{ clusterId, memberId, instance },
+  ...{ confirmedIds: [], formerIds: [] },
+});
+
+async function readOwnRecord(disk: Disk, layout: DataDirectoryLayout, ids: Ids): Promise<InstanceRecord> {
+  const record = await readInstanceRecord(disk, layout);
+  const isOwn = record?.clusterId === ids.clusterId && record.memberId === ids.memberId;
+  return isOwn ? record : recordOf(ids, unknownInstance);
+}
+
+/** Records how a new directory begins. Call it before the log exists. */
+export function recordFirstStart(disk: Disk, layout: DataDirectoryLayout, first: FirstStart): Promise<void> {
+  const instance = first.instance ?? { origin: first.bootstrap === undefined ? 'joined' : 'founded' };
+  return writeInstanceRecord(disk, layout, recordOf(first, instance));
+}
+
+/** Gives a directory a new instance. Call it before `--force-new-cluster` changes the log. */
+export async function recordForcedStart(
+  { disk, random }: { readonly disk: Disk; readonly random: Random },
+  layout: DataDirectoryLayout,
+  ids: Ids,
+): Promise<void> {
+  const { instance, formerIds } = await readOwnRecord(disk, layout, ids);
+  await writeInstanceRecord(disk, layout, {
+    ...recordOf(ids, { origin: 'forced', id: newInstanceId(random) }),
+    formerIds: [...formerIds, ...(instance.id === undefined ? [] : [instance.id])].slice(-formerIdsMax),
+  });
+}
+
+/** Reads the instance of an open member. It recognizes a restored directory by its log, because etcdutl restores too. */
+export async function openInstance(
+  disk: Disk,
+  storage: MemberStorage,
+  { revision, isForced }: { readonly revision: number; readonly isForced: boolean },
+): Promise<ClusterInstanceOptions> {
+  const { raftStorage, cluster, backend, memberId } = storage;
+  const { layout } = storage.directory;
+  const lastIndex = raftStorage.lastIndex();
+  let record = await readOwnRecord(disk, layout, storage);
+  const isRestored =
+    raftStorage.firstIndex() > 1 &&
+    raftStorage.term(lastIndex) <= bootstrapTerm &&
+    !hasServed(cluster.member(memberId));
+  const restored: Instance = { origin: 'restored', revision };
+  // A record in a restored directory may be left from the data before.
+  if (isRestored && !isForced && instanceText(record.instance) !== instanceText(restored)) {
+    record = recordOf(storage, restored);
+    await writeInstanceRecord(disk, layout, record);
+  }
+  if (isBeginning(record.instance) && backend.consistentTerm <= bootstrapTerm)
+    return { layout, record, watchedIndex: 0 };
+  // The old entries that a new member receives may have the candidate of the history before a `--force-new-cluster`.
+  return {
+    layout,
+    record,
+    watchedIndex: record.instance.origin === 'joined' ? Number.POSITIVE_INFINITY : Math.max(lastIndex, 1),
+  };
+}

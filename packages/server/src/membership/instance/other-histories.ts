@@ -1,0 +1,61 @@
+import type { Clock, Logger, Metrics } from '@quorate/base';
+import { describeInstance, type Instance, instanceText } from '@quorate/storage';
+import type { InstanceReport } from './instance-protocol.ts';
+
+/** A member with the same cluster id and another history. */
+export interface OtherMember extends InstanceReport {
+  readonly url: string;
+  readonly evidence: string;
+}
+
+export interface OtherHistoriesDeps {
+  readonly clock: Clock;
+  readonly logger: Logger;
+  readonly metrics: Metrics;
+  /** Returns the commands that choose between this member's history and the one at these URLs. */
+  readonly adviceFor: (urls: readonly string[]) => string;
+}
+
+const repeatMs = 10_000;
+
+/** Reports the members with another history, in the log and as a metric. */
+export class OtherHistories {
+  members: readonly OtherMember[] = [];
+  private readonly deps: OtherHistoriesDeps;
+  private warnedMs = Number.NEGATIVE_INFINITY;
+
+  constructor(deps: OtherHistoriesDeps) {
+    this.deps = deps;
+  }
+
+  update(members: readonly OtherMember[], own: Instance, revision: number): void {
+    const { clock, logger, adviceFor } = this.deps;
+    const isNew = ({ url }: OtherMember) => !this.members.some((known) => known.url === url);
+    const isDue = members.some(isNew) || clock.nowMs() - this.warnedMs >= repeatMs;
+    this.export(this.members, 0);
+    this.export(members, 1);
+    this.members = members;
+    if (!isDue || members.length === 0) return;
+    this.warnedMs = clock.nowMs();
+    for (const text of new Set(members.map(({ instance }) => instanceText(instance)))) {
+      const group = members.filter(({ instance }) => instanceText(instance) === text);
+      const { instance, evidence } = group[0] as OtherMember;
+      const urls = group.map(({ url }) => url);
+      const newest = Math.max(...group.map((member) => member.revision));
+      logger.warn('found members with the same cluster id and another history; no data is exchanged with them', {
+        'this-member': `${describeInstance(own)}, now at revision ${revision}`,
+        'other-members': `${urls.join(', ')}: ${describeInstance(instance)}, now at revision ${newest}`,
+        evidence,
+        advice: adviceFor(urls),
+      });
+    }
+  }
+
+  private export(members: readonly OtherMember[], value: number): void {
+    const help = 'It is 1 for each peer with the same cluster id and another history.';
+    for (const { url, instance } of members) {
+      const labels = { peer_url: url, instance: instance.id ?? '' };
+      this.deps.metrics.gauge('quorate_cluster_other_instance', help, labels).set(value);
+    }
+  }
+}

@@ -1,0 +1,59 @@
+const origins = ['founded', 'restored', 'forced', 'upgraded', 'joined', 'unknown'] as const;
+
+/**
+ * Tells the history of one cluster from all others (docs/decisions/0027). A cluster id cannot do that, because it is a hash of flags.
+ *
+ * Until a member knows the id, `origin` tells how its own directory began: `founded`, `restored`, `joined`, or `unknown` for a directory
+ * of etcd or of an earlier release.
+ */
+export interface Instance {
+  readonly origin: (typeof origins)[number];
+  /** The revision that was restored. */
+  readonly revision?: number;
+  /** 16 random hexadecimal digits. */
+  readonly id?: string;
+}
+
+export const unknownInstance: Instance = { origin: 'unknown' };
+
+/** Returns the form that members send each other, such as `founded`, `restored@57` or `forced/8e9e05c52164694d`. */
+export function instanceText({ origin, revision, id }: Instance): string {
+  return `${origin}${revision === undefined ? '' : `@${revision}`}${id === undefined ? '' : `/${id}`}`;
+}
+
+/** Returns undefined if the text is invalid. */
+export function instanceFromText(text: string): Instance | undefined {
+  const [, name, revision, id] = /^([a-z]+)(?:@(\d{1,16}))?(?:\/([\da-f]{16}))?$/.exec(text) ?? [];
+  const origin = origins.find((each) => each === name);
+  if (origin === undefined) return undefined;
+  return {
+    origin,
+    ...(revision === undefined ? {} : { revision: Number(revision) }),
+    ...(id === undefined ? {} : { id }),
+  };
+}
+
+/** Tells whether the directory began with a log of its own, and its cluster has no id yet. */
+export const isBeginning = ({ origin, id }: Instance): boolean =>
+  id === undefined && (origin === 'founded' || origin === 'restored');
+
+/** Tells whether two members may exchange entries. A member that lacks the id of the other must adopt it first. */
+export function areCompatible(one: Instance, other: Instance): boolean {
+  if (one.id !== undefined || other.id !== undefined) return one.id === other.id;
+  return !isBeginning(one) || !isBeginning(other) || instanceText(one) === instanceText(other);
+}
+
+const originTexts = {
+  founded: 'founded empty',
+  restored: 'restored',
+  forced: 'begun by --force-new-cluster',
+  upgraded: 'older than its id',
+  joined: 'copied from other members',
+  unknown: 'written by etcd or an earlier release',
+};
+
+/** Describes an instance for a person. */
+export function describeInstance({ origin, revision, id }: Instance): string {
+  const details = `${originTexts[origin]}${revision === undefined ? '' : ` at revision ${revision}`}`;
+  return `${id === undefined ? 'a history without an instance id' : `the instance ${id}`} (${details})`;
+}
