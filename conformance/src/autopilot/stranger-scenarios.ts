@@ -3,7 +3,7 @@ import type { ServerKind } from '../support/programs.ts';
 import { followAdvice } from './files.ts';
 import type { Machine } from './machine.ts';
 import type { Scenario } from './scenario.ts';
-import { ctl, idOf, type Site, startAll, timingFlags, whenWhole } from './site.ts';
+import { ctl, idOf, killAll, type Site, startAll, timingFlags, whenWhole } from './site.ts';
 
 /** Returns the reason why the process stays out. It fails as soon as the process joins instead. */
 async function expectRefusal(machine: Machine, reason: RegExp): Promise<string> {
@@ -96,6 +96,20 @@ async function rejoinAfterForce(site: Site): Promise<void> {
   await whenWhole(machines);
 }
 
+/** The flags of the first member name no other one, and the forced cluster does not contact it. */
+async function waitDuringForce(site: Site): Promise<void> {
+  const [first, second, third] = await site.grow();
+  await second.put('key', 'value');
+  await third.kill();
+  await replaceMachine(first, first.flags);
+  await expectRefusal(first, /once with --force-new-cluster/);
+  await killAll([first, second]);
+  first.start();
+  await expectRefusal(first, /has belonged to a cluster/);
+  second.start('--force-new-cluster');
+  assert.equal(await first.get('key'), 'value');
+}
+
 async function rejoinAfterRefusedForce(site: Site): Promise<void> {
   const machines = await site.grow();
   const [first, second, third] = machines;
@@ -126,4 +140,5 @@ export const strangerScenarios: readonly Scenario[] = [
   },
   { name: 'the advice after a lost majority brings a grown cluster back', run: rejoinAfterForce },
   { name: 'the advice after a refused --force-new-cluster lets the member join again', run: rejoinAfterRefusedForce },
+  { name: 'a wiped first member founds no cluster while the operator forces the last one', run: waitDuringForce },
 ];

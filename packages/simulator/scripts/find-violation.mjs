@@ -3,9 +3,11 @@
 //     node find-violation.mjs NAME --seeds N --from S --operations N [--first SEED] [--out FOLDER]
 //     node find-violation.mjs NAME --scenario FILE [--seeds N] [--out FOLDER]
 //     node find-violation.mjs NAME --model client|replica|autopilot --seeds N --from S
+//     node find-violation.mjs NAME --test FILE
 //
 // mutations.mjs runs this script. It prints one line before each seed, and finally its result as JSON. With --out it shrinks the failing scenario
 // and writes it to that folder as a regression scenario.
+import { spawnSync } from 'node:child_process';
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { register } from 'node:module';
 import { join } from 'node:path';
@@ -14,7 +16,7 @@ import { hasCode } from '@quorate/base';
 import { mutations } from './mutation-table.mjs';
 
 const {
-  values: { seeds, from, first, operations, scenario: path, out, model },
+  values: { seeds, from, first, operations, scenario: path, out, model, test },
   positionals: [name],
 } = parseArgs({
   allowPositionals: true,
@@ -25,12 +27,27 @@ const {
     operations: { type: 'string', default: '400' },
     scenario: { type: 'string' },
     model: { type: 'string' },
+    test: { type: 'string' },
     out: { type: 'string' },
   },
 });
 const mutation = mutations.find((one) => one.name === name);
 if (mutation === undefined && name !== 'none') throw new Error(`unknown mutation: ${name}`);
-register('./mutation-hooks.mjs', import.meta.url, { data: { edits: mutation?.edits ?? [] } });
+const registration = /** @type {const} */ ([
+  new URL('mutation-hooks.mjs', import.meta.url).href,
+  { data: { edits: mutation?.edits ?? [] } },
+]);
+if (test !== undefined) {
+  const setup = `import { register } from 'node:module'; register(...${JSON.stringify(registration)});`;
+  const args = [`--import=data:text/javascript,${encodeURIComponent(setup)}`, '--test-reporter=tap', test];
+  const { stdout, stderr } = spawnSync(process.execPath, args, { encoding: 'utf8' });
+  const text = /^not ok \d+ - (.*)/m.exec(stdout)?.[1];
+  const result = { found: text === undefined ? null : { seed: 0, checker: 'unit test', text }, runs: 1 };
+  writeFileSync(2, stderr);
+  writeFileSync(1, `${JSON.stringify(result)}\n`);
+  process.exit();
+}
+register(...registration);
 
 const { drawScenario, failureFile, readScenarioFile, models, runScenario, shrink, writeScenarioFile } = await import(
   '../dist/index.js'

@@ -8,6 +8,7 @@ import { client } from './mutations/client.mjs';
 import { clientModel } from './mutations/client-model.mjs';
 import { consensus } from './mutations/consensus.mjs';
 import { durability } from './mutations/durability.mjs';
+import { histories } from './mutations/histories.mjs';
 import { leases } from './mutations/leases.mjs';
 import { membership } from './mutations/membership.mjs';
 import { permissions } from './mutations/permissions.mjs';
@@ -36,4 +37,5 @@ export const mutations = [
   ...clientModel,
   ...replicaModel,
   ...autopilotModel,
+  ...histories,
 ];

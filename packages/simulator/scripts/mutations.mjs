@@ -128,6 +128,11 @@ function seedsOf({ name, seeds: count }) {
  */
 async function runMutation({ mutation, scenario }) {
   const out = values.out === undefined ? [] : ['--out', values.out];
+  if (mutation.test) {
+    const file = ['--test', join(scripts, '../..', mutation.test)];
+    if ((await find('none', file)).found !== null) throw new Error(`${mutation.test} fails without any mutation`);
+    return find(mutation.name, file);
+  }
   if (mutation.model) return find(mutation.name, [...seedsOf(mutation), '--model', mutation.model]);
   if (scenario === undefined) return find(mutation.name, [...seedsOf(mutation), ...out]);
   const { found } = await find('none', ['--scenario', scenario]);
@@ -142,7 +147,7 @@ async function runMutation({ mutation, scenario }) {
 function describe({ found, runs, error }) {
   if (error !== undefined) return error;
   if (found === null) return `NOT DETECTED in ${runs} runs`;
-  return `seed ${found.seed}, ${found.checker}: ${found.text.slice(0, 160)}`;
+  return `${found.checker === 'unit test' ? '' : `seed ${found.seed}, `}${found.checker}: ${found.text.slice(0, 160)}`;
 }
 
 /**
@@ -150,7 +155,8 @@ function describe({ found, runs, error }) {
  * @param {Result} result
  * @returns {string} a row of the table
  */
-function rowOf({ name, why, seeds, script }, { found, error }) {
+function rowOf({ name, why, seeds, script, test }, { found, error }) {
+  if (test !== undefined && found !== null) return `| ${name} | ${why} | | | unit test |`;
   const bound = script === undefined ? seeds : `${seeds} (\`${script}\`)`;
   const detected = found?.seed ?? (error === undefined ? 'not detected' : 'stale');
   return `| ${name} | ${why} | ${bound} | ${detected} | ${found?.checker ?? ''} |`;

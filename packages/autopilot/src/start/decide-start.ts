@@ -44,7 +44,8 @@ export type StartDecision =
   | Resume
   /** The member asks the leader for a new id. */
   | { readonly kind: 'ask'; readonly leader: MemberPeer; readonly replaces: bigint }
-  | { readonly kind: 'wait'; readonly reason: string };
+  /** `clusterUrls` are the peer URLs of a cluster that has this member, if only its requests have led to that cluster. */
+  | { readonly kind: 'wait'; readonly reason: string; readonly clusterUrls?: readonly string[] };
 
 export const lostMajorityAdvice =
   'If a majority is lost for good, start the member with the highest entry once with --force-new-cluster';
@@ -75,7 +76,10 @@ export function decideStart(view: StartView): StartDecision {
   const stranger = wasMember
     ? undefined
     : objectAsStranger({ ...view, running, listed, keepsId: decision.kind === 'resume' });
-  if (stranger === undefined) return decision;
+  if (stranger === undefined) {
+    if (decision.kind !== 'wait' || listed === undefined || view.namedUrls.length > 0) return decision;
+    return { ...decision, clusterUrls: newest.members.flatMap(({ peerUrls }) => peerUrls) };
+  }
   const cluster = `the cluster ${memberIdText(newest.clusterId)} at ${newest.url}`;
   return wait(`${cluster} is not the one that the flags describe: ${stranger}. ${strangerAdvice(running, listed)}`);
 }

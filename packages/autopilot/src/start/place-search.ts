@@ -80,6 +80,9 @@ export class PlaceSearch {
       if (hopeless !== undefined) continue;
       const decision = await this.decide(view, repairs);
       if (decision.kind === 'wait') {
+        const { clusterUrls: peerUrls } = decision;
+        // The requests end when the others stop or remove this member, and its flags would then found a second cluster.
+        if (peerUrls !== undefined) await journal.withLock(() => journal.update({ peerUrls }));
         const fields = { reason: decision.reason, ...(damage === undefined ? {} : { damage: damage.text }) };
         if (hasListened) log.warn('waits, and changes nothing', fields);
         continue;

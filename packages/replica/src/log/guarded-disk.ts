@@ -24,7 +24,7 @@ export class GuardedDisk implements Disk {
   }
 
   list(path: string): Promise<string[]> {
-    return this.disk.list(path);
+    return this.explained(this.disk.list(path));
   }
 
   exists(path: string): Promise<boolean> {
@@ -48,10 +48,18 @@ export class GuardedDisk implements Disk {
   }
 
   syncDirectory(path: string): Promise<void> {
-    return this.disk.syncDirectory(path);
+    return this.explained(this.disk.syncDirectory(path));
   }
 
   private change<Result>(run: () => Promise<Result>): Promise<Result> {
-    return this.guard === undefined ? run() : this.guard().then(run);
+    return this.guard === undefined ? run() : this.guard().then(() => this.explained(run()));
+  }
+
+  /** The directory may disappear after the check. The failure of the guard then names the cause. */
+  private explained<Result>(operation: Promise<Result>): Promise<Result> {
+    return operation.catch(async (error: unknown) => {
+      await this.guard?.();
+      throw error;
+    });
   }
 }

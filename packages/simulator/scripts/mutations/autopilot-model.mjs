@@ -14,7 +14,7 @@ export const autopilotModel = [
     edits: [
       edit('members/decide-change.js', '!view.isSenderAtUrls', 'false'),
       edit('start/decide-start.js', 'twin !== undefined', 'false'),
-      edit('start/member-start.js', '...options.ownUrls, ...contacts', '...contacts'),
+      edit('start/place-search.js', '...configured, ...contacts', '...contacts'),
     ],
   },
   {
@@ -47,8 +47,11 @@ export const autopilotModel = [
     name: 'repair deletes its own copy',
     why: 'The files of the damaged member are gone.',
     edits: [
-      edit('start/repair-journal.js', 'of before.timesMs)', 'of timesMs)'),
-      edit('start/repair-journal.js', 'timeMs !== timesMs.at(-1)', 'true'),
+      edit(
+        'start/repair-journal.js',
+        'const copy =',
+        'await disk.removeAll(this.layout.snap + ending);\n        const copy =',
+      ),
     ],
   },
   {
@@ -65,14 +68,14 @@ export const autopilotModel = [
     name: 'files are moved without a majority',
     why: 'A damaged member gives up files that a recovery may need.',
     edits: [
-      edit('start/member-start.js', '!(await this.diagnosis.hasMajority(peers))', 'false'),
-      edit('start/decide-start.js', 'isOneOfTwo && !view.isDamaged', 'isOneOfTwo || !isLeader(newest)'),
+      edit('start/place-search.js', '!(await diagnosis.hasMajority(running))', 'false'),
+      edit('start/decide-start.js', 'isOneOfTwo && view.damage === undefined', 'isOneOfTwo || !isLeader(newest)'),
     ],
   },
   {
     name: 'repairs have no limit',
     why: 'A failing disk makes a member fetch all data again and again.',
-    edits: [edit('start/member-start.js', 'pauseMs > 0', 'false')],
+    edits: [edit('start/place-search.js', 'pauseMs > 0', 'false')],
   },
   {
     name: 'history is not compacted early',

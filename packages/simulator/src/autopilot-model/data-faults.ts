@@ -39,6 +39,11 @@ export class DataFaults {
     this.piloted.cluster.startNode(node);
   }
 
+  /** An image is of no use once the cluster has another instance id. */
+  forgetImages(): void {
+    this.images.clear();
+  }
+
   /** Empties the disks of a minority. A cluster cannot tell all its founders without data from new ones. */
   async wipe(voters: readonly SimulatedNode[] = this.piloted.members): Promise<void> {
     const { founders, random, cluster, hasToken } = this.piloted;
@@ -46,7 +51,7 @@ export class DataFaults {
     const chosen = new Set(Array.from({ length: count }, () => pick(random, voters)));
     if (founders.every((node) => chosen.has(node))) return;
     for (const node of chosen) {
-      cluster.elections.forgetCandidacies(node.member?.memberId ?? 0n);
+      this.piloted.history.elections.forgetCandidacies(node.member?.memberId ?? 0n);
       cluster.leavingNodes.add(node);
       this.replaceDisk(node);
       if (chance(random, 0.3)) this.piloted.crashAtDisk(node, 80);
@@ -129,7 +134,7 @@ export class DataFaults {
     const { cluster } = piloted;
     const node = pick(piloted.random, piloted.members);
     if (!this.mayDamage(node)) return;
-    cluster.elections.forgetCandidacies(node.member?.memberId ?? 0n);
+    this.piloted.history.elections.forgetCandidacies(node.member?.memberId ?? 0n);
     for (let count = 1; await this.whenMoved(node, await this.damageHeader(node), detectionMs); count++) {
       piloted.check('repair limit', count <= 2, `${node.name} was repaired ${count} times in a row`);
       await piloted.settle();
@@ -239,9 +244,7 @@ export class DataFaults {
   }
 
   private stop(node: SimulatedNode): MemoryDisk {
-    this.piloted.cluster.stopNode(node);
-    node.recover('synced');
-    return node.disk.disk;
+    return this.piloted.stop(node).disk;
   }
 
   private replaceDisk(node: SimulatedNode): void {
@@ -259,7 +262,7 @@ export class DataFaults {
   }
 }
 
-function rotHeader(node: SimulatedNode): void {
+export function rotHeader(node: SimulatedNode): void {
   for (const position of [16, 4112]) node.disk.disk.rot(databaseOf(node), position, 1);
 }
 

@@ -1,8 +1,9 @@
 import { latin1FromBytes, latin1ToBytes, type Random } from '@quorate/base';
-import { between, chance, pick, sourceOf } from '@quorate/simulation';
+import { between, chance, pick, type SimulatedDisk, sourceOf } from '@quorate/simulation';
 import { SimulatedCluster, type SimulationDeps } from '../cluster/simulated-cluster.ts';
 import type { SimulatedNode } from '../cluster/simulated-node.ts';
 import { defaultScenario } from '../scenario-file.ts';
+import { History } from './history.ts';
 
 export const electionMs = 500;
 export const quotaBytes = 512 * 1024;
@@ -13,7 +14,9 @@ const nodeCount = 6;
 export class PilotedCluster {
   readonly cluster: SimulatedCluster;
   readonly random: Random;
-  readonly founders: readonly SimulatedNode[];
+  founders: readonly SimulatedNode[];
+  /** The cluster whose writes must survive. A new disk belongs to it. */
+  history: History;
   /** The nodes that should be voters. */
   readonly members: SimulatedNode[];
   /** Without a token members keep their ids, and none joins. */
@@ -24,6 +27,7 @@ export class PilotedCluster {
   readonly checks: Record<string, number> = {};
   isCalm = false;
   private readonly commonFlags: readonly string[];
+  private readonly histories = new WeakMap<SimulatedDisk, History>();
 
   constructor(seed: number, deps: SimulationDeps) {
     const random = sourceOf(seed, 'autopilot');
@@ -34,6 +38,12 @@ export class PilotedCluster {
     const flags = Array(nodeCount).fill([]);
     const scenario = { ...defaultScenario(nodeCount), seed, members: nodeCount, network, compactEveryEntries, flags };
     this.cluster = new SimulatedCluster(scenario, deps);
+    this.history = new History('the first cluster', this.cluster.violations);
+    this.cluster.checkersOf = ({ disk }) => this.historyOf(disk);
+    this.cluster.onReceived = (from, to) => {
+      const [sender, receiver] = [this.historyOf(from), this.historyOf(to)];
+      if (sender !== receiver) this.check('two clusters', false, `a member of ${sender.name} acts in ${receiver.name}`);
+    };
     this.founders = this.cluster.nodes.slice(0, pick(random, [1, 2, 3, 3, 3, 3, 4]));
     this.members = [...this.founders];
     this.hasToken = this.founders.length < 3 || chance(random, 0.85);
@@ -58,18 +68,50 @@ export class PilotedCluster {
     node.joinToken = token === undefined ? undefined : { sign, verify: (text, signature) => sign(text) === signature };
   }
 
+  historyOf(disk: SimulatedDisk): History {
+    const history = this.histories.get(disk) ?? this.history;
+    this.histories.set(disk, history);
+    return history;
+  }
+
+  /** Lets the disk of a node begin another history. */
+  assign({ disk }: SimulatedNode, history: History): void {
+    this.histories.set(disk, history);
+  }
+
+  /** Gives a stopped node an empty disk. */
+  replaceVolume(node: SimulatedNode, history: History): SimulatedDisk {
+    node.wipe();
+    this.assign(node, history);
+    return node.disk;
+  }
+
+  /** The operator has chosen another history, and names these founders in the flags from now on. */
+  continueWith(history: History, founders: readonly SimulatedNode[]): void {
+    this.history = history;
+    this.founders = [...founders];
+  }
+
+  /** Stops a node after a power loss, and returns its disk. */
+  stop(node: SimulatedNode): SimulatedDisk {
+    this.cluster.stopNode(node);
+    node.recover('synced');
+    return node.disk;
+  }
+
   check(checker: string, holds: boolean, text: string): void {
     this.checks[checker] = (this.checks[checker] ?? 0) + 1;
     if (!holds) this.cluster.violations.push({ checker, text });
   }
 
-  /** Tells whether every member serves, and lists exactly the members, as voters that have served. */
+  /** Tells whether every member serves with an instance id, and lists exactly the members, as voters that have served. */
   isWhole(): boolean {
     const { members } = this;
     return members.every(({ isServing, member }) => {
       const listed = member?.cluster.voters.filter(({ clientUrls }) => clientUrls.length > 0) ?? [];
       const isListed = (node: SimulatedNode) => listed.some(({ id }) => id === node.member?.memberId);
-      return isServing && member?.cluster.members.length === members.length && members.every(isListed);
+      const hasId = member?.peerRequestHandler.instance.text()?.includes('/') === true;
+      return isServing && hasId && member?.cluster.members.length === members.length && members.every(isListed);
     });
   }
 

@@ -8,12 +8,16 @@ import type { SimulationDeps } from '../cluster/simulated-cluster.ts';
 import type { SimulatedNode } from '../cluster/simulated-node.ts';
 import { DataFaults, marker } from './data-faults.ts';
 import { electionMs, PilotedCluster, quotaBytes } from './piloted-cluster.ts';
+import { SecondClusters } from './second-clusters.ts';
 
-const limitMs = 150_000;
+const limitMs = 240_000;
 const operationCount = 3;
 const votersMax = 5;
 
-/** Wipes, damages and adds members of a cluster that gets no command, and checks that it keeps every write and becomes whole again. */
+/**
+ * Wipes, damages and adds members of a cluster that gets no command, and runs other clusters at its addresses. It checks that the clusters
+ * stay apart, and that the right one keeps every write and becomes whole again.
+ */
 export function runAutopilotModel(seed: number, deps: SimulationDeps): Promise<ModelResult> {
   return new AutopilotModel(seed, deps).run();
 }
@@ -22,7 +26,7 @@ class AutopilotModel {
   private readonly piloted: PilotedCluster;
   private readonly faults: DataFaults;
   private readonly rpc: RpcClient;
-  private readonly acknowledged = new Map<string, string>();
+  private readonly others: SecondClusters;
   private operation = 'form';
 
   constructor(seed: number, deps: SimulationDeps) {
@@ -37,34 +41,43 @@ class AutopilotModel {
         this.piloted.check('former leader', false, 'a former leader has forwarded a change of the members');
     };
     this.faults = new DataFaults(this.piloted);
+    this.others = new SecondClusters(this.piloted);
     this.rpc = new RpcClient('writer', this.piloted.cluster.network);
   }
 
   async run(): Promise<ModelResult> {
     const { piloted } = this;
     const { cluster } = piloted;
-    const lists = [cluster.violations, cluster.agreement.violations, cluster.elections.violations];
+    const { violations } = cluster;
     let isOver = false;
     void this.work()
       .catch((error: Error) => piloted.check('simulator', false, String(error.stack)))
       .then(() => {
         isOver = true;
       });
-    const hasEnded = await cluster.scheduler.run(() => isOver || lists.some((list) => list.length > 0), limitMs);
+    const hasEnded = await cluster.scheduler.run(() => isOver || violations.length > 0, limitMs);
     piloted.check('liveness', hasEnded, `not whole after the operation ${this.operation}: ${cluster.describe()}`);
-    return { violations: lists.flat(), checks: piloted.checks };
+    return { violations, checks: piloted.checks };
   }
 
   /** An action has its log line just before it is carried out. */
   private observeAction(line: string): void {
     const { piloted } = this;
     const { cluster, random } = piloted;
-    if (line.includes('autopilot forms'))
-      piloted.check('one cluster', this.acknowledged.size === 0, `after the first write: ${line}`);
+    const [, name, action] = /(\w+) \w+: autopilot (\w+)/.exec(line) ?? [];
+    const node = cluster.nodes.find((each) => each.name === name);
+    if (node === undefined) return;
+    const history = piloted.historyOf(node.disk);
+    if (action === 'forms')
+      piloted.check('one cluster', history.acknowledged.size === 0, `after the first write: ${line}`);
+    if (action === 'moves') {
+      const sources = cluster.nodes.filter(({ member }) => member?.isLeader() === true);
+      const isOwn = sources.length === 0 || sources.some(({ disk }) => piloted.historyOf(disk) === history);
+      piloted.check('set aside', isOwn, `the data of ${history.name} makes way for that of another history: ${line}`);
+    }
     if (line.includes('autopilot has shrunk')) piloted.check('shrink', true, '');
-    const [, name, action] = /(\w+) \w+: autopilot (removes|adds|promotes)/.exec(line) ?? [];
-    const member = cluster.nodes.find((node) => node.name === name)?.member;
-    if (member === undefined) return;
+    const { member } = node;
+    if (member === undefined || !['removes', 'adds', 'promotes'].includes(action ?? '')) return;
     if (action === 'removes') {
       const others = member.cluster.members.filter(({ id, isLearner }) => isLearner && !line.includes(id.toString(16)));
       piloted.check('one at a time', others.length < piloted.learnersMax, `no learner can follow: ${line}`);
@@ -108,7 +121,8 @@ class AutopilotModel {
       ...(chance(random, 0.3) ? { 'failing disk': () => faults.damageAgainAndAgain() } : {}),
       ...(hasToken ? { rot: () => faults.rot(), grow: () => this.grow(), intrude: () => this.intrude() } : {}),
     };
-    const entries = Object.entries(operations);
+    const isSecond = chance(random, 0.35);
+    const entries = Object.entries(isSecond ? this.secondOperations() : operations);
     // Only three members can have a dispute, and a smaller cluster allows few faults.
     const likely =
       members.length < 3 ? 'grow' : members.length === 3 && chance(random, 0.3) ? 'rot a value' : undefined;
@@ -117,6 +131,21 @@ class AutopilotModel {
     piloted.cluster.trace.add('operator', name);
     await run();
     piloted.check(name, true, '');
+  }
+
+  private secondOperations(): Record<string, () => Promise<void>> {
+    const { others, faults } = this;
+    const renewing = (operation: () => Promise<void>) => () => {
+      faults.forgetImages();
+      return operation();
+    };
+    return {
+      'missing volumes': renewing(() => others.missVolumes()),
+      'rolling restore': renewing(() => others.restore()),
+      upgrade: renewing(() => others.upgrade()),
+      'reused address': () => others.reuseAddress(),
+      ...(this.piloted.hasToken ? { force: renewing(() => others.force()) } : {}),
+    };
   }
 
   private async grow(): Promise<void> {
@@ -134,7 +163,7 @@ class AutopilotModel {
     await piloted.settle();
   }
 
-  /** Starts a process with another token, or one with the flags of a running member. The members stay as they are. */
+  /** Starts a process with another join token or cluster token, or one with the flags of a running member. The members stay as they are. */
   private async intrude(): Promise<void> {
     const { piloted } = this;
     const { members, cluster, random } = piloted;
@@ -142,7 +171,8 @@ class AutopilotModel {
     const { name, url } = pick(random, members);
     const ids = () => String(members.map(({ member }) => member?.memberId));
     const before = ids();
-    if (chance(random, 0.5)) piloted.configure(node, 'another secret');
+    if (chance(random, 0.3)) piloted.configure(node, 'another secret');
+    else if (chance(random, 0.5)) piloted.configure(node, 'secret', ['--initial-cluster-token=staging']);
     else {
       const twin = [`--name=${name}`, `--initial-advertise-peer-urls=${url}`, '--initial-cluster-state=existing'];
       piloted.configure(node, 'secret', twin);
@@ -172,15 +202,16 @@ class AutopilotModel {
     const node = pick(piloted.random, piloted.members);
     if (!node.isServing) return false;
     const request = etcdserverpb.PutRequest.create({ key: latin1ToBytes(key), value: latin1ToBytes(value) });
+    const { acknowledged } = piloted.historyOf(node.disk);
     const outcome = await this.rpc.call(node, services.KV.methods.Put, request, { timeoutMs: 500 });
-    if (outcome.kind === 'ok') this.acknowledged.set(key, value);
+    if (outcome.kind === 'ok') acknowledged.set(key, value);
     const isFull = outcome.kind !== 'ok' && outcome.text === errors.ErrGRPCNoSpace.message;
     piloted.check('space', !isFull, `${node.name} has no space`);
     return outcome.kind === 'ok';
   }
 
   private checkKeys({ name, member }: SimulatedNode): void {
-    for (const [key, value] of this.acknowledged) {
+    for (const [key, value] of this.piloted.history.acknowledged) {
       const record = latin1FromBytes(member?.store.get(latin1ToBytes(key)) ?? new Uint8Array(0));
       this.piloted.check('writes', record.endsWith(value), `${name} has lost the write of ${key}`);
     }

@@ -44,7 +44,11 @@ export class Agreement {
   private readonly known: (KnownEntry | undefined)[] = [];
   /** The highest index that each node has applied. */
   private readonly lastApplied = new Map<string, number>();
-  readonly violations: Violation[] = [];
+  readonly violations: Violation[];
+
+  constructor(violations: Violation[] = []) {
+    this.violations = violations;
+  }
 
   /** @param initial the state of the member when the current process of its node started. */
   applied(node: string, atMs: number, entry: Entry, now: Outcome, initial: MemberState): void {

@@ -3,10 +3,14 @@ import type { Violation } from '../history/history.ts';
 
 /** Checks the messages of all members, also across restarts: a member grants one vote in each term, and each term has one leader. */
 export class Elections {
-  readonly violations: Violation[] = [];
+  readonly violations: Violation[];
   private readonly votes = new Map<string, bigint>();
   private readonly leaders = new Map<string, bigint>();
   private readonly wipedIds = new Set<bigint>();
+
+  constructor(violations: Violation[] = []) {
+    this.violations = violations;
+  }
 
   sent({ type, from, to, term, logTerm, reject }: Message): void {
     switch (type) {

@@ -13,7 +13,12 @@ import { type PasswordHashing, Passwords, SimpleTokens } from 'quorate/parts';
 import { Agreement, type MemberState } from '../checkers/agreement.ts';
 import { Elections } from '../checkers/elections.ts';
 import type { Violation } from '../history/history.ts';
-import { type PeerNetworks, peerClientOf, SimulatedPeerNetwork } from '../network/simulated-peer-network.ts';
+import {
+  type PeerNetworks,
+  type PeerObserver,
+  peerClientOf,
+  SimulatedPeerNetwork,
+} from '../network/simulated-peer-network.ts';
 import type { Scenario } from '../scenario.ts';
 import { type DownCause, SimulatedNode } from './simulated-node.ts';
 import { SuspectNodes } from './suspect-nodes.ts';
@@ -68,6 +73,10 @@ export class SimulatedCluster {
   onCorruptedNodeDown: (node: SimulatedNode) => void = () => {};
   /** The cluster calls it with every message between members, before it sends the message. */
   onSent: (message: Message) => void = () => {};
+  /** The cluster calls it with the disks of the two members whenever one accepts a raft message of the other. */
+  onReceived: PeerObserver['received'] = () => {};
+  /** Returns the checkers for the member of a node. They differ where the nodes run several clusters. */
+  checkersOf: (node: SimulatedNode) => Pick<SimulatedCluster, 'agreement' | 'elections'> = () => this;
   private readonly peerNetworks: PeerNetworks = new Map();
   private readonly stoppedNodes = new Set<SimulatedNode>();
   private readonly scenario: Scenario;
@@ -106,9 +115,10 @@ export class SimulatedCluster {
         ...{ scheduler: this.scheduler, trace: this.trace, seed: scenario.seed },
         memberDepsOf: (node, clock, random) => ({
           connect: (source) =>
-            new SimulatedPeerNetwork(network, node, source, nodeAt, this.peerNetworks, (message) =>
-              this.checkMessage(node, message),
-            ),
+            new SimulatedPeerNetwork(network, node, source, nodeAt, this.peerNetworks, {
+              maySend: (message) => this.checkMessage(node, message),
+              received: (from, to) => this.onReceived(from, to),
+            }),
           peerClient: peerClientOf(network, node, nodeAt),
           resolver: { resolve: (host) => Promise.reject(new CodedError('dns/not-found', `no such host: ${host}`)) },
           tokens: new SimpleTokens({ clock, random }, tokenTtlMs),
@@ -121,16 +131,18 @@ export class SimulatedCluster {
           onApplied: (entry, error) => {
             const now = memberStateOf(node);
             const initial = this.initialStates.get(node);
-            if (this.suspectNodes.has(node)) this.agreement.passed(node.name, entry.index);
+            const { agreement } = this.checkersOf(node);
+            if (this.suspectNodes.has(node)) agreement.passed(node.name, entry.index);
             else if (now !== undefined && initial !== undefined)
-              this.agreement.applied(node.name, this.scheduler.nowMs, entry, { ...now, error }, initial);
+              agreement.applied(node.name, this.scheduler.nowMs, entry, { ...now, error }, initial);
           },
         }),
         onMemberOpen: (node) => {
           const now = memberStateOf(node);
           if (now !== undefined) this.initialStates.set(node, now);
           const terms = node.member?.logTerms();
-          if (terms !== undefined && !this.corruptedNodes.has(node)) this.elections.opened(node.name, terms);
+          if (terms !== undefined && !this.corruptedNodes.has(node))
+            this.checkersOf(node).elections.opened(node.name, terms);
         },
         onDown: (node, cause) => this.nodeWentDown(node, cause),
       },
@@ -145,7 +157,7 @@ export class SimulatedCluster {
 
   /** Checks a message and returns whether the node may send it. While a disk is corrupted, a second vote or leader is not a violation. */
   private checkMessage(node: SimulatedNode, message: Message): boolean {
-    if (this.corruptedNodes.size === 0) this.elections.sent(message);
+    if (this.corruptedNodes.size === 0) this.checkersOf(node).elections.sent(message);
     if (!this.suspectNodes.maySend(node, message)) return false;
     this.onSent(message);
     return true;

@@ -8,7 +8,7 @@ import {
   type PeerLeaseResult,
   type PeerSource,
 } from '@quorate/rafthttp';
-import type { Network } from '@quorate/simulation';
+import type { Network, SimulatedDisk } from '@quorate/simulation';
 import { etcdVersion, type Member, type PeerNetwork } from 'quorate/parts';
 import type { SimulatedNode } from '../cluster/simulated-node.ts';
 import { admits } from './admits.ts';
@@ -20,6 +20,12 @@ export type NodeByUrl = (url: string) => SimulatedNode | undefined;
 /** The peer network of the member that each node runs now. */
 export type PeerNetworks = Map<SimulatedNode, SimulatedPeerNetwork>;
 
+export interface PeerObserver {
+  /** Sees each message, and returns whether the node sends it. */
+  maySend(message: Message): boolean;
+  received(from: SimulatedDisk, to: SimulatedDisk): void;
+}
+
 /** The time until a node detects that a peer is unreachable. */
 const unreachableMs = 50;
 
@@ -29,7 +35,9 @@ export class SimulatedPeerNetwork implements PeerNetwork {
   private readonly node: SimulatedNode;
   private readonly source: PeerSource;
   private readonly nodeAt: NodeByUrl;
-  private readonly onSend: (message: Message) => boolean;
+  private readonly observer: PeerObserver;
+  /** The node may get another disk while messages of this process are on their way. */
+  private readonly disk: SimulatedDisk;
   private readonly peerNetworks: PeerNetworks;
   private readonly processNumber: number;
   private readonly urls = new Map<bigint, readonly string[]>();
@@ -41,13 +49,14 @@ export class SimulatedPeerNetwork implements PeerNetwork {
     source: PeerSource,
     nodeAt: NodeByUrl,
     peerNetworks: PeerNetworks,
-    onSend: (message: Message) => boolean,
+    observer: PeerObserver,
   ) {
     this.network = network;
     this.node = node;
     this.source = source;
     this.nodeAt = nodeAt;
-    this.onSend = onSend;
+    this.observer = observer;
+    this.disk = node.disk;
     this.peerNetworks = peerNetworks;
     peerNetworks.set(node, this);
     this.processNumber = node.processNumber;
@@ -92,7 +101,7 @@ export class SimulatedPeerNetwork implements PeerNetwork {
   send(messages: readonly Message[]): void {
     if (!this.isAlive) return;
     for (const message of messages) {
-      if (!this.onSend(message)) continue;
+      if (!this.observer.maySend(message)) continue;
       const peer = this.nodeOf(message.to);
       if (peer === undefined) continue;
       if (message.type === MessageType.MsgSnap) this.sendSnapshot(message, peer);
@@ -135,6 +144,7 @@ export class SimulatedPeerNetwork implements PeerNetwork {
     if (!handler.isRemoved(from)) {
       // rafthttp learns the URLs of a sender from its headers: a member with an empty log knows no other members.
       this.peerNetworks.get(peer)?.addRemote(from, [this.node.url]);
+      this.observer.received(this.disk, peer.disk);
       handler.receive(message);
       return;
     }

@@ -66,9 +66,11 @@ export async function openInstance(
     raftStorage.firstIndex() > 1 &&
     raftStorage.term(lastIndex) <= bootstrapTerm &&
     !hasServed(cluster.member(memberId));
+  // A founder with a small --snapshot-count has such a log too.
+  const isFounded = record.instance.origin === 'founded' && revision === 1;
   const restored: Instance = { origin: 'restored', revision };
   // A record in a restored directory may be left from the data before.
-  if (isRestored && !isForced && instanceText(record.instance) !== instanceText(restored)) {
+  if (isRestored && !isFounded && !isForced && instanceText(record.instance) !== instanceText(restored)) {
     record = recordOf(storage, restored);
     await writeInstanceRecord(disk, layout, record);
   }
