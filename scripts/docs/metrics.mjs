@@ -26,6 +26,7 @@ export function metricsPage() {
   // The replica library has the metrics of the transport and of the log under names of its own.
   const shared = all
     .filter(isIn(/^(rafthttp|storage\/src\/(wal|snap))\//))
+    .filter(({ name }) => !name.startsWith('quorate_'))
     .map((metric) => ({ ...metric, name: replicaName(metric.name) }));
   return page('Metrics', [
     wrap(`Some metrics appear only after their first event, such as the first snapshot or the first health check. A

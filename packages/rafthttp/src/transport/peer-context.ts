@@ -6,6 +6,7 @@ import type { LocalPeer } from '../protocol/headers.ts';
 import type { PeerMetrics } from './peer-metrics.ts';
 import type { RateLimitedLogger } from './rate-limited-logger.ts';
 import type { Reports } from './reports.ts';
+import type { UrlMetrics } from './url-metrics.ts';
 
 /** The objects that the parts of a transport share. */
 export interface PeerContext {
@@ -13,6 +14,7 @@ export interface PeerContext {
   readonly logger: Logger;
   readonly warnings: RateLimitedLogger;
   readonly metrics: PeerMetrics;
+  readonly urlMetrics: UrlMetrics;
   readonly dialer: PeerDialer;
   readonly limits: PeerLimits;
   readonly source: RaftPeerSource;

@@ -1,5 +1,5 @@
 import { checkPeerUrls, etcdVersion } from '@quorate/api';
-import type { Clock, Logger, Metrics } from '@quorate/base';
+import { type Clock, type Logger, type Metrics, noMetrics } from '@quorate/base';
 import { type Message, MessageType, messageTypeName } from '@quorate/raft';
 import type { PeerDialer, PeerHandler, PeerSink, PeerSinkEvents } from '../peer-http.ts';
 import { defaultPeerLimits, type PeerLimits } from '../peer-limits.ts';
@@ -12,6 +12,7 @@ import { isForRaft, type PeerRegistry } from './peer-registry.ts';
 import { RateLimitedLogger } from './rate-limited-logger.ts';
 import { Reports } from './reports.ts';
 import type { StreamKind } from './stream-kind.ts';
+import { UrlMetrics } from './url-metrics.ts';
 
 /** The dependencies of `makePeerTransport`. */
 export interface PeerTransportDeps {
@@ -72,6 +73,8 @@ class RaftHttp implements ListeningPeerTransport, PeerRegistry {
       warnings: new RateLimitedLogger(deps.clock, deps.logger),
       dialer: deps.dialer,
       metrics: new PeerMetrics(deps.metrics, memberId),
+      // These are for the doctor, which examines only members of etcd clusters.
+      urlMetrics: new UrlMetrics(member === undefined ? noMetrics : deps.metrics, options.peerUrls),
       limits: { ...defaultPeerLimits, ...options.limits },
       source,
       reports: new Reports(deps.clock, source),

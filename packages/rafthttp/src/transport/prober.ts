@@ -17,6 +17,7 @@ export class Prober {
   private readonly id: bigint;
   private readonly kind: ProberKind;
   private readonly picker: UrlPicker;
+  private readonly urlCount: number;
   private exchange: PeerExchange | undefined;
   private probeTimer: Timer | undefined;
   private reportTimer: Timer | undefined;
@@ -24,12 +25,14 @@ export class Prober {
   private driftMs = 0;
   /** The last failure; empty while the probes succeed. */
   private failure = '';
+  private failuresInRow = 0;
 
   constructor(context: PeerContext, id: bigint, kind: ProberKind, urls: readonly string[]) {
     this.context = context;
     this.id = id;
     this.kind = kind;
     this.picker = new UrlPicker(urls);
+    this.urlCount = urls.length;
   }
 
   start(): void {
@@ -44,6 +47,7 @@ export class Prober {
     const { exchange } = this;
     this.exchange = undefined;
     exchange?.cancel();
+    this.showReachable(false);
   }
 
   private probe(): void {
@@ -70,6 +74,8 @@ export class Prober {
       this.smoothedMs = (1 - lastRoundTripWeight) * this.smoothedMs + lastRoundTripWeight * roundTripMs;
       if (wallMs !== undefined) this.driftMs = this.context.clock.wallMs() - wallMs - this.smoothedMs / 2;
       this.failure = '';
+      this.failuresInRow = 0;
+      this.showReachable(true);
       this.exchange = undefined;
     } catch (error) {
       this.onFailure(exchange, messageOf(error));
@@ -82,6 +88,12 @@ export class Prober {
     this.failure = reason;
     this.picker.onFailure(this.picker.pick());
     exchange.cancel();
+    if (++this.failuresInRow >= this.urlCount) this.showReachable(false);
+  }
+
+  /** Only the probes with a connection of their own show whether a new stream could be opened. */
+  private showReachable(isReachable: boolean): void {
+    if (this.kind === 'ROUND_TRIPPER_RAFT_MESSAGE') this.context.urlMetrics.reachable(this.id).set(Number(isReachable));
   }
 
   private report(): void {
