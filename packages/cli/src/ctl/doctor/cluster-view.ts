@@ -4,6 +4,7 @@ import { groupsOf, listed } from './finding.ts';
 import {
   type FailedEndpoint,
   hasAutopilot,
+  instanceOf,
   isFailure,
   type ListedMember,
   metricsOf,
@@ -30,10 +31,14 @@ export const isSameAddress = (a: string, b: string): boolean => (endpointAddress
 /** Relates the responses of the endpoints to the members of one cluster. */
 export class ClusterView {
   readonly clusterId: bigint | undefined;
+  /** The history that this view is about; undefined if no member shows one. */
+  readonly instance: string | undefined;
   /** One responder for each member, with the newest log first. */
   readonly responders: readonly Responder[];
   /** These responders belong to other clusters. */
   readonly foreign: readonly Responder[];
+  /** These responders have the id of this cluster, but another history. */
+  readonly ofOtherInstances: readonly Responder[];
   readonly leader: Responder | undefined;
   /** Is empty if no member list could be read. */
   readonly members: readonly ViewedMember[];
@@ -48,7 +53,10 @@ export class ClusterView {
     const given = all.filter((responder) => responder.isGiven && clusterOf(responder) !== undefined);
     this.clusterId = groupsOf(given, clusterOf).map(([first]) => clusterOf(first))[0];
     this.foreign = all.filter((responder) => (clusterOf(responder) ?? this.clusterId) !== this.clusterId);
-    const own = all.filter((responder) => !this.foreign.includes(responder));
+    const namesakes = all.filter((responder) => !this.foreign.includes(responder));
+    this.instance = commonInstance(namesakes.filter(({ isGiven }) => isGiven)) ?? commonInstance(namesakes);
+    this.ofOtherInstances = namesakes.filter((one) => isOfOtherInstance(one, this.instance, namesakes));
+    const own = namesakes.filter((responder) => !this.ofOtherInstances.includes(responder));
     this.responders = groupsOf(own, ({ now }) => now.id)
       .map(([first]) => first)
       .sort(newestFirst);
@@ -74,9 +82,24 @@ export class ClusterView {
     return this.failed.some(({ endpoint, hangs }) => hangs && clientUrls.some((url) => isSameAddress(url, endpoint)));
   }
 
-  /** Tells whether all members that respond run the autopilot. The others then probably do too. */
+  /** Tells whether all voters that respond run the autopilot. The others then probably do too. A learner counts only if no voter responds. */
   get hasAutopilot(): boolean {
-    return this.responders.length > 0 && this.responders.every(hasAutopilot);
+    const voters = this.responders.filter(({ now }) => !now.isLearner);
+    return this.responders.length > 0 && (voters.length > 0 ? voters : this.responders).every(hasAutopilot);
+  }
+
+  get learners(): readonly ViewedMember[] {
+    return this.members.filter(({ isLearner }) => isLearner);
+  }
+
+  /**
+   * Tells whether a learner is meant to stay one, because it runs without the autopilot of its cluster. A learner that the doctor cannot
+   * examine counts too if it serves clients, which a learner with the autopilot normally does not.
+   */
+  isPermanentLearner({ id, isLearner, presence, clientUrls }: ViewedMember): boolean {
+    if (!this.hasAutopilot || !isLearner) return false;
+    const responder = this.responderOf(id);
+    return responder === undefined ? presence !== 'hangs' && clientUrls.length > 0 : !hasAutopilot(responder);
   }
 
   get voters(): readonly ViewedMember[] {
@@ -119,13 +142,21 @@ export class ClusterView {
     return this.isDown && this.members.length > 0 && this.running.length < this.majority;
   }
 
+  memberOf(id: bigint): ViewedMember | undefined {
+    return this.members.find((member) => member.id === id);
+  }
+
+  memberAtClientUrl(endpoint: string): ViewedMember | undefined {
+    return this.members.find(({ clientUrls }) => clientUrls.some((url) => isSameAddress(url, endpoint)));
+  }
+
   responderOf(id: bigint): Responder | undefined {
     return this.responders.find(({ now }) => now.id === id);
   }
 
   /** Returns the name of a member, escaped for terminals. A member without a known name has its endpoint or its id. */
   nameOf(id: bigint): string {
-    const name = this.members.find((member) => member.id === id)?.name ?? '';
+    const name = this.memberOf(id)?.name ?? '';
     return shownName(Buffer.from(name || (this.responderOf(id)?.endpoint ?? id.toString(16))));
   }
 
@@ -147,6 +178,7 @@ export class ClusterView {
       const isAtUrl = ({ endpoint }: { endpoint: string }) => isSameAddress(endpoint, url);
       const other = this.all.find(isAtUrl);
       if (other === undefined) return `${url}: ${this.failed.find(isAtUrl)?.problem ?? 'not tried'}`;
+      if (this.ofOtherInstances.includes(other)) return `${url} leads to another history`;
       return `${url} leads to ${this.foreign.includes(other) ? 'another cluster' : this.nameOf(other.now.id)}`;
     });
     return problems.join('; ') || 'it has no client URL';
@@ -156,6 +188,26 @@ export class ClusterView {
 export const isWorking = ({ now, read = 'served' }: Responder): boolean => now.hasLeader && read === 'served';
 
 export const idsOf = (responders: readonly Responder[]): bigint[] => responders.map(({ now }) => now.id);
+
+/** Returns the instance that most of the members have. */
+function commonInstance(responders: readonly Responder[]): string | undefined {
+  const members = groupsOf(responders, ({ now }) => `${now.id} ${instanceOf(now)}`);
+  const instances = members.flatMap(([{ now }]) => instanceOf(now) ?? []);
+  return groupsOf(instances, (instance) => instance)[0]?.[0];
+}
+
+/** A member without an instance belongs to the history of the others, unless one of them refuses it. */
+function isOfOtherInstance(
+  { now, members }: Responder,
+  instance: string | undefined,
+  all: readonly Responder[],
+): boolean {
+  if (instanceOf(now) !== undefined) return instanceOf(now) !== instance;
+  const urls = (isFailure(members) ? [] : members).find(({ id }) => id === now.id)?.peerUrls ?? [];
+  return all
+    .flatMap((one) => (instanceOf(one.now) === instance ? (metricsOf(one.now)?.otherInstances ?? []) : []))
+    .some(({ peerUrl }) => urls.includes(peerUrl));
+}
 
 /**
  * A higher commit index includes all entries of a lower one. The term only breaks ties, because an isolated member without pre-vote raises

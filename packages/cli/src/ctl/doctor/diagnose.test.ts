@@ -1,91 +1,23 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { ByteText } from '../../command-line/output.ts';
-import { type Diagnosis, diagnose } from './diagnose.ts';
-import type {
-  Directory,
-  Hash,
-  ListedMember,
-  MetricsDetails,
-  Observations,
-  Reading,
-  Responder,
-  StatusDetails,
-} from './observations.ts';
-import { reportRendering } from './report.ts';
+import type { Observations } from './observations.ts';
+import {
+  all,
+  codes,
+  commands,
+  directory,
+  examine,
+  hashes,
+  listed,
+  piloted,
+  responder,
+  textOf,
+  three,
+  withThird,
+} from './testing/examples.ts';
 
 const dayMs = 86_400_000;
 const unreadable = { problem: 'rejected' };
-
-function listed(id: bigint, changes: Partial<ListedMember> = {}): ListedMember {
-  return {
-    id,
-    name: `m${id}`,
-    peerUrls: [`http://p${id}:1`],
-    clientUrls: [`http://c${id}:1`],
-    isLearner: false,
-    ...changes,
-  };
-}
-
-const three = [1n, 2n, 3n].map((id) => listed(id));
-
-type Changes = Partial<
-  Reading & StatusDetails & MetricsDetails & Pick<Responder, 'members' | 'isGiven' | 'endpoint' | 'read'>
->;
-
-/** Returns a member of a healthy cluster that m1 leads. @param earlier what differs in the first reading */
-function responder(id: bigint, changes: Changes = {}, earlier: Changes = {}): Responder {
-  const readingWith = (all: Changes): Reading => {
-    const { leader = 1n } = all;
-    const metrics = { isQuorate: false, connected: [1n, 2n, 3n], compactRevision: 5, keys: 10 };
-    return {
-      ...{ id, version: '3.7.0', hasLeader: leader !== 0n, isLeader: leader === id, isLearner: false },
-      ...{ committedIndex: 5_000, appliedIndex: 5_000, revision: 40, bytes: 1e6, bytesInUse: 1e6, quotaBytes: 1e9 },
-      status: { clusterId: 0xcn, leader, term: 4, alarms: [], downgradeTarget: undefined, ...all },
-      metrics: { ...metrics, walFsync: new Map(), backendCommit: new Map(), ...all },
-      ...all,
-    };
-  };
-  const { endpoint = `c${id}:1`, isGiven = true, members = three } = changes;
-  const now = readingWith(changes);
-  const read = changes.read ?? (now.hasLeader && !now.isLearner ? 'served' : undefined);
-  return { endpoint, isGiven, members, read, now, before: readingWith({ ...changes, ...earlier }) };
-}
-
-const all = (changes: Changes = {}, ids = [1n, 2n, 3n]): Responder[] => ids.map((id) => responder(id, changes));
-const withThird = (changes: Changes, earlier?: Changes) => [...all({}, [1n, 2n]), responder(3n, changes, earlier)];
-
-function examine(responders: readonly Responder[], others: Partial<Observations> = {}): Diagnosis {
-  const prefixes = { largest: [], keys: 10, bytes: 100, isPartial: false };
-  const observations = {
-    nowMs: 0,
-    responders,
-    failed: [],
-    hashes: new Map(),
-    prefixes,
-    certificates: [],
-    directories: [],
-    ...others,
-  };
-  return diagnose(observations, (endpoints, words) => `${endpoints} ${words}`);
-}
-
-const codes = ({ findings }: Diagnosis): string[] =>
-  findings.map(({ severity, code, members }) => `${severity} ${code} ${members}`.trim());
-const commands = ({ findings }: Diagnosis) => findings[0]?.steps.flatMap((step) => step.commands);
-
-function hashes(...list: readonly Partial<Hash>[]): Partial<Observations> {
-  return {
-    hashes: new Map(list.map((one, i) => [BigInt(i + 1), { revision: 40, compactRevision: 5, hash: 1, ...one }])),
-  };
-}
-
-function textOf(diagnosis: Diagnosis): string {
-  const out = new ByteText();
-  reportRendering(diagnosis).simple?.(out);
-  return Buffer.from(out.toBytes()).toString();
-}
 
 test('a healthy cluster gets one line', () => {
   assert.equal(
@@ -182,10 +114,6 @@ test('recovery starts from the voter with the newest log, and warns about unseen
   assert.equal(corrupt.findings[0]?.recoverFrom, 1n);
 });
 
-function directory(id: bigint, term: number, index: number, changes: Partial<Directory> = {}): Directory {
-  return { path: `d${id}`, id, clusterId: 0xcn, last: { term, index }, committedIndex: 10, members: three, ...changes };
-}
-
 test('the logs name the member to recover from if none responds', () => {
   const failed = [{ endpoint: 'c1:1', isGiven: true, problem: 'no response', hangs: true }];
   const offline = (...directories: Observations['directories']) => examine([], { failed, directories });
@@ -228,7 +156,10 @@ test('members that were added get the command that completes or undoes it', () =
     'warning no-failure-tolerated 4',
     'note even-voters',
   ]);
-  assert.deepEqual(commands(unstarted), ['c1:1,c2:1,c3:1 member remove 4']);
+  assert.deepEqual(commands(unstarted), [
+    'etcd <its usual flags> --initial-cluster-state=existing --initial-cluster=<its name>=http://p4:1,m1=http://p1:1,m2=http://p2:1,m3=http://p3:1',
+    'c1:1,c2:1,c3:1 member remove 4',
+  ]);
 });
 
 test('writes during the examination are no lag', () => {
@@ -265,7 +196,6 @@ test('a full database is compacted, defragmented with the leader last, and disar
 
 const noSpace = { bytes: 1e9, bytesInUse: 1e9, alarms: [{ name: 'NOSPACE', memberId: 1n }] };
 const liveData = (bytes: number) => ({ prefixes: { largest: [], keys: 10, bytes, isPartial: false } });
-const piloted = { isQuorate: true, autopilot: { compacts: true } };
 
 test('keys are deleted first if they fill the database, and not their history', () => {
   const deletes = ['c1:1,c2:1,c3:1 del --prefix <prefix>', 'c1:1,c2:1,c3:1 doctor'];
@@ -291,7 +221,9 @@ test('the doctor leaves space to the autopilot, except for what that does not do
 });
 
 test('the doctor leaves repairs and promotions to the autopilot', () => {
-  assert.deepEqual(commands(examine(all(piloted), hashes({}, {}, { hash: 2 }))), []);
+  assert.deepEqual(commands(examine(all(piloted), hashes({}, {}, { hash: 2 }))), [
+    'quorate <its usual flags> --join=http://p1:1,http://p2:1',
+  ]);
   assert.doesNotMatch(textOf(examine(all({ ...piloted, connected: [1n, 2n] }, [1n, 2n]))), /member add/);
   const members = [...three, listed(4n, { isLearner: true })];
   const failed = [{ endpoint: 'http://c4:1', isGiven: false, problem: '', hangs: true }];

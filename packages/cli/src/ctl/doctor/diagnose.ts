@@ -1,7 +1,9 @@
 import { checkCertificates } from './checks/certificates.ts';
+import { checkConnections } from './checks/connections.ts';
 import type { Context } from './checks/context.ts';
 import { checkData } from './checks/data.ts';
 import { checkDisks } from './checks/disk.ts';
+import { checkHistories } from './checks/histories.ts';
 import { checkLag } from './checks/lag.ts';
 import { checkQuorum } from './checks/quorum.ts';
 import { recovery, startText } from './checks/recovery.ts';
@@ -23,11 +25,19 @@ export interface Diagnosis {
 
 type Check = (context: Context) => Result[];
 
-const memberChecks: readonly Check[] = [checkQuorum, checkLag, checkData, checkSpace, checkDisks, checkVersions];
+const memberChecks: readonly Check[] = [
+  checkQuorum,
+  checkConnections,
+  checkLag,
+  checkData,
+  checkSpace,
+  checkDisks,
+  checkVersions,
+];
 
 export function diagnose(observations: Observations, command: CommandWriter): Diagnosis {
   const view = new ClusterView(observations.responders, observations.failed);
-  const checks = [...(view.responders.length === 0 ? [unreachable] : memberChecks), checkCertificates];
+  const checks = [...(view.responders.length === 0 ? [unreachable] : memberChecks), checkHistories, checkCertificates];
   const results = checks.flatMap((check): Result[] => check({ observations, view, command }));
   const findings = results
     .filter((result) => 'code' in result)

@@ -132,7 +132,7 @@ test('checks without permission are skipped, and the commands work without showi
   const report = await doctor('--user=root:secret', { ETCDCTL_ENDPOINTS: member.clientUrls[0] });
   assert.deepEqual([report.exitCode, report.prefixes?.largest[0]?.prefix], [6, 'app/']);
   const [, url, line] =
-    /^ETCDCTL_ENDPOINTS=(\S+) ctl (--user=root member remove \w+)$/.exec(commandsOf(report)[0] ?? '') ?? [];
+    /^ETCDCTL_ENDPOINTS=(\S+) ctl (--user=root member remove \w+)$/.exec(commandsOf(report).at(-1) ?? '') ?? [];
   await ctl(`${line} --password=secret`, { ETCDCTL_ENDPOINTS: url });
   assert.equal((await doctor(`${endpoints} --user=root:secret`)).exitCode, 0);
 });

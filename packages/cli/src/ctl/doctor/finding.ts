@@ -6,6 +6,7 @@ export type Severity = (typeof severities)[number];
 export const findingCodes = [
   'cluster-unreachable',
   'cluster-id-mismatch',
+  'history-mismatch',
   'majority-lost',
   'no-leader',
   'reads-fail',
@@ -17,6 +18,7 @@ export const findingCodes = [
   'member-down',
   'member-hangs',
   'member-not-started',
+  'peers-not-connected',
   'member-without-leader',
   'member-fails-reads',
   'no-failure-tolerated',
@@ -57,7 +59,7 @@ export interface Finding {
 
 /** A check that could not be made, for all members or for some. */
 export interface Skipped {
-  readonly check: 'quorum' | 'lag' | 'hashes' | 'alarms' | 'space' | 'prefixes' | 'disk';
+  readonly check: 'quorum' | 'connections' | 'lag' | 'hashes' | 'alarms' | 'space' | 'prefixes' | 'disk';
   readonly reason: string;
 }
 

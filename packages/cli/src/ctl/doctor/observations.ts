@@ -50,7 +50,15 @@ export interface MetricsDetails {
   readonly isQuorate: boolean;
   /** Is undefined without the autopilot. One that does not compact still repairs, shrinks and ends NOSPACE. */
   readonly autopilot?: { readonly compacts: boolean } | undefined;
+  /** Identifies the history of the cluster. etcd has none. */
+  readonly instance?: string | undefined;
+  /** The peers that the member refuses for their history. Their instance may be empty. */
+  readonly otherInstances: readonly { readonly peerUrl: string; readonly instance: string }[];
   readonly connected: readonly bigint[];
+  /** The peer URLs in the flags of the member, and the peers that its probes do not reach. etcd shows neither. */
+  readonly probes?: { readonly advertisedUrls: readonly string[]; readonly failing: readonly bigint[] } | undefined;
+  /** The count and the sum of the histogram of round trips, by the id of the peer. */
+  readonly roundTrips: ReadonlyMap<bigint, { readonly count: number; readonly seconds: number }>;
   readonly compactRevision: number | undefined;
   readonly keys: number;
   readonly walFsync: Buckets;
@@ -60,6 +68,8 @@ export interface MetricsDetails {
 export const statusOf = ({ status }: Reading): StatusDetails | undefined => (isFailure(status) ? undefined : status);
 export const metricsOf = ({ metrics }: Reading): MetricsDetails | undefined =>
   isFailure(metrics) ? undefined : metrics;
+
+export const instanceOf = (reading: Reading): string | undefined => metricsOf(reading)?.instance;
 
 export const hasAutopilot = ({ now }: Responder): boolean => metricsOf(now)?.autopilot !== undefined;
 
@@ -83,6 +93,18 @@ export interface FailedEndpoint extends Failure {
   readonly hangs: boolean;
   /** The endpoint has responded, but with an error. */
   readonly isRejection?: boolean;
+}
+
+/** One direction between two members: `from` connects to the listed peer URLs of `to`. */
+export interface Connection {
+  readonly from: bigint;
+  readonly to: bigint;
+}
+
+export interface Connections {
+  readonly failing: readonly Connection[];
+  /** The members whose connections were not all checked, with the reason. */
+  readonly unwatched: readonly (readonly [bigint, Failure])[];
 }
 
 export interface Hash {
@@ -135,6 +157,7 @@ export interface Directory {
   readonly path: string;
   readonly id: bigint;
   readonly clusterId: bigint;
+  readonly instance?: string | undefined;
   readonly last: LogPosition;
   readonly committedIndex: number;
   /** Is undefined if the database was not read, because its member runs or the path names only a log. */
@@ -150,6 +173,7 @@ export interface Observations {
   readonly nowMs: number;
   readonly responders: readonly Responder[];
   readonly failed: readonly FailedEndpoint[];
+  readonly connections: Connections;
   /** The hashes by the ids of the members. */
   readonly hashes: ReadonlyMap<bigint, Hash | Failure> | Failure;
   readonly prefixes: Prefixes | Failure;

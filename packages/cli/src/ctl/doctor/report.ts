@@ -112,6 +112,7 @@ function reportObject({ status, view, findings, skipped, prefixes }: Diagnosis):
   return {
     status,
     clusterId: hex(view.clusterId),
+    instance: view.instance,
     findings: findings.map(({ code, severity, summary, members: ids, recoverFrom, steps }) => ({
       ...{ code, severity, summary },
       members: ids.map(hex),

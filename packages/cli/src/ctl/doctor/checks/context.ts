@@ -1,8 +1,8 @@
-import { shellWord } from '../../../command-line/shell-word.ts';
+import { shownName } from '../../../command-line/go-text.ts';
 import type { ClusterView } from '../cluster-view.ts';
 import type { CommandWriter } from '../command-writer.ts';
 import { groupsOf, type Skipped } from '../finding.ts';
-import type { Failure, ListedMember, Observations } from '../observations.ts';
+import type { Failure, Observations } from '../observations.ts';
 
 /** The input of every check. */
 export interface Context {
@@ -23,23 +23,4 @@ export function skippedFor(
   });
 }
 
-export const removeWords = (id: bigint): string => `member remove ${id.toString(16)}`;
-
-export function addWords({ id, name, peerUrls }: ListedMember): string {
-  const word = `${name.startsWith('-') ? '-- ' : ''}${shellWord(name || id.toString(16))}`;
-  return `member add --learner --peer-urls=${shellWord(peerUrls.join(','))} ${word}`;
-}
-
-/** Returns the commands that give a member a new id, after which it can start without data. */
-export function replaceCommands({ view, command }: Context, id: bigint, avoided: readonly bigint[] = [id]): string[] {
-  const member = view.members.find((one) => one.id === id);
-  const words = [removeWords(id), ...(member === undefined ? [] : [addWords(member)])];
-  return words.map((one) => command(view.endpointsWithout(...avoided), one));
-}
-
-/** Tells how a member that was added as a learner becomes a voter. */
-export const rejoinText =
-  'start it with an empty data directory and the settings that "member add" prints, and run the doctor for the command that promotes it';
-
-/** Tells how a member with the autopilot gets the data again. */
-export const wipeText = 'stop it, move its data directory aside, and start it with its usual flags';
+export const shownPath = ({ path }: { readonly path: string }): string => shownName(Buffer.from(path));

@@ -7,11 +7,14 @@ import {
   type Hash,
   hasAutopilot,
   isFailure,
+  type ListedMember,
   type Responder,
   statusOf,
 } from '../observations.ts';
-import { type Context, rejoinText, replaceCommands, skippedFor, wipeText } from './context.ts';
+import { type Context, skippedFor } from './context.ts';
+import { decideFirstText, hasOtherHistory } from './histories.ts';
 import { isLagging } from './lag.ts';
+import { addedText, joinCommand, joinFlag, replaceStep, sourcesWithout, wipeText } from './replacement.ts';
 
 /** Groups of members with equal data, largest first. */
 interface Difference {
@@ -133,28 +136,52 @@ function decisionSteps(context: Context, ids: readonly bigint[]): Step[] {
     command([first], `diff '' --dest-endpoints=${shellWord(other)}`, { isSlow: true, hasDestination: true }),
   );
   const isIncomplete = view.voters.some(({ presence }) => presence !== 'responds');
-  const rejoin = view.hasAutopilot
-    ? 'start the others with empty data directories'
-    : 'add the others again with empty data directories';
   return [
-    step('Save the data of each side:', ...snapshotCommands(context, ids)),
+    step('Stop the writes of your clients, and save the data of each side:', ...snapshotCommands(context, ids)),
     ...(isIncomplete ? [step('Bring back the missing voters, and run the doctor again. They may decide.')] : []),
-    ...(view.isDown ? [] : [step('Stop the writes of your clients, and list the keys that differ:', ...diffs)]),
-    step(
-      `Decide which side is right. Stop all members, start one of that side once with --force-new-cluster, and ${rejoin}.`,
-    ),
+    ...(view.isDown ? [] : [step('List the keys that differ:', ...diffs)]),
+    ...(hasOtherHistory(context) ? [step(decideFirstText)] : restoreSteps(context, ids)),
   ];
+}
+
+/** `--force-new-cluster` would keep the log, from which new members would compute other data than the chosen database has. */
+function restoreSteps({ view }: Context, ids: readonly bigint[]): Step[] {
+  const sources = view.members.filter(({ id }) => ids.includes(id));
+  const restore = step(
+    'Decide which side is right, and stop all members. Each command below restores one side. Move the data directory of its member aside, run the command there with the --initial-cluster-token of that member, and start the member:',
+    ...sources.map(restoreCommand),
+  );
+  const manual = `Add the others one at a time with "member add NAME --peer-urls=URLS", and a learner with --learner. After adding one, ${addedText}.`;
+  if (!view.hasAutopilot) return [restore, step(manual)];
+  const automatic =
+    'Move the data directories of the other voters aside, and start them with this flag, which they can keep:';
+  const details = sources.map((member) => `To keep the data of ${view.nameOf(member.id)}: ${joinFlag([member])}`);
+  const learners = `When all voters are back, add each learner that runs without --autopilot with "member add NAME --learner --peer-urls=URLS". Then ${addedText}.`;
+  return [
+    restore,
+    { ...step(automatic, joinCommand([])), details },
+    ...(view.learners.length > 0 ? [step(learners)] : []),
+  ];
+}
+
+const snapshotFileOf = (id: bigint): string => `member-${id.toString(16)}.db`;
+
+function restoreCommand({ id, name, peerUrls }: ListedMember): string {
+  const cluster = peerUrls.map((url) => `${shellWord(name)}=${shellWord(url)}`);
+  const flags = `--name=${shellWord(name)} --initial-cluster=${cluster} --initial-advertise-peer-urls=${shellWord(peerUrls.join(','))}`;
+  return `quorate utl snapshot restore ${snapshotFileOf(id)} ${flags} --data-dir=<its data directory>`;
 }
 
 function snapshotCommands({ view, command }: Context, ids: readonly bigint[]): string[] {
   return ids
     .flatMap((id) => view.responderOf(id) ?? [])
-    .map(({ endpoint, now }) => command([endpoint], `snapshot save member-${now.id.toString(16)}.db`));
+    .map(({ endpoint, now }) => command([endpoint], `snapshot save ${snapshotFileOf(now.id)}`));
 }
 
 function repairSteps(context: Context, ids: readonly bigint[]): Step[] {
   const { view, command } = context;
   if (ids.length === 0) return [];
+  if (hasOtherHistory(context)) return [step(decideFirstText)];
   const isPiloted = (id: bigint) => view.responders.some((one) => one.now.id === id && hasAutopilot(one));
   const manual = ids.filter((id) => !isPiloted(id));
   const snapshots = snapshotCommands(context, manual);
@@ -174,8 +201,8 @@ function repairSteps(context: Context, ids: readonly bigint[]): Step[] {
     const automatic = `The autopilot of ${name} repairs it after its next comparison, usually within a minute, and keeps the old files.`;
     steps.push(
       isPiloted(id)
-        ? step(`${automatic} If this lasts, ${wipeText}.`)
-        : step(`Replace ${name} with these commands. Then ${rejoinText}:`, ...replaceCommands(context, id, ids)),
+        ? step(`${automatic} If this lasts, ${wipeText}:`, joinCommand(sourcesWithout(context, ids)))
+        : replaceStep(context, `Replace ${name} with`, id, ids),
     );
   }
   return steps;

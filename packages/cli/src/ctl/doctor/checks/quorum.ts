@@ -1,10 +1,10 @@
-import { idsOf, isSameAddress, isWorking, type ViewedMember } from '../cluster-view.ts';
-import { counted, type Finding, groupsOf, listed, type Result, type Step, step } from '../finding.ts';
+import { type ClusterView, idsOf, isSameAddress, isWorking } from '../cluster-view.ts';
+import { counted, type Finding, groupsOf, listed, type Result, step } from '../finding.ts';
 import { isFailure, type Reading, type Responder, statusOf } from '../observations.ts';
-import { type Context, rejoinText, removeWords, replaceCommands, wipeText } from './context.ts';
-import { disputedMembers } from './data.ts';
-import { isLagging } from './lag.ts';
+import type { Context } from './context.ts';
+import { absence, learner } from './members.ts';
 import { recovery, startText } from './recovery.ts';
+import { joinFlag } from './replacement.ts';
 
 export function checkQuorum(context: Context): Result[] {
   const { view } = context;
@@ -99,103 +99,6 @@ function failedReads({ view }: Context): Finding[] {
   ];
 }
 
-/** The autopilot serves no clients on a learner that it is going to promote. */
-const isJoining = ({ view }: Context, { isLearner, presence, clientUrls }: ViewedMember): boolean =>
-  view.hasAutopilot && isLearner && (presence === 'hangs' || (presence === 'connected' && clientUrls.length === 0));
-
-/** Returns the steps for a member whose data is lost. */
-function replacement(context: Context, { id, isLearner }: ViewedMember): Step[] {
-  const { view, command } = context;
-  if (view.isDown) return [];
-  const disputed = disputedMembers(context).filter((other) => view.responderOf(other) !== undefined);
-  if (disputed.length > 0) return [step(`Do not replace it while the data of ${view.namesOf(disputed)} is in doubt.`)];
-  if (!view.hasAutopilot)
-    return [
-      step(
-        `Only if its data is lost, replace it with these commands. Then ${rejoinText}:`,
-        ...replaceCommands(context, id),
-      ),
-    ];
-  const blocks = isLearner ? ', because it keeps other members from joining' : '';
-  return [
-    step(`Only if its data is lost, ${wipeText}. With --autopilot it replaces itself.`),
-    step(
-      `Only if its machine is gone for good, remove it${blocks}:`,
-      command(view.endpointsWithout(id), removeWords(id)),
-    ),
-  ];
-}
-
-/** Reports a member that has not responded. */
-function absence(context: Context, member: ViewedMember): Finding[] {
-  const { view, command } = context;
-  const { id, presence, clientUrls, peerUrls } = member;
-  if (presence === 'responds') return [];
-  const name = view.nameOf(id);
-  const about = { members: [id], severity: 'warning' } as const;
-  if (isJoining(context, member)) {
-    const summary = `${name} is a learner that does not serve clients yet. No other member can join before it is a voter.`;
-    const steps = [
-      step('Wait: its autopilot promotes it once it has the data of the majority. If this lasts, read its log.'),
-    ];
-    return [{ ...about, code: 'learner-not-promoted', summary, steps }];
-  }
-  if (clientUrls.length === 0 && presence !== 'connected') {
-    const summary = `Member ${name} (${peerUrls.join(', ')}) was added, but has never started.`;
-    const text = `Start it with ${view.hasAutopilot ? '--autopilot' : '--initial-cluster-state=existing'}, or remove it:`;
-    const steps = [step(text, command(view.endpointsWithout(id), removeWords(id)))];
-    return [{ ...about, code: 'member-not-started', summary, steps }];
-  }
-  const problem = view.problemOf(member);
-  if (presence === 'down') {
-    const summary = `${name} is down: its peers are not connected to it (${problem}).`;
-    const first = view.isSilent(member)
-      ? 'Its process accepts connections, so it waits or hangs. Read its log, and check its network.'
-      : 'Start it, or repair its network.';
-    const steps = [step(first), ...replacement(context, member)];
-    return [{ ...about, code: 'member-down', summary, steps }];
-  }
-  if (presence === 'hangs') {
-    const summary = `${name} accepts connections, but does not respond (${problem}).`;
-    const text = 'Check its log, disk and memory. A defragmentation or a start ends by itself; otherwise restart it.';
-    return [{ ...about, code: 'member-hangs', summary, steps: [step(text)] }];
-  }
-  const isGiven = view.failed.some(
-    ({ endpoint, isGiven }) => isGiven && clientUrls.some((url) => isSameAddress(url, endpoint)),
-  );
-  const peers = presence === 'connected' ? 'Its peers are connected to it.' : 'It may be down.';
-  return [
-    {
-      code: 'member-not-examined',
-      severity: presence === 'connected' && !isGiven ? 'note' : 'warning',
-      summary: `${name} cannot be reached from here (${problem}). ${peers}`,
-      members: [id],
-      steps: [step('Check that it serves clients. If it has another address from here, add that to --endpoints.')],
-    },
-  ];
-}
-
-function learner(context: Context, { id, isLearner, presence, clientUrls }: ViewedMember): Finding[] {
-  const { view, command } = context;
-  if (!isLearner || clientUrls.length === 0 || presence === 'down' || presence === 'hangs') return [];
-  // Learners return no hash, and have their data from a voter.
-  const isDisputed = disputedMembers(context).length > 0;
-  const promote = command(view.endpointsWithout(id), `member promote ${id.toString(16)}`);
-  const responder = view.responderOf(id);
-  if (responder !== undefined && (!responder.now.hasLeader || isLagging(view, responder))) return [];
-  return [
-    {
-      code: 'learner-not-promoted',
-      severity: 'warning',
-      summary: `${view.nameOf(id)} is a learner, so it does not count for the majority.`,
-      members: [id],
-      steps: [
-        isDisputed ? step('Do not promote it before all members have the same data.') : step('Promote it:', promote),
-      ],
-    },
-  ];
-}
-
 function withoutLeader({ view }: Context): Finding[] {
   const members = idsOf(view.responders.filter(({ now }) => !now.hasLeader));
   if (members.length === 0) return [];
@@ -211,15 +114,21 @@ function withoutLeader({ view }: Context): Finding[] {
   ];
 }
 
+/** Tells how the cluster gets another voter. */
+function growthText(view: ClusterView): string {
+  const { learners, voters } = view;
+  if (learners.some((member) => !view.isPermanentLearner(member))) return 'A learner counts once it is promoted.';
+  if (!view.hasAutopilot) return 'Add a member with "member add NAME --learner --peer-urls=URL".';
+  const join = `another member with --autopilot ${joinFlag(voters)} and the join token or peer certificates of the others.`;
+  if (learners.length === 0) return `Start ${join}`;
+  return `A member joins as a learner, so all members need --max-learners=${learners.length + 1} or more. Then start ${join}`;
+}
+
 function voterCount({ view }: Context): Finding[] {
   const { voters, working, majority } = view;
   const findings: Finding[] = [];
   const isKnown = voters.length > 0 && voters.every(({ presence }) => presence !== 'unknown');
-  const hasLearner = view.members.length > voters.length;
-  const join = view.hasAutopilot
-    ? `Start another member with --autopilot --join=${voters.flatMap(({ peerUrls }) => peerUrls)}.`
-    : 'Add a member with "member add NAME --learner --peer-urls=URL".';
-  const add = hasLearner ? 'A learner counts once it is promoted.' : join;
+  const add = growthText(view);
   if (isKnown && working.length <= majority) {
     const missing = voters.filter((member) => !working.includes(member)).map(({ id }) => id);
     findings.push({

@@ -1,6 +1,5 @@
-import { shownName } from '../../../command-line/go-text.ts';
 import { type Directory, isFailure, type ListedMember, metricsOf, type Responder } from '../observations.ts';
-import type { Context } from './context.ts';
+import { type Context, shownPath } from './context.ts';
 import { disputedMembers } from './data.ts';
 
 /** A member that has responded, or whose files were read, or both. */
@@ -23,8 +22,6 @@ export interface Comparison {
   /** Is undefined if no metrics tell it. */
   readonly program: 'quorate' | 'etcd' | undefined;
 }
-
-export const shownPath = ({ path }: { readonly path: string }): string => shownName(Buffer.from(path));
 
 /** Orders the members that could start a new cluster. */
 export function compareMembers(context: Context): Comparison {

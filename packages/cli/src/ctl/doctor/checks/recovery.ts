@@ -2,8 +2,10 @@ import { shownName } from '../../../command-line/go-text.ts';
 import { shellWord } from '../../../command-line/shell-word.ts';
 import { type Finding, listed, type Step, step } from '../finding.ts';
 import type { ListedMember } from '../observations.ts';
-import { addWords, type Context, rejoinText } from './context.ts';
-import { type Candidate, type Comparison, compareMembers, shownPath } from './recovery-source.ts';
+import { type Context, shownPath } from './context.ts';
+import { decideFirstText, hasOtherHistory } from './histories.ts';
+import { type Candidate, type Comparison, compareMembers } from './recovery-source.ts';
+import { addedText, addWords, joinCommand, promoteText } from './replacement.ts';
 
 type Situation = Context & Comparison;
 
@@ -15,6 +17,8 @@ const condition = 'Only if a majority is lost for good';
 
 /** Chooses the member from which a cluster without a majority starts again, and returns the steps. */
 export function recovery(context: Context): Pick<Finding, 'steps' | 'recoverFrom'> {
+  // The positions in the logs of different histories say nothing about which is newer.
+  if (hasOtherHistory(context)) return { steps: [step(decideFirstText)] };
   const situation = { ...context, ...compareMembers(context) };
   const source = situation.candidates.find(({ obstacle }) => obstacle === undefined);
   if (source === undefined) return { steps: stepsWithoutSource(situation) };
@@ -128,13 +132,24 @@ function forceCommand({ members, program }: Situation, { id }: Candidate): strin
   return `${program ?? '<quorate or etcd>'} --force-new-cluster ${name ? `--name=${shellWord(name)} ` : ''}<its other flags>`;
 }
 
-function rejoin({ view, members, command }: Situation, { id, responder }: Candidate): Step[] {
-  const automatic = 'Move the data directories of the others aside, and start them with their usual flags.';
-  if (view.hasAutopilot) return [step(`${automatic} They join by themselves.`)];
-  const endpoints =
-    responder === undefined ? (members.find((member) => member.id === id)?.clientUrls ?? []) : [responder.endpoint];
+function rejoin(situation: Situation, { id, responder }: Candidate): Step[] {
+  const { view, members, command } = situation;
+  const source = members.filter((member) => member.id === id);
+  const endpoints = responder === undefined ? (source[0]?.clientUrls ?? []) : [responder.endpoint];
   const others = endpoints.length === 0 ? [] : members.filter((member) => member.id !== id && member.name !== '');
-  const manual = `Add the others one at a time. After adding one, ${rejoinText}${others.length > 0 ? ':' : '.'}`;
-  const text = view.responders.length > 0 ? manual : `With --autopilot: ${automatic} Without it: ${manual}`;
-  return [step(text, ...others.map((member) => command(endpoints, addWords(member))))];
+  const adding = (text: string, added: readonly ListedMember[]): Step =>
+    step(`${text}${added.length > 0 ? ':' : '.'}`, ...added.map((member) => command(endpoints, addWords(member))));
+  const voters = others.filter(({ isLearner }) => !isLearner);
+  const learners = others.filter(({ isLearner }) => isLearner);
+  const automatic =
+    'For each other member that has --autopilot, move its data directory aside, and start it with this flag, which it can keep. It joins by itself:';
+  const manual = `the other voters one at a time. After adding one, ${addedText}. ${promoteText}`;
+  const isUnknown = view.responders.length === 0;
+  // A learner that stays one takes the room that each voter needs to join.
+  const last = `When all voters are back, add each learner that runs without --autopilot. Then ${addedText}`;
+  return [
+    ...(view.hasAutopilot || isUnknown ? [step(automatic, joinCommand(source))] : []),
+    ...(view.hasAutopilot ? [] : [adding(`${isUnknown ? 'Without --autopilot, add' : 'Add'} ${manual}`, voters)]),
+    ...(learners.length === 0 ? [] : [adding(last, learners)]),
+  ];
 }

@@ -12,6 +12,7 @@ const overviewBytesMax = 1024 * 1024;
 
 /** The doctor uses these parts of the output of `utl inspect -w json`. */
 interface OverviewJson {
+  readonly instance?: string;
   readonly database?: {
     readonly problem?: string;
     readonly appliedIndex: number;
@@ -58,7 +59,7 @@ async function inspected(program: Program, path: string): Promise<string> {
 }
 
 /** @throws TypeError if a field is missing or has another type */
-function directoryOf(path: string, { database, log }: OverviewJson): Directory | UnusableDirectory {
+function directoryOf(path: string, { instance, database, log }: OverviewJson): Directory | UnusableDirectory {
   if (log === undefined && database === undefined) throw new TypeError();
   if (log === undefined) return { path, problem: 'it has no log; name the directory of --wal-dir' };
   if (log.problem !== undefined) return { path, problem: `its log cannot be read: ${log.problem}` };
@@ -72,6 +73,7 @@ function directoryOf(path: string, { database, log }: OverviewJson): Directory |
     path,
     id: idOf(log.memberId),
     clusterId: idOf(log.clusterId),
+    instance: instance === undefined ? undefined : String(instance),
     last: { term: countOf(term), index: countOf(index) },
     // A member does not write its commit index at once.
     committedIndex: countOf(Math.max(log.committedIndex, read?.appliedIndex ?? 0)),

@@ -1,4 +1,5 @@
 import { services } from '@quorate/api';
+import { NodeClock } from '@quorate/base/node';
 import type { Session } from '../../session.ts';
 import { ClusterView, isSameAddress } from '../cluster-view.ts';
 import {
@@ -11,6 +12,7 @@ import {
   type Responder,
   statusOf,
 } from '../observations.ts';
+import { watchConnections } from './connections.ts';
 import { handshake, ownCertificates } from './handshake.ts';
 import { readHashes } from './hashes.ts';
 import { surveyPrefixes } from './prefixes.ts';
@@ -36,7 +38,7 @@ export interface ObserveOptions {
   readonly directories: Observations['directories'];
 }
 
-/** Reads everything that the checks need. A fixed number of phases follow each other, and each ends within `--command-timeout`. */
+/** Reads everything that the checks need. A fixed number of phases follow each other, and each ends within `--command-timeout`. Beside them, the doctor watches the connections between the members for some seconds. */
 export async function observe(
   session: Session,
   { separator, isQuick, directories }: ObserveOptions,
@@ -67,12 +69,15 @@ export async function observe(
   };
   await visit(session.endpoints, true);
   await visit(advertisedUrls(new ClusterView(found, failed), session.endpoints), false);
-  const { responders: examined } = new ClusterView(found, failed);
+  const view = new ClusterView(found, failed);
+  const { responders: examined } = view;
+  const watching = watchConnections({ clock: new NodeClock(), read: (url) => prober.read(url) }, view, isQuick);
   const omitted = { problem: '--quick is set' };
   const hashes = isQuick ? omitted : await readHashes(prober, examined);
   const prefixes = isQuick ? omitted : await readPrefixes(prober, examined, separator);
+  const connections = await watching;
   const responders = await Promise.all(found.map((one) => (examined.includes(one) ? conclude(prober, one) : one)));
-  return { nowMs: Date.now(), responders, failed, hashes, prefixes, certificates, directories };
+  return { nowMs: Date.now(), responders, failed, connections, hashes, prefixes, certificates, directories };
 }
 
 /** Returns the URLs of the members that have not responded at an endpoint of the user. */

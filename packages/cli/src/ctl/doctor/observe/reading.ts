@@ -1,7 +1,7 @@
 import type { etcdserverpb } from '@quorate/api';
-import { bucketsOf, parseMetrics } from '@quorate/base';
+import { bucketsOf, parseMetrics, type Sample } from '@quorate/base';
 import { connectedIds } from '../../metrics.ts';
-import { type Alarm, type Failure, isFailure, type Reading } from '../observations.ts';
+import { type Alarm, type Failure, isFailure, type MetricsDetails, type Reading } from '../observations.ts';
 
 const names = {
   id: 'etcd_server_id',
@@ -19,6 +19,12 @@ const names = {
   quotaBytes: 'etcd_server_quota_backend_bytes',
   hasAutopilot: 'quorate_autopilot_enabled',
   autopilotCompacts: 'quorate_autopilot_compacts',
+  instance: 'quorate_cluster_instance',
+  otherInstance: 'quorate_cluster_other_instance',
+  advertisedUrl: 'quorate_network_advertised_peer_url',
+  isReachable: 'quorate_network_peer_reachable',
+  roundTripCount: 'etcd_network_peer_round_trip_time_seconds_count',
+  roundTripSeconds: 'etcd_network_peer_round_trip_time_seconds_sum',
   walFsync: 'etcd_disk_wal_fsync_duration_seconds_bucket',
   backendCommit: 'etcd_disk_backend_commit_duration_seconds_bucket',
 } as const;
@@ -63,12 +69,14 @@ function alarmIn(error: string): Alarm[] {
   return name === undefined ? [] : [{ name, memberId: BigInt(/memberID:\s*(\d+)/.exec(error)?.[1] ?? 0) }];
 }
 
+const isId = (text: string): boolean => /^[\da-f]+$/.test(text);
+
 function fromMetrics(text: string): Omit<Reading, 'status'> | Failure {
   const samples = parseMetrics(text, new Set(Object.values(names)));
   const first = (name: keyof typeof names) => samples.get(names[name])?.[0];
   const value = (name: keyof typeof names): number => first(name)?.value ?? 0;
   const id = first('id')?.labels.server_id ?? '';
-  if (!/^[\da-f]+$/.test(id)) return { problem: '/metrics is not that of a member' };
+  if (!isId(id)) return { problem: '/metrics is not that of a member' };
   return {
     id: BigInt(`0x${id}`),
     version: first('version')?.labels.server_version ?? '',
@@ -85,10 +93,37 @@ function fromMetrics(text: string): Omit<Reading, 'status'> | Failure {
       isQuorate: text.includes('\nquorate_'),
       autopilot: value('hasAutopilot') === 1 ? { compacts: value('autopilotCompacts') === 1 } : undefined,
       connected: connectedIds(text),
+      ...peerDetails((name) => samples.get(names[name]) ?? []),
       compactRevision: first('compactRevision')?.value,
       keys: value('keys'),
       walFsync: bucketsOf(samples.get(names.walFsync)),
       backendCommit: bucketsOf(samples.get(names.backendCommit)),
     },
+  };
+}
+
+function peerDetails(
+  samplesOf: (name: keyof typeof names) => readonly Sample[],
+): Pick<MetricsDetails, 'instance' | 'otherInstances' | 'probes' | 'roundTrips'> {
+  // A gauge stays with the value 0 when its labels no longer apply.
+  const labelsOf = (name: keyof typeof names) =>
+    samplesOf(name).flatMap(({ labels, value }) => (value === 1 ? [labels] : []));
+  const byPeer = (name: keyof typeof names): Map<bigint, number> =>
+    new Map(
+      samplesOf(name).flatMap(({ labels: { To = '' }, value }) => (isId(To) ? [[BigInt(`0x${To}`), value]] : [])),
+    );
+  const advertisedUrls = labelsOf('advertisedUrl').flatMap(({ url }) => url ?? []);
+  const failing = [...byPeer('isReachable')].flatMap(([id, value]) => (value === 0 ? id : []));
+  const seconds = byPeer('roundTripSeconds');
+  return {
+    instance: labelsOf('instance')[0]?.instance || undefined,
+    otherInstances: labelsOf('otherInstance').map(({ peer_url = '', instance = '' }) => ({
+      peerUrl: peer_url,
+      instance,
+    })),
+    probes: advertisedUrls.length === 0 ? undefined : { advertisedUrls, failing },
+    roundTrips: new Map(
+      [...byPeer('roundTripCount')].map(([id, count]) => [id, { count, seconds: seconds.get(id) ?? 0 }]),
+    ),
   };
 }

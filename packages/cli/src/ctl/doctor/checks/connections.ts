@@ -1,0 +1,89 @@
+import { shellWord } from '../../../command-line/shell-word.ts';
+import type { ClusterView, ViewedMember } from '../cluster-view.ts';
+import { type Result, type Step, step } from '../finding.ts';
+import { type Connection, isFailure, metricsOf } from '../observations.ts';
+import { type Context, skippedFor } from './context.ts';
+
+const swapText =
+  'Stop those members, give each its own data directory, and start them. That loses nothing, but the cluster pauses if they are a majority.';
+
+/** Reports running members that do not reach each other. The cluster may serve all the same, until the next failure. */
+export function checkConnections(context: Context): Result[] {
+  const { view, observations } = context;
+  const { failing, unwatched } = observations.connections;
+  const skipped = skippedFor(context, 'connections', [
+    ...view.responders.flatMap(({ now }) => (isFailure(now.metrics) ? [[now.id, now.metrics] as const] : [])),
+    ...unwatched,
+  ]);
+  // Another finding reports a member that has stopped meanwhile.
+  const targets = view.members.filter(
+    ({ id, presence }) => (presence === 'responds' || presence === 'connected') && failing.some(({ to }) => to === id),
+  );
+  if (targets.length === 0) return skipped;
+  const sourcesOf = (id: bigint) => failing.filter(({ to }) => to === id).map(({ from }) => from);
+  const pairs = targets.map(({ id, peerUrls }) => {
+    const verb = sourcesOf(id).length === 1 ? 'does' : 'do';
+    return `${view.namesOf(sourcesOf(id))} ${verb} not reach ${view.nameOf(id)} at ${peerUrls.join(', ')}`;
+  });
+  const unreached = targets.filter(({ id }) => !isReached(view, failing, id));
+  const urls = targets.flatMap(({ peerUrls }) => peerUrls).join(', ');
+  return [
+    {
+      code: 'peers-not-connected',
+      severity: 'warning',
+      summary: `The next failure or restart may stop the cluster: ${pairs.join('; ')}.`,
+      members: [...new Set(targets.flatMap(({ id }) => [id, ...sourcesOf(id)]))],
+      steps: [
+        ...swapSteps(view, unreached),
+        ...unreached.flatMap((member) => updateSteps(context, member)),
+        step(`If the URLs are right, check --listen-peer-urls, the network and the peer certificates for ${urls}.`),
+      ],
+    },
+    ...skipped,
+  ];
+}
+
+/** A listed URL that works for one peer is not wrong. */
+function isReached(view: ClusterView, failing: readonly Connection[], id: bigint): boolean {
+  const peers = view.responders.filter(({ now }) => now.id !== id && metricsOf(now) !== undefined);
+  return peers.some(({ now }) => !failing.some(({ from, to }) => from === now.id && to === id));
+}
+
+/** Returns the peer URLs in the flags of a member. etcd does not show them. */
+function advertisedUrlsOf(view: ClusterView, id: bigint): readonly string[] | undefined {
+  const responder = view.responderOf(id);
+  return responder && metricsOf(responder.now)?.probes?.advertisedUrls;
+}
+
+/** Returns the other member at whose listed URL this member runs. The id comes from the data directory, and the URLs from the flags. */
+function ownerOfAddress(view: ClusterView, id: bigint): ViewedMember | undefined {
+  const advertised = advertisedUrlsOf(view, id) ?? [];
+  return view.members.find((other) => other.id !== id && other.peerUrls.some((url) => advertised.includes(url)));
+}
+
+function swapSteps(view: ClusterView, unreached: readonly ViewedMember[]): Step[] {
+  const misplaced = unreached.filter(({ id }) => ownerOfAddress(view, id) !== undefined);
+  if (misplaced.length > 0) {
+    const details = misplaced.map(
+      ({ id, peerUrls }) => `The directory that runs at ${advertisedUrlsOf(view, id)} belongs to ${peerUrls}.`,
+    );
+    return [{ ...step(`The data directories are swapped. ${swapText}`), details }];
+  }
+  const unknown = unreached.filter(({ id }) => advertisedUrlsOf(view, id) === undefined).map(({ id }) => id);
+  if (unknown.length < 2) return [];
+  const condition = `If ${view.namesOf(unknown)} have each other's URLs in --initial-advertise-peer-urls`;
+  return [step(`${condition}, their data directories are swapped. ${swapText}`)];
+}
+
+function updateSteps({ view, command }: Context, { id, peerUrls }: ViewedMember): Step[] {
+  const advertised = advertisedUrlsOf(view, id);
+  if (ownerOfAddress(view, id) !== undefined || advertised?.every((url) => peerUrls.includes(url)) === true) return [];
+  const name = view.nameOf(id);
+  const urls = advertised?.join(',');
+  // The member list cannot change without a leader.
+  if (view.isDown) return [step(`If ${name} listens elsewhere, make it reachable at ${peerUrls.join(', ')} again.`)];
+  const words = `member update ${id.toString(16)} --peer-urls=${urls === undefined ? '<its peer URLs>' : shellWord(urls)}`;
+  const condition =
+    urls === undefined ? `If ${name} has other peer URLs` : `${name} advertises ${urls}. If that is right`;
+  return [step(`${condition}, correct the member list:`, command(view.endpointsWithout(id), words))];
+}

@@ -1,0 +1,123 @@
+import { shellWord } from '../../../command-line/shell-word.ts';
+import { isSameAddress, type ViewedMember } from '../cluster-view.ts';
+import { type Finding, type Step, step } from '../finding.ts';
+import { metricsOf } from '../observations.ts';
+import type { Context } from './context.ts';
+import { disputedMembers } from './data.ts';
+import { decideFirstText, hasOtherHistory, membersOfOtherHistories } from './histories.ts';
+import { isLagging } from './lag.ts';
+import { joinCommand, removeWords, replaceStep, sourcesWithout, wipeText } from './replacement.ts';
+
+/** The autopilot serves no clients on a learner that it is going to promote. */
+const isJoining = ({ view }: Context, { isLearner, presence, clientUrls }: ViewedMember): boolean =>
+  view.hasAutopilot && isLearner && (presence === 'hangs' || (presence === 'connected' && clientUrls.length === 0));
+
+/** Returns the steps for a member whose data is lost. */
+function replacement(context: Context, { id, isLearner }: ViewedMember): Step[] {
+  const { view, command } = context;
+  if (view.isDown) return [];
+  const disputed = disputedMembers(context).filter((other) => view.responderOf(other) !== undefined);
+  if (disputed.length > 0) return [step(`Do not replace it while the data of ${view.namesOf(disputed)} is in doubt.`)];
+  if (hasOtherHistory(context)) return [step(decideFirstText)];
+  if (!view.hasAutopilot) return [replaceStep(context, 'Only if its data is lost, replace it with', id)];
+  const join = joinCommand(sourcesWithout(context, [id]));
+  // The flags of a member that is down are unknown, and a learner may run without the autopilot on purpose.
+  const lost = isLearner
+    ? [
+        step(`Only if its data is lost and it runs with --autopilot, ${wipeText}:`, join),
+        replaceStep(context, 'Only if its data is lost and it runs without --autopilot, replace it with', id),
+      ]
+    : [step(`Only if its data is lost, ${wipeText}. With --autopilot it gets the data again by itself:`, join)];
+  const blocks = isLearner ? ', because it keeps other members from joining' : '';
+  const remove = command(view.endpointsWithout(id), removeWords(id));
+  return [...lost, step(`Only if its machine is gone for good, remove it${blocks}:`, remove)];
+}
+
+/** Returns the steps for a member that was added. With only its usual flags it might found a cluster of its own. */
+function firstStart(context: Context, { id, isLearner }: ViewedMember): Step[] {
+  const { view, command } = context;
+  const entries = view.members.flatMap((one) => {
+    const name = one.id === id ? '<its name>' : shellWord(one.name || one.id.toString(16));
+    return one.peerUrls.map((url) => `${name}=${shellWord(url)}`);
+  });
+  const isEtcd = view.responders.some(({ now }) => metricsOf(now)?.isQuorate === false);
+  const manual = `${isEtcd ? 'etcd' : 'quorate'} <its usual flags> --initial-cluster-state=existing --initial-cluster=${entries}`;
+  const start = view.hasAutopilot ? `${joinCommand(sourcesWithout(context, [id]))} --autopilot` : manual;
+  return [
+    step('Start it:', start),
+    ...(view.hasAutopilot && isLearner
+      ? [step('Or, if it should stay a learner, start it without --autopilot:', manual)]
+      : []),
+    step('Or remove it:', command(view.endpointsWithout(id), removeWords(id))),
+  ];
+}
+
+/** Reports a member that has not responded. */
+export function absence(context: Context, member: ViewedMember): Finding[] {
+  const { view } = context;
+  const { id, presence, clientUrls, peerUrls } = member;
+  if (presence === 'responds' || membersOfOtherHistories(context).includes(id)) return [];
+  const name = view.nameOf(id);
+  const about = { members: [id], severity: 'warning' } as const;
+  if (isJoining(context, member)) {
+    const summary = `${name} is a learner that does not serve clients yet. No other member can join before it is a voter.`;
+    const steps = [
+      step('Wait: its autopilot promotes it once it has the data of the majority. If this lasts, read its log.'),
+    ];
+    return [{ ...about, code: 'learner-not-promoted', summary, steps }];
+  }
+  if (clientUrls.length === 0 && presence !== 'connected') {
+    const summary = `Member ${name} (${peerUrls.join(', ')}) was added, but has never started.`;
+    return [{ ...about, code: 'member-not-started', summary, steps: firstStart(context, member) }];
+  }
+  const problem = view.problemOf(member);
+  if (presence === 'down') {
+    const summary = `${name} is down: its peers are not connected to it (${problem}).`;
+    const first = view.isSilent(member)
+      ? 'Its process accepts connections, so it waits or hangs. Read its log, and check its network.'
+      : 'Start it, or repair its network.';
+    const steps = [step(first), ...replacement(context, member)];
+    return [{ ...about, code: 'member-down', summary, steps }];
+  }
+  if (presence === 'hangs') {
+    const summary = `${name} accepts connections, but does not respond (${problem}).`;
+    const text = 'Check its log, disk and memory. A defragmentation or a start ends by itself; otherwise restart it.';
+    return [{ ...about, code: 'member-hangs', summary, steps: [step(text)] }];
+  }
+  const isGiven = view.failed.some(
+    ({ endpoint, isGiven }) => isGiven && clientUrls.some((url) => isSameAddress(url, endpoint)),
+  );
+  const peers = presence === 'connected' ? 'Its peers are connected to it.' : 'It may be down.';
+  return [
+    {
+      code: 'member-not-examined',
+      severity: presence === 'connected' && !isGiven ? 'note' : 'warning',
+      summary: `${name} cannot be reached from here (${problem}). ${peers}`,
+      members: [id],
+      steps: [step('Check that it serves clients. If it has another address from here, add that to --endpoints.')],
+    },
+  ];
+}
+
+export function learner(context: Context, member: ViewedMember): Finding[] {
+  const { view, command } = context;
+  const { id, isLearner, presence, clientUrls } = member;
+  if (view.isPermanentLearner(member)) return [];
+  if (!isLearner || clientUrls.length === 0 || presence === 'down' || presence === 'hangs') return [];
+  // Learners return no hash, and have their data from a voter.
+  const isDisputed = disputedMembers(context).length > 0;
+  const promote = command(view.endpointsWithout(id), `member promote ${id.toString(16)}`);
+  const responder = view.responderOf(id);
+  if (responder !== undefined && (!responder.now.hasLeader || isLagging(view, responder))) return [];
+  return [
+    {
+      code: 'learner-not-promoted',
+      severity: 'warning',
+      summary: `${view.nameOf(id)} is a learner, so it does not count for the majority.`,
+      members: [id],
+      steps: [
+        isDisputed ? step('Do not promote it before all members have the same data.') : step('Promote it:', promote),
+      ],
+    },
+  ];
+}

@@ -1,0 +1,73 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import {
+  all,
+  codes,
+  commands,
+  directory,
+  examine,
+  hashes,
+  listed,
+  piloted,
+  responder,
+  textOf,
+  three,
+} from '../testing/examples.ts';
+
+const members = [...three, listed(4n, { isLearner: true })];
+const five = [...three, listed(4n), listed(5n)];
+const learner = (connected: bigint[]) => responder(4n, { members, isLearner: true, isQuorate: true, connected });
+
+test('a learner without the autopilot of its cluster stays a learner', () => {
+  const connected = [1n, 2n, 3n, 4n];
+  const voters = all({ ...piloted, members, connected });
+  assert.deepEqual(codes(examine([...voters, learner(connected)])), []);
+  assert.deepEqual(codes(examine(voters)), ['note member-not-examined 4']);
+  const refused = responder(4n, { ...piloted, members, isLearner: true });
+  assert.deepEqual(commands(examine([...voters, refused])), ['c1:1,c2:1,c3:1 member promote 4']);
+});
+
+test('a cluster with a permanent learner needs room for another learner before it grows', () => {
+  const two = [listed(1n), listed(4n, { isLearner: true })];
+  const text = textOf(examine([responder(1n, { ...piloted, members: two }), learner([1n, 4n])]));
+  assert.match(text, /--max-learners=2 or more. Then start another member with --autopilot --join=http:\/\/p1:1 /);
+});
+
+test('a wiped voter beside a permanent learner is left to its autopilot', () => {
+  const connected = [2n, 3n, 4n];
+  assert.deepEqual(commands(examine([...all({ ...piloted, members, connected }, [2n, 3n]), learner(connected)])), [
+    'quorate <its usual flags> --join=http://p2:1,http://p3:1',
+    'c2:1,c3:1 member remove 1',
+  ]);
+});
+
+test('a removed member is added as a learner only if there is room for one', () => {
+  const added = (diagnosis: ReturnType<typeof examine>) => textOf(diagnosis).match(/member add .*m\d/g);
+  assert.deepEqual(added(examine(all({ members, connected: [2n, 3n, 4n] }, [2n, 3n]))), [
+    'member add --peer-urls=http://p1:1 m1',
+  ]);
+  assert.deepEqual(added(examine(all({ members }))), ['member add --learner --peer-urls=http://p4:1 m4']);
+  const both = ['member add --peer-urls=http://p4:1 m4', 'member add --peer-urls=http://p5:1 m5'];
+  const differing = examine(all({ members: five }, [1n, 2n, 3n, 4n, 5n]), hashes({}, {}, {}, { hash: 2 }, { hash: 2 }));
+  assert.deepEqual(added(differing), both);
+  const down = examine(all({ members: five }));
+  assert.deepEqual(added(down), both);
+  assert.match(textOf(down), /First bring back or remove m5.*member remove 4/s);
+});
+
+test('members that start without data after a recovery join the member that has it', () => {
+  const join = 'quorate <its usual flags> --join=http://p2:1';
+  const lost = examine(all({ ...piloted, members, leader: 0n, connected: [] }, [2n]));
+  assert.deepEqual(commands(lost)?.slice(-2), [join, 'c2:1 member add --learner --peer-urls=http://p4:1 m4']);
+  assert.ok(commands(examine([], { directories: [directory(2n, 3, 20)] }))?.includes(join));
+  assert.match(
+    textOf(examine(all(piloted), hashes({}, { hash: 2 }, { hash: 3 }))),
+    /To keep the data of m2: --join=http:\/\/p2:1.*--join=<peer URLs of that member>/s,
+  );
+});
+
+test('a recovery adds the learners after the voters', () => {
+  const learnerFirst = [listed(4n, { isLearner: true }), ...three];
+  const lost = examine(all({ members: learnerFirst, leader: 0n, connected: [] }, [2n]));
+  assert.deepEqual(textOf(lost).match(/(?<=member add .* )m\d/g), ['m1', 'm3', 'm4']);
+});
