@@ -123,17 +123,22 @@ async function recover(finding: Finding, source: Machine, others: readonly Machi
   await expectOneCluster([source, ...others]);
 }
 
-/** Gives each member another value of one key, and follows the advice until only the second member runs. */
-async function restoreSecondSide(site: Site, machines: Three): Promise<Finding> {
-  const [first, second] = machines;
-  await first.put('differs', 'original-0');
+/** Changes the value of one key in the databases, so that it ends with the digit of each member. */
+async function damageValues(machines: Three, digits: readonly number[]): Promise<void> {
+  await machines[0].put('differs', 'original-0');
   for (const machine of machines) await machine.get('differs');
   await Promise.all(machines.map((machine) => machine.stop()));
   for (const [i, { dataDir }] of machines.entries()) {
     const path = join(dataDir, 'member', 'snap', 'db');
-    writeFileSync(path, readFileSync(path, 'latin1').replaceAll('original-0', `original-${i}`), 'latin1');
+    writeFileSync(path, readFileSync(path, 'latin1').replaceAll('original-0', `original-${digits[i]}`), 'latin1');
   }
   await startAll(machines);
+}
+
+/** Gives each member other data, and follows the advice until only the second member runs. */
+async function restoreSecondSide(site: Site, machines: Three): Promise<Finding> {
+  const [, second] = machines;
+  await damageValues(machines, [0, 1, 2]);
   const finding = await whenFound(machines, 'hash-mismatch');
   for (const command of stepOf(finding, /the data of each side/).commands) await runPrinted(site, command);
   await killAll(machines);
@@ -143,6 +148,17 @@ async function restoreSecondSide(site: Site, machines: Three): Promise<Finding> 
   await startAll([second]);
   return finding;
 }
+
+const addedMember = (mode: 'with' | 'without'): Scenario => ({
+  name: `the advice of the doctor starts a member that was added, ${mode} the autopilot`,
+  async run(site) {
+    const machines = await (mode === 'with' ? grow(site) : startWithoutAutopilot(site));
+    const added = await site.add(...(mode === 'with' ? site.autopilotFlags : timingFlags));
+    await ctl(machines[0], 'member', 'add', added.name, `--peer-urls=${added.peerUrl}`);
+    startAsPrinted(added, stepOf(await whenFound(machines, 'member-not-started'), /^Start it:/).commands[0]);
+    await expectOneCluster([...machines, added]);
+  },
+});
 
 const adviceScenarios: readonly Scenario[] = [
   {
@@ -213,24 +229,25 @@ const adviceScenarios: readonly Scenario[] = [
       await expectOneCluster(machines);
     },
   },
-  ...[true, false].map(
-    (hasAutopilot): Scenario => ({
-      name: `the advice of the doctor starts a member that was added, ${hasAutopilot ? 'with' : 'without'} the autopilot`,
-      async run(site) {
-        const machines = await (hasAutopilot ? grow(site) : startWithoutAutopilot(site));
-        const added = await site.add(...(hasAutopilot ? site.autopilotFlags : timingFlags));
-        await ctl(machines[0], 'member', 'add', added.name, `--peer-urls=${added.peerUrl}`);
-        const start = stepOf(await whenFound(machines, 'member-not-started'), /^Start it/);
-        const printed = start.commands.find((command) => !command.includes('member remove'));
-        startAsPrinted(added, printed ?? start.text.match(/--[\w=-]+/g)?.join(' '));
-        await waitUntil('a member that serves', TIMEOUT_MS, async () => {
-          assert.ok(added.isRunning, 'the member has exited');
-          return added.isHealthy();
-        });
-        await expectOneCluster([...machines, added]);
-      },
-    }),
-  ),
+  addedMember('with'),
+  addedMember('without'),
+  {
+    name: 'the advice of the doctor replaces a voter with other data beside a learner, without the autopilot',
+    async run(site) {
+      const machines = await startWithoutAutopilot(site);
+      const [first, , third] = machines;
+      await addLearner(site, first);
+      await damageValues(machines, [0, 0, 1]);
+      const { steps } = await whenFound(machines, 'hash-mismatch');
+      let output = '';
+      for (const command of steps.flatMap(({ commands }) => commands)) output = await runPrinted(site, command);
+      await third.kill();
+      moveAside(third);
+      startAsAdded(third, output);
+      assert.equal(await third.get('differs'), 'original-0');
+      await expectOneCluster(machines);
+    },
+  },
   {
     name: 'the doctor accepts a permanent learner, and its advice brings back a wiped voter',
     async run(site) {

@@ -69,6 +69,10 @@ test('data directories and their overviews name the member to recover from', asy
   const { code, stdout } = await ctl(`${endpoints} --command-timeout=200ms doctor ${older} ${dataDir} ${folder}`);
   assert.equal(code, 7);
   assert.match(stdout, /recover from \S+ \(\S+data"?: last entry.*it has no data.* compared with \S+ \(\S+older.json/s);
+  const withInstance = (instance: string) => JSON.stringify({ ...JSON.parse(inspected.stdout), instance });
+  await Promise.all([writeFile(older, withInstance('a'.repeat(16))), writeFile(other, withInstance('b'.repeat(16)))]);
+  const histories = await doctor(`${endpoints} --command-timeout=200ms ${older} ${other}`);
+  assert.deepEqual(codesOf(histories), ['cluster-unreachable', 'history-mismatch']);
   for (const text of ['x', 'null', '{}', '{"log":{"snapshots":[]}}']) {
     await writeFile(other, text);
     assert.match((await ctl(`${endpoints} doctor ${other}`)).stderr, /has another format/);
