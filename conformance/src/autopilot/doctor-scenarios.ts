@@ -18,6 +18,8 @@ import {
   whenFound,
   whenHealthy,
 } from './doctor-advice.ts';
+import { mount, unmount } from './files.ts';
+import { commonInstance } from './history-scenarios.ts';
 import { type Machine, TIMEOUT_MS } from './machine.ts';
 import type { Scenario } from './scenario.ts';
 import { ctl, idOf, killAll, type Site, startAll, type Three, timingFlags, whenWhole } from './site.ts';
@@ -323,7 +325,65 @@ const adviceScenarios: readonly Scenario[] = [
   },
 ];
 
+/** Lets a cluster boot without its volumes, and then mounts that of the first member. Returns the real and the empty instance. */
+async function mountFirstVolume(machines: Three): Promise<[string, string]> {
+  const [first] = machines;
+  await first.put('key', 'value');
+  const real = await commonInstance(machines);
+  await Promise.all(machines.map((machine) => machine.stop()));
+  for (const machine of machines) unmount(machine);
+  await startAll(machines);
+  const empty = await commonInstance(machines);
+  await first.kill();
+  mount(first);
+  first.start();
+  return [real, empty];
+}
+
+const instanceScenarios: readonly Scenario[] = [
+  {
+    name: 'the doctor names both histories, and its advice keeps the one without a majority',
+    async run(site) {
+      const machines = await site.found();
+      const [first, ...others] = machines;
+      const [real, empty] = await mountFirstVolume(machines);
+      await whenFound(machines, 'history-mismatch');
+      const findings = await examine(machines);
+      assert.doesNotMatch(JSON.stringify(findings), /member remove|its usual flags/);
+      const finding = findingIn(findings, 'history-mismatch');
+      assert.ok(finding.summary.includes(`${empty} at m2 and m3; instance ${real} at m1`), finding.summary);
+      await killAll(others);
+      const join = stepOf(finding, /--join/).details?.find((detail) => detail.includes(real));
+      for (const machine of others) {
+        moveAside(machine);
+        startAsPrinted(machine, `<its usual flags> ${join}`);
+      }
+      stepOf(finding, /--force-new-cluster/);
+      await first.kill();
+      first.start('--force-new-cluster');
+      await expectOneCluster(machines);
+      await whenHealthy(machines);
+    },
+  },
+  {
+    name: 'the doctor does not rank the directories of different histories',
+    async run(site) {
+      const machines = await site.found();
+      await mountFirstVolume(machines);
+      await killAll(machines);
+      const { commands } = stepOf(await whenFound(machines, 'cluster-unreachable'), /^To compare/);
+      const [inspect = '', again = ''] = commands;
+      for (const { dataDir, name } of machines)
+        await runPrinted(site, inspect.replace('DATA_DIR', dataDir).replace('NAME', name));
+      const findings = await examineAsPrinted(site, again);
+      assert.deepEqual(codesOf(findings), ['cluster-unreachable', 'history-mismatch']);
+      assert.equal(findings[0]?.recoverFrom, undefined);
+    },
+  },
+];
+
 export const doctorScenarios: readonly Scenario[] = [
   ...serverKinds.flatMap((kind) => [swappedVolumes(kind), deadPeerUrl(kind), restartedMember(kind)]),
   ...adviceScenarios,
+  ...instanceScenarios,
 ];

@@ -1,7 +1,7 @@
 import { stat } from 'node:fs/promises';
 import { noMetrics } from '@quorate/base';
 import { NodeClock, NodeDisk } from '@quorate/base/node';
-import { layoutOf, walExists } from '@quorate/storage';
+import { layoutOf, readInstanceRecord, walExists } from '@quorate/storage';
 import { ExitError, exitCodes, type Invocation, type Program, SilentExit } from '../../command-line/command.ts';
 import type { FlagValues } from '../../command-line/flag.ts';
 import { LineWriter } from '../../command-line/line-writer.ts';
@@ -99,7 +99,16 @@ export async function readOverview(program: Program, path: string, lockTimeoutMs
     log: await partOf(wal, (directory) => describeLog(deps, directory)),
   };
   progress.end();
-  return overview;
+  return { ...overview, instance: await instanceOf(path, overview) };
+}
+
+async function instanceOf(path: string, { log }: Overview): Promise<string | undefined> {
+  if (log === undefined || 'problem' in log) return undefined;
+  const record = await readInstanceRecord(new NodeDisk(), layoutOf(path));
+  const { metadata } = log.content;
+  // The file may be left from the log of another member.
+  const applies = record?.clusterId === metadata?.clusterId && record?.memberId === metadata?.nodeId;
+  return applies ? record?.instance.id : undefined;
 }
 
 /** The exit code is 1 if a part cannot be read. */

@@ -10,6 +10,8 @@ export type Part<Content> =
   | { readonly path: string; readonly problem: string };
 
 export interface Overview {
+  /** Identifies the history of the cluster. Directories of etcd have none. */
+  readonly instance?: string | undefined;
   readonly database: Part<DatabaseOverview> | undefined;
   readonly log: Part<LogOverview> | undefined;
 }
@@ -78,8 +80,8 @@ function logRows({ segments, metadata, entries, state, snapshots, problem }: Log
 }
 
 /** Returns the overview for programs. Ids are hexadecimal, as in etcd's log. */
-export function overviewJson({ database, log }: Overview): object {
-  return { database: partJson(database, databaseJson), log: partJson(log, logJson) };
+export function overviewJson({ instance, database, log }: Overview): object {
+  return { instance, database: partJson(database, databaseJson), log: partJson(log, logJson) };
 }
 
 function partJson<Content>(part: Part<Content> | undefined, json: (content: Content) => object): object | undefined {
