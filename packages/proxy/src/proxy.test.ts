@@ -3,6 +3,7 @@ import { test } from 'node:test';
 import { AnyIdWatchRequest, AnyIdWatchResponse, etcdserverpb, services } from '@quorate/api';
 import { copyBytes, silentLogger, utf8FromBytes, utf8ToBytes } from '@quorate/base';
 import { createGrpcServer, type GrpcServer, type LocalStream } from '@quorate/transport';
+import { createGrpcClient, listen } from '@quorate/transport/node';
 import { type ProxyState, registerProxy } from './register-proxy.ts';
 import { FakeEtcd, upstreamOf } from './testing/fake-etcd.ts';
 
@@ -234,6 +235,28 @@ test('requests on a stream are handled in order', async () => {
     '-1 progress 1',
   ]);
   client.stream.cancel();
+});
+
+test('requests keep their order when more arrive over a socket than a stream queues', async (t) => {
+  const { etcd, proxy } = setUp();
+  const listener = await listen(proxy, { host: '127.0.0.1' });
+  const deps = { clock: etcd.clock, random: etcd.random, logger: silentLogger };
+  const client = createGrpcClient(deps, { address: `127.0.0.1:${listener.port}` });
+  t.after(() => {
+    client.close();
+    proxy.close();
+    return listener.close();
+  });
+  const stream = client.stream(services.Watch.methods.Watch.path);
+  const created: unknown[] = [];
+  stream.onMessage((message) => created.push(AnyIdWatchResponse.decode(copyBytes(message)).watchId));
+  const ids = Array.from({ length: 200 }, (_, i) => i + 1);
+  for (const watchId of ids) {
+    const createRequest = WatchCreateRequest.create({ key: bytes(`key ${watchId}`), watchId });
+    stream.write(AnyIdWatchRequest.encode(AnyIdWatchRequest.create({ createRequest })));
+  }
+  await until(() => created.length === ids.length);
+  assert.deepEqual(created, ids);
 });
 
 test('a client that does not read delays no other client and misses no event', async () => {

@@ -84,10 +84,11 @@ export class WatchSession {
     while (!this.isBusy && !this.isClosed) {
       const request = this.queue.shift();
       if (request === undefined) return;
-      if (this.queue.length === queuedMax - 1) this.call.resume();
       if (request.createRequest !== undefined) this.create(request.createRequest);
       else if (request.cancelRequest !== undefined) this.cancel(request.cancelRequest.watchId);
       else if (request.progressRequest !== undefined) this.progress();
+      // The transport delivers its buffered requests within `resume`, so this request must have started before.
+      if (this.queue.length < queuedMax) this.call.resume();
     }
   }
 

@@ -1,32 +1,37 @@
 import assert from 'node:assert/strict';
-import { test } from 'node:test';
-import { etcdserverpb } from '@quorate/api';
-import { utf8FromBytes, utf8ToBytes } from '@quorate/base';
-import type { StreamOptions, WatchCreate, WatchHub } from '@quorate/state-machine';
-import type { GrpcServer, StreamCall, StreamHandler } from '@quorate/transport';
+import { type TestContext, test } from 'node:test';
+import { etcdserverpb, services } from '@quorate/api';
+import { emptyBytes, SeededRandom, silentLogger, utf8FromBytes, utf8ToBytes } from '@quorate/base';
+import { NodeClock } from '@quorate/base/node';
+import type { StreamOptions, WatchCreate, WatchHub, WatchOutput } from '@quorate/state-machine';
+import { createGrpcServer, type GrpcServer, type StreamCall, type StreamHandler } from '@quorate/transport';
+import { createGrpcClient, listen } from '@quorate/transport/node';
 import { type MemberContext, OpenStreams } from './member-context.ts';
 import { registerWatch } from './watch.ts';
 
-/** Opens a stream of a client whose token is unknown until `apply` is called. The key of a watch determines whether it is rejected. */
-function openStream() {
+/**
+ * Serves watches of a client whose token is unknown until `apply` is called. The key of a watch determines whether it is rejected, and the
+ * key `backlog` makes the stream backlogged until its output drains.
+ */
+function serveWatches(server: GrpcServer) {
   const log: string[] = [];
   let resume: (() => void) | undefined;
   let isApplied = false;
-  let handle: StreamHandler = () => {};
-  let authorize: StreamOptions['authorize'];
-  const server = {
-    registerStream: (_path: string, handler: StreamHandler) => {
-      handle = handler;
-    },
-  };
+  let isBacklogged = false;
   const hub = {
-    openStream: (_output: unknown, options: StreamOptions) => {
-      authorize = options.authorize;
+    openStream: (output: WatchOutput, { authorize }: StreamOptions) => {
+      output.onDrain(() => {
+        isBacklogged = false;
+      });
       return {
+        get isBacklogged() {
+          return isBacklogged;
+        },
         create: (request: WatchCreate) => {
           const error = authorize?.(request.key, request.rangeEnd);
           log.push(`create ${utf8FromBytes(request.key)}${error === undefined ? '' : `: ${error}`}`);
-          return true;
+          isBacklogged ||= utf8FromBytes(request.key) === 'backlog';
+          return !isBacklogged;
         },
         requestProgress: () => log.push('progress') > 0,
         close: () => log.push('close'),
@@ -43,11 +48,56 @@ function openStream() {
   };
   const streams = new OpenStreams();
   const member = { streams, access, isLearner: () => false, leader: () => 1n };
+  registerWatch(server, member as unknown as MemberContext, hub as unknown as WatchHub);
+  const apply = () => {
+    isApplied = true;
+    resume?.();
+  };
+  return { log, streams, apply };
+}
+
+function encodeCreate(key: string): Uint8Array {
+  const createRequest = etcdserverpb.WatchCreateRequest.create({ key: utf8ToBytes(key) });
+  return etcdserverpb.WatchRequest.encode(etcdserverpb.WatchRequest.create({ createRequest }));
+}
+
+/** Sends create requests over HTTP/2, whose `resume` delivers buffered requests at once. Resolves when the server has received them. */
+async function sendOverSocket(t: TestContext, keys: readonly string[]) {
+  const deps = { clock: new NodeClock(), logger: silentLogger, random: new SeededRandom(1) };
+  const server = createGrpcServer(deps, {});
+  server.registerUnary('/test.Test/Ping', (call) => call.replyChunks([]));
+  const watches = serveWatches(server);
+  const listener = await listen(server, { host: '127.0.0.1' });
+  const client = createGrpcClient(deps, { address: `127.0.0.1:${listener.port}` });
+  t.after(() => {
+    client.close();
+    server.close();
+    return listener.close();
+  });
+  const stream = client.stream(services.Watch.methods.Watch.path);
+  for (const key of keys) stream.write(encodeCreate(key));
+  // The second call starts when the connection is open, so it follows the requests.
+  for (let i = 0; i < 2; i++) await client.unary('/test.Test/Ping', emptyBytes);
+  return watches;
+}
+
+/** Opens a stream on a mock of the transport. */
+function openStream() {
+  let handle: StreamHandler = () => {};
+  const server = {
+    registerStream: (_path: string, handler: StreamHandler) => {
+      handle = handler;
+    },
+  };
+  const { log, streams, apply } = serveWatches(server as unknown as GrpcServer);
+  let drain: () => void = () => {};
   let send: (bytes: Uint8Array) => void = () => {};
   let cancel: () => void = () => {};
   const call = {
     metadata: new Map(),
-    onDrain() {},
+    onDrain: (callback: typeof drain) => {
+      drain = callback;
+    },
     onEnd() {},
     onMessage: (callback: typeof send) => {
       send = callback;
@@ -60,15 +110,13 @@ function openStream() {
     resume: () => log.push('resume'),
     fail: (_code: number, message: string) => log.push(`fail ${message}`),
   };
-  registerWatch(server as unknown as GrpcServer, member as unknown as MemberContext, hub as unknown as WatchHub);
   handle(call as unknown as StreamCall);
   return {
     log,
     streams,
     cancel: () => cancel(),
     create: (key: string) => {
-      const createRequest = etcdserverpb.WatchCreateRequest.create({ key: utf8ToBytes(key) });
-      const bytes = etcdserverpb.WatchRequest.encode(etcdserverpb.WatchRequest.create({ createRequest }));
+      const bytes = encodeCreate(key);
       send(bytes);
       // The receive buffer is reused.
       bytes.fill(0);
@@ -77,10 +125,8 @@ function openStream() {
       const progressRequest = etcdserverpb.WatchProgressRequest.create();
       send(etcdserverpb.WatchRequest.encode(etcdserverpb.WatchRequest.create({ progressRequest })));
     },
-    apply: () => {
-      isApplied = true;
-      resume?.();
-    },
+    apply,
+    drain: () => drain(),
   };
 }
 
@@ -99,7 +145,30 @@ test('requests of a client whose token is not known yet wait, and keep their ord
   assert.deepEqual(stream.log, ['pause']);
   stream.apply();
   stream.create('b');
-  assert.deepEqual(stream.log, ['pause', 'resume', 'create a', 'progress', 'create b']);
+  assert.deepEqual(stream.log, ['pause', 'create a', 'progress', 'resume', 'create b']);
+});
+
+test('a request that has waited for the token precedes the requests that the transport has buffered', async (t) => {
+  const { log, apply } = await sendOverSocket(t, ['a', 'b', 'c']);
+  assert.deepEqual(log, []);
+  apply();
+  assert.deepEqual(log, ['create a', 'create b', 'create c']);
+});
+
+test('a stream stays paused if the request that has waited for the token makes it backlogged', async (t) => {
+  const { log, apply } = await sendOverSocket(t, ['backlog', 'b']);
+  apply();
+  assert.deepEqual(log, ['create backlog']);
+});
+
+test('a backlogged stream resumes when its output drains, and not when the token becomes known', () => {
+  const stream = openStream();
+  stream.create('backlog');
+  stream.drain();
+  stream.apply();
+  assert.deepEqual(stream.log, ['pause', 'create backlog', 'pause']);
+  stream.drain();
+  assert.equal(stream.log.at(-1), 'resume');
 });
 
 test('a stream that ends while it waits creates no watch', () => {

@@ -42,7 +42,12 @@ function refuseWatch(call: StreamCall, member: MemberContext, key: Uint8Array, r
 
 function serveWatch(call: StreamCall, member: MemberContext, hub: WatchHub): void {
   const output = outputOf(call);
-  let paused = false;
+  /** Requests that wait until the entry of the caller's token is applied. */
+  let queued: Uint8Array[] | undefined;
+  /** The transport delivers its buffered requests within `resume`, so all earlier requests must be handled before. */
+  const resumeReading = () => {
+    if (queued === undefined && !stream.isBacklogged) call.resume();
+  };
   const authorize = (key: Uint8Array, rangeEnd: Uint8Array) => refuseWatch(call, member, key, rangeEnd);
   const spans = member.spans === undefined ? undefined : new WatchSpans(member.spans, call);
   const stream = hub.openStream(
@@ -52,16 +57,11 @@ function serveWatch(call: StreamCall, member: MemberContext, hub: WatchHub): voi
       onDrain: (callback) =>
         output.onDrain(() => {
           callback();
-          if (paused && !stream.isBacklogged) {
-            paused = false;
-            call.resume();
-          }
+          resumeReading();
         }),
     },
     { authorize, ...(spans === undefined ? {} : { onCreated: (id, request) => spans.created(id, request) }) },
   );
-  /** Requests that wait until the entry of the caller's token is applied. */
-  let queued: Uint8Array[] | undefined;
   const close = () => {
     queued = undefined;
     stream.close();
@@ -77,20 +77,15 @@ function serveWatch(call: StreamCall, member: MemberContext, hub: WatchHub): voi
       removeStream();
       return;
     }
-    const mayContinue = serveRequest(stream, request, spans);
-    if (!mayContinue && !paused) {
-      paused = true;
-      call.pause();
-    }
+    if (!serveRequest(stream, request, spans)) call.pause();
   };
-  const resume = () => {
-    const requests = queued ?? [];
+  const handleQueued = () => {
+    queued?.forEach(handleRequest);
     queued = undefined;
-    call.resume();
-    requests.forEach(handleRequest);
+    resumeReading();
   };
   call.onMessage((bytes) => {
-    if (queued === undefined && member.access.waitForToken(call, resume)) {
+    if (queued === undefined && member.access.waitForToken(call, handleQueued)) {
       queued = [];
       call.pause();
     }
