@@ -34,9 +34,11 @@ export async function loadStore(deps: StoreDeps, options: StoreOptions): Promise
  * @param leases receives the leases by key id. The last put of a key decides.
  * @returns the newest main revision
  */
-function* readRecords({ backend, index, fields }: MvccStore, leases: Map<number, bigint>): Steps<number> {
+function* readRecords({ backend, index, fields, superseded }: MvccStore, leases: Map<number, bigint>): Steps<number> {
   const leasesInBatch = new BigInt64Array(restoreBatchMax);
-  const setLease = (id: number, place: number) => {
+  const lengthsInBatch = new Uint32Array(restoreBatchMax);
+  const finishRecord = (id: number, place: number) => {
+    superseded.count(id, index.main(id), !index.isLive(id), lengthsInBatch[place] as number);
     const lease = leasesInBatch[place] as bigint;
     if (lease !== 0n) leases.set(id, lease);
     else if (leases.size > 0) leases.delete(id);
@@ -60,11 +62,12 @@ function* readRecords({ backend, index, fields }: MvccStore, leases: Map<number,
       // `snapshot restore --bump-revision` writes an empty KeyValue. It counts as a put of the empty key.
       if (!tombstone) index.restoreRecord(record, keyStart, keyEnd, main, sub, fields.create, fields.version || 1);
       else index.restoreRecord(record, keyStart, keyEnd, main, sub, 0, 0);
+      lengthsInBatch[count] = record.length;
       leasesInBatch[count++] = tombstone ? 0n : fields.lease;
       return true;
     });
     yield;
-    if (!index.finishBatch(setLease)) yield* index.growTable();
+    if (!index.finishBatch(finishRecord)) yield* index.growTable();
   }
   return lastMain;
 }

@@ -9,6 +9,7 @@ import { hashKeys } from './hash.ts';
 import { PutCall } from './put-call.ts';
 import { openStore } from './restore.ts';
 import type { MvccStore } from './store.ts';
+import { markBytes, recordOverheadBytes } from './superseded-records.ts';
 import { NaiveMvcc, type NaiveRecord } from './testing/naive-mvcc.ts';
 
 const clock = new NodeClock();
@@ -250,6 +251,10 @@ class Fixture {
     assert.equal(store.compactRevision, naive.compacted);
     const now = naive.now();
     assert.equal(store.keyCount, now.size);
+    const superseded = naive.records.filter((record) => !naive.isKept(record, naive.current));
+    const bytes = superseded.reduce((sum, record) => sum + recordOverheadBytes + encodeNaive(record).length, 0);
+    const excess = store.superseded.bytes - bytes;
+    assert.ok(excess >= 0 && excess < (naive.compacted < 0 ? 1 : markBytes), `${excess} superseded bytes too many`);
     for (const [lease, keys] of this.leases.keys) {
       const expected = [...now.values()].filter((record) => record.lease === lease).map((record) => record.key);
       assert.deepEqual([...keys].sort(), expected);

@@ -35,6 +35,7 @@ import { RecordCache } from './record-cache.ts';
 import { RecordInterner } from './record-interner.ts';
 import { StoreMetrics } from './store-metrics.ts';
 import type { KeyMetadata, StoreState } from './store-state.ts';
+import { SupersededRecords } from './superseded-records.ts';
 
 export interface StoreDeps {
   readonly backend: Backend;
@@ -89,6 +90,7 @@ export class MvccStore implements History, StoreState {
   private readonly compactor: Compactor;
   /** Holds the hashes of finished compactions, for the comparison between members. */
   readonly compactionHashes = new CompactionHashes();
+  readonly superseded = new SupersededRecords();
   private readonly recordCache: RecordCache;
   private readonly recordInterner = new RecordInterner();
   /** Holds the leases of live keys, by key id. Keys without a lease are not in the map. */
@@ -110,6 +112,8 @@ export class MvccStore implements History, StoreState {
   isSuspended = false;
   currentRevision = 1;
   compactRevision = -1;
+  /** Counts the compaction requests that no autopilot has proposed, including those for a compacted revision. The applier updates it. */
+  clientCompactions = 0;
 
   constructor(deps: StoreDeps, options: StoreOptions = {}) {
     this.backend = deps.backend;
@@ -234,6 +238,7 @@ export class MvccStore implements History, StoreState {
     }
     const record = encoder.put(key, keyStart, keyEnd, create, main, version, value, valueStart, valueEnd, lease);
     this.backend.putRevision(main, sub, false, record);
+    this.superseded.count(id, main, false, record.length);
     this.metrics.countPut(keyEnd - keyStart + valueEnd - valueStart);
     if (lease !== oldLease) this.replaceLease(id, oldLease, lease);
     this.events?.push({
@@ -416,6 +421,7 @@ export class MvccStore implements History, StoreState {
     if (revision > this.currentRevision) return { error: 'ErrGRPCFutureRev', physical: Promise.resolve() };
     const hashFrom = this.isCompactionFinished() ? this.compactRevision : undefined;
     this.compactRevision = revision;
+    this.superseded.compact(revision);
     const key = latin1ToBytes(MetaKey.scheduledCompactRevision);
     this.backend.put(BucketId.meta, key, encodeRevisionKey(revision, 0, false));
     this.observer?.compacted(revision);
@@ -470,10 +476,12 @@ export class MvccStore implements History, StoreState {
   finishRestore(current: number, compacted: number, scheduled: number): void {
     this.currentRevision = current;
     this.compactRevision = compacted;
+    this.superseded.compact(compacted);
     // Revision 0 means that there was no compaction, or one that deleted nothing.
     if (scheduled <= compacted || scheduled === 0) return;
     // The process ended during a compaction. Reads below its revision failed before the restart, so they must fail now too.
     this.compactRevision = scheduled;
+    this.superseded.compact(scheduled);
     this.compactor.schedule(scheduled);
   }
 
@@ -491,7 +499,9 @@ export class MvccStore implements History, StoreState {
     const sub = this.changeCount++;
     const key = index.keyBytes(id);
     index.delete(id, main, sub);
-    this.backend.putRevision(main, sub, true, encoder.tombstone(key, 0, key.length));
+    const tombstone = encoder.tombstone(key, 0, key.length);
+    this.backend.putRevision(main, sub, true, tombstone);
+    this.superseded.count(id, main, true, tombstone.length);
     if (this.leaseOfKey.size > 0) {
       const lease = this.leaseOf(id);
       if (lease === revokedLease) this.leaseOfKey.delete(id);
