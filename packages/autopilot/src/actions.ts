@@ -13,6 +13,7 @@ const actions = {
   'compact-early': ['warn', 'compacts history that is less than an hour old'],
   shrink: ['info', 'has shrunk the database file'],
   disarm: ['info', 'disarms alarm NOSPACE'],
+  'disarm-corrupt': ['warn', 'disarms alarm CORRUPT'],
 } as const;
 
 export type Action = keyof typeof actions;

@@ -19,6 +19,7 @@ const store = {
   compactRevision: revisions.compactRevision,
   compactionHashes: { find: () => ({ ...revisions, hash: ownHash }) },
   whenCompacted: async () => {},
+  superseded: { compactedBytes: 0 },
   backend: { size: () => 0, sizeInUse: () => 0, shrink: async () => ({ bytesBefore: 0, bytesAfter: 0 }) },
 } as unknown as MvccStore;
 
@@ -103,8 +104,9 @@ class Fixture {
         return true;
       },
       compact: async () => undefined,
-      noSpaceIds: () => [],
-      disarmNoSpace: async () => undefined,
+      alarmedIds: () => [],
+      disarm: async () => undefined,
+      isConnected: () => true,
     };
   }
 

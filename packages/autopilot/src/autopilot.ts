@@ -2,6 +2,8 @@ import { delay } from '@quorate/base';
 import { PeriodicTask } from '@quorate/infrastructure';
 import type { Quota } from '@quorate/state-machine';
 import { ActionLog } from './actions.ts';
+import { CorruptAlarms } from './alarms/corrupt-alarms.ts';
+import { NoSpaceAlarms } from './alarms/no-space-alarms.ts';
 import type { Advice, AutopilotDeps, PilotedMember } from './contract.ts';
 import { Admissions, type AdmissionsOptions } from './members/admissions.ts';
 import { awaitPromotion } from './members/await-promotion.ts';
@@ -58,14 +60,16 @@ export class Autopilot {
     const space = new SpaceKeeper(this.deps, this.options);
     if (history !== undefined) {
       history.sample();
-      history.settle(-1);
       this.every(electionMs / 4, () => history.sample());
       this.every(electionMs / 10, () => space.compact(history));
     }
     this.every(5 * electionMs, () => this.warnWithoutLeader());
     this.every(5 * electionMs, () => this.compareIfStuck());
     this.every(electionMs, () => space.shrink());
-    this.every(electionMs / 2, () => space.handleNoSpace());
+    const noSpace = new NoSpaceAlarms(this.deps, this.options);
+    this.every(electionMs / 2, () => noSpace.handle());
+    const corrupt = new CorruptAlarms({ ...this.deps, compare: () => this.comparison.check() }, this.options);
+    this.every(electionMs, () => corrupt.handle());
   }
 
   stop(): void {

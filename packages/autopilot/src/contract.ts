@@ -58,7 +58,9 @@ export interface PilotedMember {
    */
   changeAsLeader(change: Omit<ConfChange, 'id'>, term: number): Promise<boolean>;
   compact(revision: number): Promise<ErrorSymbol | undefined>;
-  /** Returns the members that have the alarm NOSPACE. */
-  noSpaceIds(): readonly bigint[];
-  disarmNoSpace(id: bigint): Promise<ErrorSymbol | undefined>;
+  /** Returns the ids of the members that have this alarm. */
+  alarmedIds(name: 'NOSPACE' | 'CORRUPT'): readonly bigint[];
+  disarm(name: 'NOSPACE' | 'CORRUPT', id: bigint): Promise<ErrorSymbol | undefined>;
+  /** Tells whether this member has a working Raft connection to another member. */
+  isConnected(id: bigint): boolean;
 }

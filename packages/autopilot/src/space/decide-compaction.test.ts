@@ -2,27 +2,33 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { decideCompaction, type SpaceView } from './decide-compaction.ts';
 
-/** Each minute has written ten revisions of one byte. */
+/** Each minute has written ten revisions, and each revision has superseded one byte. */
 function decide(minutes: number, view: Partial<SpaceView>) {
-  const samples = Array.from({ length: minutes + 1 }, (_, i) => ({
-    timeMs: 60_000 * i,
-    revision: 10 * i,
-    writtenBytes: 10 * i,
-  }));
-  const historyBytes = 10 * minutes;
-  const standard = { compactRevision: -1, inUseBytes: historyBytes, quotaBytes: 1e6, hasNoSpace: false };
-  return decideCompaction({ samples, historyBytes, ...standard, ...view });
+  const samples = Array.from({ length: minutes + 1 }, (_, i) => ({ timeMs: 60_000 * i, revision: 10 * i }));
+  const bytes = 10 * minutes;
+  const revisionLeaving = (bytesMax: number) =>
+    bytes > Math.max(bytesMax, 0) ? Math.ceil(bytes - Math.max(bytesMax, 0)) : undefined;
+  const standard = { compactRevision: -1, inUseBytes: bytes, quotaBytes: 1_000, clientCompacts: false };
+  return decideCompaction({ samples, superseded: { bytes, revisionLeaving }, ...standard, ...view });
 }
 
 test('far from the quota an hour of history stays', () => {
-  assert.equal(decide(59, {}), undefined);
-  assert.deepEqual(decide(90, {}), { revision: 300, isEarly: false });
-  assert.equal(decide(90, { compactRevision: 300 }), undefined);
+  assert.equal(decide(59, { quotaBytes: 1e6 }), undefined);
+  assert.deepEqual(decide(90, { quotaBytes: 1e6 }), { revision: 300, isEarly: false });
+  assert.equal(decide(90, { quotaBytes: 1e6, compactRevision: 300 }), undefined);
+  assert.deepEqual(decide(90, { quotaBytes: Number.POSITIVE_INFINITY }), { revision: 300, isEarly: false });
 });
 
 test('near the quota history keeps a quarter of the space that live data leaves', () => {
-  assert.equal(decide(40, { inUseBytes: 690, quotaBytes: 1_000 }), undefined);
-  assert.deepEqual(decide(40, { inUseBytes: 800, quotaBytes: 1_000 }), { revision: 250, isEarly: true });
-  assert.equal(decide(5, { inUseBytes: 900, quotaBytes: 1_000 }), undefined, 'the data is live');
-  assert.deepEqual(decide(5, { hasNoSpace: true }), { revision: 50, isEarly: true });
+  assert.equal(decide(40, { inUseBytes: 690 }), undefined);
+  assert.deepEqual(decide(40, { inUseBytes: 780 }), { revision: 250, isEarly: true });
+  assert.equal(decide(5, { inUseBytes: 900 }), undefined, 'the data is live');
+  assert.deepEqual(decide(40, { inUseBytes: 1_180 }), { revision: 350, isEarly: true });
+  assert.deepEqual(decide(5, { inUseBytes: 1_100 }), { revision: 50, isEarly: true });
+});
+
+test('while a client compacts, history stays until the database is full, and then loses a quarter', () => {
+  assert.equal(decide(90, { clientCompacts: true, quotaBytes: 1e6 }), undefined);
+  assert.equal(decide(40, { clientCompacts: true, inUseBytes: 979 }), undefined);
+  assert.deepEqual(decide(40, { clientCompacts: true, inUseBytes: 980 }), { revision: 100, isEarly: true });
 });

@@ -1,20 +1,20 @@
-/** The store at one time. */
+import type { MvccStore } from '@quorate/state-machine';
+
+/** The revision of the store at one time. */
 export interface Sample {
   readonly timeMs: number;
   readonly revision: number;
-  /** The bytes of all records that this process has written up to then. */
-  readonly writtenBytes: number;
 }
 
 export interface SpaceView {
   /** The oldest comes first, and the last one is of now. */
   readonly samples: readonly Sample[];
   readonly compactRevision: number;
+  readonly superseded: Pick<MvccStore['superseded'], 'bytes' | 'revisionLeaving'>;
   readonly inUseBytes: number;
-  /** The most that a compaction of all history can free of what was overwritten. */
-  readonly historyBytes: number;
   readonly quotaBytes: number;
-  readonly hasNoSpace: boolean;
+  /** A client compacts by itself, and relies on the history after its last compaction. */
+  readonly clientCompacts: boolean;
 }
 
 export interface Compaction {
@@ -26,23 +26,30 @@ export interface Compaction {
 export const retentionMs = 3_600_000;
 /** Below this share of the quota all history stays for the retention. */
 const calmShare = 0.7;
+/** A database needs this share of the quota for the next writes. */
+export const freeShare = 0.02;
 
-/** Near the quota, history may take half of the space that the live data leaves, and is then cut to a quarter of it. */
+export const isFull = (inUseBytes: number, quotaBytes: number): boolean => inUseBytes >= (1 - freeShare) * quotaBytes;
+
+/**
+ * Near the quota, history may take half of the space that the live data leaves, and is then cut to a quarter of it. While a client
+ * compacts, history may take all of that space, and is then cut to three quarters.
+ */
 export function decideCompaction(view: SpaceView): Compaction | undefined {
-  const { samples, inUseBytes, historyBytes, quotaBytes } = view;
+  const { samples, superseded, inUseBytes, quotaBytes, clientCompacts } = view;
   const now = samples.at(-1) as Sample;
-  const upTo = (sample: Sample | undefined, isEarly: boolean) =>
-    sample !== undefined && sample.revision > Math.max(view.compactRevision, 1)
-      ? { revision: sample.revision, isEarly }
-      : undefined;
-  // Deleted values are history too, but no count of writes shows them.
-  if (view.hasNoSpace || inUseBytes >= quotaBytes) return upTo(now, true);
-  const freeBytes = quotaBytes - inUseBytes;
-  if (inUseBytes >= calmShare * quotaBytes && historyBytes >= freeBytes) {
-    const keptBytes = (freeBytes + historyBytes) / 4;
-    const isKept = ({ writtenBytes }: Sample) => now.writtenBytes - writtenBytes <= keptBytes;
-    return upTo(samples.find(isKept), true);
+  const upTo = (wanted: number | undefined, isEarly: boolean) => {
+    // The store also counts the records of a transaction that is not finished.
+    const revision = Math.min(wanted ?? 0, now.revision);
+    return revision > Math.max(view.compactRevision, 1) ? { revision, isEarly } : undefined;
+  };
+  const freeBytes = (1 - freeShare) * quotaBytes - inUseBytes;
+  const isNear = inUseBytes >= calmShare * quotaBytes && superseded.bytes >= freeBytes;
+  if (clientCompacts ? isFull(inUseBytes, quotaBytes) : isNear) {
+    const keptShare = clientCompacts ? 3 / 4 : 1 / 4;
+    return upTo(superseded.revisionLeaving(keptShare * (freeBytes + superseded.bytes)), true);
   }
+  if (clientCompacts) return undefined;
   const isOld = ({ timeMs }: Sample) => now.timeMs - timeMs >= retentionMs;
-  return upTo(samples.findLast(isOld), false);
+  return upTo(samples.findLast(isOld)?.revision, false);
 }

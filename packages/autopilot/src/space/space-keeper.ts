@@ -1,12 +1,11 @@
 import { errors } from '@quorate/api';
 import { delay, humanBytes } from '@quorate/base';
-import type { Quota } from '@quorate/state-machine';
+import type { MvccStore, Quota } from '@quorate/state-machine';
 import { isWorthShrinking } from '@quorate/storage';
 import type { ActionLog } from '../actions.ts';
 import type { AutopilotDeps, AutopilotOptions, PilotedMember } from '../contract.ts';
-import { decideCompaction } from './decide-compaction.ts';
+import { type Compaction, decideCompaction, freeShare, isFull } from './decide-compaction.ts';
 import type { HistorySize } from './history-size.ts';
-import { largestPrefixes } from './largest-prefixes.ts';
 
 export interface SpaceKeeperDeps extends AutopilotDeps {
   readonly member: PilotedMember;
@@ -20,8 +19,6 @@ export interface SpaceKeeperDeps extends AutopilotDeps {
 /** The pause between two compactions of history that is older than the retention. */
 const compactionPauseMs = 300_000;
 const mergePauseMs = 60_000;
-/** This share of the quota must be free before the alarm ends. Otherwise the next writes would raise it again. */
-const freeShare = 0.02;
 
 /** Keeps the database of this member within its quota. Each method is one step of a periodic task. */
 export class SpaceKeeper {
@@ -32,7 +29,8 @@ export class SpaceKeeper {
   private dueSinceMs: number | undefined;
   /** The compacted revision and the time of the last attempt to shrink the file. */
   private shrunk = { revision: -1, timeMs: Number.NEGATIVE_INFINITY };
-  private hasReportedPrefixes = false;
+  /** The compacted bytes of each store at the last attempt to shrink its file. */
+  private readonly mergedBytes = new WeakMap<MvccStore, number>();
 
   constructor(deps: SpaceKeeperDeps, options: AutopilotOptions) {
     this.deps = deps;
@@ -40,25 +38,23 @@ export class SpaceKeeper {
   }
 
   async compact(history: HistorySize): Promise<void> {
-    const { clock, member, quota, log } = this.deps;
-    const store = member.store();
-    const { compactRevision } = store;
-    if (compactRevision !== history.settledRevision) return this.settle(history);
-    history.sample();
-    const inUseBytes = store.backend.sizeInUse();
-    const compaction = decideCompaction({
-      ...{ samples: history.samples, compactRevision, inUseBytes, quotaBytes: quota.bytes },
-      historyBytes: Math.min(history.bytes(), inUseBytes),
-      hasNoSpace: member.noSpaceIds().includes(member.memberId),
-    });
+    const { clock, member, quota, log, isStopped } = this.deps;
+    if (member.store().compactRevision !== history.settledRevision) return this.settle(history);
+    let compaction = this.decide(history);
     const nowMs = clock.nowMs();
     this.dueSinceMs = compaction?.isEarly === true ? (this.dueSinceMs ?? nowMs) : undefined;
+    if (this.dueSinceMs !== undefined && !member.raft.isLeader) {
+      // A follower steps in only if the leader does not: that has another size, another quota or no autopilot.
+      if (nowMs - this.dueSinceMs < this.options.electionMs) return;
+      // The entries that a follower still lacks may contain a compaction.
+      if (!(await member.catchUp()) || isStopped()) return;
+      compaction = this.decide(history);
+    }
     if (compaction === undefined) return;
     const { revision, isEarly } = compaction;
     if (isEarly) {
-      // A follower steps in only if the leader does not: that has another size, another quota or no autopilot.
-      if (!member.raft.isLeader && nowMs - (this.dueSinceMs as number) < this.options.electionMs) return;
-      const reason = `${humanBytes(inUseBytes)} of the quota of ${humanBytes(quota.bytes)} are in use`;
+      const inUse = `${humanBytes(member.store().backend.sizeInUse())} of the quota of ${humanBytes(quota.bytes)} are in use`;
+      const reason = history.clientCompacts ? `${inUse}, so writes cannot wait for the compaction of a client` : inUse;
       log.record('compact-early', reason, { revision });
     } else {
       if (!member.raft.isLeader || nowMs - this.compactedMs < compactionPauseMs) return;
@@ -70,64 +66,57 @@ export class SpaceKeeper {
       log.warn('failed to compact', { error: errors[error].message });
   }
 
+  private decide(history: HistorySize): Compaction | undefined {
+    const { member, quota } = this.deps;
+    const { compactRevision, superseded, backend } = member.store();
+    history.sample();
+    // Compactions fail while the alarm CORRUPT is active.
+    if (compactRevision !== history.settledRevision || member.alarmedIds('CORRUPT').length > 0) return undefined;
+    const { samples, clientCompacts } = history;
+    const sizes = { inUseBytes: backend.sizeInUse(), quotaBytes: quota.bytes };
+    return decideCompaction({ samples, clientCompacts, compactRevision, superseded, ...sizes });
+  }
+
   /** Waits until the last compaction, whoever has requested it, shows in the size. Open snapshots keep the freed pages in use. */
   private async settle(history: HistorySize): Promise<void> {
-    const { clock, member, isStopped } = this.deps;
+    const { clock, member, quota, isStopped } = this.deps;
     const store = member.store();
     const { compactRevision, backend } = store;
+    const { compactedBytes } = store.superseded;
     this.dueSinceMs = undefined;
     await store.whenCompacted();
     await delay(clock, this.options.electionMs / 10);
     if (isStopped() || store !== member.store() || backend.openReads() > 1) return;
     await backend.commit();
-    if (store === member.store()) history.settle(compactRevision);
+    if (isStopped() || store !== member.store()) return;
+    // Where live records lie between the compacted ones, only a merge of the pages frees the space.
+    const isWorthMerging = compactedBytes - (this.mergedBytes.get(store) ?? 0) >= freeShare * quota.bytes;
+    if (isWorthMerging && isFull(backend.sizeInUse(), quota.bytes)) await this.shrinkFile(store, compactedBytes);
+    if (store === member.store()) history.settle(compactRevision, compactedBytes);
   }
 
   async shrink(): Promise<void> {
-    const { clock, member, log, isStopped } = this.deps;
+    const { clock, member, isStopped } = this.deps;
     const store = member.store();
     await store.whenCompacted();
     const { backend } = store;
     if (isStopped() || store !== member.store()) return;
-    const inUseBytes = backend.sizeInUse();
     // A compaction leaves pages half empty, which count as in use.
     const mayMerge =
       store.compactRevision !== this.shrunk.revision && clock.nowMs() - this.shrunk.timeMs >= mergePauseMs;
-    if (!mayMerge && !isWorthShrinking(backend.size(), inUseBytes, this.deps.shrinkSlackBytes)) return;
+    if (mayMerge || isWorthShrinking(backend.size(), backend.sizeInUse(), this.deps.shrinkSlackBytes))
+      await this.shrinkFile(store, store.superseded.compactedBytes);
+  }
+
+  private async shrinkFile(store: MvccStore, compactedBytes: number): Promise<void> {
+    const { clock, log } = this.deps;
+    const { backend } = store;
+    const inUseBytes = backend.sizeInUse();
     this.shrunk = { revision: store.compactRevision, timeMs: clock.nowMs() };
+    this.mergedBytes.set(store, compactedBytes);
     const { bytesBefore, bytesAfter } = await backend.shrink();
     if (bytesAfter >= bytesBefore) return;
     const reason = `only ${humanBytes(Math.min(inUseBytes, bytesAfter))} of ${humanBytes(bytesBefore)} were needed`;
     log.record('shrink', reason, { 'size-bytes': bytesAfter });
-  }
-
-  /** Ends the alarms of this member and of former ones once there is space, and otherwise says what takes it. */
-  async handleNoSpace(): Promise<void> {
-    const { member, quota, log, logger, isStopped } = this.deps;
-    const ids = member.noSpaceIds().filter((id) => id === member.memberId || member.cluster.member(id) === undefined);
-    if (ids.length === 0) this.hasReportedPrefixes = false;
-    else if (this.hasSpace()) {
-      for (const id of ids) {
-        log.record('disarm', 'the data fits into the quota again', { 'alarm-member-id': id });
-        await member.disarmNoSpace(id);
-      }
-    } else if (!this.hasReportedPrefixes && this.isHistoryGone()) {
-      this.hasReportedPrefixes = true;
-      const store = member.store();
-      logger.error('autopilot cannot free enough space; delete keys, or raise --quota-backend-bytes', {
-        'quota-size': humanBytes(quota.bytes),
-        'largest-prefixes': await largestPrefixes(store, () => isStopped() || store !== member.store()),
-      });
-    }
-  }
-
-  private hasSpace(): boolean {
-    const { member, quota } = this.deps;
-    return member.store().backend.sizeInUse() < (1 - freeShare) * quota.bytes;
-  }
-
-  private isHistoryGone(): boolean {
-    const { history, member } = this.deps;
-    return history === undefined || history.settledRevision >= member.store().currentRevision;
   }
 }

@@ -1,7 +1,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { MetricsRegistry } from '@quorate/infrastructure';
-import { makeQuota } from './make-quota.ts';
+import type { Backend } from '@quorate/storage';
+import type { MemberConfig } from '../config/config.ts';
+import { makeQuota, makeQuotas } from './make-quota.ts';
 import { MaintenanceSetup } from './testing/maintenance-setup.ts';
 
 const gibibyte = 2 ** 30;
@@ -30,3 +32,14 @@ for (const [configured, bytes, gauge, lines] of quotas) {
     assert.equal(Number(line?.split(' ')[1]), gauge);
   });
 }
+
+test('with the autopilot a large request raises no alarm that would end at once', () => {
+  const allows = (bytes: number, autopilot: object | undefined) => {
+    const deps = { ...new MaintenanceSetup(), metrics: new MetricsRegistry() };
+    const backend = { size: () => bytes, sizeInUse: () => bytes } as Backend;
+    return makeQuotas(deps, { quotaBytes: 1000, autopilot } as MemberConfig, () => backend, undefined).quota.allows(
+      100,
+    );
+  };
+  assert.deepEqual([allows(979, {}), allows(980, {}), allows(979, undefined)], [true, false, false]);
+});

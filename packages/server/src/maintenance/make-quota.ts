@@ -1,4 +1,4 @@
-import type { HistorySize } from '@quorate/autopilot';
+import { freeShare, type HistorySize } from '@quorate/autopilot';
 import { humanBytes, type Logger, type Metrics } from '@quorate/base';
 import { Quota } from '@quorate/state-machine';
 import type { Backend } from '@quorate/storage';
@@ -17,16 +17,19 @@ export function makeQuotas(
   backend: () => Backend,
   history: HistorySize | undefined,
 ): { readonly quota: Quota; readonly applyQuota: Quota } {
+  // The autopilot ends the alarm when this share is free. A larger request that raised the alarm earlier would make it flap.
+  const costShareMax = autopilot ? freeShare : 1;
   if (history === undefined) {
     // The autopilot gives free pages back, so they do not count.
-    const quota = makeQuota(deps, autopilot ? () => backend().sizeInUse() : () => backend().size(), quotaBytes);
+    const size = autopilot ? () => backend().sizeInUse() : () => backend().size();
+    const quota = makeQuota(deps, size, quotaBytes, costShareMax);
     return { quota, applyQuota: quota };
   }
   // If compactions cannot keep up, requests fail at twice the quota. A member that catches up may exceed that, and must raise no alarm.
   const limited = (inUseBytes: number) => Math.max(history.liveBytes(inUseBytes), inUseBytes / 2);
   return {
-    quota: makeQuota(deps, () => limited(backend().sizeInUse()), quotaBytes),
-    applyQuota: new Quota(() => history.liveBytes(backend().sizeInUse()), quotaBytes),
+    quota: makeQuota(deps, () => limited(backend().sizeInUse()), quotaBytes, costShareMax),
+    applyQuota: new Quota(() => history.liveBytes(backend().sizeInUse()), quotaBytes, costShareMax),
   };
 }
 
@@ -35,8 +38,9 @@ export function makeQuota(
   { logger, metrics }: { readonly logger: Logger; readonly metrics: Metrics },
   size: () => number,
   configuredBytes: number,
+  costShareMax = 1,
 ): Quota {
-  const quota = new Quota(size, configuredBytes);
+  const quota = new Quota(size, configuredBytes, costShareMax);
   const isOff = configuredBytes < 0;
   metrics
     .gauge('etcd_server_quota_backend_bytes', 'Current backend storage quota size in bytes.')

@@ -2,7 +2,7 @@ import { etcdserverpb } from '@quorate/api';
 import { Autopilot, type AutopilotOptions, type HistorySize, type PilotedMember } from '@quorate/autopilot';
 import { isSecure } from '@quorate/infrastructure';
 import { readBarrier } from '@quorate/replica/core';
-import { makeMemberId, memberIdText, type Quota } from '@quorate/state-machine';
+import { autopilotIdentity, makeMemberId, memberIdText, type Quota } from '@quorate/state-machine';
 import type { MemberConfig } from '../config/config.ts';
 import { encodeAlarm } from '../maintenance/alarm-request.ts';
 import { makeHistoryAdvice } from '../membership/instance/history-advice.ts';
@@ -37,9 +37,10 @@ export function makeAutopilot(
     isOtherCluster: (id, text) => id !== clusterId || instance.differsFrom(text),
     catchUp: async () => (await readBarrier(replica)) === undefined,
     changeAsLeader: (change, term) => changes.proposeAsLeader(change, term, config.electionMs),
-    compact: (revision) => proposeCompaction(replica, revision),
-    noSpaceIds: () => state.alarms.list(AlarmType.NOSPACE).map((alarm) => alarm.memberId),
-    disarmNoSpace: (id) => proposeRequest(replica, RequestField.alarm, encodeAlarm(id, AlarmType.NOSPACE, false)),
+    compact: (revision) => proposeCompaction(replica, revision, autopilotIdentity),
+    alarmedIds: (name) => state.alarms.list(AlarmType[name]).map((alarm) => alarm.memberId),
+    disarm: (name, id) => proposeRequest(replica, RequestField.alarm, encodeAlarm(id, AlarmType[name], false)),
+    isConnected: (id) => replica.network.activeSince(id) !== undefined,
   };
   const options = {
     ...autopilotOptions(config),

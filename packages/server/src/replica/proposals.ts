@@ -8,7 +8,7 @@ export type ProposalOutcome = core.ProposalOutcome<ApplyResult, ErrorSymbol>;
 export interface Proposals {
   /**
    * Proposes a request. `field` is its field number in InternalRaftRequest. `request` is copied before this returns. `identity` is the user
-   * who sent it; it is needed only while authentication is enabled.
+   * who sent it; a request of a client needs it only while authentication is enabled.
    */
   propose(field: number, request: Uint8Array, outcome: ProposalOutcome, identity?: Identity): void;
 }
@@ -64,20 +64,24 @@ export function proposeRequest(
   proposals: Proposals,
   field: number,
   request: Uint8Array,
+  identity?: Identity,
 ): Promise<ErrorSymbol | undefined> {
   return new Promise((resolve) => {
-    proposals.propose(field, request, {
-      applied: (result) => resolve(result.kind === 'error' ? result.symbol : undefined),
-      failed: resolve,
-    });
+    const applied = (result: ApplyResult) => resolve(result.kind === 'error' ? result.symbol : undefined);
+    proposals.propose(field, request, { applied, failed: resolve }, identity);
   });
 }
 
-export function proposeCompaction(proposals: Proposals, revision: number): Promise<ErrorSymbol | undefined> {
+export function proposeCompaction(
+  proposals: Proposals,
+  revision: number,
+  identity?: Identity,
+): Promise<ErrorSymbol | undefined> {
   const { CompactionRequest } = etcdserverpb;
   return proposeRequest(
     proposals,
     RequestField.compaction,
     CompactionRequest.encode(CompactionRequest.create({ revision })),
+    identity,
   );
 }

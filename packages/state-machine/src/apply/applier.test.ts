@@ -4,6 +4,7 @@ import { etcdserverpb, membershippb } from '@quorate/api';
 import { InvariantError, latin1FromBytes, latin1ToBytes, utf8ToBytes } from '@quorate/base';
 import { NodeClock } from '@quorate/base/node';
 import { createMemoryBackend } from '@quorate/storage';
+import { autopilotIdentity } from './autopilot-identity.ts';
 import { TestMachine } from './testing/test-machine.ts';
 
 const clock = new NodeClock();
@@ -132,4 +133,15 @@ test('an auth request returns a result, and an unknown request stops the member'
   });
   const unknown = InternalRaftRequest.encode(InternalRaftRequest.create({ id: 6n, unknown: utf8ToBytes('') }));
   assert.throws(() => machine.applyBytes(unknown, 6n), InvariantError);
+});
+
+test('the store counts the compactions of clients, also those that come too late, but not those of an autopilot', async () => {
+  const machine = await TestMachine.open(clock);
+  for (const value of ['1', '2', '3']) machine.put('key', value);
+  machine.identity = autopilotIdentity;
+  machine.compact(3);
+  assert.deepEqual([machine.store.compactRevision, machine.store.clientCompactions], [3, 0]);
+  machine.identity = { ...autopilotIdentity, authRevision: 1 };
+  for (const revision of [2, 4, 99]) machine.compact(revision);
+  assert.equal(machine.store.clientCompactions, 2);
 });

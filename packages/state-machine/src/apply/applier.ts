@@ -5,6 +5,7 @@ import type { PutCall } from '../mvcc/put-call.ts';
 import type { MvccStore } from '../mvcc/store.ts';
 import { writeTxn } from '../mvcc/txn.ts';
 import type { AlarmStore } from './alarm-store.ts';
+import { isAutopilot } from './autopilot-identity.ts';
 import { applyMembershipRequest } from './membership-entry.ts';
 import { PutEntry } from './put-entry.ts';
 import { leaseCost, putCost, type Quota, txnCost } from './quota.ts';
@@ -180,7 +181,7 @@ export class Applier {
 
   private applyKeyValue(request: InternalRaftRequest, identity: Identity): ApplyResult | undefined {
     if (request.put !== undefined) return this.put(this.putEntry.call.set(request.put), identity);
-    if (request.compaction !== undefined) return this.compact(request.compaction);
+    if (request.compaction !== undefined) return this.compact(request.compaction, identity);
     if (request.alarm !== undefined) return this.alarm(request.alarm);
     // Range requests are not proposed. One in an old log has no effect.
     if (request.range !== undefined) return this.done();
@@ -229,10 +230,11 @@ export class Applier {
     return { kind: 'txn', revision: store.currentRevision, succeeded: result.succeeded, responses: result.responses };
   }
 
-  private compact(request: etcdserverpb.CompactionRequest): ApplyResult {
+  private compact(request: etcdserverpb.CompactionRequest, identity: Identity): ApplyResult {
     const alarmError = this.checkAlarms(0);
     if (alarmError !== undefined) return this.error(alarmError);
     const { error, physical } = this.store.compact(request.revision);
+    if (error !== 'ErrGRPCFutureRev' && !isAutopilot(identity)) this.store.clientCompactions += 1;
     const revision = this.store.currentRevision;
     if (error !== undefined) return { kind: 'error', symbol: error, revision, physical };
     return { kind: 'compaction', revision, physical };

@@ -29,15 +29,22 @@ export class Quota {
   private readonly size: () => number;
   /** Infinity means that there is no quota. */
   readonly bytes: number;
+  private readonly costMax: number;
 
-  /** @param configuredBytes the value of `--quota-backend-bytes`: 0 means 2 GiB, and a negative number disables the quota */
-  constructor(size: () => number, configuredBytes: number) {
+  /**
+   * @param configuredBytes the value of `--quota-backend-bytes`: 0 means 2 GiB, and a negative number disables the quota
+   * @param costShareMax a request counts with at most this share of the quota
+   */
+  constructor(size: () => number, configuredBytes: number, costShareMax = 1) {
     this.size = size;
     this.bytes =
       configuredBytes === 0 ? defaultQuotaBytes : configuredBytes < 0 ? Number.POSITIVE_INFINITY : configuredBytes;
+    this.costMax = costShareMax * this.bytes;
   }
 
   allows(cost: number): boolean {
-    return cost === 0 || this.bytes === Number.POSITIVE_INFINITY || this.size() + cost < this.bytes;
+    return (
+      cost === 0 || this.bytes === Number.POSITIVE_INFINITY || this.size() + Math.min(cost, this.costMax) < this.bytes
+    );
   }
 }

@@ -18,6 +18,7 @@ const texts: Readonly<Record<string, string>> = {
   'compact-early': 'Compacted younger history, because the quota was near',
   shrink: 'Shrank the database file',
   disarm: 'Cleared the alarm NOSPACE',
+  'disarm-corrupt': 'Cleared the alarm CORRUPT of a removed member',
 };
 
 const names = {

@@ -1,0 +1,86 @@
+import { humanBytes } from '@quorate/base';
+import { memberIdText } from '@quorate/state-machine';
+import type { AutopilotOptions } from '../contract.ts';
+import { isFull } from '../space/decide-compaction.ts';
+import { largestPrefixes } from '../space/largest-prefixes.ts';
+import type { SpaceKeeperDeps } from '../space/space-keeper.ts';
+
+/** A member has this time to end its own alarm, also across a restart. It limits how often an unsteady member makes the alarm flap. */
+const patienceElections = 5;
+
+/**
+ * Ends NOSPACE alarms when this member has space. A member that runs decides about its own alarm, because only it knows its size and its
+ * quota. The leader decides for a member that is down, which raises the alarm again if it returns and is still full.
+ */
+export class NoSpaceAlarms {
+  private readonly deps: SpaceKeeperDeps;
+  private readonly options: AutopilotOptions;
+  /** Holds the other members with an alarm while this member leads, and the time since which each is connected or is not. */
+  private others = new Map<bigint, { readonly isConnected: boolean; readonly sinceMs: number }>();
+  private hasReportedPrefixes = false;
+
+  constructor(deps: SpaceKeeperDeps, options: AutopilotOptions) {
+    this.deps = deps;
+    this.options = options;
+  }
+
+  /** Runs one step of a periodic task. */
+  async handle(): Promise<void> {
+    const { member, quota, log } = this.deps;
+    const ids = member.alarmedIds('NOSPACE');
+    this.observeOthers(ids);
+    if (ids.length === 0) {
+      this.hasReportedPrefixes = false;
+      return;
+    }
+    if (isFull(member.store().backend.sizeInUse(), quota.bytes)) return this.reportPrefixes();
+    for (const id of ids) {
+      const reason = this.reasonToDisarm(id);
+      if (reason !== undefined) {
+        log.record('disarm', reason, { 'alarm-member-id': id });
+        await member.disarm('NOSPACE', id);
+      } else if (this.isLasting(id)) {
+        log.warn('leaves alarm NOSPACE to the member that raised it', {
+          'alarm-member-id': id,
+          reason: 'that member runs, and is full or has no autopilot; `quorate ctl doctor` prints what to do',
+        });
+      }
+    }
+  }
+
+  private observeOthers(ids: readonly bigint[]): void {
+    const { clock, member } = this.deps;
+    const before = this.others;
+    this.others = new Map();
+    if (!member.raft.isLeader) return;
+    for (const id of ids.filter((each) => each !== member.memberId)) {
+      const isConnected = member.isConnected(id);
+      const last = before.get(id);
+      this.others.set(id, last?.isConnected === isConnected ? last : { isConnected, sinceMs: clock.nowMs() });
+    }
+  }
+
+  private isLasting(id: bigint): boolean {
+    const nowMs = this.deps.clock.nowMs();
+    return nowMs - (this.others.get(id)?.sinceMs ?? nowMs) >= patienceElections * this.options.electionMs;
+  }
+
+  private reasonToDisarm(id: bigint): string | undefined {
+    const { member } = this.deps;
+    if (id === member.memberId || member.cluster.member(id) === undefined) return 'the data fits into the quota again';
+    if (this.others.get(id)?.isConnected !== false || !this.isLasting(id)) return undefined;
+    return `member ${memberIdText(id)} is down, and the data of the leader fits into the quota`;
+  }
+
+  /** Says once what takes the space, as soon as no compaction can help. */
+  private async reportPrefixes(): Promise<void> {
+    const { member, quota, history, logger, isStopped } = this.deps;
+    if (this.hasReportedPrefixes || (history?.bytes() ?? 0) > 0) return;
+    this.hasReportedPrefixes = true;
+    const store = member.store();
+    logger.error('autopilot cannot free enough space; delete keys, or raise --quota-backend-bytes', {
+      'quota-size': humanBytes(quota.bytes),
+      'largest-prefixes': await largestPrefixes(store, () => isStopped() || store !== member.store()),
+    });
+  }
+}
