@@ -220,6 +220,27 @@ test('the doctor leaves space to the autopilot, except for what that does not do
     assert.deepEqual(codes(examine(all({ ...state, ...piloted }))), []);
 });
 
+test('the doctor promises the end of NOSPACE only where an autopilot decides about that alarm', () => {
+  const alarms = [{ name: 'NOSPACE', memberId: 3n }];
+  const stepsOf = (responders: Responder[]) =>
+    JSON.stringify(examine(responders).findings.find(({ code }) => code === 'alarm-nospace')?.steps);
+  const down = { alarms, connected: [1n, 2n] };
+  assert.match(stepsOf(all({ ...down, ...piloted }, [1n, 2n])), /leader ends the alarm of m3.*alarm disarm/);
+  const withoutLeader = stepsOf([responder(1n, down), responder(2n, { ...down, ...piloted })]);
+  assert.match(withoutLeader, /End the alarm:.*alarm disarm/);
+  assert.doesNotMatch(stepsOf(all({ alarms, ...piloted })), /alarm disarm/);
+});
+
+test('the doctor promises the end of CORRUPT only for a member that is or will be removed', () => {
+  const textFor = (memberId: bigint, changes: Changes = piloted, third: Partial<Hash> = {}) =>
+    textOf(examine(all({ ...changes, alarms: [{ name: 'CORRUPT', memberId }] }), hashes({}, {}, third)));
+  const promise = /autopilot ends the alarm.*alarm disarm/s;
+  assert.match(textFor(9n), promise);
+  assert.match(textFor(3n, piloted, { hash: 2 }), promise);
+  for (const text of [textFor(0n), textFor(9n, {}), textFor(3n)]) assert.doesNotMatch(text, promise);
+  assert.doesNotMatch(textFor(3n), /repairs it/, 'an autopilot repairs only a member whose keys differ');
+});
+
 test('the doctor leaves repairs and promotions to the autopilot', () => {
   assert.deepEqual(commands(examine(all(piloted), hashes({}, {}, { hash: 2 }))), [
     'quorate <its usual flags> --join=http://p1:1,http://p2:1',

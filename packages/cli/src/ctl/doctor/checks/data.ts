@@ -215,6 +215,14 @@ function corruptAlarm(context: Context, hasDifference: boolean): Finding[] {
   // The alarm has the id 0 if the leader could not tell which member is wrong, and it outlasts a removed member.
   const current = members.filter((id) => view.members.some((member) => member.id === id));
   const disarm = command(view.endpointsWithout(...members), 'alarm disarm');
+  const piloted = idsOf(view.responders.filter(hasAutopilot));
+  // An autopilot repairs its member because of the hashes, and not because of the alarm.
+  const unrepaired = hasDifference || view.isDown ? [] : current.filter((id) => piloted.includes(id));
+  const replaced = hasDifference ? [] : current.filter((id) => !unrepaired.includes(id));
+  const ending =
+    piloted.length > 0 && !members.includes(0n) && unrepaired.length === 0
+      ? 'The autopilot ends the alarm once its member is removed and a majority has the same data, or logs why not. If the alarm lasts although all members have the right data, end it:'
+      : 'When all members have the same data, end the alarm:';
   return [
     {
       code: 'alarm-corrupt',
@@ -222,8 +230,11 @@ function corruptAlarm(context: Context, hasDifference: boolean): Finding[] {
       summary: `The alarm CORRUPT is active${current.length > 0 ? ` for ${view.namesOf(current)}` : ''}, so writes fail.`,
       members: current,
       steps: [
-        ...(hasDifference ? [] : repairSteps(context, current)),
-        step('When all members have the same data, end the alarm:', disarm),
+        ...repairSteps(context, replaced),
+        ...unrepaired.map((id) =>
+          step(`The autopilot replaces ${view.nameOf(id)} only if its keys differ. To replace it anyway, ${wipeText}.`),
+        ),
+        step(ending, disarm),
       ],
     },
   ];

@@ -28,7 +28,7 @@ function liveBytesOf(context: Context, responder: Responder): number {
   const inUse = Math.min(now.bytesInUse, before.bytesInUse);
   const surveyed = isFailure(prefixes) ? undefined : prefixes.bytes + prefixes.keys * recordOverheadBytes;
   const isCompacted = (compactRevisionOf(context) ?? 0) >= now.revision;
-  // Near the quota the autopilot keeps the history smaller than the free space.
+  // Near the quota the autopilot keeps the history smaller than the free space, unless a client compacts.
   const withoutHistory = isCompacted ? inUse : compactsItself(responder) ? 2 * inUse - now.quotaBytes : 0;
   if (surveyed === undefined) return Math.min(inUse, Math.max(0, withoutHistory));
   // A compaction may still run, or have left pages that are almost empty.
@@ -82,7 +82,9 @@ function fullDatabase(context: Context): Finding[] {
   const quota = quotaBytes > 0 ? `, and a quota of ${humanBytes(quotaBytes)}` : '';
   const size = `${view.nameOf(id)} has a file of ${humanBytes(bytes)} with ${humanBytes(bytesInUse)} in use${quota}`;
   const isLive = near.some((responder) => shareOf(liveBytesOf(context, responder), responder) >= quotaShareMin);
-  const cause = `${size}.${isLive ? ' The current keys take that space, not their history.' : ''}`;
+  // Until the database is full, the autopilot leaves the history to a client that compacts.
+  const isCertain = alarmed.length > 0 || !compactsItself(fullest);
+  const cause = `${size}.${isLive && isCertain ? ' The current keys take that space, not their history.' : ''}`;
   const steps = isLive ? deleteSteps(context, alarmed) : releaseSteps(context, alarmed);
   if (alarmed.length > 0) {
     const summary = `The alarm NOSPACE is active, so puts fail. ${cause}`;
@@ -95,39 +97,57 @@ function fullDatabase(context: Context): Finding[] {
 }
 
 /** The shell rejects the placeholder: only a person knows which keys can go. The compaction needs the revision after the deletes. */
-function deleteSteps({ view, command }: Context, alarmed: readonly bigint[]): Step[] {
+function deleteSteps(context: Context, alarmed: readonly bigint[]): Step[] {
+  const { view, command } = context;
   const endpoints = view.endpointsWithout();
   const text =
     'Delete keys that you do not need, or restart the members one at a time with a larger --quota-backend-bytes:';
+  const deletion = step(text, command(endpoints, 'del --prefix <prefix>'));
+  if (view.responders.every(compactsItself))
+    return [deletion, step('Leave it to the autopilot to release the space.'), ...alarmSteps(context, alarmed)];
   const ending = alarmed.length > 0 ? ' and end the alarm' : '';
   return [
-    step(text, command(endpoints, 'del --prefix <prefix>')),
-    view.responders.every(compactsItself)
-      ? step(`Leave it to the autopilot to release the space${ending}.`)
-      : step(`Run the doctor again for the commands that release the space${ending}:`, command(endpoints, 'doctor')),
+    deletion,
+    step(`Run the doctor again for the commands that release the space${ending}:`, command(endpoints, 'doctor')),
+  ];
+}
+
+/** An autopilot ends its own alarm and those of former members. That of the leader also ends the alarms of members that are down. */
+function alarmSteps({ view, command }: Context, alarmed: readonly bigint[]): Step[] {
+  if (alarmed.length === 0) return [];
+  const piloted = idsOf(view.responders.filter(hasAutopilot));
+  const disarm = command(view.endpointsWithout(), 'alarm disarm');
+  const others = view.members.filter(({ id }) => alarmed.includes(id) && !piloted.includes(id));
+  if (piloted.length > 0 && others.length === 0) return [step('The autopilot ends the alarm once there is space.')];
+  const isLeaderPiloted = view.leader !== undefined && hasAutopilot(view.leader);
+  if (!isLeaderPiloted || others.some(({ presence }) => presence !== 'down')) return [step('End the alarm:', disarm)];
+  const names = view.namesOf(others.map(({ id }) => id));
+  return [
+    step(`The autopilot of the leader ends the alarm of ${names} once there is space. If it lasts, end it:`, disarm),
   ];
 }
 
 /** Returns the steps that no autopilot takes. */
 function releaseSteps(context: Context, alarmed: readonly bigint[]): Step[] {
-  const { view, command } = context;
+  const { view } = context;
   if (view.responders.every(compactsItself))
     return [
       step(
-        'Wait: the autopilot compacts the history, and ends the alarm. If it comes back, write less, or raise --quota-backend-bytes.',
+        'The autopilot compacts the history. If the database fills again, write less, or raise --quota-backend-bytes.',
       ),
+      ...alarmSteps(context, alarmed),
     ];
   const revision = Math.max(...view.responders.map(({ now }) => now.revision));
   const manual = view.responders.filter((responder) => !hasAutopilot(responder) && !responder.now.isLearner);
-  const piloted = idsOf(view.responders.filter(hasAutopilot));
   const steps = (compactRevisionOf(context) ?? 0) < revision ? [compactStep(context, revision)] : [];
   if (manual.length > 0) steps.push(defragStep(context, manual));
   if (!view.hasAutopilot && view.members.length > view.responders.length)
     steps.push(step('Run defrag also for the members that were not examined.'));
-  if (alarmed.some((id) => !piloted.includes(id)) && !view.hasAutopilot)
-    steps.push(step('End the alarm:', command(view.endpointsWithout(), 'alarm disarm')));
-  else if (alarmed.length > 0) steps.push(step('The autopilot ends the alarm once there is space.'));
-  return [...steps, step('Run the doctor again. It tells you if keys must be deleted too.')];
+  return [
+    ...steps,
+    ...alarmSteps(context, alarmed),
+    step('Run the doctor again. It tells you if keys must be deleted too.'),
+  ];
 }
 
 function compactStep({ view, command }: Context, revision: number): Step {
