@@ -2,6 +2,7 @@ import type { Clock } from '@quorate/base';
 import { compareVersions, memberIdText } from '@quorate/state-machine';
 import type { ActionLog } from '../actions.ts';
 import type { AutopilotOptions, PilotedMember } from '../contract.ts';
+import { versionMin } from '../members/hash-comparison.ts';
 import type { Verdict } from '../members/judge-hashes.ts';
 
 export interface CorruptAlarmsDeps {
@@ -15,8 +16,6 @@ export interface CorruptAlarmsDeps {
 
 /** A comparison reads all keys on every voter, so a member pauses after one. A follower first leaves this time to the leader. */
 const pauseElections = 10;
-/** In an older cluster a comparison agrees without any hash. */
-const versionMin = '3.6.0';
 const advice = 'run `quorate ctl doctor`, and `quorate ctl alarm disarm` once the data is right';
 
 /** Ends the CORRUPT alarm of a removed member, once a majority of the remaining voters has the same keys. */

@@ -12,7 +12,8 @@ export interface HashComparisonDeps extends AutopilotDeps {
   readonly log: ActionLog;
 }
 
-const versionMin = '3.6.0';
+/** In an older cluster a comparison agrees without any hash. */
+export const versionMin = '3.6.0';
 /** A cluster has this version until its leader has seen all members. */
 const undecidedVersion = '3.0.0';
 /** Every member hashes once for each member of the cluster. Together this takes at most this share of its time. */

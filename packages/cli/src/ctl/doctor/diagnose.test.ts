@@ -1,8 +1,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { Observations } from './observations.ts';
+import type { Hash, Observations, Responder } from './observations.ts';
 import {
   all,
+  type Changes,
   codes,
   commands,
   directory,

@@ -25,7 +25,7 @@ export function listed(id: bigint, changes: Partial<ListedMember> = {}): ListedM
 
 export const three = [1n, 2n, 3n].map((id) => listed(id));
 
-type Changes = Partial<
+export type Changes = Partial<
   Reading & StatusDetails & MetricsDetails & Pick<Responder, 'members' | 'isGiven' | 'endpoint' | 'read'>
 >;
 
