@@ -4,8 +4,8 @@
  */
 import type { IncomingPeerRequest, PeerDialer, PeerHandler, PeerRequest } from './peer-http.ts';
 import { PeerHeader, senderOf } from './protocol/headers.ts';
+import { autopilotPath, instancePath } from './protocol/paths.ts';
 import { plainError } from './protocol/responses.ts';
-import { autopilotPath, instancePath } from './routes/json-routes.ts';
 
 /** The sender of a request for raft. Other requests do not name theirs. */
 export interface PeerSender {

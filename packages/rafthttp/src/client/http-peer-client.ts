@@ -10,8 +10,8 @@ import {
   encodeRenewRequest,
   encodeTimeToLiveRequest,
 } from '../protocol/lease-codec.ts';
+import { autopilotPath, instancePath } from '../protocol/paths.ts';
 import { errorText } from '../protocol/responses.ts';
-import { autopilotPath, instancePath } from '../routes/json-routes.ts';
 import { LeaseRenewals } from './lease-renewals.ts';
 
 export interface PeerClientDeps {

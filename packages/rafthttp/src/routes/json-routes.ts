@@ -4,6 +4,7 @@ import type { HandlerResponse, IncomingPeerRequest, PeerHandler } from '../peer-
 import { defaultPeerLimits } from '../peer-limits.ts';
 import type { WaitingPeerSource } from '../peer-source.ts';
 import { senderOf } from '../protocol/headers.ts';
+import { autopilotPath } from '../protocol/paths.ts';
 import {
   internalError,
   jsonResponse,
@@ -13,9 +14,6 @@ import {
   plainError,
 } from '../protocol/responses.ts';
 import { readSmallBody } from './small-body.ts';
-
-export const autopilotPath = '/quorate/autopilot';
-export const instancePath = '/quorate/instance';
 
 /** POST /quorate/autopilot and POST /quorate/instance */
 export async function serveJson(

@@ -3,10 +3,10 @@ import { gatedHandler } from '../instance-gate.ts';
 import type { HandlerResponse, IncomingPeerRequest, PeerHandler } from '../peer-http.ts';
 import type { MemberPeerSource } from '../peer-source.ts';
 import { idText } from '../protocol/headers.ts';
+import { autopilotPath, instancePath } from '../protocol/paths.ts';
 import { internalError, notFound } from '../protocol/responses.ts';
 import type { PeerContext } from '../transport/peer-context.ts';
 import type { PeerRegistry } from '../transport/peer-registry.ts';
-import { autopilotPath, instancePath } from './json-routes.ts';
 import { MemberRoutes } from './member-routes.ts';
 import { RaftRoutes } from './raft-routes.ts';
 

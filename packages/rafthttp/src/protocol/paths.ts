@@ -1,0 +1,3 @@
+/* Only Quorate has these paths. */
+export const autopilotPath = '/quorate/autopilot';
+export const instancePath = '/quorate/instance';
