@@ -199,7 +199,7 @@ async function wipeFounder(cluster: Cluster): Promise<void> {
   await founder.kill();
   founder.removeData();
   founder.start();
-  await expectLog(founder, /ignored a member of another cluster with the same id/);
+  await expectLog(founder, /found members with the same cluster id and another history/);
   assert.equal(await second.isHealthy(), false);
 }
 

@@ -70,6 +70,9 @@ const ofEtcd: Reasons = [
   ],
 ];
 
+/** Lines of Quorate that etcd does not log. */
+const ofQuorate: Reasons = [[/^info recorded the instance of the cluster$/, 'etcd has no instance id']];
+
 const fields: Explanations['fields'] = [
   [/^info starting an etcd server$/, /^(?:git-sha|go-|max-cpu-)/, 'a field about Go'],
   [/^info starting an etcd server$/, /^local-address$/, 'a field of a feature gate that Quorate does not have'],
@@ -80,5 +83,5 @@ const fields: Explanations['fields'] = [
 /** Returns the reasons for lines and fields that only one server logs. */
 export function explainedIn(phase: Phase): Explanations {
   const ofBoth = phase === 'joins, is started again, is removed' ? [...speed, ...orderOfMembers] : speed;
-  return { ofReference: [...ofEtcd, ...ofBoth], ofUnderTest: ofBoth, fields };
+  return { ofReference: [...ofEtcd, ...ofBoth], ofUnderTest: [...ofQuorate, ...ofBoth], fields };
 }

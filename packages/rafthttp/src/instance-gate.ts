@@ -2,6 +2,7 @@
  * Keeps clusters with equal cluster ids apart. Each request names the instance of its sender, and the receiver checks it. The server and
  * the replica library differ only in how they store their instance.
  */
+import { etcdVersion } from '@quorate/api';
 import type { IncomingPeerRequest, PeerDialer, PeerHandler, PeerRequest } from './peer-http.ts';
 import { PeerHeader, senderOf } from './protocol/headers.ts';
 import { autopilotPath, instancePath } from './protocol/paths.ts';
@@ -13,28 +14,39 @@ export interface PeerSender {
   readonly urls: readonly string[];
 }
 
+/** `later` means that one of the two members may still adopt the instance of the other. The sender then logs no warning. */
+export type Admission = 'admitted' | 'later' | 'refused';
+
 export interface InstanceGate {
   /** Returns the instance that this member names in its requests. */
   text(): string | undefined;
-  /** Tells whether this member serves a request that names this instance. */
-  admits(text: string, sender: PeerSender | undefined): boolean;
+  /** Decides whether this member serves a request that names this instance. */
+  check(text: string, sender: PeerSender | undefined): Admission;
 }
 
 /** Through these paths a member finds out who the other one is. */
 const openPaths = new Set(['/members', '/version', '/raft/probing', instancePath, autopilotPath]);
 
-function isAdmitted(gate: InstanceGate, request: IncomingPeerRequest): boolean {
+function checkRequest(gate: InstanceGate, request: IncomingPeerRequest): Admission {
   const header = (name: string) => request.header(name);
   const text = header(PeerHeader.instance);
   // etcd and earlier releases name no instance.
-  return text === undefined || openPaths.has(request.path) || gate.admits(text, senderOf(header));
+  return text === undefined || openPaths.has(request.path) ? 'admitted' : gate.check(text, senderOf(header));
 }
 
 /** Rejects the requests of other instances, with the response that etcd has for another cluster. */
-export function gatedHandler(handler: PeerHandler, gate: InstanceGate): PeerHandler {
+export function gatedHandler(handler: PeerHandler, gate: InstanceGate, serverVersion = etcdVersion): PeerHandler {
+  // Without a version the reader of a stream would blame the release of this member.
+  const headers = { [PeerHeader.serverVersion]: serverVersion };
+  const rejections = {
+    later: plainError(503, 'the instance of the cluster is not agreed yet', headers),
+    refused: plainError(412, 'cluster ID mismatch', headers),
+  };
   return {
-    handle: (request) =>
-      isAdmitted(gate, request) ? handler.handle(request) : Promise.resolve(plainError(412, 'cluster ID mismatch')),
+    handle(request) {
+      const admission = checkRequest(gate, request);
+      return admission === 'admitted' ? handler.handle(request) : Promise.resolve(rejections[admission]);
+    },
   };
 }
 

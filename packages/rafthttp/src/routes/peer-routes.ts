@@ -62,7 +62,7 @@ export function makePeerRoutes(
     },
   };
   if (member?.instance === undefined) return handler;
-  const gated = gatedHandler(handler, member.instance);
+  const gated = gatedHandler(handler, member.instance, context.local.serverVersion);
   const clusterId = idText(context.local.clusterId);
   // The routes refuse and log a request from another cluster id as etcd does.
   const hasOtherId = (request: IncomingPeerRequest) => (request.header('x-etcd-cluster-id') ?? clusterId) !== clusterId;

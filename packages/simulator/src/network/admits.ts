@@ -7,4 +7,5 @@ export const admits = (
   instance: string | undefined,
   sender?: PeerSender,
 ): boolean =>
-  receiver.clusterId === clusterId && (instance === undefined || receiver.instance?.admits(instance, sender) !== false);
+  receiver.clusterId === clusterId &&
+  (instance === undefined || receiver.instance?.check(instance, sender) === 'admitted');

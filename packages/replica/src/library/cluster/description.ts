@@ -58,7 +58,7 @@ export const startingHandler: PeerHandler = { handle: () => respond(503, 'the no
 /** Adds the description to the routes of raft, and rejects the requests of another instance. */
 export function describingHandler(raft: PeerHandler, describe: () => Description): PeerHandler {
   const text = () => describe().instance;
-  const gated = gatedHandler(raft, { text, admits: (other) => !areDifferent(text(), other) });
+  const gated = gatedHandler(raft, { text, check: (other) => (areDifferent(text(), other) ? 'refused' : 'admitted') });
   return {
     handle: (request) => (request.path === path ? respond(200, JSON.stringify(describe())) : gated.handle(request)),
   };

@@ -7,6 +7,7 @@ import {
   parseVersion,
   sortedUrls,
 } from '@quorate/state-machine';
+import { instanceFromText } from '@quorate/storage';
 import type { MemberConfig } from '../../config/config.ts';
 import { requestTimeoutMs } from '../../config/request-timeout.ts';
 import { UrlMatcher } from '../../config/url-match.ts';
@@ -22,6 +23,7 @@ const minimumClusterVersion = '3.0.0';
 interface ExistingCluster {
   readonly clusterId: bigint;
   readonly members: readonly MemberInfo[];
+  readonly instance?: string | undefined;
 }
 
 /**
@@ -38,7 +40,9 @@ export async function joinCluster(deps: FirstStartDeps, config: MemberConfig): P
   if (existing.members.filter((member) => member.isLearner).length > config.learnersMax) {
     throw new CodedError('membership/too-many-learners', membershipRefusals['membership/too-many-learners']);
   }
-  return { memberId, clusterId: existing.clusterId, bootstrap: undefined, firstPeers };
+  const first = { memberId, clusterId: existing.clusterId, bootstrap: undefined, firstPeers };
+  const instance = instanceFromText(existing.instance ?? '');
+  return instance?.id === undefined ? first : { ...first, instance };
 }
 
 /** Returns the cluster as the first member that responds describes it. */

@@ -1,5 +1,5 @@
 import type { Timer } from '@quorate/base';
-import type { InstanceSource, PeerSender } from '@quorate/rafthttp';
+import type { Admission, InstanceSource, PeerSender } from '@quorate/rafthttp';
 import { hasServed } from '@quorate/state-machine';
 import { areCompatible, instanceFromText, instanceText } from '@quorate/storage';
 import type { InstanceDeps, InstanceMonitor } from './instance-monitor.ts';
@@ -23,18 +23,18 @@ export class InstanceHandler implements InstanceSource {
     return instanceText(this.deps.instance.current);
   }
 
-  admits(text: string, sender: PeerSender | undefined): boolean {
+  check(text: string, sender: PeerSender | undefined): Admission {
     const { instance, cluster, monitor } = this.deps;
     const other = instanceFromText(text);
-    if (other === undefined) return false;
-    if (areCompatible(instance.current, other)) return true;
-    if (sender === undefined) return false;
+    if (other === undefined) return 'refused';
+    if (areCompatible(instance.current, other)) return 'admitted';
     // Raft's routes tell such a member that it was removed. Otherwise those that --force-new-cluster has removed would continue.
     const mayBeFormer =
       other.id === undefined ? other.origin !== 'restored' : instance.record.formerIds.includes(other.id);
-    if (mayBeFormer && cluster.isRemoved(sender.id)) return true;
-    monitor.refused(sender.urls);
-    return false;
+    if (sender !== undefined && mayBeFormer && cluster.isRemoved(sender.id)) return 'admitted';
+    monitor.refused(sender?.urls ?? []);
+    const mayAdopt = (other.id === undefined) !== (instance.current.id === undefined);
+    return mayAdopt && !monitor.objectsTo(other) ? 'later' : 'refused';
   }
 
   /** @throws CodedError peer/bad-message */
