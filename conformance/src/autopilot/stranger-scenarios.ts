@@ -57,6 +57,9 @@ async function joinWrongCluster(site: Site): Promise<void> {
   const machines = await site.found('--initial-cluster-token=production');
   const [first] = machines;
   const staging = await site.add(...site.autopilotFlags, '--initial-cluster-token=staging', `--join=${first.peerUrl}`);
+  staging.start('--initial-cluster-token=etcd-cluster');
+  await expectRefusal(staging, /another --initial-cluster-token/);
+  await staging.kill();
   staging.start();
   const advice = await expectRefusal(staging, /another --initial-cluster-token/);
   assert.equal((await ctl(first, 'member', 'list')).trim().split('\n').length, 3);

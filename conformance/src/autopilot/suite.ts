@@ -11,6 +11,7 @@ import { Site } from './site.ts';
 import { spaceScenarios } from './space-scenarios.ts';
 import { strangerScenarios } from './stranger-scenarios.ts';
 import { upgradeScenarios } from './upgrade-scenarios.ts';
+import { walScenarios } from './wal-scenarios.ts';
 
 /** The scenarios wait for timeouts most of the time. */
 const concurrency = 2;
@@ -22,6 +23,7 @@ export async function runAutopilotSuite(options: Options, report: Report): Promi
     strangerScenarios,
     repairScenarios,
     upgradeScenarios,
+    walScenarios,
     spaceScenarios,
     doctorScenarios,
   ]

@@ -1,5 +1,5 @@
 import { CodedError, hasCode, messageOf } from '@quorate/base';
-import { hasMemberData, readInstanceRecord } from '@quorate/storage';
+import { checkLogPair, hasMemberData, readInstanceRecord } from '@quorate/storage';
 import { ActionLog } from '../actions.ts';
 import { AutopilotClient } from '../protocol.ts';
 import type { Damage } from './damage.ts';
@@ -45,6 +45,8 @@ export class MemberStart {
     let failure: unknown;
     if (repairs.isMoving === true) await journal.withLock(() => journal.moveAside());
     const hasLog = await hasMemberData(deps, options.layout);
+    // A repair would move both directories aside.
+    if (hasLog && damage !== undefined) await checkLogPair(deps.disk, options.layout);
     if (options.forceNewCluster && hasLog) {
       await this.checkForce();
       if (damage !== undefined) await journal.withLock(() => journal.update({ damage: undefined }));

@@ -9,6 +9,7 @@ export interface ClusterFlags {
   readonly clusterId: bigint | undefined;
   /** A digest of `--initial-cluster-token`. */
   readonly clusterToken: string;
+  /** The flag is left out. */
   readonly hasDefaultToken: boolean;
   /** `--join` or the state `existing` asks for a running cluster. */
   readonly joins: boolean;

@@ -7,6 +7,8 @@ export interface AutopilotConfig {
   readonly joinTokenFile: string;
   /** No retention is configured, so the autopilot compacts. */
   readonly compacts: boolean;
+  /** `--initial-cluster-token` is set, even if to its default. */
+  readonly hasClusterToken?: boolean;
   /** The member never forms a cluster. */
   readonly onlyJoins: boolean;
   /** This process has run the member before, so the cluster exists even if all directories are gone. */
@@ -22,6 +24,7 @@ export function readAutopilot(read: SettingReader): AutopilotConfig | undefined 
     joinUrls,
     joinTokenFile: read.text('join-token-file'),
     compacts: !read.isSet('auto-compaction-retention'),
+    hasClusterToken: read.isSet('initial-cluster-token'),
     onlyJoins: read.text('initial-cluster-state') === 'existing' || (joinUrls.length > 0 && !hasFounders),
   };
 }

@@ -18,9 +18,11 @@ export function makeInstanceParts(
   { deps, config, storage, state, instance }: PartContext,
   { replica, versions, appliedIndex }: InstanceParts,
 ): { readonly monitor: InstanceMonitor; readonly handler: InstanceHandler } {
-  const { memberId, clusterId, cluster, firstPeers } = storage;
+  const { memberId, clusterId, cluster, firstPeers, raftStorage } = storage;
   const member = {
-    ...{ ...deps, memberId, clusterId, cluster, instance, appliedIndex },
+    ...{ ...deps, memberId, clusterId, cluster, instance, raftStorage },
+    // After a start the database is ahead of the entries that raft has replayed.
+    appliedIndex: () => Math.max(appliedIndex(), state.backend.consistentIndex),
     raft: replica,
     revision: () => state.store.currentRevision,
     catchUp: async () => (await readBarrier(replica)) === undefined,

@@ -128,7 +128,7 @@ export class Member implements MemberContext, HealthSource, VersionSource {
       const state = await MemberState.open(partDeps, config, storage);
       const instance = new ClusterInstance(
         { ...partDeps, isMember: (id) => storage.cluster.member(id) !== undefined },
-        await openInstance(partDeps.disk, storage, {
+        await openInstance(partDeps, storage, {
           revision: state.store.currentRevision,
           isForced: config.forceNewCluster,
         }),

@@ -12,8 +12,6 @@ import { autopilotOptions, clusterTokenDigest } from './make-autopilot.ts';
 import { Member } from './member.ts';
 import type { MemberDeps } from './member-deps.ts';
 
-const defaultClusterToken = 'etcd-cluster';
-
 /** The dependencies of `openPilotedMember`. */
 export interface PilotedMemberDeps extends MemberDeps {
   /** Lets `source` answer on the peer URLs until the member does. */
@@ -95,7 +93,7 @@ function clusterFlagsOf(deps: MemberDeps, config: MemberConfig): ClusterFlags {
     name,
     clusterId: ids.length === 0 ? undefined : makeClusterId(deps.sha1, ids),
     clusterToken: clusterTokenDigest(deps, config),
-    hasDefaultToken: token === defaultClusterToken,
+    hasDefaultToken: autopilot?.hasClusterToken !== true,
     joins: autopilot !== undefined && (autopilot.onlyJoins || autopilot.joinUrls.length > 0),
   };
 }

@@ -26,6 +26,11 @@ export const histories = [
     edits: [edit(judge, "if (origin === 'joined')", "if (origin === 'joined' || origin === 'unknown')")],
   },
   {
+    name: 'equal entries prove nothing',
+    why: 'A member that has lost only its id waits for ever.',
+    edits: [edit(judge, "other.log === 'same'", 'false')],
+  },
+  {
     name: 'forced cluster keeps its id',
     why: 'A removed member gives up writes that the forced cluster lacks.',
     edits: [edit('bootstrap/open-storage.js', 'await recordForcedStart(deps, layout, ids);', '')],
@@ -59,6 +64,12 @@ export const histories = [
     name: 'name is not compared',
     why: 'A stranger replaces a dead member.',
     edits: [edit(recognize, 'listed.name === flags.name', 'true')],
+  },
+  {
+    name: 'log of --wal-dir is not checked',
+    why: 'The log of one history is applied to the database of another.',
+    test: 'storage/dist/datadir/instance-file.test.js',
+    edits: [edit('datadir/instance-file.js', 'own?.pairId === copy?.pairId', 'true')],
   },
   {
     name: 'candidate counts after a gap',

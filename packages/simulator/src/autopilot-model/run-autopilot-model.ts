@@ -144,6 +144,7 @@ class AutopilotModel {
       'rolling restore': renewing(() => others.restore()),
       upgrade: renewing(() => others.upgrade()),
       'reused address': () => others.reuseAddress(),
+      ...(this.piloted.hasShortLogs ? {} : { 'lost id': renewing(() => others.loseInstance()) }),
       ...(this.piloted.hasToken ? { force: renewing(() => others.force()) } : {}),
     };
   }

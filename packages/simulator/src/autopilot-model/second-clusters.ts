@@ -117,6 +117,17 @@ export class SecondClusters {
     await this.settle();
   }
 
+  /** One member loses only the file with the id. The others still have an entry with which it can prove its history. */
+  async loseInstance(): Promise<void> {
+    const { piloted } = this;
+    const node = pick(piloted.random, piloted.members);
+    piloted.stop(node);
+    await removeInstance(node);
+    piloted.cluster.startNode(node);
+    await piloted.disturb();
+    await this.settle();
+  }
+
   /** A machine is gone, and another process starts at its address. Its flags differ in one respect. */
   async reuseAddress(): Promise<void> {
     const { piloted } = this;

@@ -1,9 +1,13 @@
-import { type Disk, utf8FromBytes, utf8ToBytes } from '@quorate/base';
+import { CodedError, type Disk, utf8FromBytes, utf8ToBytes } from '@quorate/base';
+import { touchDirectory } from './data-directory.ts';
 import { type Instance, instanceFromText, instanceText } from './instance.ts';
-import type { DataDirectoryLayout } from './layout.ts';
+import { type DataDirectoryLayout, instanceFileName } from './layout.ts';
 import { writeFileDurably } from './write-file-durably.ts';
 
-/** The content of `member/quorate.instance`, as one line of JSON with hexadecimal ids. etcd ignores the file. */
+/**
+ * The content of `member/quorate.instance`, as one line of JSON with hexadecimal ids. A WAL directory of its own has a copy. etcd ignores
+ * both files.
+ */
 export interface InstanceRecord {
   /** The record applies only to a log with these two ids. */
   readonly clusterId: bigint;
@@ -13,13 +17,17 @@ export interface InstanceRecord {
   readonly confirmedIds: readonly bigint[];
   /** The instance ids that this directory had before `--force-new-cluster`. */
   readonly formerIds: readonly string[];
+  /** A random text that only this data directory and its WAL directory have. It is empty until the copy is durable. */
+  readonly pairId?: string | undefined;
 }
 
-export const instancePath = ({ member }: DataDirectoryLayout): string => `${member}/quorate.instance`;
+export const instancePath = ({ member }: DataDirectoryLayout): string => `${member}/${instanceFileName}`;
+const copyPath = ({ wal }: DataDirectoryLayout): string => `${wal}/${instanceFileName}`;
 
-/** Returns undefined if the file is missing or invalid. Both prove nothing about the directory. */
-export async function readInstanceRecord(disk: Disk, layout: DataDirectoryLayout): Promise<InstanceRecord | undefined> {
-  const path = instancePath(layout);
+/** Tells whether the log may lie on another volume than the database. */
+export const hasSeparateLog = ({ member, wal }: DataDirectoryLayout): boolean => !wal.startsWith(`${member}/`);
+
+async function readFile(disk: Disk, path: string): Promise<InstanceRecord | undefined> {
   if (!(await disk.exists(path))) return undefined;
   const text = utf8FromBytes(await disk.readFile(path));
   const idOf = (hexadecimal: string) => BigInt(`0x${hexadecimal}`);
@@ -30,17 +38,66 @@ export async function readInstanceRecord(disk: Disk, layout: DataDirectoryLayout
     return {
       ...{ clusterId: idOf(fields.clusterId), memberId: idOf(fields.memberId), instance },
       ...{ confirmedIds: fields.confirmedIds.map(idOf), formerIds: fields.formerIds.map(String) },
+      pairId: typeof fields.pairId === 'string' ? fields.pairId : undefined,
     };
   } catch {
     return undefined;
   }
 }
 
+function writeFile(disk: Disk, path: string, record: InstanceRecord): Promise<void> {
+  const text = JSON.stringify(record, (_, value) => (typeof value === 'bigint' ? value.toString(16) : value));
+  return writeFileDurably(disk, path, utf8ToBytes(`${text}\n`));
+}
+
+/** Returns undefined if the file is missing or invalid. Both prove nothing about the directory. */
+export function readInstanceRecord(disk: Disk, layout: DataDirectoryLayout): Promise<InstanceRecord | undefined> {
+  return readFile(disk, instancePath(layout));
+}
+
 export async function readInstanceId(disk: Disk, layout: DataDirectoryLayout): Promise<string | undefined> {
   return (await readInstanceRecord(disk, layout))?.instance.id;
 }
 
-export function writeInstanceRecord(disk: Disk, layout: DataDirectoryLayout, record: InstanceRecord): Promise<void> {
-  const text = JSON.stringify(record, (_, value) => (typeof value === 'bigint' ? value.toString(16) : value));
-  return writeFileDurably(disk, instancePath(layout), utf8ToBytes(`${text}\n`));
+export async function writeInstanceRecord(
+  disk: Disk,
+  layout: DataDirectoryLayout,
+  record: InstanceRecord,
+): Promise<void> {
+  await writeFile(disk, instancePath(layout), record);
+  if (record.pairId && hasSeparateLog(layout)) await writeFile(disk, copyPath(layout), record);
+}
+
+/** Writes the record into both directories, in an order that {@link checkLogPair} accepts after a crash. */
+export async function pairWithLog(
+  disk: Disk,
+  layout: DataDirectoryLayout,
+  record: InstanceRecord,
+  pairId: string,
+): Promise<InstanceRecord> {
+  const paired = { ...record, pairId };
+  await writeFile(disk, instancePath(layout), { ...record, pairId: '' });
+  await writeFile(disk, copyPath(layout), paired);
+  await writeFile(disk, instancePath(layout), paired);
+  return paired;
+}
+
+/**
+ * Makes sure that an existing log on a volume of its own belongs to the database. The ids of members cannot show that, because they are
+ * hashes of flags. A data directory without a database gets the record of the log.
+ * @throws CodedError datadir/foreign-log
+ */
+export async function checkLogPair(disk: Disk, layout: DataDirectoryLayout): Promise<void> {
+  if (!hasSeparateLog(layout)) return;
+  const [own, copy] = [await readInstanceRecord(disk, layout), await readFile(disk, copyPath(layout))];
+  if (own?.pairId === copy?.pairId || own?.pairId === '') return;
+  if (own === undefined && copy !== undefined && !(await disk.exists(layout.database))) {
+    await touchDirectory(disk, layout.member, 'member');
+    return writeFile(disk, instancePath(layout), copy);
+  }
+  throw new CodedError(
+    'datadir/foreign-log',
+    `the log in ${layout.wal} does not belong to the database in ${layout.root}. Mount both volumes of this member, or repeat a restore ` +
+      `with --wal-dir. Only if they do belong together, delete ${instancePath(layout)} and ${copyPath(layout)}.`,
+  );
 }

@@ -4,7 +4,7 @@ const origins = ['founded', 'restored', 'forced', 'upgraded', 'joined', 'unknown
  * Tells the history of one cluster from all others (docs/decisions/0027). A cluster id cannot do that, because it is a hash of flags.
  *
  * Until a member knows the id, `origin` tells how its own directory began: `founded`, `restored`, `joined`, or `unknown` for a directory
- * of etcd or of an earlier release.
+ * without the file, as that of etcd or of an earlier release.
  */
 export interface Instance {
   readonly origin: (typeof origins)[number];
@@ -49,7 +49,7 @@ const originTexts = {
   forced: 'begun by --force-new-cluster',
   upgraded: 'older than its id',
   joined: 'copied from other members',
-  unknown: 'written by etcd or an earlier release',
+  unknown: 'its directory has no valid file quorate.instance, as after etcd',
 };
 
 /** Describes an instance for a person. */

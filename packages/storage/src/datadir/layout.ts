@@ -41,3 +41,5 @@ export function layoutOfDatabase(path: string): DataDirectoryLayout | undefined 
 
 /** The directory below the root in which a restore writes a member, until that is complete. */
 export const restoreDirectoryName = 'restore.tmp';
+
+export const instanceFileName = 'quorate.instance';

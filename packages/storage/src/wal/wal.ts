@@ -9,6 +9,7 @@ import {
   messageOf,
   parentOf,
 } from '@quorate/base';
+import { instanceFileName } from '../datadir/layout.ts';
 import { encodeWalSnapshot } from './raft-codec.ts';
 import { repairWal, walExists } from './read-wal.ts';
 import { RecordEncoder, RecordType, slabSize } from './record-encoder.ts';
@@ -126,7 +127,8 @@ export class Wal {
     if (await walExists(deps, directory)) throw new CodedError('disk/exists', `${directory}: file already exists`);
     const names = (await disk.exists(directory)) ? await disk.list(directory) : [];
     const foreign = names.find(
-      (name) => !/\.(tmp|lock|broken)$|^(lost\+found|\.\w*keep|\.touch|\.DS_Store)$/.test(name),
+      (name) =>
+        name !== instanceFileName && !/\.(tmp|lock|broken)$|^(lost\+found|\.\w*keep|\.touch|\.DS_Store)$/.test(name),
     );
     if (foreign !== undefined) {
       throw new CodedError(

@@ -11,6 +11,7 @@ import {
 import { Cluster, memberIdText } from '@quorate/state-machine';
 import {
   type Backend,
+  checkLogPair,
   DataDirectory,
   type DataDirectoryLayout,
   decodeWalMetadata,
@@ -123,7 +124,8 @@ async function createStorage(
 
 async function reopenStorage(deps: MemberDeps, config: MemberConfig, files: Files): Promise<MemberStorage> {
   const { layout, opened } = files;
-  // etcd and its tools lock only the database, so no other file is read or changed before it is open.
+  await checkLogPair(deps.disk, layout);
+  // etcd and its tools lock only the database, so none of their files is read or changed before it is open.
   const existing = await openExistingDatabase(deps, config, files);
   await files.snapshots.removeLeftovers();
   const found = await findSnapshots(deps, layout.wal, files.snapshots);

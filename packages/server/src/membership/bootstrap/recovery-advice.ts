@@ -54,11 +54,11 @@ export function replaceAdvice({ name, dataDir, walDir, advertisePeerUrls }: Advi
   );
 }
 
-function restoreCommand({ name, advertisePeerUrls }: AdviceConfig, source: string): string {
+function restoreCommand({ name, advertisePeerUrls, walDir }: AdviceConfig, source: string): string {
   const urls = advertisePeerUrls.map(({ href }) => href);
   const cluster = quote(urls.map((url) => `${name}=${url}`).join(','));
   const member = `--name=${quote(name)} --initial-cluster=${cluster} --initial-advertise-peer-urls=${quote(urls.join(','))}`;
-  return `\`quorate utl snapshot restore ${source} --data-dir=NEW_DIRECTORY ${member} --bump-revision=1000000000 --mark-compacted\``;
+  return `\`quorate utl snapshot restore ${source} --data-dir=NEW_DIRECTORY ${walDir === '' ? '' : '--wal-dir=NEW_WAL_DIRECTORY '}${member} --bump-revision=1000000000 --mark-compacted\``;
 }
 
 /** Adds the way out to an error about the files of a member. Other errors stay as they are. */

@@ -2,6 +2,7 @@ import type { Timer } from '@quorate/base';
 import type { Admission, InstanceSource, PeerSender } from '@quorate/rafthttp';
 import { hasServed } from '@quorate/state-machine';
 import { areCompatible, instanceFromText, instanceText } from '@quorate/storage';
+import { compareEntries } from './entry-samples.ts';
 import type { InstanceDeps, InstanceMonitor } from './instance-monitor.ts';
 import { decodeInstanceRequest, encodeInstanceMessage, type InstanceReport } from './instance-protocol.ts';
 
@@ -50,6 +51,7 @@ export class InstanceHandler implements InstanceSource {
       ...{ clusterId, memberId, hasCaughtUp, appliedIndex: appliedIndex(), revision: revision() },
       instance: instance.current,
       standing: this.standingOf(request.memberId),
+      log: compareEntries(this.deps, request.samples),
       objects: monitor.objectsTo(request.instance),
     });
   }

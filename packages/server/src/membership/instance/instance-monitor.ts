@@ -5,19 +5,19 @@ import { type Cluster, hasServed, type MemberInfo } from '@quorate/state-machine
 import { areCompatible, type Instance, instanceText } from '@quorate/storage';
 import type { Candidate } from './candidate.ts';
 import type { ClusterInstance } from './cluster-instance.ts';
+import { type AppliedLog, sampleEntries } from './entry-samples.ts';
 import { decodeInstanceReport, encodeInstanceMessage, type InstanceReport } from './instance-protocol.ts';
 import { findOtherHistory } from './judge-instance.ts';
 import type { OtherHistories } from './other-histories.ts';
 
 /** The member, as the parts for its instance see it. */
-export interface InstanceDeps {
+export interface InstanceDeps extends AppliedLog {
   readonly clock: Clock;
   readonly memberId: bigint;
   readonly clusterId: bigint;
   readonly cluster: Pick<Cluster, 'members' | 'member' | 'isRemoved'>;
   readonly raft: { readonly leader: bigint; readonly isLeader: boolean };
   readonly instance: ClusterInstance;
-  readonly appliedIndex: () => number;
   readonly revision: () => number;
   /** Resolves with true once this member has applied all that was committed before the call. */
   readonly catchUp: () => Promise<boolean>;
@@ -126,7 +126,13 @@ export class InstanceMonitor {
   private async conclude(reports: readonly Report[], appliedIndex: number): Promise<void> {
     const { instance, cluster, memberId, others, revision } = this.deps;
     const own = { instance: instance.current, hasServed: hasServed(cluster.member(memberId)), appliedIndex };
-    const judged = reports.map((report) => ({ ...report, evidence: findOtherHistory(own, report) }));
+    // The members of one instance have one log, but each keeps another part of it.
+    const logOf = ({ instance: { id }, log }: Report) =>
+      log === 'unknown' && reports.some((each) => each.instance.id === id && each.log === 'same') ? 'same' : log;
+    const judged = reports.map((report) => ({
+      ...report,
+      evidence: findOtherHistory(own, { ...report, log: logOf(report) }),
+    }));
     const offers = judged.filter((report) => report.instance.id !== undefined);
     // One member with evidence speaks for its whole instance, because the others may know less.
     const accepted = offers.filter((offer) =>
@@ -162,7 +168,8 @@ export class InstanceMonitor {
   /** Returns the reports of the members with this cluster id. etcd, earlier releases and silent members have none. */
   private async askAll(urls: readonly string[], catchesUp: boolean): Promise<Report[]> {
     const { peerClient, clusterId, memberId, instance } = this.deps;
-    const request = encodeInstanceMessage({ clusterId, memberId, instance: instance.current, catchesUp });
+    const samples = catchesUp ? sampleEntries(this.deps) : [];
+    const request = encodeInstanceMessage({ clusterId, memberId, instance: instance.current, catchesUp, samples });
     const ask = async (url: string): Promise<Report[]> => {
       const text = await peerClient.instance?.(url, request, this.electionMs + dialSlackMs);
       return text === undefined ? [] : [{ ...decodeInstanceReport(text), url }];

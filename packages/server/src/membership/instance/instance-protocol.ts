@@ -2,6 +2,7 @@
 import { CodedError } from '@quorate/base';
 import { memberIdFromText, memberIdText } from '@quorate/state-machine';
 import { type Instance, instanceFromText, instanceText } from '@quorate/storage';
+import { type EntrySample, type LogComparison, samplesMax } from './entry-samples.ts';
 
 /** Both sides say who they are. */
 interface Introduction {
@@ -13,6 +14,8 @@ interface Introduction {
 export interface InstanceRequest extends Introduction {
   /** The receiver first applies all that is committed, if it can. */
   readonly catchesUp: boolean;
+  /** The receiver compares these entries with its log. */
+  readonly samples: readonly EntrySample[];
 }
 
 const standings = ['confirmed', 'served', 'unserved', 'removed', 'unlisted'] as const;
@@ -20,6 +23,7 @@ const standings = ['confirmed', 'served', 'unserved', 'removed', 'unlisted'] as 
 export interface InstanceReport extends Introduction {
   /** What the receiver knows of the sender's member id. `confirmed` means that this id has shown the receiver's instance id before. */
   readonly standing: (typeof standings)[number];
+  readonly log: LogComparison;
   readonly hasCaughtUp: boolean;
   readonly appliedIndex: number;
   readonly revision: number;
@@ -52,8 +56,10 @@ function decode(text: string): [Introduction, Readonly<Record<string, unknown>>]
 
 /** @throws CodedError peer/bad-message */
 export function decodeInstanceRequest(text: string): InstanceRequest {
-  const [introduction, { catchesUp }] = decode(text);
-  return { ...introduction, catchesUp: catchesUp === true };
+  const [introduction, { catchesUp, samples }] = decode(text);
+  const isSample = (each: unknown) => Array.isArray(each) && each.length === 3 && each.every(Number.isSafeInteger);
+  if (!Array.isArray(samples) || samples.length > samplesMax || !samples.every(isSample)) invalid('samples');
+  return { ...introduction, catchesUp: catchesUp === true, samples };
 }
 
 /** @throws CodedError peer/bad-message */
@@ -62,6 +68,7 @@ export function decodeInstanceReport(text: string): InstanceReport {
   return {
     ...introduction,
     standing: standings.find((each) => each === fields.standing) ?? invalid('standing'),
+    log: fields.log === 'same' || fields.log === 'different' ? fields.log : 'unknown',
     hasCaughtUp: fields.hasCaughtUp === true,
     appliedIndex: Number(fields.appliedIndex),
     revision: Number(fields.revision),

@@ -14,7 +14,7 @@ function isOther(
 ): boolean {
   const report: InstanceReport = {
     ...{ clusterId: 7n, memberId: 2n, instance: instanceFromText(other) as Instance, standing: 'served' },
-    ...{ hasCaughtUp: true, appliedIndex: 50, revision: 9, objects: false, ...details },
+    ...{ log: 'unknown', hasCaughtUp: true, appliedIndex: 50, revision: 9, objects: false, ...details },
   };
   assert.deepEqual(decodeInstanceReport(encodeInstanceMessage(report)), report);
   return (
@@ -55,4 +55,10 @@ test('a directory of etcd adopts an id only if nothing shows that the member had
   assert.equal(isOther('unknown', `founded/${a}`, { appliedIndex: 49 }), true);
   for (const standing of ['confirmed', 'unserved', 'unlisted', 'removed'] as const)
     assert.equal(isOther('unknown', `founded/${a}`, { standing }), true, standing);
+});
+
+test('the entries of a directory of etcd outweigh what the others remember of its member', () => {
+  assert.equal(isOther('unknown', `founded/${a}`, { standing: 'confirmed', log: 'same' }), false);
+  assert.equal(isOther('unknown', `founded/${a}`, { log: 'different' }), true);
+  assert.equal(isOther('unknown', `founded/${a}`, { log: 'same', appliedIndex: 49 }), true);
 });

@@ -36,8 +36,11 @@ function objectToAdoption(own: DirectoryView, other: InstanceReport): string | u
       ? undefined
       : 'this member has served in that history before its restore';
   }
-  if (standing === 'confirmed') return 'this member has run in that history with another directory';
-  if (standing !== 'served' && own.hasServed) return 'this member has never served in that history';
-  const isAhead = other.hasCaughtUp && other.appliedIndex < own.appliedIndex;
-  return isAhead ? 'this member has more entries than that history' : undefined;
+  if (other.log === 'different') return 'the two logs have different entries';
+  if (other.hasCaughtUp && other.appliedIndex < own.appliedIndex)
+    return 'this member has more entries than that history';
+  if (other.log === 'same') return undefined;
+  const unproven = 'no common entry is left to compare, and this member';
+  if (standing === 'confirmed') return `${unproven} has run in that history with a file quorate.instance`;
+  return standing !== 'served' && own.hasServed ? `${unproven} has never served in that history` : undefined;
 }

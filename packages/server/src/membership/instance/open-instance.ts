@@ -2,10 +2,12 @@ import type { Disk, Random } from '@quorate/base';
 import { hasServed } from '@quorate/state-machine';
 import {
   type DataDirectoryLayout,
+  hasSeparateLog,
   type Instance,
   type InstanceRecord,
   instanceText,
   isBeginning,
+  pairWithLog,
   readInstanceRecord,
   unknownInstance,
   writeInstanceRecord,
@@ -15,6 +17,7 @@ import type { MemberStorage } from '../bootstrap/member-storage.ts';
 import { newInstanceId } from './candidate.ts';
 import type { ClusterInstanceOptions } from './cluster-instance.ts';
 
+type Deps = { readonly disk: Disk; readonly random: Random };
 type Ids = Pick<InstanceRecord, 'clusterId' | 'memberId'>;
 
 /** A member that keeps `--force-new-cluster` in its flags gets a new id at each start. */
@@ -30,7 +33,7 @@ const recordOf = ({ clusterId, memberId }: Ids, instance: Instance): InstanceRec
 async function readOwnRecord(disk: Disk, layout: DataDirectoryLayout, ids: Ids): Promise<InstanceRecord> {
   const record = await readInstanceRecord(disk, layout);
   const isOwn = record?.clusterId === ids.clusterId && record.memberId === ids.memberId;
-  return isOwn ? record : recordOf(ids, unknownInstance);
+  return isOwn ? record : { ...recordOf(ids, unknownInstance), pairId: record?.pairId };
 }
 
 /** Records how a new directory begins. Call it before the log exists. */
@@ -40,21 +43,18 @@ export function recordFirstStart(disk: Disk, layout: DataDirectoryLayout, first:
 }
 
 /** Gives a directory a new instance. Call it before `--force-new-cluster` changes the log. */
-export async function recordForcedStart(
-  { disk, random }: { readonly disk: Disk; readonly random: Random },
-  layout: DataDirectoryLayout,
-  ids: Ids,
-): Promise<void> {
-  const { instance, formerIds } = await readOwnRecord(disk, layout, ids);
+export async function recordForcedStart({ disk, random }: Deps, layout: DataDirectoryLayout, ids: Ids): Promise<void> {
+  const { instance, formerIds, pairId } = await readOwnRecord(disk, layout, ids);
   await writeInstanceRecord(disk, layout, {
     ...recordOf(ids, { origin: 'forced', id: newInstanceId(random) }),
+    pairId,
     formerIds: [...formerIds, ...(instance.id === undefined ? [] : [instance.id])].slice(-formerIdsMax),
   });
 }
 
 /** Reads the instance of an open member. It recognizes a restored directory by its log, because etcdutl restores too. */
 export async function openInstance(
-  disk: Disk,
+  { disk, random }: Deps,
   storage: MemberStorage,
   { revision, isForced }: { readonly revision: number; readonly isForced: boolean },
 ): Promise<ClusterInstanceOptions> {
@@ -71,9 +71,10 @@ export async function openInstance(
   const restored: Instance = { origin: 'restored', revision };
   // A record in a restored directory may be left from the data before.
   if (isRestored && !isFounded && !isForced && instanceText(record.instance) !== instanceText(restored)) {
-    record = recordOf(storage, restored);
+    record = { ...recordOf(storage, restored), pairId: record.pairId };
     await writeInstanceRecord(disk, layout, record);
   }
+  if (hasSeparateLog(layout) && !record.pairId) record = await pairWithLog(disk, layout, record, newInstanceId(random));
   if (isBeginning(record.instance) && backend.consistentTerm <= bootstrapTerm)
     return { layout, record, watchedIndex: 0 };
   // The old entries that a new member receives may have the candidate of the history before a `--force-new-cluster`.

@@ -148,13 +148,13 @@ function decisionSteps(context: Context, ids: readonly bigint[]): Step[] {
 function restoreSteps({ view }: Context, ids: readonly bigint[]): Step[] {
   const sources = view.members.filter(({ id }) => ids.includes(id));
   const restore = step(
-    'Decide which side is right, and stop all members. Each command below restores one side. Move the data directory of its member aside, run the command there with the --initial-cluster-token of that member, and start the member:',
+    'Decide which side is right, and stop all members. Each command below restores one side. Move the data directory and any --wal-dir of its member aside, run the command there with the --initial-cluster-token and the --wal-dir of that member, and start the member:',
     ...sources.map(restoreCommand),
   );
   const manual = `Add the others one at a time with "member add NAME --peer-urls=URLS", and a learner with --learner. After adding one, ${addedText}.`;
   if (!view.hasAutopilot) return [restore, step(manual)];
   const automatic =
-    'Move the data directories of the other voters aside, and start them with this flag, which they can keep:';
+    'Move the data directory and any --wal-dir of each other voter aside, and start it with this flag, which it can keep:';
   const details = sources.map((member) => `To keep the data of ${view.nameOf(member.id)}: ${joinFlag([member])}`);
   const learners = `When all voters are back, add each learner that runs without --autopilot with "member add NAME --learner --peer-urls=URLS". Then ${addedText}.`;
   return [

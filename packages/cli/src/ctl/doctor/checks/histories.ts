@@ -74,7 +74,7 @@ export function checkHistories(context: Context): Finding[] {
     return members.length === 0 ? [] : `To keep ${titleOf(holders)}: ${joinFlag(members)}`;
   });
   const rejoin =
-    'Give each of them its right data directory, and start it. If it has none, move its directory aside, and start it with --join and the peer URLs of the right history. Without --autopilot, remove and add it instead.';
+    'Give each of them its right directories, and start it. If it has none, move its data directory and any --wal-dir aside, and start it with --join and the peer URLs of the right history. Without --autopilot, remove and add it instead.';
   return [
     {
       code: 'history-mismatch',

@@ -142,7 +142,7 @@ function rejoin(situation: Situation, { id, responder }: Candidate): Step[] {
   const voters = others.filter(({ isLearner }) => !isLearner);
   const learners = others.filter(({ isLearner }) => isLearner);
   const automatic =
-    'For each other member that has --autopilot, move its data directory aside, and start it with this flag, which it can keep. It joins by itself:';
+    'For each other member that has --autopilot, move its data directory and any --wal-dir aside, and start it with this flag, which it can keep. It joins by itself:';
   const manual = `the other voters one at a time. After adding one, ${addedText}. ${promoteText}`;
   const isUnknown = view.responders.length === 0;
   // A learner that stays one takes the room that each voter needs to join.

@@ -12,7 +12,7 @@ export function addWords({ id, name, peerUrls }: ListedMember, asLearner = true)
 
 /** Tells how a member starts after `member add`. */
 export const addedText =
-  'move its data directory aside, and start it with the settings that "member add" prints in place of its own';
+  'move its data directory and any --wal-dir aside, and start it with the settings that "member add" prints in place of its own';
 
 export const promoteText = 'Run the doctor for the command that promotes it';
 
@@ -37,7 +37,8 @@ export function replaceStep(context: Context, opening: string, id: bigint, repla
 }
 
 /** Tells how a member with the autopilot gets the data again. {@link joinCommand} follows. */
-export const wipeText = 'stop it, move its data directory aside, and start it with this flag, which it can keep';
+export const wipeText =
+  'stop it, move its data directory and any --wal-dir aside, and start it with this flag, which it can keep';
 
 /** Returns the flag that names members with data. The shell rejects the placeholder for members whose URLs are unknown. */
 export function joinFlag(sources: readonly Pick<ListedMember, 'peerUrls'>[]): string {

@@ -1,0 +1,41 @@
+/* Two logs with the same request at the same index and term have the same beginning: a request has a unique id, unlike an empty entry. */
+import { crc32c } from '@quorate/base';
+import { EntryType, type MemoryStorage } from '@quorate/raft';
+
+export type EntrySample = readonly [index: number, term: number, checksum: number];
+export type LogComparison = 'same' | 'different' | 'unknown';
+
+/** The committed entries that a member has in memory. */
+export interface AppliedLog {
+  readonly raftStorage: Pick<MemoryStorage, 'firstIndex' | 'entries'>;
+  readonly appliedIndex: () => number;
+}
+
+/** The last entries are sampled one by one, and earlier ones at doubling distances, for a member that lags. */
+const denseCount = 8;
+export const samplesMax = 32;
+
+function sampleAt({ raftStorage, appliedIndex }: AppliedLog, index: number) {
+  if (index < raftStorage.firstIndex() || index > appliedIndex()) return undefined;
+  const [entry] = raftStorage.entries(index, index + 1, Number.POSITIVE_INFINITY);
+  const isRequest = entry?.type === EntryType.Normal && entry.data.length > 0;
+  return entry && { isRequest, sample: [index, entry.term, crc32c(0, entry.data)] as const };
+}
+
+/** Returns samples of the applied requests, the newest first. */
+export function sampleEntries(log: AppliedLog): EntrySample[] {
+  const distances = Array.from({ length: samplesMax }, (_, i) =>
+    i < denseCount ? i : denseCount * 2 ** (i - denseCount),
+  );
+  const found = distances.map((distance) => sampleAt(log, log.appliedIndex() - distance));
+  return found.flatMap((each) => (each?.isRequest === true ? [each.sample] : []));
+}
+
+/** Compares the first sample whose index this log has. */
+export function compareEntries(log: AppliedLog, samples: readonly EntrySample[]): LogComparison {
+  for (const sample of samples) {
+    const own = sampleAt(log, sample[0]);
+    if (own !== undefined) return String(own.sample) === String(sample) ? 'same' : 'different';
+  }
+  return 'unknown';
+}
