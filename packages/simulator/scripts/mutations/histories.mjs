@@ -18,17 +18,17 @@ export const histories = [
   {
     name: 'restored member adopts any id',
     why: 'The members from before the restore undo it.',
-    edits: [edit(judge, "if (origin === 'joined')", "if (origin === 'joined' || origin === 'restored')")],
+    edits: [edit(judge, "origin !== 'restored'", 'true')],
   },
   {
-    name: 'directory of etcd adopts the id of its successor',
+    name: 'data without an id adopts any id',
     why: 'Its data is taken for an outdated copy of an empty cluster.',
-    edits: [edit(judge, "if (origin === 'joined')", "if (origin === 'joined' || origin === 'unknown')")],
+    edits: [edit(judge, ' ?? objectToData(own, other)', '')],
   },
   {
     name: 'equal entries prove nothing',
     why: 'A member that has lost only its id waits for ever.',
-    edits: [edit(judge, "other.log === 'same'", 'false')],
+    edits: [edit(judge, "log === 'same'", 'false')],
   },
   {
     name: 'forced cluster keeps its id',

@@ -24,8 +24,9 @@ export class SecondClusters {
     const { piloted } = this;
     const { cluster, members, random } = piloted;
     const volumes = new Map(members.map((node) => [node, piloted.stop(node)]));
-    // The directories of etcd have no instance id.
-    if (chance(random, 0.4)) for (const node of members) await removeInstance(node);
+    // The directories of etcd have no instance id, nor have those of members that have joined etcd.
+    const origin = pick(random, [undefined, undefined, undefined, 'unknown', 'joined'] as const);
+    if (origin !== undefined) for (const node of members) await removeInstance(node, origin);
     const empty = new History('the empty cluster', cluster.violations);
     for (const node of members) piloted.replaceVolume(node, empty);
     for (const node of members) cluster.startNode(node);
@@ -239,8 +240,12 @@ export class SecondClusters {
   }
 }
 
-async function removeInstance(node: SimulatedNode): Promise<void> {
+async function removeInstance(node: SimulatedNode, origin: 'unknown' | 'joined' = 'unknown'): Promise<void> {
+  const { disk } = node.disk;
   const layout = layoutOfNode(node);
-  await node.disk.disk.removeAll(instancePath(layout));
-  await node.disk.disk.syncDirectory(layout.member);
+  const record = origin === 'joined' ? await readInstanceRecord(disk, layout) : undefined;
+  if (record !== undefined)
+    return writeInstanceRecord(disk, layout, { ...record, instance: { origin }, confirmedIds: [] });
+  await disk.removeAll(instancePath(layout));
+  await disk.syncDirectory(layout.member);
 }

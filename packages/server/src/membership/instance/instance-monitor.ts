@@ -33,6 +33,7 @@ export interface InstanceMonitorDeps extends InstanceDeps {
   readonly propose: (candidate: Candidate) => void;
 }
 
+type State = { readonly kind: 'new' | 'asking' | 'stopped' } | { readonly kind: 'pausing'; readonly timer: Timer };
 type Report = InstanceReport & { readonly url: string };
 
 /** The number of refused senders that one round asks. */
@@ -47,10 +48,7 @@ export class InstanceMonitor {
   private readonly deps: InstanceMonitorDeps;
   private readonly electionMs: number;
   private readonly refusedUrls = new Set<string>();
-  private state: { readonly kind: 'new' | 'asking' | 'stopped' } | { readonly kind: 'pausing'; readonly timer: Timer } =
-    {
-      kind: 'new',
-    };
+  private state: State = { kind: 'new' };
   private isHurried = false;
 
   constructor(deps: InstanceMonitorDeps, { electionMs }: { readonly electionMs: number }) {
@@ -86,7 +84,7 @@ export class InstanceMonitor {
     return this.deps.others.members.some((other) => instanceText(other.instance) === instanceText(instance));
   }
 
-  private enter(state: InstanceMonitor['state']): void {
+  private enter(state: State): void {
     if (this.state.kind === 'pausing') this.state.timer.cancel();
     this.state = state;
   }
@@ -104,23 +102,28 @@ export class InstanceMonitor {
   }
 
   private async askOnce(): Promise<void> {
-    const { instance, cluster, memberId, raft, appliedIndex } = this.deps;
-    const before = { instance: instance.current, appliedIndex: appliedIndex() };
+    const { instance, appliedIndex } = this.deps;
+    const [before, index] = [instance.current, appliedIndex()];
     const urls = this.urlsToAsk();
     let reports = await this.askAll(urls, false);
-    const hasNoId = (member: { readonly instance: Instance }) => member.instance.id === undefined;
-    // A member that is silent, or runs etcd for now, may have an id in its directory.
-    const isUnnamed = () =>
-      cluster.members.every(({ id }) => id === memberId || reports.some((report) => report.memberId === id)) &&
-      reports.every((report) => areCompatible(before.instance, report.instance));
-    const mayPropose = () => hasNoId(before) && raft.isLeader && isUnnamed();
-    const mayAdoptOldData = before.instance.origin === 'unknown' && !reports.every(hasNoId);
-    if (mayPropose() || mayAdoptOldData) reports = await this.askAll(urls, true);
+    // Only a decision about the id is worth a linearizable read on each member.
+    const mayAdopt = before.id === undefined && reports.some((report) => report.instance.id !== undefined);
+    if (mayAdopt || this.mayPropose(reports)) reports = await this.askAll(urls, true);
     if (this.state.kind === 'stopped') return;
-    if (instance.current !== before.instance) this.isHurried = true;
-    else if (!mayPropose()) await this.conclude(reports, before.appliedIndex);
-    else if (reports.every((report) => report.hasCaughtUp && report.appliedIndex >= before.appliedIndex))
-      this.deps.propose(instance.laterCandidate(before.appliedIndex));
+    if (instance.current !== before) this.isHurried = true;
+    else if (!this.mayPropose(reports)) await this.conclude(reports, index);
+    else if (reports.every((report) => report.hasCaughtUp && report.appliedIndex >= index))
+      this.deps.propose(instance.laterCandidate(index));
+  }
+
+  /** Tells whether all members say that they have no id. One that is silent, or runs etcd for now, may have an id in its directory. */
+  private mayPropose(reports: readonly Report[]): boolean {
+    const { instance, cluster, memberId, raft } = this.deps;
+    if (instance.current.id !== undefined || !raft.isLeader) return false;
+    return (
+      cluster.members.every(({ id }) => id === memberId || reports.some((report) => report.memberId === id)) &&
+      reports.every((report) => areCompatible(instance.current, report.instance))
+    );
   }
 
   private async conclude(reports: readonly Report[], appliedIndex: number): Promise<void> {

@@ -62,3 +62,8 @@ test('the entries of a directory of etcd outweigh what the others remember of it
   assert.equal(isOther('unknown', `founded/${a}`, { log: 'different' }), true);
   assert.equal(isOther('unknown', `founded/${a}`, { log: 'same', appliedIndex: 49 }), true);
 });
+
+test('a member that has joined a cluster without an id keeps its data from another history', () => {
+  for (const details of [{ standing: 'confirmed' }, { log: 'different' }, { appliedIndex: 49 }] as const)
+    assert.equal(isOther('joined', `founded/${a}`, details, true), true);
+});

@@ -22,25 +22,30 @@ export function findOtherHistory(own: DirectoryView, other: InstanceReport): str
 }
 
 function objectToAdoption(own: DirectoryView, other: InstanceReport): string | undefined {
+  if (other.standing === 'removed') return 'that history has removed this member';
+  return objectToBeginning(own, other) ?? objectToData(own, other);
+}
+
+function objectToBeginning(own: DirectoryView, { instance, standing }: InstanceReport): string | undefined {
   const { origin, revision } = own.instance;
-  const { standing, instance } = other;
-  if (standing === 'removed') return 'that history has removed this member';
   // The first entries of a restored log equal those of a founder, so raft would never send the restored keys.
-  if (origin === 'founded') return instance.origin === 'restored' ? 'this member lacks the restored keys' : undefined;
-  if (origin === 'joined') return undefined;
-  if (origin === 'restored') {
-    const isSameRestore =
-      instance.origin === 'upgraded' || (instance.origin === 'restored' && instance.revision === revision);
-    if (!isSameRestore) return 'that history does not begin with the same restore';
-    return standing === 'unserved' || own.hasServed
-      ? undefined
-      : 'this member has served in that history before its restore';
-  }
-  if (other.log === 'different') return 'the two logs have different entries';
+  if (origin === 'founded' && instance.origin === 'restored') return 'this member lacks the restored keys';
+  if (origin !== 'restored') return undefined;
+  const isSameRestore =
+    instance.origin === 'upgraded' || (instance.origin === 'restored' && instance.revision === revision);
+  if (!isSameRestore) return 'that history does not begin with the same restore';
+  return standing === 'unserved' || own.hasServed
+    ? undefined
+    : 'this member has served in that history before its restore';
+}
+
+/** A directory of any origin can have years of data without an id, in a cluster with etcd. */
+function objectToData(own: DirectoryView, other: InstanceReport): string | undefined {
+  const { log, standing } = other;
+  if (log === 'different') return 'the two logs have different entries';
   if (other.hasCaughtUp && other.appliedIndex < own.appliedIndex)
     return 'this member has more entries than that history';
-  if (other.log === 'same') return undefined;
-  const unproven = 'no common entry is left to compare, and this member';
-  if (standing === 'confirmed') return `${unproven} has run in that history with a file quorate.instance`;
-  return standing !== 'served' && own.hasServed ? `${unproven} has never served in that history` : undefined;
+  if (log === 'same' || !own.hasServed || standing === 'served') return undefined;
+  const past = standing === 'confirmed' ? 'has run in that history with its id' : 'has never served in that history';
+  return `no common entry is left to compare, and this member ${past}`;
 }
