@@ -53,6 +53,7 @@ test('a directory of etcd adopts an id only if nothing shows that the member had
   assert.equal(isOther('unknown', `upgraded/${a}`), false);
   assert.equal(isOther('unknown', `founded/${a}`, { appliedIndex: 49, hasCaughtUp: false }), false);
   assert.equal(isOther('unknown', `founded/${a}`, { appliedIndex: 49 }), true);
+  assert.equal(isOther('unknown', `founded/${a}`, { standing: 'confirmed' }, false), true);
   for (const standing of ['confirmed', 'unserved', 'unlisted', 'removed'] as const)
     assert.equal(isOther('unknown', `founded/${a}`, { standing }), true, standing);
 });

@@ -45,7 +45,9 @@ function objectToData(own: DirectoryView, other: InstanceReport): string | undef
   if (log === 'different') return 'the two logs have different entries';
   if (other.hasCaughtUp && other.appliedIndex < own.appliedIndex)
     return 'this member has more entries than that history';
-  if (log === 'same' || !own.hasServed || standing === 'served') return undefined;
+  // A log may have data that its database does not show yet.
+  const mayHaveData = own.hasServed || (own.instance.origin === 'unknown' && standing === 'confirmed');
+  if (log === 'same' || !mayHaveData || standing === 'served') return undefined;
   const past = standing === 'confirmed' ? 'has run in that history with its id' : 'has never served in that history';
   return `no common entry is left to compare, and this member ${past}`;
 }
