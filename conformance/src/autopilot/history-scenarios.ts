@@ -1,11 +1,12 @@
 import assert from 'node:assert/strict';
-import { execSync } from 'node:child_process';
+import { execFileSync, execSync } from 'node:child_process';
 import { waitUntil } from '../support/text.ts';
 import { copyCount, followAdvice, mount, unmount } from './files.ts';
 import { type Machine, TIMEOUT_MS } from './machine.ts';
 import type { Scenario } from './scenario.ts';
 import {
   ctl,
+  idOf,
   initialCluster,
   killAll,
   type Site,
@@ -154,6 +155,8 @@ async function outvotedByEmptyEtcd(site: Site): Promise<void> {
   }
   await startAll(machines);
   for (let i = 0; i < 30; i++) await first.put('key', 'from the empty cluster');
+  // A new leader would append its entries to the real log, as it does among members of etcd.
+  await ctl(first, `--endpoints=${others.map(({ endpoint }) => endpoint)}`, 'move-leader', await idOf(machines[1]));
   [first.kind, first.flags] = ['quorate', autopilotFlags];
   await remount(first);
   const advice = await first.expectLog(/changes nothing|moves the files/);
@@ -164,6 +167,47 @@ async function outvotedByEmptyEtcd(site: Site): Promise<void> {
   for (const machine of others) mount(machine);
   await startAll(machines);
   await expectValue(machines, 'real');
+}
+
+/** The majority goes back to older copies of its directories, which have the instance id too. */
+async function outvotedByOldImages(site: Site): Promise<void> {
+  const machines = await site.found();
+  const [newest, ...others] = machines;
+  await stopAll(machines);
+  for (const { dataDir } of others) execFileSync('cp', ['-a', dataDir, `${dataDir}.volume`]);
+  await startAll(machines);
+  await newest.put('key', 'real');
+  await stopAll(machines);
+  for (const machine of others) {
+    mount(machine);
+    machine.start();
+  }
+  for (let i = 0; i < 30; i++) await machines[1].put('other', 'from the old images');
+  newest.start();
+  assert.match(await newest.expectLog(/changes nothing|moves the files/), /has writes that the others lack/);
+  await killAll(machines);
+  newest.start('--force-new-cluster');
+  assert.equal(await newest.get('key'), 'real');
+}
+
+/** etcd leaves the file with the instance id as it is. */
+async function removedByForcedEtcd(site: Site): Promise<void> {
+  const machines = await site.found();
+  const [first, forced, newest] = machines;
+  await forced.stop();
+  await newest.put('key', 'real');
+  await stopAll([first, newest]);
+  const { flags } = forced;
+  [forced.kind, forced.flags] = ['etcd37', timingFlags];
+  forced.start('--force-new-cluster');
+  for (let i = 0; i < 30; i++) await forced.put('key', 'after the force');
+  await forced.stop();
+  [forced.kind, forced.flags] = ['quorate', flags];
+  unmount(newest);
+  first.removeData();
+  await startAll(machines);
+  await remount(newest);
+  assert.match(await newest.expectLog(/changes nothing|moves the files/), /has writes that the others lack/);
 }
 
 export const historyScenarios: readonly Scenario[] = [
@@ -199,5 +243,11 @@ export const historyScenarios: readonly Scenario[] = [
     name: 'an empty cluster of etcd does not replace the data of a member',
     needs: ['etcd37'],
     run: outvotedByEmptyEtcd,
+  },
+  { name: 'a majority from old images does not replace newer writes', run: outvotedByOldImages },
+  {
+    name: 'a cluster that etcd has forced does not replace the writes that it lacks',
+    needs: ['etcd37'],
+    run: removedByForcedEtcd,
   },
 ];

@@ -3,7 +3,7 @@ export interface Damage {
   /**
    * - `unusable`: the files cannot be read, or do not belong together
    * - `different`: the files are intact, but the other members have other data. The data of another history looks like this too.
-   * - `ahead`: the files have more revisions than those of the majority
+   * - `ahead`: the files have entries or revisions that the others lack. Only an operator may give them up.
    */
   readonly kind: 'unusable' | 'different' | 'ahead';
   readonly text: string;

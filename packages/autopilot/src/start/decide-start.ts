@@ -68,7 +68,9 @@ export function decideStart(view: StartView): StartDecision {
   const objection = objectToReplacement(own, damage, running);
   if (objection !== undefined) {
     const choice = view.advice.choose(running.map(({ url }) => url));
-    return wait(`${objection}. ${choice}${damage?.kind === 'different' ? ` ${view.advice.unmark()}` : ''}`);
+    return wait(
+      `${objection}. ${choice}${damage !== undefined && damage.kind !== 'unusable' ? ` ${view.advice.unmark()}` : ''}`,
+    );
   }
   const listed = memberAt(newest.members, ownUrls);
   const decision = decideInCluster(view, running, newest, listed);

@@ -29,6 +29,8 @@ export interface FailedMember {
   readonly id: bigint;
   /** The peer URLs of the other members that it knew last. */
   readonly knownUrls: readonly string[];
+  /** Asks the members at these URLs whether it has committed entries that they lack. */
+  readonly hasForked: (urls: readonly string[]) => Promise<boolean>;
 }
 
 /** A crash during the first start can leave a database of up to this size half written. The next start writes it again. */

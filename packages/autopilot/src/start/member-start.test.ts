@@ -22,6 +22,7 @@ class Fixture {
   /** The URLs of the members that send raft requests to member 1 while it waits. */
   contacts: readonly string[] = [];
   arePeersEmpty = false;
+  hasForked = false;
   /** The instance that the peers report. */
   instance: string | undefined = `founded/${instanceId}`;
   onAdmitted = () => {};
@@ -45,7 +46,11 @@ class Fixture {
 
   /** The member finds its damage while it runs. */
   fail(error = damage): Promise<unknown> {
-    return this.makeStart().explainFailure(error, { id: 1n, knownUrls: [urlOf(2), urlOf(3)] });
+    return this.makeStart().explainFailure(error, {
+      id: 1n,
+      knownUrls: [urlOf(2), urlOf(3)],
+      hasForked: async () => this.hasForked,
+    });
   }
 
   /** Starts a process, and returns how it opens the member. With `openError`, opening the old files fails. */
@@ -155,18 +160,22 @@ test('a wiped founder that crashes after its request to the leader founds no sec
   assert.equal(await fixture.start(), 'successor');
 });
 
-test('files with other keys stay usable unless the majority has their instance and is not behind', async () => {
-  const ahead = new CodedError('member/inconsistent', 'the others have fewer revisions', { data: 'ahead' });
-  const cases = [
-    [`founded/${'b'.repeat(16)}`, damage],
-    ['restored@5', damage],
-    [undefined, damage],
-    [`founded/${instanceId}`, ahead],
-  ] as const;
-  for (const [instance, error] of cases) {
+test('files with other keys stay usable unless the majority has their instance', async () => {
+  for (const instance of [`founded/${'b'.repeat(16)}`, 'restored@5', undefined]) {
     const fixture = await Fixture.create();
     fixture.instance = instance;
-    assert.ok(hasCode(await fixture.fail(error), 'member/no-repair'), instance);
+    assert.ok(hasCode(await fixture.fail(), 'member/no-repair'), instance);
     assert.equal(await fixture.start(), 'old files');
+  }
+});
+
+test('a member with writes that its instance lacks waits, also when that no longer shows', async () => {
+  const ahead = new CodedError('member/inconsistent', 'the others have fewer revisions', { data: 'ahead' });
+  for (const error of [ahead, damage]) {
+    const fixture = await Fixture.create();
+    fixture.hasForked = error === damage;
+    await fixture.fail(error);
+    fixture.crash();
+    assert.equal(await fixture.start(), 'waits');
   }
 });

@@ -76,8 +76,7 @@ export class MemberStart {
       let text = messageOf(error);
       // The paths may name the files of another member now.
       if (!hasCode(error, 'member/directory-lost')) {
-        const damage = await this.diagnosis.damageOf(error, failed);
-        await this.checkProof(damage, failed, error);
+        const damage = await this.prove(await this.diagnosis.damageOf(error, failed), failed, error);
         await this.journal.update({ damage, peerUrls: failed.knownUrls });
         text = damage.text;
       }
@@ -88,16 +87,21 @@ export class MemberStart {
     }
   }
 
-  /** Files that may be the right ones get no mark, so that they open again once the others have their right directories too. */
-  private async checkProof(damage: Damage, { knownUrls }: FailedMember, cause: unknown): Promise<void> {
-    if (damage.kind === 'unusable') return;
+  /**
+   * Returns the damage to mark. Files that are ahead need the mark, because the evidence ends as the others write on. Files that merely may
+   * be the right ones get none, so that they open again once the others have their right directories too.
+   */
+  private async prove(damage: Damage, { knownUrls, hasForked }: FailedMember, cause: unknown): Promise<Damage> {
+    if (damage.kind !== 'different') return damage;
     const { deps, options } = this;
     const own = await readInstanceRecord(deps.disk, options.layout);
     const running = membersOfOwnHistory(own, runningOf(await this.diagnosis.surveyOthers(knownUrls)));
+    // Old images, and a cluster that etcd has forced, have the instance id too.
+    if (await hasForked(running.map(({ url }) => url))) return { ...damage, kind: 'ahead' };
     // Without any response the next start asks again, if the directory has an id that can prove something.
-    if (running.length === 0 && own?.instance.id !== undefined && damage.kind === 'different') return;
+    if (running.length === 0 && own?.instance.id !== undefined) return damage;
     const objection = objectToReplacement(own, damage, running);
-    if (objection === undefined) return;
+    if (objection === undefined) return damage;
     const advice = deps.advice.choose(this.diagnosis.withoutOwn(knownUrls));
     const text = `the autopilot changes nothing, because ${objection}. ${advice} The member has stopped for this reason: ${damage.text}`;
     throw new CodedError('member/no-repair', text, { cause });

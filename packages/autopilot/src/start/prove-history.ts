@@ -25,8 +25,7 @@ export function objectToReplacement(
 ): string | undefined {
   const ownInstance = own?.instance ?? unknownInstance;
   if (damage === undefined && ownInstance.id === undefined) return undefined;
-  if (damage?.kind === 'ahead')
-    return 'this member has more revisions than the majority, so its data may be the newer one';
+  if (damage?.kind === 'ahead') return 'this member has writes that the others lack';
   const named = running.find(({ instance }) => instance?.id !== undefined);
   const witness = named ?? running.find(({ instance }) => instance !== undefined && isBeginning(instance));
   if (witness?.instance !== undefined) {

@@ -54,7 +54,7 @@ function parseRepairs(text: string): Repairs {
       ...{ timesMs, isMoving: isMoving === true, peerUrls: peerUrls.map(String), ownUrls: ownUrls?.map(String) },
       damage:
         typeof damage === 'string'
-          ? { text: damage, kind: damageKind === 'unusable' ? damageKind : 'different' }
+          ? { text: damage, kind: damageKind === 'unusable' || damageKind === 'ahead' ? damageKind : 'different' }
           : undefined,
       copy: isCopy ? copy : undefined,
     };

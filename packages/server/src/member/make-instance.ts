@@ -2,6 +2,7 @@ import { readBarrier } from '@quorate/replica/core';
 import { makeHistoryAdvice } from '../membership/instance/history-advice.ts';
 import { InstanceHandler } from '../membership/instance/instance-handler.ts';
 import { InstanceMonitor } from '../membership/instance/instance-monitor.ts';
+import { hasLeaderEntries } from '../membership/instance/open-instance.ts';
 import { OtherHistories } from '../membership/instance/other-histories.ts';
 import type { ClusterVersions } from '../membership/versions/cluster-versions.ts';
 import type { MemberReplica } from '../replica/member-replica.ts';
@@ -30,7 +31,8 @@ export function makeInstanceParts(
   const others = new OtherHistories({ ...deps, adviceFor: makeHistoryAdvice(deps.clock, config).choose });
   const propose = versions.proposeCandidate.bind(versions);
   const isConnected = (id: bigint) => replica.network.activeSince(id) !== undefined;
-  const monitor = new InstanceMonitor({ ...member, firstPeers, others, propose, isConnected }, config);
+  const hasFollowed = () => hasLeaderEntries(raftStorage);
+  const monitor = new InstanceMonitor({ ...member, firstPeers, others, propose, isConnected, hasFollowed }, config);
   void versions.published.then(async () => {
     instance.caughtUp(appliedIndex());
     await instance.whenSaved();

@@ -7,6 +7,7 @@ import { makeQuotas } from '../maintenance/make-quota.ts';
 import { NoSpaceAlarm } from '../maintenance/no-space-alarm.ts';
 import { SlowRequests } from '../maintenance/slow-requests.ts';
 import { ClusterPeers } from '../membership/cluster-peers.ts';
+import type { InstanceMonitor } from '../membership/instance/instance-monitor.ts';
 import { MembershipChanges } from '../membership/membership-changes.ts';
 import { ClusterVersions } from '../membership/versions/cluster-versions.ts';
 import { storageVersionOf } from '../membership/versions/storage-version.ts';
@@ -42,6 +43,7 @@ export interface MemberParts {
   readonly maintenance: Maintenance;
   readonly versions: ClusterVersions;
   readonly autopilot: Autopilot | undefined;
+  readonly instanceMonitor: InstanceMonitor;
   /** Handles the requests of the other members. */
   readonly peerRequestHandler: PeerRequestHandler;
   readonly services: Omit<ServiceParts, 'member' | 'serving'>;
@@ -111,6 +113,7 @@ export function makeParts(context: PartContext): MemberParts {
       autopilot,
       peerRequestHandler,
     },
+    instanceMonitor: instanceParts.monitor,
     services: {
       ...{ random, tokens, passwords, sha256 },
       ...{ config, state, replica, quota, header, hub, expiry, leases, changes, appliedIndex, storageVersion },

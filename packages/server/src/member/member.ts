@@ -176,6 +176,11 @@ export class Member implements MemberContext, HealthSource, VersionSource {
     this.serving.begin();
   }
 
+  /** Asks the members at these peer URLs whether this member has committed entries that they lack. */
+  hasForked(urls: readonly string[]): Promise<boolean> {
+    return this.parts.instanceMonitor.hasForked(urls);
+  }
+
   /** Registers all services on a gRPC server. */
   serveOn(server: GrpcServer): void {
     this.server = server;

@@ -79,7 +79,10 @@ export async function openPilotedMember(deps: PilotedMemberDeps, config: MemberC
       const isAlone = cluster.members.length === 1 && cluster.members[0]?.id === memberId;
       const knownUrls = cluster.members.flatMap(({ id, peerUrls }) => (id === memberId ? [] : peerUrls));
       if (isAlone) deps.onFatal(error);
-      else void start.explainFailure(error, { id: memberId, knownUrls }).then(deps.onFatal);
+      else
+        void start
+          .explainFailure(error, { id: memberId, knownUrls, hasForked: member.hasForked.bind(member) })
+          .then(deps.onFatal);
     };
     member = await Member.open({ ...deps, onFatal }, config, identity && (await firstStartOf(identity)));
     return member;

@@ -69,7 +69,7 @@ export const histories = [
     name: 'log of --wal-dir is not checked',
     why: 'The log of one history is applied to the database of another.',
     test: 'storage/dist/datadir/instance-file.test.js',
-    edits: [edit('datadir/instance-file.js', 'own?.pairId === copy?.pairId', 'true')],
+    edits: [edit('datadir/instance-file.js', 'isPair && isSameId', 'true')],
   },
   {
     name: 'candidate counts after a gap',
@@ -88,6 +88,12 @@ export const histories = [
     why: 'A majority from old images replaces the newest data.',
     test: startTest,
     edits: [edit(prove, "damage?.kind === 'ahead'", 'false')],
+  },
+  {
+    name: 'entries are not compared before a repair',
+    why: 'A cluster that etcd has forced replaces writes that it lacks.',
+    test: startTest,
+    edits: [edit('start/member-start.js', 'await hasForked(', 'false && await hasForked(')],
   },
   {
     name: 'request of an empty member is not recorded',

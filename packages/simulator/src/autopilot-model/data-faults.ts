@@ -19,6 +19,7 @@ export class DataFaults {
   private readonly images = new Map<SimulatedNode, Image>();
   /** A member makes two repairs of its files without a pause. */
   private readonly damageCounts = new Map<SimulatedNode, number>();
+  private mayHaveOlderCopies = false;
 
   constructor(piloted: PilotedCluster) {
     this.piloted = piloted;
@@ -39,9 +40,10 @@ export class DataFaults {
     this.piloted.cluster.startNode(node);
   }
 
-  /** An image is of no use once the cluster has another instance id. */
-  forgetImages(): void {
+  /** The cluster gets another instance id. An image is then of no use, and repairs leave the copies from before. */
+  renewInstance(): void {
     this.images.clear();
+    this.mayHaveOlderCopies = true;
   }
 
   /** Empties the disks of a minority. A cluster cannot tell all its founders without data from new ones. */
@@ -108,7 +110,8 @@ export class DataFaults {
     if (kind !== 'value' || !piloted.hasShortLogs) void piloted.disturb();
     await this.whenMoved(node, before);
     await this.recover();
-    const names = await this.asideNames(node);
+    const all = await this.asideNames(node);
+    const names = this.mayHaveOlderCopies ? all.filter((name) => !before.includes(name)) : all;
     const isKept = names.length === 1 && (await disk.exists(`${memberDirectory(node)}/${names[0]}/db`));
     piloted.check('copy', isKept, `${node.name} has these copies of its database after the repair: ${names}`);
   }

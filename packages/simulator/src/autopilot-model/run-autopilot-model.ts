@@ -136,7 +136,7 @@ class AutopilotModel {
   private secondOperations(): Record<string, () => Promise<void>> {
     const { others, faults } = this;
     const renewing = (operation: () => Promise<void>) => () => {
-      faults.forgetImages();
+      faults.renewInstance();
       return operation();
     };
     return {

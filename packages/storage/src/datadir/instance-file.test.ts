@@ -42,6 +42,19 @@ test('a data directory without a database gets the instance of its log', async (
   assert.equal(await readInstanceId(disk, layout), 'a'.repeat(16));
 });
 
+test('a database gets the record of a log that has continued its history without it', async () => {
+  const disk = new MemoryDisk();
+  const layout = await create(disk, 'a');
+  await pairWithLog(disk, layout, recordOf('a'), 'first');
+  const meanwhile = layoutOf((await create(disk, 'b')).root, layout.wal);
+  // A repair makes another pair within the instance, and --force-new-cluster another instance within the pair.
+  for (const digit of ['a', 'f']) {
+    await pairWithLog(disk, meanwhile, recordOf(digit), 'second');
+    await checkLogPair(disk, layout);
+    assert.equal(await readInstanceId(disk, layout), digit.repeat(16));
+  }
+});
+
 test('a crash at any step of the pairing leaves directories that open', async () => {
   for (let step = 0, hasCrashed = true; hasCrashed; step++) {
     let left = Number.POSITIVE_INFINITY;

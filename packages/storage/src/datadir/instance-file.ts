@@ -82,22 +82,42 @@ export async function pairWithLog(
   return paired;
 }
 
+/** Ends the pairing of a log that has moved into the data directory, where no write keeps its copy current. */
+export async function unpairLog(
+  disk: Disk,
+  layout: DataDirectoryLayout,
+  record: InstanceRecord,
+): Promise<InstanceRecord> {
+  const unpaired = { ...record, pairId: undefined };
+  await disk.removeAll(copyPath(layout));
+  await disk.syncDirectory(layout.wal);
+  await writeFile(disk, instancePath(layout), unpaired);
+  return unpaired;
+}
+
 /**
- * Makes sure that an existing log on a volume of its own belongs to the database. The ids of members cannot show that, because they are
- * hashes of flags. A data directory without a database gets the record of the log.
+ * Makes sure that an existing log on a volume of its own has the history of the database. The ids of members cannot show that, because they
+ * are hashes of flags. The data directory then gets the record of the log, which may have continued without it.
  * @throws CodedError datadir/foreign-log
  */
 export async function checkLogPair(disk: Disk, layout: DataDirectoryLayout): Promise<void> {
   if (!hasSeparateLog(layout)) return;
   const [own, copy] = [await readInstanceRecord(disk, layout), await readFile(disk, copyPath(layout))];
-  if (own?.pairId === copy?.pairId || own?.pairId === '') return;
-  if (own === undefined && copy !== undefined && !(await disk.exists(layout.database))) {
+  if (own?.pairId === '' || (own?.pairId === undefined && copy === undefined)) return;
+  const isPair = own?.pairId === copy?.pairId;
+  const isSameId = own?.instance.id === copy?.instance.id;
+  if (isPair && isSameId) return;
+  const belongs =
+    own === undefined ? !(await disk.exists(layout.database)) : isPair || (isSameId && own.instance.id !== undefined);
+  if (belongs && copy !== undefined) {
     await touchDirectory(disk, layout.member, 'member');
     return writeFile(disk, instancePath(layout), copy);
   }
+  const paths = [instancePath(layout), copyPath(layout)];
+  const [from, to] = copy === undefined ? paths : paths.reverse();
   throw new CodedError(
     'datadir/foreign-log',
     `the log in ${layout.wal} does not belong to the database in ${layout.root}. Mount both volumes of this member, or repeat a restore ` +
-      `with --wal-dir. Only if they do belong together, delete ${instancePath(layout)} and ${copyPath(layout)}.`,
+      `with --wal-dir. Only if they do belong together, copy ${from} to ${to}.`,
   );
 }

@@ -27,6 +27,11 @@ test('a request that both logs have decides whether they are the same', () => {
   assert.equal(compareEntries(logOf(200, String, 100), samples), 'unknown');
 });
 
+test('equal last entries do not hide a difference before them', () => {
+  const forked = logOf(100, (index) => (index === 95 ? 'other' : String(index)));
+  assert.equal(compareEntries(logOf(100, String), sampleEntries(forked)), 'different');
+});
+
 test('empty entries prove nothing, because every leader writes one', () => {
   const empty = logOf(5, () => '');
   assert.equal(compareEntries(empty, sampleEntries(empty)), 'unknown');

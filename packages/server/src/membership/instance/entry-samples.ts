@@ -13,7 +13,9 @@ export interface AppliedLog {
 
 /** The last entries are sampled one by one, and earlier ones at doubling distances, for a member that lags. */
 const denseCount = 8;
-export const samplesMax = 32;
+const sampleCount = 32;
+/** A request has the samples of the start and those of now. */
+export const samplesMax = 2 * sampleCount;
 
 function sampleAt({ raftStorage, appliedIndex }: AppliedLog, index: number) {
   if (index < raftStorage.firstIndex() || index > appliedIndex()) return undefined;
@@ -24,18 +26,19 @@ function sampleAt({ raftStorage, appliedIndex }: AppliedLog, index: number) {
 
 /** Returns samples of the applied requests, the newest first. */
 export function sampleEntries(log: AppliedLog): EntrySample[] {
-  const distances = Array.from({ length: samplesMax }, (_, i) =>
+  const distances = Array.from({ length: sampleCount }, (_, i) =>
     i < denseCount ? i : denseCount * 2 ** (i - denseCount),
   );
   const found = distances.map((distance) => sampleAt(log, log.appliedIndex() - distance));
   return found.flatMap((each) => (each?.isRequest === true ? [each.sample] : []));
 }
 
-/** Compares the first sample whose index this log has. */
+/** Compares all samples that this log has. Raft may have appended the same entries to two logs that differ before them. */
 export function compareEntries(log: AppliedLog, samples: readonly EntrySample[]): LogComparison {
-  for (const sample of samples) {
+  const matches = samples.flatMap((sample) => {
     const own = sampleAt(log, sample[0]);
-    if (own !== undefined) return String(own.sample) === String(sample) ? 'same' : 'different';
-  }
-  return 'unknown';
+    return own === undefined ? [] : String(own.sample) === String(sample);
+  });
+  if (matches.length === 0) return 'unknown';
+  return matches.includes(false) ? 'different' : 'same';
 }

@@ -5,9 +5,9 @@ import { type Cluster, hasServed, type MemberInfo } from '@quorate/state-machine
 import { areCompatible, type Instance, instanceText } from '@quorate/storage';
 import type { Candidate } from './candidate.ts';
 import type { ClusterInstance } from './cluster-instance.ts';
-import { type AppliedLog, sampleEntries } from './entry-samples.ts';
+import { type AppliedLog, type EntrySample, sampleEntries } from './entry-samples.ts';
 import { decodeInstanceReport, encodeInstanceMessage, type InstanceReport } from './instance-protocol.ts';
-import { findOtherHistory } from './judge-instance.ts';
+import { findFork, findOtherHistory } from './judge-instance.ts';
 import type { OtherHistories } from './other-histories.ts';
 
 /** The member, as the parts for its instance see it. */
@@ -28,6 +28,8 @@ export interface InstanceMonitorDeps extends InstanceDeps {
   /** The other members at a first start, which the log does not list yet. */
   readonly firstPeers: readonly MemberInfo[];
   readonly others: OtherHistories;
+  /** Tells whether the log has entries of a leader. */
+  readonly hasFollowed: () => boolean;
   readonly isConnected: (id: bigint) => boolean;
   /** Has no effect before the member has published its attributes. */
   readonly propose: (candidate: Candidate) => void;
@@ -50,10 +52,13 @@ export class InstanceMonitor {
   private readonly refusedUrls = new Set<string>();
   private state: State = { kind: 'new' };
   private isHurried = false;
+  /** The last requests that the directory had before this start. */
+  private readonly firstSamples: readonly EntrySample[];
 
   constructor(deps: InstanceMonitorDeps, { electionMs }: { readonly electionMs: number }) {
     this.deps = deps;
     this.electionMs = electionMs;
+    this.firstSamples = sampleEntries(deps);
   }
 
   start(): void {
@@ -82,6 +87,16 @@ export class InstanceMonitor {
   /** Tells whether this member has found the instance to be another history than its own. */
   objectsTo(instance: Instance): boolean {
     return this.deps.others.members.some((other) => instanceText(other.instance) === instanceText(instance));
+  }
+
+  /** Asks these members whether this one has committed entries that they lack. It also works after this member has failed. */
+  async hasForked(urls: readonly string[]): Promise<boolean> {
+    const appliedIndex = this.deps.appliedIndex();
+    const { current } = this.deps.instance;
+    const reports = await this.askAll(urls, true);
+    return reports.some(
+      (report) => areCompatible(current, report.instance) && findFork({ appliedIndex }, report) !== undefined,
+    );
   }
 
   private enter(state: State): void {
@@ -128,7 +143,8 @@ export class InstanceMonitor {
 
   private async conclude(reports: readonly Report[], appliedIndex: number): Promise<void> {
     const { instance, cluster, memberId, others, revision } = this.deps;
-    const own = { instance: instance.current, hasServed: hasServed(cluster.member(memberId)), appliedIndex };
+    const past = { hasServed: hasServed(cluster.member(memberId)), hasFollowed: this.deps.hasFollowed() };
+    const own = { instance: instance.current, appliedIndex, ...past };
     // The members of one instance have one log, but each keeps another part of it.
     const logOf = ({ instance: { id }, log }: Report) =>
       log === 'unknown' && reports.some((each) => each.instance.id === id && each.log === 'same') ? 'same' : log;
@@ -171,7 +187,7 @@ export class InstanceMonitor {
   /** Returns the reports of the members with this cluster id. etcd, earlier releases and silent members have none. */
   private async askAll(urls: readonly string[], catchesUp: boolean): Promise<Report[]> {
     const { peerClient, clusterId, memberId, instance } = this.deps;
-    const samples = catchesUp ? sampleEntries(this.deps) : [];
+    const samples = catchesUp ? [...this.firstSamples, ...sampleEntries(this.deps)] : [];
     const request = encodeInstanceMessage({ clusterId, memberId, instance: instance.current, catchesUp, samples });
     const ask = async (url: string): Promise<Report[]> => {
       const text = await peerClient.instance?.(url, request, this.electionMs + dialSlackMs);

@@ -11,6 +11,7 @@ function isOther(
   other: string,
   details: Partial<InstanceReport> = {},
   hasServed = own === 'unknown',
+  hasFollowed = hasServed,
 ): boolean {
   const report: InstanceReport = {
     ...{ clusterId: 7n, memberId: 2n, instance: instanceFromText(other) as Instance, standing: 'served' },
@@ -18,7 +19,10 @@ function isOther(
   };
   assert.deepEqual(decodeInstanceReport(encodeInstanceMessage(report)), report);
   return (
-    findOtherHistory({ instance: instanceFromText(own) as Instance, hasServed, appliedIndex: 50 }, report) !== undefined
+    findOtherHistory(
+      { instance: instanceFromText(own) as Instance, hasServed, hasFollowed, appliedIndex: 50 },
+      report,
+    ) !== undefined
   );
 }
 
@@ -39,6 +43,8 @@ test('a member with an id leaves the judgement to the member without one', () =>
 test('a restored member adopts only the id of the same restore, in which it has not served', () => {
   assert.equal(isOther('restored@5', `restored@5/${a}`, { standing: 'unserved' }), false);
   assert.equal(isOther('restored@5', `restored@5/${a}`), true);
+  assert.equal(isOther('restored@5', `restored@5/${a}`, {}, false, true), false, 'it has crashed in its first start');
+  assert.equal(isOther('restored@5', `restored@5/${a}`, { standing: 'confirmed' }, false, true), true);
   for (const other of [`restored@6/${a}`, `founded/${a}`, `forced/${a}`])
     assert.equal(isOther('restored@5', other, { standing: 'unserved' }), true, other);
 });

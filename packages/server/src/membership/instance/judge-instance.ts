@@ -6,6 +6,8 @@ export interface DirectoryView {
   readonly instance: Instance;
   /** The directory says that this member has served clients. */
   readonly hasServed: boolean;
+  /** The log has entries of a leader. */
+  readonly hasFollowed: boolean;
   readonly appliedIndex: number;
 }
 
@@ -21,6 +23,17 @@ export function findOtherHistory(own: DirectoryView, other: InstanceReport): str
   return 'the two histories have begun separately';
 }
 
+/** Returns the evidence that this member has committed entries which the log of another member lacks. */
+export function findFork(
+  { appliedIndex }: Pick<DirectoryView, 'appliedIndex'>,
+  other: InstanceReport,
+): string | undefined {
+  if (other.log === 'different') return 'the two logs have different entries';
+  return other.hasCaughtUp && other.appliedIndex < appliedIndex
+    ? 'this member has more entries than that history'
+    : undefined;
+}
+
 function objectToAdoption(own: DirectoryView, other: InstanceReport): string | undefined {
   if (other.standing === 'removed') return 'that history has removed this member';
   return objectToBeginning(own, other) ?? objectToData(own, other);
@@ -34,7 +47,8 @@ function objectToBeginning(own: DirectoryView, { instance, standing }: InstanceR
   const isSameRestore =
     instance.origin === 'upgraded' || (instance.origin === 'restored' && instance.revision === revision);
   if (!isSameRestore) return 'that history does not begin with the same restore';
-  return standing === 'unserved' || own.hasServed
+  // The others may have applied the record of this member just before it crashed.
+  return standing === 'unserved' || own.hasServed || (standing === 'served' && own.hasFollowed)
     ? undefined
     : 'this member has served in that history before its restore';
 }
@@ -42,9 +56,8 @@ function objectToBeginning(own: DirectoryView, { instance, standing }: InstanceR
 /** A directory of any origin can have years of data without an id, in a cluster with etcd. */
 function objectToData(own: DirectoryView, other: InstanceReport): string | undefined {
   const { log, standing } = other;
-  if (log === 'different') return 'the two logs have different entries';
-  if (other.hasCaughtUp && other.appliedIndex < own.appliedIndex)
-    return 'this member has more entries than that history';
+  const fork = findFork(own, other);
+  if (fork !== undefined) return fork;
   // A log may have data that its database does not show yet.
   const mayHaveData = own.hasServed || (own.instance.origin === 'unknown' && standing === 'confirmed');
   if (log === 'same' || !mayHaveData || standing === 'served') return undefined;

@@ -1,4 +1,5 @@
 import type { Disk, Random } from '@quorate/base';
+import type { MemoryStorage } from '@quorate/raft';
 import { hasServed } from '@quorate/state-machine';
 import {
   type DataDirectoryLayout,
@@ -10,6 +11,7 @@ import {
   pairWithLog,
   readInstanceRecord,
   unknownInstance,
+  unpairLog,
   writeInstanceRecord,
 } from '@quorate/storage';
 import type { FirstStart } from '../bootstrap/first-start-contract.ts';
@@ -24,6 +26,8 @@ type Ids = Pick<InstanceRecord, 'clusterId' | 'memberId'>;
 const formerIdsMax = 16;
 /** The entries with which a new or a restored cluster begins have this term. No leader has it. */
 const bootstrapTerm = 1;
+
+export const hasLeaderEntries = (log: MemoryStorage): boolean => log.term(log.lastIndex()) > bootstrapTerm;
 
 const recordOf = ({ clusterId, memberId }: Ids, instance: Instance): InstanceRecord => ({
   ...{ clusterId, memberId, instance },
@@ -63,9 +67,7 @@ export async function openInstance(
   const lastIndex = raftStorage.lastIndex();
   let record = await readOwnRecord(disk, layout, storage);
   const isRestored =
-    raftStorage.firstIndex() > 1 &&
-    raftStorage.term(lastIndex) <= bootstrapTerm &&
-    !hasServed(cluster.member(memberId));
+    raftStorage.firstIndex() > 1 && !hasLeaderEntries(raftStorage) && !hasServed(cluster.member(memberId));
   // A founder with a small --snapshot-count has such a log too.
   const isFounded = record.instance.origin === 'founded' && revision === 1;
   const restored: Instance = { origin: 'restored', revision };
@@ -75,6 +77,7 @@ export async function openInstance(
     await writeInstanceRecord(disk, layout, record);
   }
   if (hasSeparateLog(layout) && !record.pairId) record = await pairWithLog(disk, layout, record, newInstanceId(random));
+  if (!hasSeparateLog(layout) && record.pairId !== undefined) record = await unpairLog(disk, layout, record);
   if (isBeginning(record.instance) && backend.consistentTerm <= bootstrapTerm)
     return { layout, record, watchedIndex: 0 };
   // The old entries that a new member receives may have the candidate of the history before a `--force-new-cluster`.
