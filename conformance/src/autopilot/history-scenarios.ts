@@ -162,7 +162,7 @@ async function outvotedByEmptyEtcd(site: Site): Promise<void> {
   const advice = await first.expectLog(/changes nothing|moves the files/);
   assert.doesNotMatch(advice, /moves the files/);
   await first.stop();
-  execSync(/`(rm .+?)`/.exec(advice)?.[1] ?? 'true');
+  execSync(/`(rm .+?)`/.exec(advice)?.[1] ?? assert.fail(advice));
   await killAll(others);
   for (const machine of others) mount(machine);
   await startAll(machines);

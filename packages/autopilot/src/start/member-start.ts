@@ -102,7 +102,7 @@ export class MemberStart {
     if (running.length === 0 && own?.instance.id !== undefined) return damage;
     const objection = objectToReplacement(own, damage, running);
     if (objection === undefined) return damage;
-    const advice = deps.advice.choose(this.diagnosis.withoutOwn(knownUrls));
+    const advice = `${deps.advice.choose(this.diagnosis.withoutOwn(knownUrls))} ${deps.advice.unmark()}`;
     const text = `the autopilot changes nothing, because ${objection}. ${advice} The member has stopped for this reason: ${damage.text}`;
     throw new CodedError('member/no-repair', text, { cause });
   }
