@@ -207,7 +207,7 @@ const adviceScenarios: readonly Scenario[] = [
     async run(site) {
       const machines = await grow(site);
       const [first, second, third] = machines;
-      const [start] = stepOf(await restoreSecondSide(site, machines), /other voters aside/).commands;
+      const [start] = stepOf(await restoreSecondSide(site, machines), /each other voter aside/).commands;
       for (const machine of [first, third]) {
         moveAside(machine);
         startAsPrinted(machine, start?.replace('<peer URLs of that member>', second.peerUrl));

@@ -14,6 +14,7 @@ import { membership } from './mutations/membership.mjs';
 import { permissions } from './mutations/permissions.mjs';
 import { replicaModel } from './mutations/replica-model.mjs';
 import { snapshots } from './mutations/snapshots.mjs';
+import { space } from './mutations/space.mjs';
 import { store } from './mutations/store.mjs';
 import { watches } from './mutations/watches.mjs';
 
@@ -38,4 +39,5 @@ export const mutations = [
   ...replicaModel,
   ...autopilotModel,
   ...histories,
+  ...space,
 ];
