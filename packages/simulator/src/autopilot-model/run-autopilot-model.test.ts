@@ -5,7 +5,7 @@ import { runAutopilotModel } from './run-autopilot-model.ts';
 
 test('a cluster with the autopilot keeps every write and becomes whole again', async () => {
   for (const [seed, operation] of [
-    [9, 'missing volumes'],
+    [11, 'missing volumes'],
     [1800, 'rolling restore'],
   ] as const) {
     const { violations, checks } = await runAutopilotModel(seed, makeSimulationDeps());
