@@ -42,7 +42,9 @@ const reporter = options.some((option) => option.startsWith('--test-reporter')) 
 const concurrency = `--test-concurrency=${availableParallelism() + 1}`;
 const args = ['--enable-source-maps', '--test', concurrency, ...reporter, ...options, ...files];
 // No test leaves the machine, and Node.js 20 needs 150 ms to load extra authorities at each of the many starts.
-const { NODE_EXTRA_CA_CERTS: _, ...env } = process.env;
+const inherited = Object.entries(process.env).filter(([name]) => !/^(NODE_EXTRA_CA_CERTS$|AWS_)/.test(name));
+// A backup without keys would ask the metadata service of a cloud for the role of this machine.
+const env = { ...Object.fromEntries(inherited), AWS_EC2_METADATA_DISABLED: 'true' };
 const result = spawnSync(process.execPath, args, {
   cwd: root,
   env,
