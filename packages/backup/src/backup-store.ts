@@ -4,6 +4,8 @@ export interface StoredFile {
   /** The path below the target, with `/` between its parts. */
   readonly name: string;
   readonly bytes: number;
+  /** The file is in an archive of S3, and cannot be read until someone restores it there. */
+  readonly isArchived?: boolean;
 }
 
 /** `backup/store` is any failure that may pass. `backup/target` means that the settings are wrong, such as a URL or the credentials. */

@@ -1,19 +1,38 @@
+import { messageOf } from '@quorate/base';
 import { type AwsProfile, type Env, readProfile, variable } from './aws-profile.ts';
 import type { Credentials, CredentialsSource, IssuedCredentials } from './credentials-cache.ts';
-import type { HttpClient } from './http-client.ts';
+import {
+  containerCredentials,
+  containerEndpoint,
+  instanceCredentials,
+  instanceEndpoint,
+  type RoleAddresses,
+  type RoleDeps,
+} from './role-credentials.ts';
 import { awsEndpoint, customEndpoint } from './s3-config.ts';
-import { targetError } from './store-error.ts';
+import type { S3Limits } from './s3-limits.ts';
+import { detailsOf, targetError } from './store-error.ts';
 import { assumeRole } from './web-identity.ts';
 
 const rereadMs = 60_000;
+const keysAdvice = 'set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY';
 const unsupportedSettings = ['role_arn', 'credential_process', 'sso_session', 'sso_start_url'];
 
-/** Chooses the source in the order of the AWS CLI: keys in variables, a web identity, keys in the profile. It does no I/O. */
-export function chooseCredentials(
-  deps: { readonly http: HttpClient; readonly signal: AbortSignal },
-  options: { readonly env: Env; readonly profile: AwsProfile; readonly region: string; readonly timeoutMs: number },
-): CredentialsSource {
-  const { env, profile, region, timeoutMs } = options;
+interface CredentialsOptions {
+  readonly env: Env;
+  readonly profile: AwsProfile;
+  readonly region: string;
+  readonly limits: S3Limits;
+  readonly addresses: RoleAddresses;
+}
+
+/**
+ * Chooses the source in the order of the AWS CLI: keys in variables, a web identity, keys in the profile, the role of a container, the role
+ * of an instance. The user learns of missing credentials here, before the first request to S3.
+ */
+export async function chooseCredentials(deps: RoleDeps, options: CredentialsOptions): Promise<CredentialsSource> {
+  const { env, profile, region, limits, addresses } = options;
+  const { timeoutMs } = limits;
   const fixed = keysOf((name) => variable(env, name));
   if (fixed !== undefined) return async () => withoutExpiry(fixed, Infinity);
 
@@ -27,25 +46,50 @@ export function chooseCredentials(
     return () => assumeRole(deps, { endpoint, tokenFile, roleArn, sessionName, timeoutMs });
   }
 
-  // The user learns of missing keys before the first request.
-  keysOfProfile(profile);
-  return async () => withoutExpiry(keysOfProfile(await readProfile(env)), rereadMs);
+  if (keysOfProfile(profile) !== undefined) return () => rereadKeys(env);
+  const container = containerEndpoint(env, addresses);
+  if (container !== undefined) return () => containerCredentials(deps, { endpoint: container, env, timeoutMs });
+  return instanceSource(deps, options);
+}
+
+/** No variable shows that a machine is an instance of EC2, so this asks the metadata service at once. */
+async function instanceSource(deps: RoleDeps, options: CredentialsOptions): Promise<CredentialsSource> {
+  const { env, profile, limits, addresses } = options;
+  const endpoint = instanceEndpoint(env, profile, addresses);
+  if (endpoint === undefined) throw noCredentialsError(profile);
+  const probe = () => instanceCredentials(deps, { endpoint, timeoutMs: limits.probeTimeoutMs });
+  await probe()
+    .catch((error: unknown) => (detailsOf(error).isTransient === true ? probe() : Promise.reject(error)))
+    .catch((error: unknown) => {
+      throw noCredentialsError(profile, ` (${messageOf(error)})`);
+    });
+  return () => instanceCredentials(deps, { endpoint, timeoutMs: limits.timeoutMs });
+}
+
+async function rereadKeys(env: Env): Promise<IssuedCredentials> {
+  const profile = await readProfile(env);
+  const keys = keysOfProfile(profile);
+  if (keys === undefined) throw noCredentialsError(profile);
+  return withoutExpiry(keys, rereadMs);
 }
 
 function withoutExpiry(credentials: Credentials, refreshAfterMs: number): IssuedCredentials {
   return { credentials, refreshAfterMs, expiresAfterMs: Infinity };
 }
 
-function keysOfProfile({ name, credentialsFile, values }: AwsProfile): Credentials {
+function keysOfProfile({ name, values }: AwsProfile): Credentials | undefined {
   const keys = keysOf((key) => values.get(key.toLowerCase()));
   // With a role, the keys of the profile belong to another identity than the intended one.
   if (keys !== undefined && !values.has('role_arn')) return keys;
+  // The role of the machine would be another identity too.
   const unsupported = unsupportedSettings.find((key) => values.has(key));
-  const cause =
-    unsupported === undefined
-      ? `there are no credentials for S3 in the environment or in the profile "${name}" of ${credentialsFile}`
-      : `the AWS profile "${name}" uses ${unsupported}, which is not supported`;
-  throw targetError(`${cause}: set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY`);
+  if (unsupported === undefined) return undefined;
+  throw targetError(`the AWS profile "${name}" uses ${unsupported}, which is not supported: ${keysAdvice}`);
+}
+
+function noCredentialsError({ name, credentialsFile }: AwsProfile, detail = ''): Error {
+  const places = `in the environment or in the profile "${name}" of ${credentialsFile}`;
+  return targetError(`there are no credentials for S3 ${places}: ${keysAdvice}${detail}`);
 }
 
 function keysOf(get: (name: string) => string | undefined): Credentials | undefined {

@@ -15,6 +15,13 @@ export interface IssuedCredentials {
 export type CredentialsSource = () => Promise<IssuedCredentials>;
 
 const refreshRetryMs = 10_000;
+/** During an outage, EC2 serves credentials beyond their expiry, and S3 still accepts them. */
+const lifetimeMsMin = 60_000;
+
+export function withLifetime(credentials: Credentials, remainingMs: number): IssuedCredentials {
+  const lifetimeMs = Math.max(remainingMs, lifetimeMsMin);
+  return { credentials, refreshAfterMs: lifetimeMs * 0.5, expiresAfterMs: lifetimeMs * 0.95 };
+}
 
 /** Renews credentials in the background, so that a slow or failing source delays no request while the old ones are valid. */
 export class CredentialsCache {

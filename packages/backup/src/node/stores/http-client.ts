@@ -1,13 +1,21 @@
 import http from 'node:http';
 import https from 'node:https';
+import type { Socket } from 'node:net';
 import { CodedError } from '@quorate/base';
 import { printable } from '@quorate/infrastructure';
+import type { Env } from './aws-profile.ts';
+import { type HttpProxy, proxyFor } from './proxy-settings.ts';
+import { readSendQueue } from './send-queue.ts';
+import { type Progress, startSilenceTimer } from './silence-timer.ts';
 import { type StoreError, storeError, targetError, transientError } from './store-error.ts';
+import { proxyError, type RoutedOptions, serverNameOf, TlsAgent } from './tls-agent.ts';
 
 /** A page of a listing with 1,000 of the longest keys is far smaller. */
 const textBytesMax = 8 * 1024 * 1024;
 /** The client closes an idle connection before the server does, so that no request meets a closing one. */
 const idleTimeoutMs = 4000;
+/** A write reports only its end, so a body is written in slices to show its progress. */
+const sliceBytes = 64 * 1024;
 
 export interface HttpRequest {
   readonly origin: URL;
@@ -18,6 +26,10 @@ export interface HttpRequest {
   readonly body: Uint8Array | undefined;
   /** Limits each silence of the server, not the whole request. */
   readonly timeoutMs: number;
+  /** Adds one timeout for this many bytes of the body that the peer has accepted, because a proxy may still be forwarding them. */
+  readonly bytesPerTimeout?: number;
+  /** Ignores the settings for proxies. */
+  readonly isDirect?: boolean;
   readonly signal: AbortSignal;
 }
 
@@ -29,44 +41,93 @@ export interface HttpResponse {
   discard(): void;
 }
 
+/** Holds a request and the state of its transfer. */
+interface Exchange {
+  readonly request: HttpRequest;
+  readonly proxy: HttpProxy | undefined;
+  tcp: Socket | undefined;
+  /** Counts the bytes of the body that the kernel has accepted. */
+  writtenBytes: number;
+}
+
 /** Sends requests over connections that it keeps open. It does not use `fetch()`, which copies bodies and needs much more memory. */
 export class HttpClient {
   private readonly plain = new http.Agent({ keepAlive: true, timeout: idleTimeoutMs });
-  private readonly secure: https.Agent;
+  private readonly secure: TlsAgent;
+  private readonly env: Env;
 
-  constructor(options: { readonly ca: string | undefined }) {
-    this.secure = new https.Agent({ keepAlive: true, timeout: idleTimeoutMs, ca: options.ca });
+  constructor(options: { readonly ca: string | undefined; readonly env: Env }) {
+    this.secure = new TlsAgent({ keepAlive: true, timeout: idleTimeoutMs, ca: options.ca });
+    this.env = options.env;
   }
 
   send(request: HttpRequest): Promise<HttpResponse> {
-    const { origin, method, path, headers, timeoutMs, signal } = request;
+    const { origin, timeoutMs, signal } = request;
     return new Promise((resolve, reject) => {
       signal.throwIfAborted();
-      const options = { method, path, headers, signal, timeout: timeoutMs };
-      const outgoing =
-        origin.protocol === 'https:'
-          ? https.request(origin, { ...options, agent: this.secure })
-          : http.request(origin, { ...options, agent: this.plain });
-      const onTimeout = (): void => void outgoing.destroy(timeoutError(request));
-      outgoing.on('timeout', onTimeout);
-      outgoing.on('error', (error) => reject(networkError(request, error)));
+      const proxy = request.isDirect === true ? undefined : proxyFor(origin, this.env);
+      const exchange: Exchange = { request, proxy, tcp: undefined, writtenBytes: 0 };
+      const connecting = new AbortController();
+      const outgoing = this.createRequest(exchange, connecting.signal);
+      const stopTimer = startSilenceTimer(
+        timeoutMs,
+        () => measureRequest(exchange),
+        (silentMs) => fail(timeoutError(exchange, silentMs)),
+      );
+      const onAbort = (): void => fail(signal.reason);
+      const stopWaiting = (): void => {
+        stopTimer();
+        signal.removeEventListener('abort', onAbort);
+      };
+      const fail = (error: unknown): void => {
+        stopWaiting();
+        reject(networkError(exchange, error));
+        connecting.abort();
+        outgoing.destroy();
+      };
+      // A request reports nothing while it waits for its connection, not even an abort.
+      signal.addEventListener('abort', onAbort);
+      outgoing.on('error', fail);
+      outgoing.on('socket', (socket) => {
+        exchange.tcp = this.secure.tcpSocketOf(socket);
+      });
       outgoing.on('response', (incoming) => {
+        if (proxy !== undefined && incoming.statusCode === 407) return fail(proxyError(proxy, origin, 407));
         // The socket is also silent while the caller does not read, so the body has a timer of its own.
-        outgoing.off('timeout', onTimeout);
+        stopWaiting();
         const discard = (): void => {
           // A server may respond before it has read the request, whose buffer the caller is going to reuse.
           if (!incoming.readableEnded || !outgoing.writableFinished) outgoing.destroy();
         };
-        const body = bodyOf(request, incoming, discard);
+        const body = bodyOf(exchange, incoming, discard);
         resolve({ status: incoming.statusCode ?? 0, headers: incoming.headers, body, discard });
       });
-      outgoing.end(request.body);
+      writeRest(exchange, outgoing);
     });
   }
 
   close(): void {
     this.plain.destroy();
     this.secure.destroy();
+  }
+
+  private createRequest({ request, proxy }: Exchange, connecting: AbortSignal): http.ClientRequest {
+    const { origin, method, body, signal } = request;
+    // A proxy forwards plain HTTP itself, and many proxies open tunnels only to the port of HTTPS.
+    const isForwarded = proxy !== undefined && origin.protocol === 'http:';
+    const server = isForwarded ? proxy.url : origin;
+    const path = isForwarded ? origin.origin + request.path : request.path;
+    const headers = {
+      ...request.headers,
+      ...(body === undefined ? {} : { 'content-length': body.length }),
+      ...(isForwarded ? { ...proxy.headers, host: origin.host } : {}),
+    };
+    if (server.protocol === 'http:') return http.request(server, { method, path, headers, signal, agent: this.plain });
+    const route = { server, proxy: isForwarded ? undefined : proxy, signal: connecting };
+    // Node.js would take the name for TLS from the header `Host`.
+    const servername = serverNameOf(server);
+    const options: RoutedOptions = { method, path, headers, signal, agent: this.secure, route, servername };
+    return https.request(server, options);
   }
 }
 
@@ -81,41 +142,75 @@ export async function readText(response: HttpResponse): Promise<string> {
   return Buffer.concat(chunks).toString();
 }
 
+function writeRest(exchange: Exchange, outgoing: http.ClientRequest): void {
+  const { body } = exchange.request;
+  if (body === undefined) return void outgoing.end();
+  const slice = body.subarray(exchange.writtenBytes, exchange.writtenBytes + sliceBytes);
+  const isLast = exchange.writtenBytes + slice.length === body.length;
+  const onWritten = (error?: Error | null): void => {
+    if (error || outgoing.destroyed) return;
+    exchange.writtenBytes += slice.length;
+    if (!isLast) writeRest(exchange, outgoing);
+  };
+  if (isLast) outgoing.end(slice, onWritten);
+  else outgoing.write(slice, onWritten);
+}
+
+async function measureRequest(exchange: Exchange): Promise<Progress> {
+  const { request, tcp } = exchange;
+  const queue = tcp === undefined || request.body === undefined ? undefined : await readSendQueue(tcp);
+  const sentBytes = exchange.writtenBytes - (queue?.bytes ?? 0);
+  // A peer that is away gets no extra time, however much it has accepted before.
+  const bufferedBytes = queue?.isPeerAway === true ? 0 : Math.max(sentBytes, 0);
+  return {
+    bytes: sentBytes + (tcp?.bytesRead ?? 0),
+    extraMs: (request.timeoutMs * bufferedBytes) / (request.bytesPerTimeout ?? Infinity),
+  };
+}
+
 /** Node's parser fails a body that ends before its announced length or its last chunk. */
-async function* bodyOf(request: HttpRequest, incoming: http.IncomingMessage, discard: () => void) {
+async function* bodyOf(exchange: Exchange, incoming: http.IncomingMessage, discard: () => void) {
+  const { request, tcp } = exchange;
   const chunks: AsyncIterator<Uint8Array> = incoming[Symbol.asyncIterator]();
+  const measure = async (): Promise<Progress> => ({ bytes: tcp?.bytesRead ?? 0, extraMs: 0 });
+  const onTimeout = (silentMs: number): void => void incoming.destroy(timeoutError(exchange, silentMs));
   try {
     for (;;) {
       request.signal.throwIfAborted();
-      const timer = setTimeout(() => incoming.destroy(timeoutError(request)), request.timeoutMs);
-      const next = await chunks.next().finally(() => clearTimeout(timer));
+      const stopTimer = startSilenceTimer(request.timeoutMs, measure, onTimeout);
+      const next = await chunks.next().finally(stopTimer);
       if (next.done === true) return;
       yield next.value;
     }
   } catch (error) {
-    throw networkError(request, error);
+    throw networkError(exchange, error);
   } finally {
     discard();
   }
 }
 
-function timeoutError({ origin, timeoutMs }: HttpRequest): StoreError {
-  return transientError(`${origin.origin} has not responded for ${timeoutMs / 1000} s`);
+function peerOf({ request, proxy }: Exchange): string {
+  return request.origin.origin + (proxy === undefined ? '' : ` through the proxy ${proxy.url.origin}`);
 }
 
-function networkError({ origin, signal }: HttpRequest, error: unknown): unknown {
+function timeoutError(exchange: Exchange, silentMs: number): StoreError {
+  const message = `${peerOf(exchange)} has not responded for ${silentMs / 1000} s`;
+  return transientError(message, { isTimeout: true });
+}
+
+function networkError(exchange: Exchange, error: unknown): unknown {
+  const { signal } = exchange.request;
+  const peer = peerOf(exchange);
   if (signal.aborted) return signal.reason;
   if (error instanceof CodedError) return error;
   const { code = '', message } = error as NodeJS.ErrnoException;
   // The error for a host with several addresses has a code but no message.
   const cause = printable(message.includes(code) ? message : `${message} (${code})`).trim();
   if (/CERT|UNABLE_TO_VERIFY/.test(code)) {
-    return targetError(
-      `the certificate of ${origin.origin} is rejected: ${cause}; AWS_CA_BUNDLE names the trusted CAs`,
-    );
+    return targetError(`the certificate of ${peer} is rejected: ${cause}; AWS_CA_BUNDLE names the trusted CAs`);
   }
   if (/wrong version number|packet length too long/.test(message)) {
-    return targetError(`${origin.origin} does not use TLS: its URL must start with http://`);
+    return targetError(`${peer} does not use TLS: its URL must start with http://`);
   }
-  return transientError(`the connection to ${origin.origin} failed: ${cause}`);
+  return transientError(`the connection to ${peer} failed: ${cause}`);
 }

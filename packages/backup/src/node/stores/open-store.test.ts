@@ -9,7 +9,7 @@ import { openStore } from './open-store.ts';
 import { parseTarget } from './parse-target.ts';
 import { startMock, temporaryDirectory } from './testing/fixtures.ts';
 
-const settings = { env: {}, logger: silentLogger };
+const settings = { env: { AWS_EC2_METADATA_DISABLED: 'true' }, logger: silentLogger };
 
 describe('openStore', () => {
   it('accepts the forms of a directory and creates nothing', async (t) => {

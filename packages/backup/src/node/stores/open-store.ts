@@ -3,7 +3,10 @@ import type { BackupStore, StoreSettings } from '../../backup-store.ts';
 import { DirectoryStore } from './directory-store.ts';
 import { parseTarget } from './parse-target.ts';
 
-/** Returns the store for a directory or for `s3://BUCKET/PREFIX`. It creates nothing and does not use the network. */
+/**
+ * Returns the store for a directory or for `s3://BUCKET/PREFIX`. It creates nothing, and uses the network only to ask EC2 for a role if
+ * there are no other credentials.
+ */
 export async function openStore(target: string, settings: StoreSettings): Promise<BackupStore> {
   const parsed = parseTarget(target);
   if (parsed.kind === 'directory') return new DirectoryStore({ disk: new NodeDisk(), logger: settings.logger }, parsed);

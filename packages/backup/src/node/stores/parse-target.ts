@@ -2,6 +2,7 @@ import { homedir } from 'node:os';
 import { fileURLToPath } from 'node:url';
 import { messageOf } from '@quorate/base';
 import { printable } from '@quorate/infrastructure';
+import { parseEncryption } from './s3-encryption.ts';
 import { targetError } from './store-error.ts';
 
 export interface S3Target {
@@ -9,6 +10,8 @@ export interface S3Target {
   readonly bucket: string;
   /** Is empty or ends with a slash. */
   readonly prefix: string;
+  /** Asks the server to encrypt a new file. */
+  readonly encryptionHeaders: Readonly<Record<string, string>>;
 }
 
 export type Target = { readonly kind: 'directory'; readonly directory: string } | S3Target;
@@ -40,14 +43,22 @@ function parseS3(rest: string): S3Target {
   if (/^[^/]*(@|:.*@)/.test(rest)) {
     throw targetError('the target must not contain credentials: set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY');
   }
-  const [bucket, ...folders] = rest.split('/').filter((part) => part !== '');
+  const { path, query } = splitQuery(rest);
+  const [bucket, ...folders] = path.split('/').filter((part) => part !== '');
   if (bucket === undefined) throw targetError(`the target names no bucket: ${expected}`);
   if (!/^[a-z0-9][\w.-]*$/i.test(bucket)) {
     throw targetError('the target has an invalid bucket name: the address of a server belongs in AWS_ENDPOINT_URL');
   }
   if (folders.includes('.') || folders.includes('..'))
     throw targetError('the prefix of the target contains "." or ".."');
-  return { kind: 's3', bucket, prefix: folders.map((folder) => `${folder}/`).join('') };
+  const prefix = folders.map((folder) => `${folder}/`).join('');
+  return { kind: 's3', bucket, prefix, encryptionHeaders: parseEncryption(new URLSearchParams(query)) };
+}
+
+/** A prefix may contain a question mark. It begins a query only before a parameter of the encryption, or before a last `NAME=VALUE`. */
+function splitQuery(rest: string): { readonly path: string; readonly query: string } {
+  const start = rest.search(/\?(?:(?:[^?]*&)?sse(?:[-_=&]|$)|[^/?]*=[^/]*$)/i);
+  return start < 0 ? { path: rest, query: '' } : { path: rest.slice(0, start), query: rest.slice(start) };
 }
 
 function directoryOfUrl(url: string): string {

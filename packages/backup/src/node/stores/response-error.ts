@@ -46,6 +46,7 @@ export function responseError(
   response: ResponseHead,
   xml: string,
   secrets: readonly (string | undefined)[],
+  advice?: string,
 ): StoreError {
   const { status } = response;
   const serverCode = safeText(textOf(xml, 'Code'), secrets);
@@ -53,7 +54,8 @@ export function responseError(
     (status >= 500 && status !== 501) || [408, 429].includes(status) || transientCodes.includes(serverCode);
   const summary = serverCode === '' ? `HTTP status ${status}` : `${serverCode} (HTTP status ${status})`;
   const explanation = explain(response, serverCode) ?? safeText(textOf(xml, 'Message'), secrets);
-  const message = explanation === '' ? summary : `${summary}: ${explanation}`;
+  const cause = explanation === '' ? summary : `${summary}: ${explanation}`;
+  const message = advice === undefined ? cause : `${cause.replace(/\.$/, '')}; ${advice}`;
   return new CodedError(isTransient ? 'backup/store' : codeOf(status, serverCode), message, {
     data: { isTransient, serverCode },
   });
@@ -86,7 +88,8 @@ function explain(response: ResponseHead, serverCode: string): string | undefined
   return undefined;
 }
 
-function safeText(text: string, secrets: readonly (string | undefined)[]): string {
+/** Makes a text of the server fit for a message. */
+export function safeText(text: string, secrets: readonly (string | undefined)[]): string {
   let safe = text.trim();
   for (const secret of secrets) {
     if (secret) safe = safe.replaceAll(secret, '***').replaceAll(encodeURIComponent(secret), '***');

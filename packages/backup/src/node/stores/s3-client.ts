@@ -8,7 +8,9 @@ import type { Credentials, CredentialsCache } from './credentials-cache.ts';
 import { type HttpClient, type HttpResponse, readText } from './http-client.ts';
 import type { S3Target } from './parse-target.ts';
 import { credentialsCodes, responseError } from './response-error.ts';
+import { archiveAdvice } from './s3-archive.ts';
 import { bucketUrl, isRegion, type S3Config } from './s3-config.ts';
+import { encryptionAdvice } from './s3-encryption.ts';
 import type { S3Limits } from './s3-limits.ts';
 import { detailsOf, transientError, withContext } from './store-error.ts';
 import { elementsOf, textOf } from './xml.ts';
@@ -16,6 +18,8 @@ import { elementsOf, textOf } from './xml.ts';
 const hashSliceBytes = 1024 * 1024;
 /** One request may need both another region and newer credentials. */
 const correctionsMax = 2;
+/** Each timeout of a request doubles the time for its body, so that it also passes a proxy with a very slow link. */
+const timeoutDoublingsMax = 3;
 
 export interface S3Request {
   /** Completes the words "cannot …" in the message of a failure. */
@@ -33,6 +37,7 @@ export interface S3Request {
   /** Retries for longer, because a failure would waste much work. */
   readonly isPatient?: boolean;
   readonly timeoutMs?: number;
+  readonly bytesPerTimeout?: number;
   /** Replaces the client's signal, so it must abort when that does. */
   readonly signal?: AbortSignal;
 }
@@ -47,11 +52,14 @@ export interface S3ClientDeps {
   readonly credentials: CredentialsCache;
   readonly logger: Logger;
   readonly signal: AbortSignal;
+  /** Receives the headers of each successful response to a request that changes the bucket. */
+  readonly onChange: (headers: IncomingHttpHeaders) => void;
 }
 
 /** Signs, sends and retries the requests for one prefix of a bucket. */
 export class S3Client {
   readonly prefix: string;
+  readonly encryptionHeaders: S3Target['encryptionHeaders'];
   readonly limits: S3Limits;
   readonly signal: AbortSignal;
   private readonly deps: S3ClientDeps;
@@ -63,6 +71,7 @@ export class S3Client {
     this.signal = deps.signal;
     this.bucket = options.target.bucket;
     this.prefix = options.target.prefix;
+    this.encryptionHeaders = options.target.encryptionHeaders;
     this.config = options.config;
     this.limits = options.limits;
   }
@@ -71,9 +80,10 @@ export class S3Client {
   async call(request: S3Request): Promise<S3Result> {
     const backoff = this.backoffFor(request);
     const hashed = { ...request, headers: { ...request.headers, ...(await bodyHeaders(request.body)) } };
-    for (;;) {
+    for (let timeouts = 0; ; ) {
       try {
-        const { response, secrets } = await this.send(hashed);
+        const bytesPerTimeout = this.limits.bytesPerTimeout / 2 ** Math.min(timeouts, timeoutDoublingsMax);
+        const { response, secrets } = await this.send({ ...hashed, bytesPerTimeout });
         const xml = await readText(response);
         // CompleteMultipartUpload sends its status before it knows the outcome.
         if (elementsOf(xml, 'Error').length > 0) throw responseError(response, xml, secrets);
@@ -81,8 +91,10 @@ export class S3Client {
         if (!isComplete || (request.method === 'PUT' && response.headers.etag === undefined)) {
           throw transientError('the response is incomplete, or the endpoint is not the address of the S3 API');
         }
+        if (request.method !== 'GET' && request.method !== 'HEAD') this.deps.onChange(response.headers);
         return { headers: response.headers, xml };
       } catch (error) {
+        if (detailsOf(error).isTimeout === true) timeouts++;
         await backoff.waitAfter(this.failure(request, error));
       }
     }
@@ -112,7 +124,7 @@ export class S3Client {
       const response = await this.sendSigned(request, credentials);
       if (response.status >= 200 && response.status < 300) return { response, secrets };
       const xml = await readText(response);
-      const error = responseError(response, xml, secrets);
+      const error = responseError(response, xml, secrets, this.adviceFor(request, xml));
       if (corrections === correctionsMax) throw error;
       const bucketRegion = String(response.headers['x-amz-bucket-region'] ?? textOf(xml, 'Region'));
       if ([301, 307, 400].includes(response.status) && isRegion(bucketRegion) && bucketRegion !== region) {
@@ -124,6 +136,13 @@ export class S3Client {
     }
   }
 
+  private adviceFor({ action, name }: S3Request, xml: string): string | undefined {
+    const code = textOf(xml, 'Code');
+    if (code === 'InvalidObjectState' && action === 'read') return archiveAdvice(this.bucket, this.prefix + name, xml);
+    if (code === 'AccessDenied' && action === 'write') return encryptionAdvice(this.encryptionHeaders);
+    return undefined;
+  }
+
   private useRegion(region: string): void {
     if (region === this.config.region) return;
     this.deps.logger.info('using the region of the bucket', { region, 'configured-region': this.config.region });
@@ -131,7 +150,13 @@ export class S3Client {
   }
 
   private sendSigned(request: S3Request, { sessionToken, ...keys }: Credentials): Promise<HttpResponse> {
-    const { method, body, timeoutMs = this.limits.timeoutMs, signal = this.signal } = request;
+    const {
+      method,
+      body,
+      bytesPerTimeout = Infinity,
+      timeoutMs = this.limits.timeoutMs,
+      signal = this.signal,
+    } = request;
     const origin = bucketUrl(this.config, this.bucket);
     const resource =
       request.isForBucket === true
@@ -143,7 +168,7 @@ export class S3Client {
       { service: 's3', region: this.config.region, host: origin.host, method, path, headers: { ...request.headers } },
       sessionToken === undefined ? keys : { ...keys, sessionToken },
     );
-    return this.deps.http.send({ origin, method, path, headers, body, timeoutMs, signal });
+    return this.deps.http.send({ origin, method, path, headers, body, timeoutMs, bytesPerTimeout, signal });
   }
 }
 

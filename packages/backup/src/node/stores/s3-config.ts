@@ -33,7 +33,11 @@ export function customEndpoint(service: 's3' | 'sts', env: Env, { values }: AwsP
   const text =
     name === undefined ? (values.get(`${service}.endpoint_url`) ?? values.get('endpoint_url')) : variable(env, name);
   if (text === undefined) return undefined;
-  const source = name ?? 'endpoint_url in the AWS profile';
+  return parseEndpoint(text, name ?? 'endpoint_url in the AWS profile');
+}
+
+/** `source` names the setting for the message of an error. */
+export function parseEndpoint(text: string, source: string): URL {
   if (text.includes('@')) throw targetError(`${source} must not contain credentials`);
   if (!/^https?:\/\//i.test(text) || !URL.canParse(text)) {
     throw targetError(`${source} is not a URL that starts with https:// or http://`);

@@ -1,13 +1,17 @@
 export interface S3Limits {
   /** Limits each silence of the server. */
   readonly timeoutMs: number;
+  /** A proxy may hold bytes that it forwards slowly. A request waits one more timeout for this many bytes that it has sent. */
+  readonly bytesPerTimeout: number;
+  /** Replaces `timeoutMs` while the store opens and asks whether this machine is an instance of EC2. */
+  readonly probeTimeoutMs: number;
   /** Replaces `timeoutMs` while the server joins the parts of an upload. */
   readonly completeTimeoutMs: number;
   readonly attemptsMax: number;
   /** Applies to reads and multipart uploads. */
   readonly patientAttemptsMax: number;
   readonly firstDelayMs: number;
-  /** The size of the first parts of an upload. S3 demands at least 5 MiB. */
+  /** All parts but the last have this size, as R2 demands. An upload holds two parts in memory, and has at most 10,000. */
   readonly partBytes: number;
   readonly concurrentRemovesMax: number;
 }
@@ -15,10 +19,12 @@ export interface S3Limits {
 /** The delays add up to less than a second for an ordinary request, and to between 13 and 26 s for a patient one. */
 export const defaultS3Limits: S3Limits = {
   timeoutMs: 15_000,
+  bytesPerTimeout: 256 * 1024,
+  probeTimeoutMs: 1000,
   completeTimeoutMs: 120_000,
   attemptsMax: 4,
   patientAttemptsMax: 10,
   firstDelayMs: 100,
-  partBytes: 8 * 1024 * 1024,
+  partBytes: 11 * 1024 * 1024,
   concurrentRemovesMax: 8,
 };

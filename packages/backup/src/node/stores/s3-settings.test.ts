@@ -8,23 +8,10 @@ import { Authority } from '@quorate/infrastructure/testing';
 import { readProfile } from './aws-profile.ts';
 import { CredentialsCache } from './credentials-cache.ts';
 import { bucketUrl, readS3Config } from './s3-config.ts';
-import { openOnMock, startMock, temporaryDirectory } from './testing/fixtures.ts';
-import { errorReply, type MockS3, type Reply, tag } from './testing/mock-s3.ts';
+import { fileWith, lastSigner, noKeys, openOnMock, startMock, temporaryDirectory } from './testing/fixtures.ts';
+import { errorReply, type Reply, tag } from './testing/mock-s3.ts';
 
-const noKeys = { AWS_ACCESS_KEY_ID: '', AWS_SECRET_ACCESS_KEY: undefined };
 const keysOf = (id: string): string => `aws_access_key_id = ${id}\r\naws_secret_access_key=secret\r\n`;
-
-function fileWith(t: TestContext, content: string | Buffer): string {
-  const file = path.join(temporaryDirectory(t), 'file');
-  fs.writeFileSync(file, content);
-  return file;
-}
-
-/** Returns the key ID, the region and the token of the last request. */
-function lastSigner(s3: MockS3): unknown[] {
-  const { authorization = '', 'x-amz-security-token': token } = s3.requests.at(-1)?.headers ?? {};
-  return [...(/Credential=(.*?)\/\d+\/(.*?)\//.exec(authorization)?.slice(1) ?? []), token];
-}
 
 function granted(id: string): Reply {
   const expiration = new Date(Date.now() + 3_600_000).toISOString();

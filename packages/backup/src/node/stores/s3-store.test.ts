@@ -3,8 +3,9 @@ import { randomBytes } from 'node:crypto';
 import { describe, it, type TestContext } from 'node:test';
 import { inspect } from 'node:util';
 import { silentLogger } from '@quorate/base';
+import type { S3Client, S3Request } from './s3-client.ts';
 import { defaultS3Limits } from './s3-limits.ts';
-import { partsMax, sizeOfPart } from './s3-upload.ts';
+import { partsMax, upload } from './s3-upload.ts';
 import { deferred, inChunks, openOnMock, readAll, startMock, testPartBytes } from './testing/fixtures.ts';
 import { errorReply, type Fault, tag } from './testing/mock-s3.ts';
 
@@ -183,10 +184,26 @@ describe('a read from S3', () => {
 });
 
 describe('a multipart upload', () => {
-  it('has room for more than 200 GiB and begins with small parts', () => {
-    const sizes = Array.from({ length: partsMax }, (_, index) => sizeOfPart(index + 1, defaultS3Limits.partBytes));
-    assert.ok(sizes.reduce((sum, bytes) => sum + bytes) > 200 * 2 ** 30);
-    assert.equal(sizes[1999], 8 * 2 ** 20);
+  it('has room for 100 GiB in parts that need little memory', () => {
+    assert.ok(partsMax * defaultS3Limits.partBytes >= 100 * 2 ** 30);
+    assert.ok(defaultS3Limits.partBytes <= 12 * 2 ** 20);
+  });
+
+  it('sends parts of one size, as R2 demands, and fails beyond the last part', async () => {
+    const sizes = new Set<number | undefined>();
+    // Ten thousand real requests would take too long.
+    const client = {
+      signal: new AbortController().signal,
+      limits: { partBytes: 2 },
+      failure: (_: S3Request, error: Error) => error,
+      async call({ method, body }: S3Request) {
+        if (method === 'PUT') sizes.add(body?.length);
+        return { headers: {}, xml: tag('UploadId', 'id') };
+      },
+    } as unknown as S3Client;
+    await upload(client, 'a', new Uint8Array(partsMax * 2));
+    assert.deepEqual([...sizes], [2]);
+    await assert.rejects(upload(client, 'a', new Uint8Array(partsMax * 2 + 1)), /more than 10000 parts/);
   });
 
   it('sends no empty last part', async (t) => {

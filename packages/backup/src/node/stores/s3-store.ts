@@ -1,4 +1,5 @@
 import { setMaxListeners } from 'node:events';
+import type { IncomingHttpHeaders } from 'node:http';
 import { hasCode, type Logger, messageOf } from '@quorate/base';
 import type { BackupStore, StoredFile, StoreSettings } from '../../backup-store.ts';
 import { chooseCredentials } from './aws-credentials.ts';
@@ -6,6 +7,8 @@ import { readProfile } from './aws-profile.ts';
 import { CredentialsCache } from './credentials-cache.ts';
 import { HttpClient } from './http-client.ts';
 import type { S3Target } from './parse-target.ts';
+import { awsRoleAddresses, type RoleAddresses } from './role-credentials.ts';
+import { isArchived, restoreStatusHeaders } from './s3-archive.ts';
 import { S3Client, type S3Request } from './s3-client.ts';
 import { readS3Config } from './s3-config.ts';
 import { download } from './s3-download.ts';
@@ -13,32 +16,39 @@ import { defaultS3Limits, type S3Limits } from './s3-limits.ts';
 import { keyReader, pagesOf } from './s3-pages.ts';
 import { abortUnfinished } from './s3-unfinished.ts';
 import { upload } from './s3-upload.ts';
+import { VersioningCheck } from './s3-versioning.ts';
 import { closedError, detailsOf } from './store-error.ts';
 import { elementsOf, textOf } from './xml.ts';
 
-/** Reads the settings of the AWS CLI and returns a store that has no connection yet. */
+type Listing = Awaited<ReturnType<BackupStore['list']>>;
+
+/** Reads the settings of the AWS CLI and returns a store that has no connection to S3 yet. */
 export async function openS3Store(
   target: S3Target,
   { env, logger }: StoreSettings,
   limits: S3Limits = defaultS3Limits,
+  addresses: RoleAddresses = awsRoleAddresses(),
 ): Promise<BackupStore> {
   const location = `s3://${target.bucket}/${target.prefix}`.slice(0, -1);
   const profile = await readProfile(env);
   const config = await readS3Config(env, profile);
-  const http = new HttpClient(config);
+  const http = new HttpClient({ ca: config.ca, env });
   const closing = new AbortController();
   const { signal } = closing;
   setMaxListeners(0, signal);
-  const source = chooseCredentials(
-    { http, signal },
-    { env, profile, region: config.region, timeoutMs: limits.timeoutMs },
-  );
-  const credentials = new CredentialsCache({ source, clock: { wallMs: Date.now }, logger });
-  const client = new S3Client({ http, credentials, logger, signal }, { target, config, limits });
   const close = (): void => {
     closing.abort(closedError(location));
     http.close();
   };
+  const options = { env, profile, region: config.region, limits, addresses };
+  const source = await chooseCredentials({ http, signal }, options).catch((error: unknown) => {
+    close();
+    throw error;
+  });
+  const credentials = new CredentialsCache({ source, clock: { wallMs: Date.now }, logger });
+  const versioning = new VersioningCheck({ logger });
+  const onChange = (headers: IncomingHttpHeaders): void => versioning.observe(client, headers);
+  const client = new S3Client({ http, credentials, logger, signal, onChange }, { target, config, limits });
   return new S3Store({ client, logger, close }, { location });
 }
 
@@ -50,6 +60,7 @@ class S3Store implements BackupStore {
   private readonly logger: Logger;
   private readonly runningWrites = new Set<{ readonly name: string }>();
   private hasWarned = false;
+  private restoreStatus: 'needless' | 'wanted' | 'unsupported' = 'needless';
 
   constructor(deps: { client: S3Client; logger: Logger; close: () => void }, options: { location: string }) {
     this.client = deps.client;
@@ -58,7 +69,23 @@ class S3Store implements BackupStore {
     this.location = options.location;
   }
 
-  async list(folder: string): Promise<{ files: StoredFile[]; folders: string[] }> {
+  /** Asks for the state of restores only after it has seen an archived file, because not every server knows that header. */
+  async list(folder: string): Promise<Listing> {
+    if (this.restoreStatus === 'wanted') return this.listWith(folder, restoreStatusHeaders);
+    const listing = await this.listWith(folder, {});
+    if (this.restoreStatus === 'unsupported' || !listing.files.some((file) => file.isArchived)) return listing;
+    try {
+      const exact = await this.listWith(folder, restoreStatusHeaders);
+      this.restoreStatus = 'wanted';
+      return exact;
+    } catch (error) {
+      if (!['InvalidArgument', 'NotImplemented'].includes(detailsOf(error).serverCode ?? '')) throw error;
+      this.restoreStatus = 'unsupported';
+      return listing;
+    }
+  }
+
+  private async listWith(folder: string, headers: Readonly<Record<string, string>>): Promise<Listing> {
     const name = folder === '' || folder.endsWith('/') ? folder : `${folder}/`;
     const prefix = this.client.prefix + name;
     const request: S3Request = {
@@ -67,6 +94,7 @@ class S3Store implements BackupStore {
       method: 'GET',
       isForBucket: true,
       query: { 'list-type': '2', prefix, delimiter: '/', 'encoding-type': 'url' },
+      headers,
       result: 'ListBucketResult',
     };
     const nextQuery = (xml: string) => ({ 'continuation-token': textOf(xml, 'NextContinuationToken') });
@@ -78,7 +106,8 @@ class S3Store implements BackupStore {
         const key = keyOf(file, 'Key');
         // Web consoles create an empty object with the name of a folder.
         if (key.endsWith('/')) continue;
-        files.push({ name: detached(key.slice(this.client.prefix.length)), bytes: Number(textOf(file, 'Size')) });
+        const stored = { name: detached(key.slice(this.client.prefix.length)), bytes: Number(textOf(file, 'Size')) };
+        files.push(isArchived(file) ? { ...stored, isArchived: true } : stored);
       }
       for (const child of elementsOf(xml, 'CommonPrefixes'))
         folders.add(keyOf(child, 'Prefix').slice(prefix.length, -1));

@@ -5,12 +5,10 @@ import { escapeXml, textOf } from './xml.ts';
 
 /** S3 accepts no more parts than this. */
 export const partsMax = 10_000;
-const partsOfOneSize = 2000;
-const contentType = { 'content-type': 'application/octet-stream' };
 
-/** The size of a stream is unknown, so its parts grow. From 8 MiB they reach 40 MiB and hold 234 GiB together. */
-export function sizeOfPart(partNumber: number, firstBytes: number): number {
-  return firstBytes * Math.ceil(partNumber / partsOfOneSize);
+/** Returns the headers of a request that creates a file. S3 rejects those of the encryption on the later requests of an upload. */
+function creationHeaders({ encryptionHeaders }: S3Client): Record<string, string> {
+  return { 'content-type': 'application/octet-stream', ...encryptionHeaders };
 }
 
 /** Writes a file with one request if it fits into a part, and as a multipart upload otherwise. */
@@ -20,7 +18,7 @@ export async function upload(client: S3Client, name: string, content: Uint8Array
 }
 
 function put(client: S3Client, name: string, body: Uint8Array, isPatient = false): Promise<unknown> {
-  return client.call({ action: 'write', name, method: 'PUT', headers: contentType, body, isPatient });
+  return client.call({ action: 'write', name, method: 'PUT', headers: creationHeaders(client), body, isPatient });
 }
 
 interface Slot {
@@ -83,8 +81,7 @@ class StreamUpload {
     [this.filling, this.other] = [this.other, this.filling];
     await this.filling.sent;
     this.failed.signal.throwIfAborted();
-    const bytes = sizeOfPart(this.parts + 1, this.client.limits.partBytes);
-    if (this.filling.buffer.length !== bytes) this.filling.buffer = new Uint8Array(bytes);
+    if (this.filling.buffer.length === 0) this.filling.buffer = new Uint8Array(this.client.limits.partBytes);
     this.filledBytes = 0;
   }
 
@@ -103,7 +100,8 @@ class StreamUpload {
 
   private async create(): Promise<void> {
     const result = 'InitiateMultipartUploadResult';
-    const { xml } = await this.call({ method: 'POST', query: { uploads: '' }, headers: contentType, result });
+    const headers = creationHeaders(this.client);
+    const { xml } = await this.call({ method: 'POST', query: { uploads: '' }, headers, result });
     this.uploadId = textOf(xml, 'UploadId');
     if (this.uploadId === '') throw this.failure('the server has returned no upload ID');
   }

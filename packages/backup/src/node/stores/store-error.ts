@@ -4,6 +4,8 @@ import type { StoreErrorCode } from '../../backup-store.ts';
 export interface FailureDetails {
   /** The same request may succeed in a moment. */
   readonly isTransient?: boolean;
+  /** The server has been silent for too long. */
+  readonly isTimeout?: boolean;
   /** The code in the server's error response, such as `NoSuchKey`. */
   readonly serverCode?: string;
 }
@@ -18,8 +20,8 @@ export function storeError(message: string): StoreError {
   return new CodedError('backup/store', message);
 }
 
-export function transientError(message: string): StoreError {
-  return new CodedError('backup/store', message, { data: { isTransient: true } });
+export function transientError(message: string, details: FailureDetails = {}): StoreError {
+  return new CodedError('backup/store', message, { data: { ...details, isTransient: true } });
 }
 
 export function closedError(location: string): StoreError {

@@ -1,6 +1,6 @@
 import { messageOf } from '@quorate/base';
 import { readTextFile } from './aws-profile.ts';
-import type { IssuedCredentials } from './credentials-cache.ts';
+import { type IssuedCredentials, withLifetime } from './credentials-cache.ts';
 import { type HttpClient, readText } from './http-client.ts';
 import { responseError, serverTimeMs } from './response-error.ts';
 import { targetError, transientError, withContext } from './store-error.ts';
@@ -39,6 +39,8 @@ export async function assumeRole(
       headers: { 'content-type': 'application/x-www-form-urlencoded' },
       body: Buffer.from(form.toString()),
       timeoutMs,
+      // STS is on the internet and may need the tunnel of a proxy. Without TLS, the proxy would see the credentials.
+      isDirect: endpoint.protocol === 'http:',
       signal,
     });
     const xml = await readText(response);
@@ -52,7 +54,7 @@ export async function assumeRole(
     if (Object.values(credentials).includes('') || Number.isNaN(lifetimeMs)) {
       throw transientError('the response holds no credentials');
     }
-    return { credentials, refreshAfterMs: lifetimeMs * 0.5, expiresAfterMs: lifetimeMs * 0.95 };
+    return withLifetime(credentials, lifetimeMs);
   } catch (error) {
     throw withContext(`STS did not grant the role ${roleArn}`, error);
   }

@@ -51,6 +51,8 @@ export class MockS3 {
   readonly files = new Map<string, Buffer>();
   readonly uploads = new Map<string, MockUpload>();
   readonly requests: MockRequest[] = [];
+  /** Holds the class of a file and the state of its restore, by key. */
+  readonly storage = new Map<string, { readonly storageClass: string; readonly isRestoring?: boolean }>();
   pageSize = 1000;
   encodesKeys = true;
   connections = 0;
@@ -78,11 +80,11 @@ export class MockS3 {
     this.server.close().closeAllConnections();
   }
 
-  /** The home directory does not exist, so that no test reads the files of the user. */
+  /** The home directory does not exist, so that no test reads the files of the user. The metadata service is off. */
   get env(): Record<string, string> {
     const home = path.join(os.tmpdir(), 'quorate-no-home');
     const keys = { AWS_ACCESS_KEY_ID: 'the-key-id', AWS_SECRET_ACCESS_KEY: 'the/secret' };
-    return { HOME: home, USERPROFILE: home, AWS_ENDPOINT_URL: this.url, ...keys };
+    return { HOME: home, USERPROFILE: home, AWS_ENDPOINT_URL: this.url, AWS_EC2_METADATA_DISABLED: 'true', ...keys };
   }
 
   /** Applies a fault to the next requests of an operation. */
@@ -118,7 +120,9 @@ export class MockS3 {
       return errorReply(400, 'XAmzContentSHA256Mismatch');
     }
     if (query.has('uploadId')) return this.serveUpload(request);
-    if (operation === 'ListObjects') return this.listObjects(query);
+    if (operation === 'ListObjects') return this.listObjects(request);
+    if (operation === 'GetBucketVersioning') return { body: '<VersioningConfiguration xmlns="urn:s3"/>' };
+    if (operation === 'GetBucketLifecycle') return errorReply(404, 'NoSuchLifecycleConfiguration');
     if (operation === 'ListMultipartUploads') return this.listUploads(query);
     if (operation === 'CreateMultipartUpload') {
       const id = `id+${this.requests.length}/=`;
@@ -173,19 +177,25 @@ export class MockS3 {
     return { body: `  \n${tag('CompleteMultipartUploadResult')}` };
   }
 
-  private listObjects(query: URLSearchParams): Reply {
+  private listObjects({ query, headers }: MockRequest): Reply {
     const prefix = query.get('prefix') ?? '';
     const after = Buffer.from(query.get('continuation-token') ?? '', 'base64').toString();
     const keys = [...this.files.keys()].filter((key) => key.startsWith(prefix));
     const entries = new Set(keys.map((key) => prefix + key.slice(prefix.length).replace(/\/.*/, '/')));
     const encode = (key: string): string =>
       this.encodesKeys ? encodeURIComponent(key).replaceAll('%20', '+').replaceAll('%2F', '/') : escapeXml(key);
+    const storageOf = (key: string): string => {
+      const { storageClass = 'STANDARD', isRestoring } = this.storage.get(key) ?? {};
+      const showsRestore = isRestoring !== undefined && headers['x-amz-optional-object-attributes'] === 'RestoreStatus';
+      const restore = showsRestore ? tag('RestoreStatus', tag('IsRestoreInProgress', isRestoring)) : '';
+      return tag('StorageClass', storageClass) + restore;
+    };
     const rest = [...entries].sort().filter((key) => key > after);
     return this.page('ListBucketResult', rest, (key) => ({
       entry:
         key.endsWith('/') && key !== prefix
           ? tag('CommonPrefixes', tag('Prefix', encode(key)))
-          : tag('Contents', tag('Key', encode(key)), tag('Size', this.files.get(key)?.length ?? 0)),
+          : tag('Contents', tag('Key', encode(key)), tag('Size', this.files.get(key)?.length ?? 0), storageOf(key)),
       next:
         tag('NextContinuationToken', Buffer.from(key).toString('base64')) +
         (this.encodesKeys ? tag('EncodingType', 'url') : ''),
@@ -211,13 +221,16 @@ export class MockS3 {
 }
 
 function operationOf(method: string, query: URLSearchParams): string {
-  const parameter = ['uploadId', 'uploads', 'list-type'].find((name) => query.has(name)) ?? '';
+  const parameter =
+    ['uploadId', 'uploads', 'list-type', 'versioning', 'lifecycle'].find((name) => query.has(name)) ?? '';
   const operations: Record<string, string> = {
     GET: 'GetObject',
     HEAD: 'HeadObject',
     PUT: 'PutObject',
     DELETE: 'DeleteObject',
     'GET list-type': 'ListObjects',
+    'GET versioning': 'GetBucketVersioning',
+    'GET lifecycle': 'GetBucketLifecycle',
     'GET uploads': 'ListMultipartUploads',
     'POST uploads': 'CreateMultipartUpload',
     'GET uploadId': 'ListParts',
