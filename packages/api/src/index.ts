@@ -17,6 +17,7 @@ export * as v3lockpb from './generated/v3lockpb.ts';
 export * as walpb from './generated/walpb.ts';
 export * from './go-json.ts';
 export * from './grpc-status.ts';
+export * from './instance-status.ts';
 export * from './json.ts';
 export * from './json-parse.ts';
 export * from './key-range.ts';

@@ -117,6 +117,7 @@ export function makeParts(context: PartContext): MemberParts {
     services: {
       ...{ random, tokens, passwords, sha256 },
       ...{ config, state, replica, quota, header, hub, expiry, leases, changes, appliedIndex, storageVersion },
+      instanceId: () => context.instance.current.id,
       raiseNoSpace: (then) => noSpace.raise(then),
       moveLeader: (to) => leadership.move(to),
     },

@@ -43,6 +43,7 @@ export interface ServiceParts {
   readonly passwords: Passwords;
   readonly sha256: () => Digest;
   readonly appliedIndex: () => number;
+  readonly instanceId: () => string | undefined;
   readonly storageVersion: () => string | undefined;
   /** Raises the NOSPACE alarm unless it is raised already. Calls `then` once it is raised or has failed. */
   raiseNoSpace(then: () => void): void;
@@ -93,6 +94,7 @@ export function registerServices(server: GrpcServer, parts: ServiceParts): void 
     raftIndex: () => replica.committedIndex,
     appliedIndex: parts.appliedIndex,
     alarms: () => state.alarms.list(0),
+    instanceId: parts.instanceId,
     storageVersion: () => parts.storageVersion() ?? '',
     downgrade: () => state.cluster.downgrade,
     quotaBytes: () => (Number.isFinite(quota.bytes) ? quota.bytes : 0),

@@ -1,5 +1,5 @@
-import { type ErrorSymbol, etcdserverpb, GrpcStatus, services } from '@quorate/api';
-import { copyBytes, messageOf } from '@quorate/base';
+import { type ErrorSymbol, encodeInstanceField, etcdserverpb, GrpcStatus, services } from '@quorate/api';
+import { concatBytes, copyBytes, equalBytes, messageOf } from '@quorate/base';
 import type { ApplyResult, DowngradeInfo } from '@quorate/state-machine';
 import type { Backend } from '@quorate/storage';
 import type { Call, GrpcServer, StreamCall, UnaryCall } from '@quorate/transport';
@@ -25,6 +25,7 @@ export interface MaintenanceSource extends DowngradeSource {
   raftIndex(): number;
   appliedIndex(): number;
   alarms(): readonly etcdserverpb.AlarmMember[];
+  instanceId(): string | undefined;
   storageVersion(): string;
   downgrade(): DowngradeInfo;
   /** Returns the quota in bytes; 0 when there is none. */
@@ -41,6 +42,7 @@ export interface MaintenanceSource extends DowngradeSource {
 }
 
 const methods = services.Maintenance.methods;
+const instanceRequest = encodeInstanceField('');
 
 /** Serves etcdserverpb.Maintenance. */
 export function registerMaintenance(server: GrpcServer, member: MemberContext, source: MaintenanceSource): void {
@@ -61,8 +63,10 @@ export function registerMaintenance(server: GrpcServer, member: MemberContext, s
     storageVersion: () => source.storageVersion(),
     sha256: () => source.sha256(),
   });
-  server.registerUnary(methods.Status.path, (call) => {
-    if (!refuseCall(call, member, true)) member.access.asUser(call, () => serveStatus(call, member, source));
+  server.registerUnary(methods.Status.path, (call, bytes) => {
+    if (refuseCall(call, member, true)) return;
+    const asksForInstance = equalBytes(bytes, instanceRequest);
+    member.access.asUser(call, () => serveStatus(call, member, source, asksForInstance));
   });
   server.registerUnary(methods.Alarm.path, (call, bytes) => {
     if (!refuseCall(call, member, false)) serveAlarm(call, bytes, member);
@@ -131,7 +135,12 @@ function failUnexpectedly(call: Call, member: MemberContext, error: unknown): vo
   call.fail(GrpcStatus.Unknown, text);
 }
 
-function serveStatus(call: UnaryCall, member: MemberContext, source: MaintenanceSource): void {
+function serveStatus(
+  call: UnaryCall,
+  member: MemberContext,
+  source: MaintenanceSource,
+  asksForInstance: boolean,
+): void {
   const leader = member.leader();
   const { isEnabled: enabled, targetVersion } = source.downgrade();
   const alarms = source.alarms().map((alarm) => `memberID:${alarm.memberId} alarm:${alarmName(alarm.alarm)} `);
@@ -150,7 +159,12 @@ function serveStatus(call: UnaryCall, member: MemberContext, source: Maintenance
     dbSizeQuota: source.quotaBytes(),
     downgradeInfo: etcdserverpb.DowngradeInfo.create({ enabled, targetVersion }),
   });
-  replyMessage(call, etcdserverpb.StatusResponse, status);
+  const instance = asksForInstance ? source.instanceId() : undefined;
+  if (instance === undefined) replyMessage(call, etcdserverpb.StatusResponse, status);
+  else {
+    const bytes = concatBytes([etcdserverpb.StatusResponse.encode(status), encodeInstanceField(instance)]);
+    call.reply(bytes, 0, bytes.length);
+  }
 }
 
 export function alarmName(type: number): string {

@@ -1,0 +1,40 @@
+/*
+ * Quorate's extension of the call Status. A request with field 50,000 gets the instance id of the cluster in the same field of the
+ * response. etcd skips the field, and other clients never see it.
+ */
+import { StatusResponse } from './generated/etcdserverpb.ts';
+import { type Method, services } from './services.ts';
+import { cursor, readString, readTag, skipField, writeDelimited, writeVarint } from './wire.ts';
+
+const instanceTag = (50_000 << 3) | 2;
+
+/** The response of {@link instanceStatus}. The instance id is empty if the member knows none. */
+export interface InstanceStatus extends StatusResponse {
+  readonly instance: string;
+}
+
+/** Encodes the field, for an id of ASCII characters. */
+export function encodeInstanceField(instance: string): Uint8Array {
+  const text = Uint8Array.from(instance, (character) => character.charCodeAt(0));
+  const bytes = new Uint8Array(text.length + 8);
+  return bytes.subarray(0, writeDelimited(text, bytes, writeVarint(instanceTag, bytes, 0)));
+}
+
+function decode(bytes: Uint8Array): InstanceStatus {
+  let instance = '';
+  for (let position = 0; position < bytes.length; position = cursor.position) {
+    const tag = readTag(bytes, position, bytes.length);
+    if (tag === instanceTag) instance = readString(bytes, cursor.position, bytes.length);
+    else cursor.position = skipField(bytes, cursor.position, bytes.length, tag);
+  }
+  return Object.assign(StatusResponse.decode(bytes), { instance });
+}
+
+const { Status } = services.Maintenance.methods;
+
+/** The call Status with the extension. Its codecs can only encode the request and decode the response. */
+export const instanceStatus = {
+  ...Status,
+  request: { ...Status.request, encode: () => encodeInstanceField('') },
+  response: { decode },
+} as unknown as Method<object, InstanceStatus>;
