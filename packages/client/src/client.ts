@@ -120,6 +120,12 @@ export class Client extends KeySpace implements AsyncDisposable {
     this.balancer.setEndpoints(urlsOf('the endpoints', endpoints));
   }
 
+  /** Leaves the member that the client uses, and prefers other endpoints for a while. Calls and watches move, as after a failure. */
+  avoidEndpoint(reason: string): void {
+    const { current } = this.balancer;
+    if (current !== undefined) this.balancer.avoid(current, reason);
+  }
+
   /** Replaces the endpoints by the client URLs of all members. The client must be able to reach them, which a proxy may prevent. */
   async findMembers(options?: CallOptions): Promise<void> {
     const members = await this.cluster.members(options);

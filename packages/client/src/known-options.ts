@@ -52,7 +52,7 @@ export const knownOptions = {
   lock: { ...campaign, etcd3: flag },
   compact: { ...call, physical: flag },
   rawCall: { ...call, policy: any, onRepeat: any },
-  stream: { ...signal, needsLeader: flag },
+  stream: { ...signal, needsLeader: flag, staysOpen: flag, responseBytesMax: positive },
   timeToLive: { ...call, keys: flag },
   members: { ...call, serializable: flag },
   addMember: { ...call, isLearner: flag },

@@ -15,6 +15,10 @@ export interface ResponseStreamOptions {
   readonly signal?: CancelSignal | undefined;
   /** Only a member with a leader accepts the call. */
   readonly needsLeader?: boolean | undefined;
+  /** The client does not tell the server that the request was its last one. etcd's gRPC proxy would then end a watch. */
+  readonly staysOpen?: boolean | undefined;
+  /** A larger response ends the stream with the status ResourceExhausted, before it takes memory. */
+  readonly responseBytesMax?: number | undefined;
 }
 
 /** When the program has not taken this number or this size of responses, the server pauses. */
@@ -27,7 +31,7 @@ export async function* responseStream<Request, Response>(
   method: Method<Request, Response>,
   request: Request,
   ending: Closing,
-  { signal, needsLeader = false }: ResponseStreamOptions = {},
+  { signal, needsLeader = false, staysOpen = false, responseBytesMax }: ResponseStreamOptions = {},
 ): AsyncGenerator<Response, void, undefined> {
   const encoded = encodeRequest(method, request);
   const responses = new Fifo<Uint8Array>();
@@ -42,9 +46,10 @@ export async function* responseStream<Request, Response>(
   let canRestart = true;
   const handlers: StreamHandlers = {
     needsLeader,
+    responseBytesMax,
     onOpen() {
       stream.write(encoded);
-      stream.finishRequests();
+      if (!staysOpen) stream.finishRequests();
     },
     onMessage(bytes) {
       canRestart = false;

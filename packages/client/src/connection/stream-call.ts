@@ -9,6 +9,7 @@ import { failureOf, isEndpointFailure } from './failure.ts';
 export interface StreamHandlers {
   /** Only a member with a leader opens the stream, and it ends the stream when it has none for a while. */
   readonly needsLeader: boolean;
+  readonly responseBytesMax?: number | undefined;
   /** The stream is open and can send requests. */
   onOpen(): void;
   /** Receives a message, which is valid only during this call. */
@@ -54,7 +55,8 @@ export class StreamCall implements Waiter, Movable {
     if (metadata !== undefined) {
       this.metadata = metadata;
       tokens.sent(current);
-      this.open(current, current.channel.stream(this.path, { metadata }));
+      const options = { metadata, messageBytesMax: this.handlers.responseBytesMax };
+      this.open(current, current.channel.stream(this.path, options));
       return;
     }
     tokens.renewed().then(

@@ -182,7 +182,7 @@ export abstract class ClientCall extends Http2Stream implements DeadlineEntry {
   }
 
   private readMessages(connection: CallConnection, source: Uint8Array, start: number, end: number): void {
-    this.reader ??= new MessageReader(connection.limits.messageBytesMax);
+    this.reader ??= new MessageReader(this.messageBytesMax(connection));
     const reader = this.reader;
     let position = start;
     while (position < end && !this.finished) {
@@ -190,7 +190,7 @@ export abstract class ClientCall extends Http2Stream implements DeadlineEntry {
       position = reader.position;
       if (result === ReadResult.needMore) break;
       if (result === ReadResult.tooLarge) {
-        const limit = connection.limits.messageBytesMax;
+        const limit = this.messageBytesMax(connection);
         this.abandon(
           GrpcStatus.resourceExhausted,
           `grpc: received message larger than max (${reader.length} vs. ${limit})`,
@@ -203,13 +203,17 @@ export abstract class ClientCall extends Http2Stream implements DeadlineEntry {
     }
   }
 
+  private messageBytesMax({ limits }: CallConnection): number {
+    return Math.min(limits.messageBytesMax, this.options.messageBytesMax ?? limits.messageBytesMax);
+  }
+
   private processMessage(connection: CallConnection, reader: MessageReader): void {
     if (!reader.compressed) {
       this.onMessageBytes(reader.message, reader.owned);
       return;
     }
     const gunzip = connection.options.gunzip;
-    const result = this.gzip && gunzip !== null ? gunzip(reader.message, connection.limits.messageBytesMax) : 'corrupt';
+    const result = this.gzip && gunzip !== null ? gunzip(reader.message, this.messageBytesMax(connection)) : 'corrupt';
     if (result instanceof Uint8Array) this.onMessageBytes(result, true);
     else this.abandon(GrpcStatus.internal, `grpc: cannot decompress the response: ${result}`);
   }

@@ -105,4 +105,6 @@ export interface CallOptions {
   readonly metadata?: RequestMetadata;
   /** Keeps the call waiting when an attempt to connect fails. By default the call then fails with status 14. */
   readonly waitForReady?: boolean;
+  /** A limit for the responses of this call, below that of the connection. */
+  readonly messageBytesMax?: number | undefined;
 }
