@@ -3,11 +3,11 @@ import { type TestContext, test } from 'node:test';
 import { type Client, op } from '@quorate/client';
 import { waitUntil } from '@quorate/testing/network';
 import { type QuorateOptions, startQuorate } from 'quorate';
-import { loadCatalog } from './catalog.ts';
-import type { LazyWatchResponse } from './job/watch-responses.ts';
+import { loadCatalog } from './catalog/load-catalog.ts';
 import { generateKey } from './node/coding.ts';
-import { type Backup, startBackup } from './node/start-backup.ts';
+import { startBackup } from './node/start-backup.ts';
 import { BackupSetup } from './testing/backup-setup.ts';
+import { asEtcd, lengthenLog, observed, putEach, withLowLimit, withStatus } from './testing/clients.ts';
 
 /** All members with the same flags have the same cluster id, as a restored one does. */
 async function startClient(t: TestContext, flags: QuorateOptions['flags'] = {}): Promise<Client> {
@@ -18,38 +18,11 @@ async function startClient(t: TestContext, flags: QuorateOptions['flags'] = {}):
 
 const until = (what: string, condition: () => boolean | Promise<boolean>) => waitUntil(what, 30_000, condition, 5);
 
-/** Puts each key into a segment of its own. */
-async function putEach(client: Client, backup: Backup, ...keys: string[]): Promise<void> {
-  for (const key of keys) {
-    await client.put(key, '1');
-    await backup.flush();
-  }
-}
-
 async function nextMillisecond(): Promise<number> {
   const startMs = Date.now();
   await until('the clock', () => Date.now() > startMs + 1);
   return startMs + 1;
 }
-
-/** Shows the responses of watches to a test. */
-function observed(
-  client: Client,
-  observe: (response: Partial<LazyWatchResponse>) => void,
-): Pick<Client, 'call' | 'stream'> {
-  return {
-    call: (...args) => client.call(...args),
-    async *stream(method, request, options) {
-      for await (const response of client.stream(method, request, options)) {
-        observe(response as Partial<LazyWatchResponse>);
-        yield response;
-      }
-    },
-  };
-}
-
-/** Adds entries to the raft log, but no revision. */
-const lengthenLog = (client: Client) => Promise.all(Array.from({ length: 30 }, () => client.auth.status()));
 
 const segmentWith = (setup: BackupSetup, revision: number): string =>
   setup
@@ -62,7 +35,7 @@ function flipBit(setup: BackupSetup, name: string): void {
 }
 
 test('every revision and time is restored with whole transactions and the leases, and the job changes nothing', async (t) => {
-  const [setup, client] = [new BackupSetup(), await startClient(t)];
+  const [setup, client] = [new BackupSetup(t), await startClient(t)];
   await client.put('old', '1', { lease: await client.grantLease(300) });
   const backup = await setup.start(client, { intervalMs: 3_600_000 });
   await client.transaction().do(op.put('a', '1'), op.put('b', ''), op.delete('old')).commit();
@@ -83,24 +56,31 @@ test('every revision and time is restored with whole transactions and the leases
 });
 
 test('a transaction that needs several responses is saved whole, and proves the history after a restart', async (t) => {
-  const [setup, client] = [new BackupSetup(), await startClient(t, { 'max-request-bytes': 200_000 })];
+  const [setup, client] = [new BackupSetup(t), await startClient(t, { 'max-request-bytes': 200_000 })];
   const keys = Array.from({ length: 60 }, (_, i) => `${i}`.padEnd(30_000, 'k'));
   await Promise.all(keys.map((key) => client.put(key, '')));
   await (await setup.start(client)).stop();
-  // A job that is behind asks for fragments.
-  for (let i = 0; i < 20; i++) await client.put('a', '1');
+  let fragments = 0;
+  const counting = observed(withLowLimit(client), ({ fragment }) => {
+    if (fragment) fragments++;
+  });
+  // A job that is behind by large values asks for fragments.
+  const putLargeValues = () => Promise.all(Array.from({ length: 20 }, () => client.put('a', 'x'.repeat(10_000))));
+  await putLargeValues();
   await client.delete({ prefix: '' });
-  await (await setup.start(client)).stop();
+  await (await setup.start(counting)).stop();
   assert.deepEqual(await setup.keysAt(), []);
-  for (let i = 0; i < 20; i++) await client.put('a', '1');
-  await (await setup.start(client)).stop();
+  await putLargeValues();
+  await client.put('a', '1');
+  await (await setup.start(counting)).stop();
   assert.deepEqual(await setup.keysAt(), ['a=1']);
+  assert.ok(fragments > 1);
   assert.equal(setup.names('snapshots').length, 1);
 });
 
 test('a large delete is not fetched in fragments, for which etcd needs minutes', async (t) => {
-  const [setup, client] = [new BackupSetup(), await startClient(t, { 'max-txn-ops': 10_000 })];
-  const keys = Array.from({ length: 60_000 }, (_, i) => `${i}`.padEnd(70, 'k'));
+  const [setup, client] = [new BackupSetup(t), await startClient(t, { 'max-txn-ops': 10_000 })];
+  const keys = Array.from({ length: 40_000 }, (_, i) => `${i}`.padEnd(70, 'k'));
   for (let i = 0; i < keys.length; i += 10_000) {
     await client
       .transaction()
@@ -108,24 +88,23 @@ test('a large delete is not fetched in fragments, for which etcd needs minutes',
       .commit();
   }
   let fragments = 0;
-  const counting = observed(client, ({ fragment }) => {
+  const counting = observed(withLowLimit(client), ({ fragment }) => {
     if (fragment) fragments++;
   });
   await (await setup.start(counting)).stop();
   for (let i = 0; i < 20; i++) await client.put('a', '1');
   await client.delete({ prefix: '' });
   const backup = await setup.start(counting);
-  assert.equal(fragments, 1);
   await backup.stop();
   await client.put('b', '1');
   await (await setup.start(counting)).stop();
-  assert.equal(fragments, 1);
+  assert.equal(fragments, 0);
   assert.deepEqual(await setup.keysAt(), ['b=1']);
   assert.deepEqual(setup.warnings, []);
 });
 
 test('a job that was stopped catches up, but does not guess the times of that period', async (t) => {
-  const [setup, client] = [new BackupSetup(), await startClient(t)];
+  const [setup, client] = [new BackupSetup(t), await startClient(t)];
   await client.put('a', '1');
   await (await setup.start(client)).stop();
   const stoppedMs = Date.now();
@@ -139,7 +118,7 @@ test('a job that was stopped catches up, but does not guess the times of that pe
 });
 
 test('a compaction past the job begins a new timeline, and the gap is reported', async (t) => {
-  const [setup, client] = [new BackupSetup(), await startClient(t)];
+  const [setup, client] = [new BackupSetup(t), await startClient(t)];
   await client.put('a', '1');
   await (await setup.start(client)).stop();
   for (const key of ['b', 'c']) await client.put(key, '1');
@@ -152,13 +131,13 @@ test('a compaction past the job begins a new timeline, and the gap is reported',
 
 test('a cluster with the same id and another history never continues a timeline', async (t) => {
   for (const keys of [['x'], ['x', 'y'], ['x', 'y', 'z']]) {
-    const [setup, first, second] = [new BackupSetup(), await startClient(t), await startClient(t)];
-    const backup = await setup.start(first);
+    const [setup, first, second] = [new BackupSetup(t), await startClient(t), await startClient(t)];
+    const backup = await setup.start(asEtcd(first));
     await putEach(first, backup, 'a', 'b');
     await backup.stop();
     for (const key of keys) await second.put(key, '2');
     await lengthenLog(second);
-    await (await setup.start(second)).stop();
+    await (await setup.start(asEtcd(second))).stop();
     assert.match(setup.warnings.join(), /timeline ends.*restored/);
     assert.deepEqual(
       await setup.keysAt(),
@@ -171,9 +150,9 @@ test('a cluster with the same id and another history never continues a timeline'
 });
 
 test('a shorter raft log shows a restore, although the cluster has repeated the last change', async (t) => {
-  const [setup, first, second] = [new BackupSetup(), await startClient(t), await startClient(t)];
+  const [setup, first, second] = [new BackupSetup(t), await startClient(t), await startClient(t)];
   await lengthenLog(first);
-  const backup = await setup.start(first);
+  const backup = await setup.start(asEtcd(first));
   await putEach(first, backup, 'old', 'done');
   await backup.stop();
   for (const key of ['new', 'done']) await second.put(key, '1');
@@ -181,12 +160,45 @@ test('a shorter raft log shows a restore, although the cluster has repeated the 
   assert.deepEqual(await setup.keysAt(), ['done=1', 'new=1']);
 });
 
-test('a restore fails if two jobs have continued one timeline from clusters that then differ', async (t) => {
-  const [setup, first, second] = [new BackupSetup(), await startClient(t), await startClient(t)];
+test('the instance id, or else a hash, shows another cluster that has repeated the last change', async (t) => {
+  for (const isEtcd of [false, true]) {
+    const [setup, first, second] = [new BackupSetup(t), await startClient(t), await startClient(t)];
+    for (const key of ['old', 'done']) await first.put(key, '1');
+    for (const key of ['new', 'done']) await second.put(key, '1');
+    const backup = await setup.start(isEtcd ? asEtcd(first) : first, { hashIntervalMs: Number(isEtcd) });
+    if (isEtcd) await until('the hash', () => setup.names('hashes').length > 0);
+    await backup.stop();
+    await lengthenLog(second);
+    await (await setup.start(second)).stop();
+    assert.deepEqual(await setup.keysAt(), ['done=1', 'new=1']);
+  }
+});
+
+test('of two jobs that continue one timeline from copies of a cluster, one begins its own, and the user chooses', async (t) => {
+  const [setup, first, second] = [new BackupSetup(t), await startClient(t), await startClient(t)];
   for (const client of [first, second]) await client.put('a', '1');
+  await (await setup.start(asEtcd(first))).stop();
   await lengthenLog(second);
-  await (await setup.start(first)).stop();
-  const [one, other] = [await setup.start(first), await setup.start(second)];
+  const [one, other] = [await setup.start(asEtcd(first)), await setup.start(asEtcd(second))];
+  assert.equal(one.status.timeline, other.status.timeline);
+  await putEach(first, one, 'b');
+  await second.put('x', '1');
+  await until('two timelines', () => one.status.timeline !== other.status.timeline);
+  await putEach(second, other, 'y');
+  await putEach(first, one, 'c');
+  await Promise.all([one.stop(), other.stop()]);
+  await assert.rejects(setup.keysAt(), /choose one with --timeline/);
+  assert.deepEqual(await setup.keysAt({ timeline: one.status.timeline }), ['a=1', 'b=1', 'c=1']);
+  assert.deepEqual(await setup.keysAt({ timeline: other.status.timeline }), ['a=1', 'x=1', 'y=1']);
+});
+
+test('a restore fails if two jobs have not noticed that their clusters differ', async (t) => {
+  const [setup, first, second] = [new BackupSetup(t), await startClient(t), await startClient(t)];
+  for (const client of [first, second]) await client.put('a', '1');
+  await (await setup.start(asEtcd(first))).stop();
+  await lengthenLog(second);
+  const slow = { listMs: 60_000 };
+  const [one, other] = [await setup.start(asEtcd(first), {}, slow), await setup.start(asEtcd(second), {}, slow)];
   await putEach(first, one, 'b');
   await putEach(second, other, 'x');
   await Promise.all([one.stop(), other.stop()]);
@@ -194,8 +206,110 @@ test('a restore fails if two jobs have continued one timeline from clusters that
   await assert.rejects(setup.keysAt({ revision: 3 }), /different histories/);
 });
 
+test('a job follows the timeline that a stopped job has begun at the same time for the same cluster', async (t) => {
+  const [setup, client] = [new BackupSetup(t), await startClient(t)];
+  await client.put('a', '1');
+  const [one, other] = await Promise.all([setup.start(client), setup.start(client)]);
+  await assert.rejects(setup.keysAt(), /choose one with --timeline/);
+  await other.stop();
+  await putEach(client, one, 'b');
+  await until('one latest timeline', () => setup.keysAt().then(Boolean, () => false));
+  assert.deepEqual(await setup.keysAt(), ['a=1', 'b=1']);
+});
+
+test('a job saves nothing from a member with a CORRUPT alarm, and a new snapshot after the alarm', async (t) => {
+  const [setup, client] = [new BackupSetup(t), await startClient(t)];
+  const { memberId } = await client.maintenance.status();
+  let [errors, moves]: [string[], number] = [[], 0];
+  const backup = await setup.start({ ...withStatus(client, () => ({ errors })), avoidEndpoint: () => moves++ });
+  await putEach(client, backup, 'a');
+  errors = [`memberID:${memberId} alarm:CORRUPT `];
+  await until('two attempts to leave', () => moves > 1);
+  assert.match(backup.status.problem ?? '', /member \w+ has a CORRUPT alarm/);
+  assert.deepEqual([backup.status.healthy, setup.names('snapshots').length], [false, 1]);
+  assert.match((await setup.verify())[0]?.warning ?? '', /CORRUPT/);
+  errors = [];
+  await backup.flush();
+  assert.deepEqual([backup.status.healthy, setup.names('snapshots').length], [true, 2]);
+});
+
+test('a watch that skips a revision is opened again, and the timeline continues', async (t) => {
+  const [setup, client] = [new BackupSetup(t), await startClient(t)];
+  let isDropping = false;
+  const dropping = observed(client, () => {
+    const keeps = !isDropping;
+    isDropping = false;
+    return keeps;
+  });
+  const backup = await setup.start(dropping);
+  await putEach(client, backup, 'a');
+  isDropping = true;
+  await client.put('b', '1');
+  await until('the lost response', () => !isDropping);
+  await putEach(client, backup, 'c');
+  assert.deepEqual(await setup.keysAt({ revision: 3 }), ['a=1', 'b=1']);
+  assert.deepEqual(setup.warnings, []);
+});
+
+test('a time that the clock has shown twice is refused, and other times keep their revisions', async (t) => {
+  const [setup, client] = [new BackupSetup(t), await startClient(t)];
+  let offsetMs = 0;
+  setup.clock.wallMs = () => Date.now() + offsetMs;
+  const backup = await setup.start(client);
+  await putEach(client, backup, 'a');
+  const timeMs = await nextMillisecond();
+  await backup.flush();
+  for (const key of ['b', 'c']) {
+    offsetMs = key === 'b' ? 86_400_000 : -86_400_000;
+    await putEach(client, backup, key);
+  }
+  assert.deepEqual(await setup.keysAt({ timeMs }), ['a=1']);
+  await assert.rejects(setup.keysAt({ timeMs: timeMs + 3_600_000 }), /cannot be restored/);
+  offsetMs = timeMs - 500 - Date.now();
+  await until('the same time', () => setup.clock.wallMs() > timeMs);
+  await backup.stop();
+  await assert.rejects(setup.keysAt({ timeMs }), /twice, at revision 2 and at revision 4/);
+});
+
+test('a missing or archived snapshot is reported, and the job warns once', async (t) => {
+  const [setup, client] = [new BackupSetup(t), await startClient(t)];
+  const backup = await setup.start(client);
+  for (const role of ['a', 'b']) {
+    await client.auth.addRole(role);
+    await putEach(client, backup, role);
+  }
+  const [oldest = '', middle = ''] = setup.names('snapshots');
+  setup.files.delete(oldest);
+  setup.archived.add(middle);
+  await until('the metric', () => /^quorate_backup_losses 3$/m.test(backup.metrics()));
+  await putEach(client, backup, 'c');
+  await backup.stop();
+  assert.equal(setup.warnings.filter((line) => line.includes(`${middle} is archived`)).length, 1);
+  assert.deepEqual(
+    (await setup.verify()).flatMap(({ problem }) => problem ?? []),
+    ['their snapshot is missing', `the snapshot ${oldest} is missing`, `the snapshot ${middle} is archived`],
+  );
+});
+
+test('the retention frees a target that is too full for a manifest', async (t) => {
+  const [setup, client] = [new BackupSetup(t), await startClient(t)];
+  await client.put('a', '1');
+  const first = await setup.start(client, { snapshotIntervalMs: 1 });
+  await until('snapshots', () => setup.names('snapshots').length > 2);
+  await first.stop();
+  setup.bytesMax = 0;
+  const second = await setup.open(client, { retentionMs: 1 });
+  await until('the removal', () => setup.names('snapshots').length === 1);
+  setup.bytesMax = Infinity;
+  await second.flush();
+  assert.deepEqual(
+    (await setup.verify()).flatMap(({ problem }) => problem ?? []),
+    [],
+  );
+});
+
 test('while the target is away the job is unhealthy and its memory bounded, and then it loses nothing', async (t) => {
-  const [setup, client] = [new BackupSetup(), await startClient(t)];
+  const [setup, client] = [new BackupSetup(t), await startClient(t)];
   let received = 0;
   const counting = observed(client, ({ bytes }) => {
     received += bytes?.length ?? 0;
@@ -218,7 +332,7 @@ test('while the target is away the job is unhealthy and its memory bounded, and 
 });
 
 test('a missing segment causes a snapshot, and no restore crosses it or a damaged one', async (t) => {
-  const [setup, client] = [new BackupSetup(), await startClient(t)];
+  const [setup, client] = [new BackupSetup(t), await startClient(t)];
   const backup = await setup.start(client);
   await putEach(client, backup, 'a', 'b', 'c', 'd');
   setup.files.delete(segmentWith(setup, 4));
@@ -234,7 +348,7 @@ test('a missing segment causes a snapshot, and no restore crosses it or a damage
 });
 
 test('two jobs share a target, and the files of one replace damaged ones of the other', async (t) => {
-  const [setup, client] = [new BackupSetup(), await startClient(t)];
+  const [setup, client] = [new BackupSetup(t), await startClient(t)];
   const first = await setup.start(client);
   await putEach(client, first, 'a');
   const second = await setup.start(client, { intervalMs: 30 });
@@ -245,13 +359,14 @@ test('two jobs share a target, and the files of one replace damaged ones of the 
   assert.deepEqual(await setup.keysAt(), ['a=1', 'b=1', 'c=1', 'd=1']);
 });
 
-test('a change of users causes a snapshot, and a restore tells if it must do with earlier ones', async (t) => {
-  const [setup, client] = [new BackupSetup(), await startClient(t)];
-  const backup = await setup.start(client);
+test('a stop saves a change of users, and a restore tells if it must do with earlier ones', async (t) => {
+  const [setup, client] = [new BackupSetup(t), await startClient(t)];
+  await client.put('a', '0');
+  const backup = await setup.start(client, {}, { usersMs: 60_000 });
   await client.auth.addRole('reader');
-  await until('the snapshot', () => setup.names('snapshots').length === 2);
-  await putEach(client, backup, 'a');
-  await backup.stop();
+  assert.equal(await backup.stop(), true);
+  assert.equal(setup.names('snapshots').length, 2);
+  await client.put('a', '1');
   const again = await setup.start(client, { snapshotIntervalMs: 1 });
   await until('the snapshot', () => setup.names('snapshots').length > 2);
   await again.stop();
@@ -264,7 +379,7 @@ test('a change of users causes a snapshot, and a restore tells if it must do wit
 });
 
 test('verify compares the hash of a cluster that has compacted since the snapshot', async (t) => {
-  const [setup, client] = [new BackupSetup(), await startClient(t)];
+  const [setup, client] = [new BackupSetup(t), await startClient(t)];
   await client.put('a', '0');
   await (await setup.start(client)).stop();
   const catchingUp = await setup.start(client);
@@ -284,7 +399,7 @@ test('verify compares the hash of a cluster that has compacted since the snapsho
 });
 
 test('an encrypted backup has no text of the cluster, is merged, and needs the right key', async (t) => {
-  const [setup, client] = [new BackupSetup(), await startClient(t)];
+  const [setup, client] = [new BackupSetup(t), await startClient(t)];
   const [key, other] = [await generateKey(), await generateKey()];
   await client.put('secret', '1');
   const backup = await setup.start(client, { recipients: [key.recipient] }, { mergeMs: 20 });
@@ -293,16 +408,20 @@ test('an encrypted backup has no text of the cluster, is merged, and needs the r
   await until('the merge', async () => (await replaced()).some(({ file }) => file.last === 4));
   await backup.stop();
   for (const { file } of await replaced()) setup.files.delete(file.name);
-  for (const content of setup.files.values()) {
-    assert.ok(Buffer.from(content).includes('age-encryption.org/v1') && !Buffer.from(content).includes('secret'));
+  for (const [name, content] of setup.files) {
+    assert.ok(name.includes('/manifests/') || Buffer.from(content).includes('age-encryption.org/v1'));
+    assert.ok(!Buffer.from(content).includes('secret'));
   }
+  await assert.rejects(setup.start(client), /is encrypted; give its public key with --recipient/);
   await assert.rejects(setup.keysAt(), /--identity-file/);
   setup.identities = [other.identity];
   await assert.rejects(setup.keysAt(), /another key/);
   setup.identities.push(key.identity);
   assert.deepEqual(await setup.keysAt(), ['a=1', 'b=1', 'secret=1']);
   await (await setup.start(client, { recipients: [other.recipient] })).stop();
-  assert.equal((await loadCatalog(setup.openStore())).length, 2);
+  await (await setup.start(client, { unencrypted: true })).stop();
+  await (await setup.start(client)).stop();
+  assert.equal((await loadCatalog(setup.openStore())).length, 3);
 });
 
 test('startBackup rejects options that could result in a backup without encryption, and repeats no secret', async (t) => {

@@ -1,15 +1,19 @@
 /*
- * The names of the files tell enough to plan a restore and the retention, so that neither needs a key. Revisions have 16 digits, and times
- * are milliseconds since 1970.
+ * The names of the files and the manifests tell enough to plan a restore and the retention, so that neither needs a key. Revisions have 16
+ * digits. Times are milliseconds since 1970 on the wall clock of the job. A run time has 15 digits: it counts the milliseconds for which
+ * jobs have written the timeline, on their monotonic clocks.
  *
  *     20261226T045127Z-CLUSTER-RANDOM/snapshots/LOW-HIGH-TIME-USERS-JOB.db[.age]
- *                                    /changes/AFTER-LAST-FROM-UNTIL-JOB-FIRST-LAST.seg
+ *                                    /changes/AFTER-LAST-FROM-UNTIL-JOB-FIRSTRUN-LASTRUN.seg
  *                                    /hashes/REVISION-COMPACTED-TIME-HASH.hash
+ *                                    /manifests/RUN-JOB.json
+ *     restores/REVISION-BUMP-RESTORE-MEMBER.json
  */
 import { formatTime } from '@quorate/infrastructure';
 import type { StoredFile } from '../backup-store.ts';
 
-export const folders = ['snapshots', 'changes', 'hashes'] as const;
+export const dataFolders = ['snapshots', 'changes', 'hashes'] as const;
+export const restoresFolder = 'restores';
 
 export interface SnapshotFields {
   /** etcd does not tell the revision of a snapshot. It is at least `low` and at most `high`. */
@@ -30,8 +34,9 @@ export interface SegmentFields {
   readonly fromMs: number;
   /** The cluster had no revision after `last` at this time. */
   readonly untilMs: number;
+  /** A job has a random id, and adds one to it when its wall clock jumps. */
   readonly job: string;
-  /** A job numbers its segments. A merged one replaces all from its first number to its last one. */
+  /** A job numbers its segments by the run time. A merged segment replaces all from its first number to its last one. */
   readonly firstNumber: number;
   readonly lastNumber: number;
 }
@@ -45,18 +50,39 @@ export interface HashFields {
   readonly hash: number;
 }
 
+/** A member that was restored from the target. */
+export interface RestoreFields {
+  readonly revision: number;
+  readonly bump: number;
+  /** These checksums tell the restores and their members apart. */
+  readonly restore: string;
+  readonly member: string;
+}
+
 export type SnapshotFile = StoredFile & SnapshotFields;
-export type SegmentFile = StoredFile & SegmentFields;
+/** The run time is 0 in the segments of earlier releases, which only count them. */
+export type SegmentFile = StoredFile & SegmentFields & { readonly runMs: number };
+export type ManifestFile = StoredFile & { readonly runMs: number };
 export type HashFile = StoredFile & HashFields;
 
 const timelinePattern = /^\d{8}T\d{6}Z-([0-9a-f]{1,16})-[0-9a-f]{8}$/;
 const snapshotPattern = /\/snapshots\/(\d{16})-(\d{16})-(\d{1,15})-([0-9a-f]{8})-([0-9a-f]{8})\.db(\.age)?$/;
 const segmentPattern = /\/changes\/(\d{16})-(\d{16})-(\d{1,15})-(\d{1,15})-([0-9a-f]{8})-(\d{1,15})-(\d{1,15})\.seg$/;
 const hashPattern = /\/hashes\/(\d{16})-(\d{16})-(\d{1,15})-(\d{1,10})\.hash$/;
+const manifestPattern = /\/manifests\/(\d{15})-[0-9a-f]{8}\.json$/;
+const restorePattern = /^restores\/(\d{1,16})-(\d{1,16})-([0-9a-f]{8})-([0-9a-f]{8})\.json$/;
+const runDigits = 15;
+/** The ids of one process differ by less than this. */
+const jumpsMax = 2 ** 20;
 
+const paddedRun = (runMs: number): string => String(runMs).padStart(runDigits, '0');
 const padded = (revision: number): string => String(revision).padStart(16, '0');
 
 export const hex32 = (value: number): string => value.toString(16).padStart(8, '0');
+
+/** Tells whether two ids are those of one process, the second one the same or after jumps of its clock. */
+export const isSameProcess = (first: string, second: string): boolean =>
+  (Number.parseInt(second, 16) - Number.parseInt(first, 16)) >>> 0 < jumpsMax;
 
 export function timelineName(wallMs: number, clusterId: string, random: number): string {
   return `${formatTime(wallMs - (wallMs % 1000)).replace(/[-:]/g, '')}-${clusterId}-${hex32(random)}`;
@@ -71,35 +97,54 @@ export function snapshotName(timeline: string, { low, high, timeMs, users, job, 
 
 export function segmentName(timeline: string, fields: SegmentFields): string {
   const { after, last, fromMs, untilMs, job, firstNumber, lastNumber } = fields;
-  return `${timeline}/changes/${[padded(after), padded(last), fromMs, untilMs, job, firstNumber, lastNumber].join('-')}.seg`;
+  const parts = [padded(after), padded(last), fromMs, untilMs, job, paddedRun(firstNumber), paddedRun(lastNumber)];
+  return `${timeline}/changes/${parts.join('-')}.seg`;
 }
 
 export function hashName(timeline: string, { revision, compactRevision, timeMs, hash }: HashFields): string {
   return `${timeline}/hashes/${padded(revision)}-${padded(compactRevision)}-${timeMs}-${hash}.hash`;
 }
 
-export function parseSnapshot({ name, bytes }: StoredFile): SnapshotFile | undefined {
-  const [found, low, high, timeMs, users = '', job = '', age] = snapshotPattern.exec(name) ?? [];
+export const manifestName = (timeline: string, runMs: number, job: string): string =>
+  `${timeline}/manifests/${paddedRun(runMs)}-${job}.json`;
+
+export const restoreName = ({ revision, bump, restore, member }: RestoreFields): string =>
+  `${restoresFolder}/${revision}-${bump}-${restore}-${member}.json`;
+
+export function parseSnapshot(file: StoredFile): SnapshotFile | undefined {
+  const [found, low, high, timeMs, users = '', job = '', age] = snapshotPattern.exec(file.name) ?? [];
   if (found === undefined) return undefined;
   const isEncrypted = age !== undefined;
-  return { name, bytes, low: Number(low), high: Number(high), timeMs: Number(timeMs), users, job, isEncrypted };
+  return { ...file, low: Number(low), high: Number(high), timeMs: Number(timeMs), users, job, isEncrypted };
 }
 
-export function parseSegment({ name, bytes }: StoredFile): SegmentFile | undefined {
-  const match = segmentPattern.exec(name);
+export function parseSegment(file: StoredFile): SegmentFile | undefined {
+  const match = segmentPattern.exec(file.name);
   if (match === null) return undefined;
   const [, after = 0, last = 0, fromMs = 0, untilMs = 0, , firstNumber = 0, lastNumber = 0] = match.map(Number);
-  return { name, bytes, after, last, fromMs, untilMs, job: match[5] as string, firstNumber, lastNumber };
+  const runMs = match[7]?.length === runDigits ? lastNumber : 0;
+  return { ...file, after, last, fromMs, untilMs, job: match[5] as string, firstNumber, lastNumber, runMs };
 }
 
-export function parseHash({ name, bytes }: StoredFile): HashFile | undefined {
-  const [found, revision = 0, compactRevision = 0, timeMs = 0, hash = 0] = hashPattern.exec(name)?.map(Number) ?? [];
-  return found === undefined ? undefined : { name, bytes, revision, compactRevision, timeMs, hash };
+export function parseHash(file: StoredFile): HashFile | undefined {
+  const [found, revision = 0, compactRevision = 0, timeMs = 0, hash = 0] =
+    hashPattern.exec(file.name)?.map(Number) ?? [];
+  return found === undefined ? undefined : { ...file, revision, compactRevision, timeMs, hash };
 }
 
-/** Tells whether a job has chosen this name. */
+export function parseManifestName(file: StoredFile): ManifestFile | undefined {
+  const runMs = manifestPattern.exec(file.name)?.[1];
+  return runMs === undefined ? undefined : { ...file, runMs: Number(runMs) };
+}
+
+export function parseRestore({ name }: StoredFile): RestoreFields | undefined {
+  const [found, revision, bump, restore = '', member = ''] = restorePattern.exec(name) ?? [];
+  return found === undefined ? undefined : { revision: Number(revision), bump: Number(bump), restore, member };
+}
+
+/** Tells whether a job or a restore has chosen this name. */
 export function isBackupName(name: string): boolean {
   const [timeline = '', ...rest] = name.split('/');
-  if (rest.length !== 2 || clusterIdOf(timeline) === undefined) return false;
-  return [snapshotPattern, segmentPattern, hashPattern].some((pattern) => pattern.test(name));
+  if (rest.length !== 2 || clusterIdOf(timeline) === undefined) return restorePattern.test(name);
+  return [snapshotPattern, segmentPattern, hashPattern, manifestPattern].some((pattern) => pattern.test(name));
 }

@@ -16,6 +16,7 @@ import {
 } from '@quorate/base';
 import type { BackupStore } from '../backup-store.ts';
 import { damaged } from '../errors.ts';
+import { joinChunks } from '../join-chunks.ts';
 import type { SegmentFile } from './names.ts';
 
 const version = 1;
@@ -70,9 +71,7 @@ export async function loadSegment(
   store: BackupStore,
   { name }: SegmentFile,
 ): Promise<{ readonly header: SegmentHeader; readonly content: Uint8Array }> {
-  const chunks: Uint8Array[] = [];
-  for await (const chunk of store.read(name)) chunks.push(chunk);
-  const bytes = concatBytes(chunks);
+  const bytes = await joinChunks(store.read(name));
   const end = bytes.length - 4;
   if (end < 0 || crc32c(0, bytes, 0, end) !== readUint32BE(bytes, end)) throw damaged(name, 'its checksum is wrong');
   const [head, found, json = ''] = headerPattern.exec(latin1FromBytes(bytes, 0, Math.min(end, headerBytesMax))) ?? [];

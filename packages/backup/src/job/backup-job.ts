@@ -1,21 +1,49 @@
-import { hasCode, messageOf } from '@quorate/base';
-import { AuthenticationError, ClosedError, PermissionDeniedError } from '@quorate/client';
-import { loadCatalog, newestOf, type Period, periodsOf } from '../catalog.ts';
-import { timelineName } from '../format/names.ts';
-import { loadSegment } from '../format/segment.ts';
-import { ChangeFollower } from './change-follower.ts';
-import { ClusterCheck, timelineEnd } from './cluster-check.ts';
-import { type ClusterHead, ClusterReads } from './cluster-reads.ts';
-import type { JobDeps, JobOptions } from './contract.ts';
-import { backoffMs, Pause } from './pause.ts';
-import { SnapshotKeeper } from './snapshot-keeper.ts';
-import { type Current, TargetKeeper } from './target-keeper.ts';
-import { type TimelineStart, TimelineWriter } from './timeline-writer.ts';
+import { assert, hasCode, unreachable } from '@quorate/base';
+import { AuthenticationError, PermissionDeniedError } from '@quorate/client';
+import { formatDuration } from '@quorate/infrastructure';
+import { loadCatalog } from '../catalog/load-catalog.ts';
+import { Succession } from '../catalog/succession.ts';
+import { WallClock } from './clocks.ts';
+import { ClusterReads } from './cluster-reads.ts';
+import type { JobContext, JobDeps, JobOptions } from './contract.ts';
+import { findStart, logTimelineEnd, type Previous } from './find-start.ts';
+import { type BackupStatus, type Progress, statusOf, unsavedUsers } from './health.ts';
+import { JobReport } from './job-report.ts';
+import { OpenTimeline, reportClusterError } from './open-timeline.ts';
+import type { SnapshotProgress } from './save-snapshot.ts';
+import { backoffMs, Scope } from './scope.ts';
 
 const retryMsMax = 2_000;
-/** Every so many probes also read the raft index. */
-const indexRounds = 20;
+/** Timelines that end before their first snapshot follow each other at least this slowly in the end. */
+const timelineRetryMsMax = 30_000;
 const pollMs = 10;
+/** A stop waits this many times as long while it saves a snapshot. */
+const snapshotPatience = 4;
+const corruptAttemptsMax = 4;
+const dayMs = 86_400_000;
+
+type State =
+  /** The job looks for its first timeline. Wrong settings end it. */
+  | { readonly name: 'starting'; readonly sinceMs: number }
+  | { readonly name: 'following'; readonly timeline: OpenTimeline }
+  /** The cluster does not continue the timeline, so the job saves the rest of it and looks for the next one. */
+  | { readonly name: 'changing'; readonly timeline: OpenTimeline }
+  | { readonly name: 'stopped'; readonly progress: Progress };
+
+const successors: Readonly<Record<State['name'], readonly State['name'][]>> = {
+  starting: ['following', 'stopped'],
+  following: ['changing', 'stopped'],
+  changing: ['following', 'stopped'],
+  stopped: [],
+};
+
+/** Writes whole days as such, because a retention is usually given in them. */
+function longDuration(ms: number): string {
+  if (ms === Infinity) return 'unlimited';
+  const days = Math.floor(ms / dayMs);
+  const rest = days > 0 && ms % dayMs === 0 ? [] : [formatDuration(ms % dayMs)];
+  return [...(days === 0 ? [] : [`${days} ${days === 1 ? 'day' : 'days'}`]), ...rest].join(' ');
+}
 
 /**
  * Saves a cluster until it is stopped. Every file has a name of its own and never changes, so jobs that share a target need no lock, and a
@@ -26,231 +54,209 @@ export class BackupJob {
   readonly started: Promise<unknown>;
   /** Resolves after {@link stop}. Rejects as `started` does. */
   readonly finished: Promise<void>;
-  private readonly deps: JobDeps;
+  private readonly deps: JobContext;
   private readonly options: JobOptions;
-  /** The first one ends the work with the cluster, and the second one that with the target. */
-  private readonly stopping = new AbortController();
-  private readonly stopped = new AbortController();
-  private readonly pause: Pause;
-  private readonly reads: ClusterReads;
-  private current: Current | undefined;
+  private readonly scope: Scope;
+  private state: State;
+  /** The monotonic times of the calls of `flush` that wait. */
+  private readonly flushes: number[] = [];
 
   constructor(deps: JobDeps, options: JobOptions) {
-    this.deps = deps;
+    const { clock, logger, random } = deps;
+    const onJump = (byMs: number) => {
+      const by = `${longDuration(Math.round(Math.abs(byMs) / 1000) * 1000)} ${byMs < 0 ? 'back' : 'ahead'}`;
+      logger.info('the wall clock has jumped, which changes only the meaning of --time', { by });
+    };
+    const wall = new WallClock(clock, random.nextUint32(), onJump);
+    this.deps = {
+      ...deps,
+      wall,
+      report: new JobReport(deps, options.timing.retryMs),
+      flushMs: () => this.flushes.at(-1),
+    };
     this.options = options;
-    this.pause = new Pause(deps.clock, this.stopping.signal);
-    this.reads = new ClusterReads(deps, this.stopping.signal);
+    this.scope = new Scope(clock);
+    this.state = { name: 'starting', sinceMs: clock.nowMs() };
+    logger.info('the retention is counted while a job runs', { retention: longDuration(options.retentionMs) });
     const started = this.start();
     this.started = started;
     this.finished = started
-      .then((isNew) => this.run(isNew))
+      .then((timeline) => this.run(timeline))
       .catch((error: unknown) => {
-        if (this.stopping.signal.aborted) return;
-        this.abort();
+        if (this.state.name === 'stopped') return;
+        this.enter({ name: 'stopped', progress: this.progress });
+        this.release();
         throw error;
       });
     this.finished.catch(() => {});
   }
 
-  /** Resolves when all changes before the call can be restored. @throws Error after the timeout, or if the job has ended */
-  async flush(timeoutMs = Infinity): Promise<void> {
-    const { clock, status } = this.deps;
-    const endMs = clock.nowMs() + timeoutMs;
-    const calledMs = clock.wallMs();
-    status.flushes++;
-    try {
-      while (!status.isSavedAfter(calledMs)) {
-        if (clock.nowMs() >= endMs) throw new Error(status.current.problem ?? 'the last changes are not saved yet');
-        await this.pause.for(pollMs);
-      }
-    } catch (error) {
-      if (this.stopping.signal.aborted) await this.finished;
-      throw error;
-    } finally {
-      status.flushes--;
+  get status(): BackupStatus {
+    const { clock, report } = this.deps;
+    return statusOf(this.progress, {
+      nowMs: clock.nowMs(),
+      intervalMs: this.options.intervalMs,
+      problems: report.problems,
+    });
+  }
+
+  get snapshotProgress(): SnapshotProgress | undefined {
+    return this.state.name === 'following' ? this.state.timeline.snapshotProgress : undefined;
+  }
+
+  refreshMetrics(): void {
+    this.deps.report.showStatus(this.status);
+  }
+
+  /** Resolves when all changes before the call can be restored, also those of users. @throws Error after the timeout, or if the job has ended */
+  flush(timeoutMs = Infinity): Promise<void> {
+    const endMs = this.deps.clock.nowMs() + timeoutMs;
+    return this.flushUntil(() => endMs);
+  }
+
+  /**
+   * Saves the last changes, for at most twice this time, or five times if they need a snapshot.
+   * @returns why some may not be saved, or undefined
+   */
+  async stop(timeoutMs: number): Promise<string | undefined> {
+    const { clock } = this.deps;
+    const startMs = clock.nowMs();
+    let endMs = startMs + timeoutMs;
+    const deadline = () => {
+      if (this.snapshotProgress === undefined) return endMs;
+      endMs = Math.min(startMs + snapshotPatience * timeoutMs, Math.max(endMs, clock.nowMs() + timeoutMs / 2));
+      return endMs;
+    };
+    const problem =
+      this.state.name === 'following'
+        ? await this.flushUntil(deadline).then(
+            () => undefined,
+            (error: Error) => error.message,
+          )
+        : (this.status.problem ?? 'the backup is stopped');
+    const { state } = this;
+    if (state.name === 'stopped') return problem;
+    this.enter({ name: 'stopped', progress: this.progress });
+    const timer = clock.setTimer(timeoutMs, () => this.release());
+    if (state.name !== 'starting') await state.timeline.close().catch(() => {});
+    timer.cancel();
+    this.release();
+    await this.finished;
+    return problem;
+  }
+
+  private get progress(): Progress {
+    const { state } = this;
+    switch (state.name) {
+      case 'starting':
+        return { timeline: '', revision: 0, keysMs: state.sinceMs, usersMs: -Infinity };
+      case 'following':
+        return state.timeline.progress;
+      case 'changing':
+        return { ...state.timeline.progress, revision: 0 };
+      case 'stopped':
+        return state.progress;
+      default:
+        return unreachable(state);
     }
   }
 
-  /** Saves the last changes, for at most twice this time. @returns false if some may not be saved */
-  async stop(timeoutMs: number): Promise<boolean> {
-    const { clock, status } = this.deps;
-    const isFlushed =
-      status.current.savedRevision > 0 &&
-      (await this.flush(timeoutMs).then(
-        () => true,
-        () => false,
-      ));
-    this.stopping.abort(new Error('the backup is stopped'));
-    const timer = clock.setTimer(timeoutMs, () => this.abort());
-    await Promise.allSettled([this.finished, this.current?.writer.end()]);
-    timer.cancel();
-    this.abort();
-    return isFlushed;
+  private enter(next: State): void {
+    assert(successors[this.state.name].includes(next.name), `a job cannot go from ${this.state.name} to ${next.name}`);
+    this.state = next;
   }
 
-  private abort(): void {
-    for (const controller of [this.stopping, this.stopped]) controller.abort(new Error('the backup is stopped'));
+  private release(): void {
+    this.scope.end(new Error('the backup is stopped'));
     this.deps.store.close();
   }
 
-  /** @returns whether the timeline is new */
-  private async start(): Promise<boolean> {
-    // A wrong target is reported without waiting for the cluster.
-    await this.retry('changes', () => this.deps.store.list(''));
-    const head = await this.retry('cluster', () => this.reads.head());
-    await this.retry('users', () => this.reads.users());
-    const isNew = !(await this.retry('changes', () => this.resume(head)));
-    if (isNew) await this.beginTimeline();
-    return isNew;
+  private requireRunning(): void {
+    if (this.state.name === 'stopped') throw new Error('the backup is stopped');
   }
 
-  private async run(isFirstNew: boolean): Promise<never> {
-    const { logger } = this.deps;
-    new TargetKeeper(this.deps, this.options, () => this.current as Current).run(this.pause).catch(() => {});
-    for (let isNew = isFirstNew; ; isNew = true) {
-      const { writer } = this.current as Current;
-      const reason = await this.followTimeline(this.current as Current, isNew);
-      logger.warn('the timeline ends, and a new one begins with a snapshot', {
-        reason,
-        timeline: writer.id,
-        'last-revision': writer.builder.position.revision,
-      });
-      this.deps.status.restorableRevision = Infinity;
-      await writer.end();
-      await this.pause.for(this.options.timing.retryMs);
-      await this.beginTimeline();
+  private async flushUntil(deadline: () => number): Promise<void> {
+    const { clock } = this.deps;
+    const calledMs = clock.nowMs();
+    this.flushes.push(calledMs);
+    try {
+      while (this.state.name !== 'following' || !this.state.timeline.isSavedAfter(calledMs)) {
+        this.requireRunning();
+        if (clock.nowMs() >= deadline()) {
+          const hasKeys = this.progress.keysMs > calledMs;
+          throw new Error(this.status.problem ?? (hasKeys ? unsavedUsers : 'the last changes are not saved yet'));
+        }
+        await this.scope.for(pollMs);
+      }
+    } catch (error) {
+      if (this.state.name === 'stopped') await this.finished;
+      throw error;
+    } finally {
+      this.flushes.splice(this.flushes.indexOf(calledMs), 1);
     }
+  }
+
+  private async start(): Promise<OpenTimeline> {
+    const reads = new ClusterReads(this.deps, this.scope.signal);
+    // A wrong target is reported without waiting for the cluster.
+    await this.retry('changes', () => this.deps.store.list(''));
+    await this.retry('cluster', () => reads.head());
+    await this.retry('users', () => reads.users());
+    return this.openTimeline(undefined);
+  }
+
+  private async run(first: OpenTimeline): Promise<never> {
+    for (let timeline = first, failures = 0; ; ) {
+      const end = await timeline.follow();
+      this.requireRunning();
+      logTimelineEnd(this.deps.logger, timeline.id, timeline.revision, end);
+      const { revision, keysMs } = timeline.progress;
+      this.enter({ name: 'changing', timeline });
+      await timeline.close();
+      failures = revision > 0 ? 1 : failures + 1;
+      await this.scope.for(backoffMs(this.options.timing.retryMs, failures, timelineRetryMsMax));
+      timeline = await this.openTimeline({ id: timeline.id, end, savedUntilMs: keysMs });
+    }
+  }
+
+  private async openTimeline(previous: Previous | undefined): Promise<OpenTimeline> {
+    const { deps, options, scope } = this;
+    const { logger, report, store } = deps;
+    // A cluster may be away for long, so each attempt lists the target again.
+    const start = await this.retry('cluster', async () => {
+      await new ClusterReads(deps, scope.signal).head();
+      const succession = new Succession(await this.retry('changes', () => loadCatalog(store)));
+      return findStart(deps, options, { succession, previous, scope });
+    });
+    this.requireRunning();
+    const fields = { target: store.location, timeline: start.id, revision: start.position.revision };
+    logger.info(start.listed === undefined ? 'beginning a timeline' : 'continuing a timeline', fields);
+    if (start.listed === undefined) report.beganTimeline();
+    const timeline = new OpenTimeline(deps, options, start, scope);
+    this.enter({ name: 'following', timeline });
+    return timeline;
   }
 
   /** Repeats a step until it succeeds. Before the first timeline, wrong settings end the job instead. */
   private async retry<Result>(step: 'changes' | 'cluster' | 'users', work: () => Promise<Result>): Promise<Result> {
+    const { report } = this.deps;
     for (let failures = 1; ; failures++) {
       try {
         const result = await work();
-        this.deps.status.succeeded(step);
+        report.succeeded(step);
         return result;
       } catch (error) {
-        this.stopping.signal.throwIfAborted();
+        this.scope.signal.throwIfAborted();
         const isDenied = error instanceof AuthenticationError || error instanceof PermissionDeniedError;
         const isWrong = isDenied || hasCode(error, 'backup/target') || hasCode(error, 'backup/version');
-        if (this.current === undefined && (isWrong || !this.options.waitsAtStart)) throw error;
-        this.deps.status.failed(step, error);
-        await this.pause.for(backoffMs(this.options.timing.retryMs, failures, retryMsMax));
+        // Another member may be sound.
+        const mayWait =
+          this.options.waitsAtStart || (hasCode(error, 'backup/corrupt') && failures < corruptAttemptsMax);
+        if (this.state.name === 'starting' && (isWrong || !mayWait)) throw error;
+        if (step === 'cluster') reportClusterError(this.deps, error);
+        else report.failed(step, error);
+        await this.scope.for(backoffMs(this.options.timing.retryMs, failures, retryMsMax));
       }
-    }
-  }
-
-  /** Takes up the newest timeline of the cluster. @returns false if there is none to continue */
-  private async resume({ clusterId }: ClusterHead): Promise<boolean> {
-    const { store, logger, encoding } = this.deps;
-    const timelines = await loadCatalog(store);
-    const timeline = newestOf(timelines.filter((one) => one.clusterId === clusterId));
-    if (timeline === undefined && timelines.length > 0) {
-      logger.warn('the target has backups of other clusters', {
-        clusters: [...new Set(timelines.map((one) => one.clusterId))],
-      });
-    }
-    const last = timeline?.segments.toSorted((a, b) => a.last - b.last || a.untilMs - b.untilMs).at(-1);
-    if (timeline === undefined || last === undefined) return false;
-    try {
-      const { header } = await loadSegment(store, last);
-      if (header.keys !== encoding.keys) return false;
-      const period = periodsOf(timeline).find(({ lastRevision }) => lastRevision === last.last);
-      this.open({ id: timeline.id, clusterId, position: header.end, untilMs: last.untilMs }, period);
-      this.deps.status.savedUntil(last.untilMs);
-      logger.info('continuing a timeline', { target: store.location, timeline: timeline.id, revision: last.last });
-      return true;
-    } catch (error) {
-      if (!hasCode(error, 'backup/damaged')) throw error;
-      logger.warn('cannot continue the last timeline', { error: messageOf(error) });
-      return false;
-    }
-  }
-
-  private async beginTimeline(): Promise<void> {
-    const { random, logger, status, store } = this.deps;
-    const { clusterId, revision, raftTerm, untilMs } = await this.retry('cluster', () => this.reads.head());
-    const id = timelineName(untilMs, clusterId, random.nextUint32());
-    this.open({ id, clusterId, position: { revision, sum: 0, raftTerm }, untilMs }, undefined);
-    status.beganTimeline();
-    logger.info('beginning a timeline', { target: store.location, timeline: id, revision });
-  }
-
-  private open(start: TimelineStart, period: Period | undefined): void {
-    const writer = new TimelineWriter(this.deps, this.options, start, this.stopped.signal);
-    this.current = { writer, keeper: new SnapshotKeeper(this.deps, this.options, writer, period) };
-  }
-
-  /** Opens one watch after the other. @returns why the timeline has ended */
-  private async followTimeline(current: Current, isNew: boolean): Promise<string> {
-    const { clock, status } = this.deps;
-    for (let isFirst = true, failures = 0; ; isFirst = false) {
-      const startMs = clock.nowMs();
-      const error = await this.runSession(current, isNew && isFirst);
-      this.stopping.signal.throwIfAborted();
-      if (hasCode(error, 'backup/timeline-end')) return messageOf(error);
-      // The client reports the status of a member that stops in the same way.
-      status.failed(
-        'cluster',
-        error instanceof ClosedError ? 'the member has stopped, or the client is closed' : error,
-      );
-      failures = clock.nowMs() - startMs > retryMsMax ? 1 : failures + 1;
-      await this.pause.for(backoffMs(this.options.timing.retryMs, failures, retryMsMax));
-    }
-  }
-
-  /** Runs a watch, and the probes and snapshots that belong to it. @returns the error that has ended them */
-  private async runSession({ writer, keeper }: Current, isNew: boolean): Promise<unknown> {
-    const ending = new AbortController();
-    const { signal } = ending;
-    const end = (error: unknown) => ending.abort(error);
-    const stop = () => end(this.stopping.signal.reason);
-    this.stopping.signal.addEventListener('abort', stop);
-    const pause = new Pause(this.deps.clock, signal);
-    const reads = new ClusterReads(this.deps, signal);
-    const check = new ClusterCheck(reads, writer);
-    const follower = new ChangeFollower({ ...this.deps, reads, check }, writer, isNew);
-    const checkHead = () =>
-      check.checkHead().catch((error: unknown) => {
-        if (hasCode(error, 'backup/timeline-end')) end(error);
-        throw error;
-      });
-    const keep = () => pause.until(() => follower.isProven).then(() => keeper.run({ signal, pause, reads, checkHead }));
-    const start = () =>
-      [follower.run(signal, () => pause.wake()), this.probe(writer, follower, check, pause), keep()].map((task) =>
-        task.catch(end),
-      );
-    await check.checkIndex().then(() => Promise.all(start()), end);
-    this.stopping.signal.removeEventListener('abort', stop);
-    return signal.reason;
-  }
-
-  /** Gives the changes their times, and finds a watch that delivers nothing. */
-  private async probe(
-    writer: TimelineWriter,
-    follower: ChangeFollower,
-    check: ClusterCheck,
-    pause: Pause,
-  ): Promise<never> {
-    const { clock, status } = this.deps;
-    const { probeMs, stallMs } = this.options.timing;
-    await pause.until(() => follower.isProven, stallMs);
-    for (let currentMs = clock.nowMs(), round = 0; ; await pause.for(probeMs)) {
-      const read = round++ % indexRounds === 0 ? check.noteIndex() : check.checkHead();
-      const head = await read.catch(async (error: unknown) => {
-        if (hasCode(error, 'backup/timeline-end')) throw error;
-        await pause.for(0);
-        status.failed('cluster', error);
-      });
-      const isBehind = head !== undefined && head.revision > writer.builder.position.revision;
-      if (!isBehind) currentMs = clock.nowMs();
-      if (clock.nowMs() - Math.max(currentMs, follower.activeMs) > 4 * stallMs) throw new Error('the watch is silent');
-      if (head === undefined) continue;
-      // Older releases of etcd send nothing for a compacted delete.
-      if (!follower.isProven && !isBehind) throw timelineEnd('unproven');
-      if (!follower.isProven) continue;
-      writer.addHead(head);
-      status.succeeded('cluster');
     }
   }
 }

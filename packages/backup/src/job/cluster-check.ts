@@ -1,56 +1,90 @@
 import { CodedError } from '@quorate/base';
-import type { ClusterHead, ClusterReads } from './cluster-reads.ts';
-import type { TimelineWriter } from './timeline-writer.ts';
+import type { Position } from '../format/segment.ts';
+import type { ClusterHead, ClusterReads, MemberStatus } from './cluster-reads.ts';
+import type { Scope } from './scope.ts';
+import { timelineEnd } from './timeline-end.ts';
 
-const reasons = {
-  other: 'the endpoints belong to another cluster',
-  restored: 'the cluster was restored, or has lost changes',
-  compacted: 'the cluster was compacted or restored, and lacks the changes after the last saved revision',
-  unproven: 'the cluster cannot show that it has the saved history',
-} as const;
+/** A proxy may pass the call to a member that lags, so the raft index is read again before it counts as too low. */
+const indexReadsMax = 3;
+const indexPauseMs = 100;
 
-/** The cluster does not continue the timeline. */
-export const timelineEnd = (reason: keyof typeof reasons): CodedError =>
-  new CodedError('backup/timeline-end', reasons[reason]);
+/** What a timeline knows of its cluster. */
+export interface KnownHistory {
+  readonly clusterId: string;
+  readonly instance: string | undefined;
+  readonly position: Position;
+  /** The last revision that the cluster is known to have had. */
+  readonly revision: number;
+}
 
-/** Compares the id, the revision, the term and the raft index of the cluster with those that a timeline has saved. */
+/** @throws CodedError backup/corrupt */
+export function requireSoundMember(member: string, corrupt: readonly string[]): void {
+  if (corrupt.includes('0'))
+    throw new CodedError('backup/corrupt', 'a CORRUPT alarm does not say which member differs');
+  if (corrupt.includes(member)) throw new CodedError('backup/corrupt', `member ${member} has a CORRUPT alarm`);
+}
+
+interface CheckDeps {
+  readonly reads: ClusterReads;
+  readonly scope: Scope;
+  readonly known: () => KnownHistory;
+  /** Receives each status of a member that has the right ids. */
+  readonly onStatus?: (status: MemberStatus) => void;
+}
+
+/**
+ * Compares the ids, the revision, the term and the raft index of the cluster with those that a timeline has saved. Its methods throw a
+ * CodedError backup/timeline-end or backup/corrupt, and those of the client.
+ */
 export class ClusterCheck {
   /** The revision of the cluster at the last check. */
   headRevision = 0;
-  private readonly reads: ClusterReads;
-  private readonly writer: TimelineWriter;
+  private readonly deps: CheckDeps;
+  private member: string | undefined;
+  private status: MemberStatus | undefined;
 
-  constructor(reads: ClusterReads, writer: TimelineWriter) {
-    this.reads = reads;
-    this.writer = writer;
+  constructor(deps: CheckDeps) {
+    this.deps = deps;
   }
 
-  /** Reads the state of the cluster. @throws CodedError backup/timeline-end */
   async checkHead(): Promise<ClusterHead> {
-    const { writer } = this;
-    const { revision, raftTerm } = writer.builder.position;
-    const known = Math.max(revision, writer.clusterRevision);
-    const head = await this.reads.head();
-    if (head.clusterId !== writer.clusterId) throw timelineEnd('other');
-    if (head.revision < known || head.raftTerm < raftTerm) throw timelineEnd('restored');
+    const { clusterId, position, revision } = this.deps.known();
+    const head = await this.deps.reads.head();
+    if (head.clusterId !== clusterId) throw timelineEnd('other');
+    this.member = head.member;
+    this.checkMember();
+    if (head.revision < revision || head.raftTerm < position.raftTerm) throw timelineEnd('restored');
     this.headRevision = head.revision;
     return head;
   }
 
-  /** Does what {@link checkHead} does, and notes how far the raft index is ahead of the revision. */
-  async noteIndex(): Promise<ClusterHead> {
-    const { builder } = this.writer;
-    const appliedIndex = await this.reads.appliedIndex();
-    const head = await this.checkHead();
-    const indexLead = Math.max(appliedIndex - head.revision, builder.position.indexLead ?? -Infinity);
-    builder.position = { ...builder.position, indexLead };
-    return head;
+  async checkStatus(): Promise<MemberStatus> {
+    const status = await this.deps.reads.status();
+    const { instance = status.instance } = this.deps.known();
+    if ((status.instance ?? instance) !== instance) throw timelineEnd('restored');
+    this.status = status;
+    this.checkMember();
+    return status;
   }
 
-  /** A restore begins a new raft log. This shows it even if the cluster has repeated the last saved change. */
-  async checkIndex(): Promise<void> {
+  /** Makes all checks. A restore begins a new raft log, which shows it even if the cluster has repeated the last saved change. */
+  async checkAll(): Promise<MemberStatus> {
+    // The alarms come first, because a corrupt member may look restored.
+    await this.checkStatus();
     const { revision } = await this.checkHead();
-    const { indexLead = -Infinity } = this.writer.builder.position;
-    if ((await this.reads.raftIndex()) - revision < indexLead) throw timelineEnd('restored');
+    const { indexLead = -Infinity } = this.deps.known().position;
+    for (let reads = 1; ; reads++) {
+      const status = await this.checkStatus();
+      if (status.raftIndex - revision >= indexLead) return status;
+      if (reads === indexReadsMax) throw timelineEnd('restored');
+      await this.deps.scope.for(indexPauseMs);
+    }
+  }
+
+  private checkMember(): void {
+    const { member, status } = this;
+    if (member === undefined || status === undefined) return;
+    this.deps.onStatus?.(status);
+    requireSoundMember(member, status.corrupt);
   }
 }

@@ -1,30 +1,47 @@
-import { type etcdserverpb, GrpcStatus, type Init, type Method, services } from '@quorate/api';
+import { type etcdserverpb, GrpcStatus, type Init, instanceStatus, type Method, services } from '@quorate/api';
 import { crc32c, utf8ToBytes } from '@quorate/base';
 import { CompactedError, callPolicies, type EtcdError } from '@quorate/client';
 import { compareVersions } from '@quorate/state-machine';
-import { hex32 } from '../format/names.ts';
+import { type HashFields, hex32 } from '../format/names.ts';
 import type { Probe } from '../format/records.ts';
-import { type JobDeps, wallMsOf } from './contract.ts';
+import type { JobContext } from './contract.ts';
 
 const { Range } = services.KV.methods;
-const { Status, HashKV } = services.Maintenance.methods;
+const { HashKV } = services.Maintenance.methods;
 const { AuthStatus, UserList, UserGet, RoleList, RoleGet } = services.Auth.methods;
 
 /** A probe is never longer than this, which the search for a time relies on. */
 const timeoutMs = 5_000;
-const hashTimeoutMs = 600_000;
+const scanTimeoutMs = 600_000;
 /** etcd serves the range of one key without a scan. */
 const anyKey = { key: Uint8Array.of(0), countOnly: true };
 
+export const allKeys = { key: Uint8Array.of(0), rangeEnd: Uint8Array.of(0) };
+
 export interface ClusterHead extends Probe {
   readonly clusterId: string;
-  readonly memberId: bigint;
+  readonly member: string;
   readonly raftTerm: number;
+  /** The monotonic time at which the read began. */
+  readonly startMs: number;
+  /** The id of the job at `byMs`. */
+  readonly job: string;
+}
+
+export interface MemberStatus {
+  /** It is missing with etcd, and until all members of a cluster run Quorate. */
+  readonly instance: string | undefined;
+  readonly raftIndex: number;
+  readonly appliedIndex: number;
+  /** The members with a CORRUPT alarm. etcd names the id 0 if it cannot tell which member differs. */
+  readonly corrupt: readonly string[];
+  /** A compaction of this member removes the deletes of its own revision, which a watch from there then misses. */
+  readonly losesDeletes: boolean;
 }
 
 /** The unary calls of a job. None of them changes data. */
 export class ClusterReads {
-  private readonly deps: Pick<JobDeps, 'client' | 'clock'>;
+  private readonly deps: Pick<JobContext, 'client' | 'clock' | 'wall'>;
   private readonly signal: AbortSignal;
 
   constructor(deps: ClusterReads['deps'], signal: AbortSignal) {
@@ -33,11 +50,14 @@ export class ClusterReads {
   }
 
   async head(): Promise<ClusterHead> {
-    const untilMs = wallMsOf(this.deps.clock);
+    const { clock, wall } = this.deps;
+    const [startMs, before] = [clock.nowMs(), wall.read()];
     const { header } = await this.call(Range, anyKey);
     const { revision, clusterId, memberId, raftTerm } = header as etcdserverpb.ResponseHeader;
-    const byMs = wallMsOf(this.deps.clock);
-    return { revision, untilMs, byMs, clusterId: clusterId.toString(16), memberId, raftTerm };
+    const { wallMs: byMs, job } = wall.read();
+    const untilMs = job === before.job ? before.wallMs : byMs - Math.ceil(clock.nowMs() - startMs);
+    const ids = { clusterId: clusterId.toString(16), member: memberId.toString(16) };
+    return { ...ids, revision, untilMs, byMs, raftTerm, startMs, job };
   }
 
   async isCompacted(revision: number): Promise<boolean> {
@@ -50,18 +70,21 @@ export class ClusterReads {
     }
   }
 
-  /** Tells whether a compaction of this member removes the deletes of its own revision, which a watch from there then misses. */
-  async losesDeletes(): Promise<boolean> {
-    const { version } = await this.call(Status, {});
-    return compareVersions(version, version.startsWith('3.4.') ? '3.4.34' : '3.5.16') < 0;
+  /** Scans the index of the member. */
+  async keyCount(revision: number): Promise<number> {
+    return (await this.call(Range, { ...allKeys, countOnly: true, revision }, scanTimeoutMs)).count;
   }
 
-  async raftIndex(): Promise<number> {
-    return (await this.call(Status, {})).raftIndex;
-  }
-
-  async appliedIndex(): Promise<number> {
-    return (await this.call(Status, {})).raftAppliedIndex;
+  async status(): Promise<MemberStatus> {
+    const { instance, raftIndex, raftAppliedIndex, errors, version } = await this.call(instanceStatus, {});
+    const alarms = errors.filter((text) => text.includes('CORRUPT'));
+    return {
+      instance: instance || undefined,
+      raftIndex,
+      appliedIndex: raftAppliedIndex,
+      corrupt: alarms.map((text) => BigInt(/memberID:\s*(\d+)/.exec(text)?.[1] ?? 0).toString(16)),
+      losesDeletes: compareVersions(version, version.startsWith('3.4.') ? '3.4.34' : '3.5.16') < 0,
+    };
   }
 
   /** @returns 0 if the lease has ended */
@@ -69,8 +92,9 @@ export class ClusterReads {
     return (await this.call(services.Lease.methods.LeaseTimeToLive, { id })).grantedTtl;
   }
 
-  async hash(): Promise<{ readonly revision: number; readonly compactRevision: number; readonly hash: number }> {
-    const { header, hashRevision, compactRevision, hash } = await this.call(HashKV, {}, hashTimeoutMs);
+  /** @param revision is 0 for the current one */
+  async hash(revision = 0): Promise<Omit<HashFields, 'timeMs'>> {
+    const { header, hashRevision, compactRevision, hash } = await this.call(HashKV, { revision }, scanTimeoutMs);
     return { revision: hashRevision || (header?.revision ?? 0), compactRevision: Math.max(0, compactRevision), hash };
   }
 

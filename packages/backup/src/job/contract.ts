@@ -1,23 +1,34 @@
-import type { Clock, Logger, Random } from '@quorate/base';
+import type { Clock, Logger, Metrics, Random } from '@quorate/base';
 import type { Client } from '@quorate/client';
 import type { BackupStore } from '../backup-store.ts';
 import type { Encoding } from '../coding.ts';
-import type { JobStatus } from './job-status.ts';
+import type { WallClock } from './clocks.ts';
+import type { JobReport } from './job-report.ts';
+
+/** Without `avoidEndpoint` the job cannot leave a member with a CORRUPT alarm. */
+export type JobClient = Pick<Client, 'call' | 'stream'> & Partial<Pick<Client, 'avoidEndpoint'>>;
 
 export interface JobDeps {
-  readonly client: Pick<Client, 'call' | 'stream'>;
+  readonly client: JobClient;
   readonly store: BackupStore;
   readonly encoding: Encoding;
   readonly clock: Clock;
   readonly random: Random;
   readonly logger: Logger;
-  readonly status: JobStatus;
+  readonly metrics: Metrics;
+}
+
+/** What the parts of a job share. */
+export interface JobContext extends JobDeps {
+  readonly wall: WallClock;
+  readonly report: JobReport;
+  /** Returns the monotonic time of the last call of `flush` that still waits. */
+  readonly flushMs: () => number | undefined;
 }
 
 export interface JobOptions {
-  /** Tells the files of this process from those of others. */
-  readonly job: string;
-  readonly startedMs: number;
+  /** The job may write plain text after an encrypted timeline. */
+  readonly allowsPlainText: boolean;
   /** The job waits for a target or a cluster that is away when it starts. */
   readonly waitsAtStart: boolean;
   readonly intervalMs: number;
@@ -36,10 +47,10 @@ export const jobTiming = {
   idleMs: 10_000,
   /** It merges small segments after this time. */
   mergeMs: 300_000,
-  /** It looks for changes of users and roles this often. */
+  /** It looks for changes of users and roles, and for alarms, this often. */
   usersMs: 5_000,
-  /** It lists the target this often, for the retention and for missing files. */
-  listMs: 60_000,
+  /** It lists the target at least this often, for the retention and for missing files. */
+  listMs: 30_000,
   /** It repeats a failed step after this time, and then ever more slowly. */
   retryMs: 200,
   /** It waits this long for changes that the cluster has. */
@@ -47,5 +58,3 @@ export const jobTiming = {
 };
 
 export type JobTiming = Readonly<typeof jobTiming>;
-
-export const wallMsOf = (clock: Clock): number => Math.floor(clock.wallMs());

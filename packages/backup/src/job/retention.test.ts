@@ -1,107 +1,144 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { nextBelow, SeededRandom } from '@quorate/base';
-import { periodsOf, timelineOf } from '../catalog.ts';
-import { hashName, segmentName, snapshotName, timelineName } from '../format/names.ts';
-import { expiredFiles } from './retention.ts';
+import { periodsOf } from '../catalog/periods.ts';
+import { endOf, Succession } from '../catalog/succession.ts';
+import { type Timeline, timelineOf } from '../catalog/timeline.ts';
+import { emptyManifest, type Predecessor, type SnapshotEntry } from '../format/manifest.ts';
+import { hashName, hex32, segmentName, snapshotName, timelineName } from '../format/names.ts';
+import { planRetention } from './retention.ts';
 
 const stepMs = 100_000;
-const job = '0000000a';
+const yearMs = 365 * 86_400_000;
+const [ownId, earlierId] = [timelineName(9000, 'a', 1), timelineName(0, 'a', 2)];
 
-/** Returns the names of a timeline with one segment in each step, and some snapshots. */
-function namesOf(id: string, seed: number, steps: number): string[] {
-  const random = new SeededRandom(seed);
-  const names: string[] = [];
-  for (let step = 0, after = 1; step < steps; step++) {
-    const [last, timeMs] = [after + nextBelow(random, 3), step * stepMs];
-    names.push(
-      segmentName(id, {
-        after,
-        last,
-        fromMs: timeMs,
-        untilMs: timeMs + stepMs - 1,
-        job,
-        firstNumber: step,
-        lastNumber: step,
-      }),
-    );
-    names.push(hashName(id, { revision: last, compactRevision: 0, timeMs: timeMs + 2, hash: 1 }));
-    const snapshot = { low: after, high: last, timeMs: timeMs + 1, users: job, job, isEncrypted: false };
-    if (step === 0 || nextBelow(random, 5) === 0) names.push(snapshotName(id, snapshot));
-    after = last;
-  }
-  return names;
+interface Shape {
+  readonly seed?: number;
+  readonly steps?: number;
+  /** The run time of a step, and its time on the wall clock. */
+  readonly runStepMs?: number;
+  readonly wallMsOf?: (step: number) => number;
+  /** Each step is a process of its own, with a snapshot. */
+  readonly restarts?: boolean;
+  readonly predecessors?: readonly Predecessor[];
+  readonly keeps?: (name: string) => boolean;
 }
 
-const timeline = (id: string, names: readonly string[]) =>
-  timelineOf(
-    id,
-    names.map((name) => ({ name, bytes: 1 })),
-  );
-const [own, earlier, foreign] = [timelineName(9000, 'a', 1), timelineName(0, 'a', 2), timelineName(0, 'b', 3)];
-const options = { own: { id: own, clusterId: 'a' }, nowMs: 40 * stepMs };
+/** Returns a timeline with one segment in each step, and some snapshots. */
+function drawTimeline(id: string, shape: Shape): Timeline {
+  const { seed = 1, steps = 40, runStepMs = stepMs, wallMsOf = (step) => step * stepMs, predecessors = [] } = shape;
+  const random = new SeededRandom(seed);
+  const names: string[] = [`${id}/changes/notes.txt`];
+  const snapshots: SnapshotEntry[] = [];
+  for (let step = 0, after = 1; step < steps; step++) {
+    const [last, timeMs, number] = [after + nextBelow(random, 3), wallMsOf(step), (step + 1) * runStepMs];
+    const job = hex32(shape.restarts ? (step + 1) * 2 ** 24 : 10);
+    const times = { fromMs: timeMs, untilMs: timeMs + runStepMs - 1 };
+    names.push(segmentName(id, { after, last, ...times, job, firstNumber: number, lastNumber: number }));
+    names.push(hashName(id, { revision: last, compactRevision: 0, timeMs: timeMs + 2, hash: 1 }));
+    if (step === 0 || shape.restarts || nextBelow(random, 5) === 0) {
+      const name = snapshotName(id, {
+        low: after,
+        high: last,
+        timeMs: timeMs + 1,
+        users: job,
+        job,
+        isEncrypted: false,
+      });
+      names.push(name);
+      snapshots.push({ name, high: last, runMs: step * runStepMs + 1, bytes: 1, members: [] });
+    }
+    after = last;
+  }
+  const files = names.filter(shape.keeps ?? Boolean).map((name) => ({ name, bytes: 1 }));
+  return timelineOf(id, files, { ...emptyManifest, snapshots, predecessors });
+}
 
-test('the retention keeps every moment since its limit, and no snapshot more than needed', () => {
+/** Returns the timelines after the retention of the job that writes the first one. */
+function pruned(shapes: readonly (readonly [string, Shape])[], retentionMs: number): Timeline[] {
+  const timelines = shapes.map(([id, shape]) => drawTimeline(id, shape));
+  const own = timelines[0] as Timeline;
+  const plan = planRetention(new Succession(timelines), { own, runMs: own.runMs, retentionMs });
+  const removed = new Set(plan.flatMap(({ expired, needless }) => [...expired, ...needless]));
+  assert.ok(![...removed].some((name) => name.endsWith('notes.txt')));
+  return shapes.map(([id, shape]) => drawTimeline(id, { ...shape, keeps: (name) => !removed.has(name) }));
+}
+
+test('the retention keeps every moment since its limit, and no snapshot more than needed, whatever the wall clock shows', () => {
   for (let seed = 1; seed <= 200; seed++) {
-    const names = namesOf(own, seed, 40);
     const retentionMs = (1 + (seed % 35)) * stepMs;
-    const cutoffMs = options.nowMs - retentionMs;
-    const expired = expiredFiles([timeline(own, [...names, `${own}/changes/notes.txt`])], { ...options, retentionMs });
-    assert.ok(expired.every((name) => names.includes(name)));
-    const [period, ...others] = periodsOf(
-      timeline(
-        own,
-        names.filter((name) => !expired.includes(name)),
-      ),
-    );
+    const wallMsOf = (step: number) => yearMs + step * stepMs + (step > seed % 40 ? (1 - (seed % 3)) * yearMs : 0);
+    const [timeline] = pruned([[ownId, { seed, wallMsOf }]], retentionMs) as [Timeline];
+    const [period, ...others] = periodsOf(timeline);
     assert.deepEqual(others, [], `seed ${seed}`);
-    assert.equal(period?.lastRevision, periodsOf(timeline(own, names))[0]?.lastRevision, `seed ${seed}`);
-    assert.equal(period?.snapshots.filter(({ timeMs }) => timeMs <= cutoffMs).length, 1, `seed ${seed}`);
-    assert.ok((period?.segments[0]?.untilMs ?? 0) > (period?.fromMs ?? 0) - stepMs, `seed ${seed}`);
-    assert.ok((period?.timeline.hashes.length ?? 0) <= (period?.snapshots.length ?? 0), `seed ${seed}`);
+    assert.equal(period?.lastRevision, periodsOf(drawTimeline(ownId, { seed }))[0]?.lastRevision, `seed ${seed}`);
+    const cutoffMs = 40 * stepMs - retentionMs;
+    assert.equal(period?.snapshots.filter(({ runMs }) => runMs <= cutoffMs).length, 1, `seed ${seed}`);
+    assert.ok((period?.segments[0]?.runMs ?? 0) > (period?.snapshots[0]?.runMs ?? 0) - stepMs, `seed ${seed}`);
+    assert.ok(timeline.hashes.length <= (period?.snapshots.length ?? 0) + 1, `seed ${seed}`);
   }
 });
 
-test('an old timeline goes only if its cluster has a newer one that can be restored', () => {
-  const settings = { ...options, retentionMs: stepMs };
-  const remains = (id: string, steps: number, ownNames: readonly string[]) => {
-    const names = namesOf(id, 1, steps);
-    const expired = expiredFiles([timeline(id, names), timeline(own, ownNames)], settings);
-    return periodsOf(
-      timeline(
-        id,
-        names.filter((name) => !expired.includes(name)),
-      ),
-    )[0]?.snapshots.length;
-  };
-  const ownNames = namesOf(own, 2, 40);
-  assert.equal(remains(earlier, 20, ownNames), undefined);
+test('a job that runs for a moment now and then prunes at twice the retention, and three jumps of the clock do not prune', () => {
+  const left = (wallMsOf: (step: number) => number) =>
+    pruned([[ownId, { restarts: true, runStepMs: 10, wallMsOf }]], 10 * stepMs)[0]?.snapshots.length;
   assert.equal(
-    remains(
-      earlier,
-      20,
-      ownNames.filter((name) => !name.endsWith('.db')),
-    ),
-    1,
+    left((step) => step * stepMs),
+    21,
   );
-  assert.equal(remains(foreign, 20, ownNames), 1);
-  // Another cluster whose job still writes keeps everything.
-  assert.equal(remains(foreign, 40, ownNames), timeline(foreign, namesOf(foreign, 1, 40)).snapshots.length);
+  assert.equal(
+    left((step) => step * 10 + Math.floor(step / 10) * yearMs),
+    40,
+  );
+  assert.equal(
+    left((step) => step * 10 + (step % 2) * yearMs),
+    40,
+  );
+});
+
+test('an ended timeline stays whole for a retention, and its last state until a later timeline has its history', () => {
+  const earlier = drawTimeline(earlierId, {});
+  const left = (entry: Partial<Predecessor> | undefined, retentionMs: number, own: Shape = {}) => {
+    const predecessors = entry === undefined ? [] : [{ ...endOf(earlier), sinceRunMs: 0, pausedMs: 0, ...entry }];
+    const [, timeline] = pruned(
+      [
+        [ownId, { ...own, predecessors }],
+        [earlierId, {}],
+      ],
+      retentionMs,
+    );
+    return periodsOf(timeline as Timeline).map(({ snapshots, lastRevision }) => [snapshots.length, lastRevision]);
+  };
+  const { revision } = endOf(earlier);
+  const [whole, lastState] = [[[earlier.snapshots.length, revision]], [[1, revision]]];
+  assert.deepEqual(left({ continuedBy: ownId }, 41 * stepMs), whole);
+  assert.deepEqual(left({ continuedBy: ownId }, 39 * stepMs), []);
+  assert.deepEqual(left({}, 39 * stepMs), lastState);
+  assert.deepEqual(left({ continuedBy: timelineName(0, 'a', 3) }, stepMs), lastState);
+  // The successor cannot be restored, the timeline has grown, or the job does not follow it.
+  assert.deepEqual(left({ continuedBy: ownId }, stepMs, { keeps: (name) => !name.endsWith('.db') }), whole);
+  assert.deepEqual(left({ continuedBy: ownId, runMs: earlier.runMs - 1 }, stepMs), whole);
+  assert.deepEqual(left(undefined, stepMs), whole);
 });
 
 test('the parts of a merged segment go a minute after it', () => {
   const segment = (first: number, last: number) =>
-    segmentName(own, {
+    segmentName(ownId, {
       after: first,
       last: last + 1,
       fromMs: 0,
       untilMs: 5,
-      job,
+      job: hex32(1),
       firstNumber: first,
       lastNumber: last,
     });
-  const timelines = [timeline(own, [segment(1, 1), segment(2, 2), segment(1, 2), segment(3, 3)])];
-  const expiredAt = (nowMs: number) => expiredFiles(timelines, { ...options, nowMs, retentionMs: 1e9 });
-  assert.deepEqual(expiredAt(50_000), []);
-  assert.deepEqual(expiredAt(70_000), [segment(1, 1), segment(2, 2)]);
+  const names = [segment(1, 1), segment(2, 2), segment(1, 2), segment(3, 3)];
+  const own = timelineOf(
+    ownId,
+    names.map((name) => ({ name, bytes: 1 })),
+  );
+  const removedAt = (runMs: number) =>
+    planRetention(new Succession([own]), { own, runMs, retentionMs: 1e9 })[0]?.needless;
+  assert.deepEqual(removedAt(50_000), []);
+  assert.deepEqual(removedAt(70_000), [segment(1, 1), segment(2, 2)]);
 });

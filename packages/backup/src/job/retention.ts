@@ -1,59 +1,144 @@
-import { newestOf, periodsOf, spanOf, type Timeline } from '../catalog.ts';
+import { periodsOf } from '../catalog/periods.ts';
+import type { Succession } from '../catalog/succession.ts';
+import {
+  compareSnapshots,
+  lastSegmentOf,
+  type Snapshot,
+  type Timeline,
+  withArchivedFiles,
+} from '../catalog/timeline.ts';
+import type { Predecessor } from '../format/manifest.ts';
+import { isSameProcess, type SegmentFile } from '../format/names.ts';
 
 /** A merged segment exists for this time before its parts go, so that a listing cannot miss both. */
 const replacedMs = 60_000;
 /** The search for a time reads the probes of these seconds before it. */
 const marginMs = 10_000;
+/**
+ * Only the wall clock measures a pause of the job. Each pause counts for at most this share of the retention, and pauses make a file expire
+ * only at twice the retention. So a wrong clock cannot do that, and a job that runs for seconds every hour still prunes its target.
+ */
+const pauseShare = 1 / 4;
 
 export interface RetentionOptions {
-  readonly nowMs: number;
+  /** The timeline that the job writes, and its present run time. */
+  readonly own: Timeline;
+  readonly runMs: number;
   readonly retentionMs: number;
-  /** The timeline that the job writes. */
-  readonly own: { readonly id: string; readonly clusterId: string };
 }
 
-/**
- * Returns the files that no moment within the retention needs. The newest state of each cluster stays whatever its age. Snapshots come
- * before their segments, so that an interrupted removal leaves no snapshot without them.
- */
-export function expiredFiles(timelines: readonly Timeline[], { nowMs, retentionMs, own }: RetentionOptions): string[] {
-  const cutoffMs = nowMs - retentionMs;
-  const restorable = timelines.filter((timeline) => periodsOf(timeline).length > 0);
-  return timelines.flatMap((timeline) => {
-    const hasEnded = timeline.id !== own.id && spanOf(timeline).untilMs < cutoffMs;
-    // Its job may have a longer retention.
-    if (timeline.clusterId !== own.clusterId && !hasEnded) return [];
-    const isNewest = timeline === newestOf(restorable.filter(({ clusterId }) => clusterId === timeline.clusterId));
-    const { snapshots, hashes, segments, replaced } = timeline;
-    const expired =
-      hasEnded && !isNewest
-        ? [...snapshots, ...hashes, ...replaced.map(({ file }) => file), ...segments]
-        : [...filesBefore(timeline, cutoffMs), ...needlessFiles(timeline, nowMs)];
-    return [...new Set(expired.map(({ name }) => name))];
+/** What the retention does with one timeline. */
+export interface Pruning {
+  readonly timeline: Timeline;
+  /** The oldest snapshot that stays, if earlier moments expire. */
+  readonly base?: Snapshot | undefined;
+  /** These files hold moments that can no longer be restored afterwards. Snapshots come before their segments. */
+  readonly expired: readonly string[];
+  /** Other files have the content of these. */
+  readonly needless: readonly string[];
+  readonly reason: string;
+}
+
+const namesOf = (files: readonly { readonly name: string }[]): string[] => files.map(({ name }) => name);
+
+/** Returns the part of a pause that counts, or undefined if the clock has gone back. */
+export const believedPauseMs = (wallMs: number, retentionMs: number): number | undefined =>
+  wallMs < 0 ? undefined : Math.min(wallMs, retentionMs * pauseShare);
+
+/** Decides what a job removes. It prunes only its own timeline and those that it follows, and the last state of each history stays. */
+export function planRetention(succession: Succession, options: RetentionOptions): Pruning[] {
+  const { own, runMs } = options;
+  const cutoffMs = cutoffOf(options);
+  const base = usableSnapshots(own).findLast((snapshot) => snapshot.runMs <= cutoffMs);
+  const needless = needlessFiles(own, runMs - replacedMs);
+  const ofOwn = {
+    timeline: own,
+    base,
+    expired: filesBefore(own, base),
+    needless,
+    reason: 'they are older than the retention',
+  };
+  if (periodsOf(own).length === 0) return [ofOwn];
+  const ofEarlier = succession.predecessorsOf(own).map((entry): Pruning => {
+    const timeline = succession.timelines.find(({ id }) => id === entry.timeline) as Timeline;
+    const isOver = entry.sinceRunMs <= cutoffMs || runMs - entry.sinceRunMs + entry.pausedMs >= 2 * options.retentionMs;
+    if (isOver) return pruneEnded(timeline, entry, succession);
+    const isSettled = runMs - entry.sinceRunMs >= replacedMs;
+    return { timeline, expired: [], needless: isSettled ? needlessFiles(timeline, Infinity) : [], reason: '' };
   });
+  return [ofOwn, ...ofEarlier];
 }
 
-/** Returns the files before the last usable snapshot that is older than the cutoff. */
-function filesBefore(timeline: Timeline, cutoffMs: number): { readonly name: string }[] {
-  const base = periodsOf(timeline)
-    .flatMap(({ snapshots }) => snapshots)
-    .findLast(({ timeMs }) => timeMs <= cutoffMs);
+/** Returns the run time up to which moments have expired. */
+function cutoffOf({ own: { snapshots }, runMs, retentionMs }: RetentionOptions): number {
+  let ageMs = 0;
+  for (let i = snapshots.length - 1; i > 0; i--) {
+    const [earlier, later] = [snapshots[i - 1], snapshots[i]] as [Snapshot, Snapshot];
+    const pauseMs = isSameProcess(earlier.job, later.job)
+      ? 0
+      : believedPauseMs(later.timeMs - earlier.timeMs, retentionMs);
+    if (pauseMs === undefined || earlier.runMs > later.runMs || later.runMs === Infinity) break;
+    ageMs += Math.max(later.runMs - earlier.runMs, pauseMs);
+    if (ageMs >= 2 * retentionMs) return Math.max(runMs - retentionMs, earlier.runMs);
+  }
+  return runMs - retentionMs;
+}
+
+function usableSnapshots(timeline: Timeline): Snapshot[] {
+  return periodsOf(withArchivedFiles(timeline)).flatMap(({ snapshots }) => snapshots);
+}
+
+function pruneEnded(timeline: Timeline, { continuedBy }: Predecessor, { timelines }: Succession): Pruning {
+  const successor = timelines.find(({ id }) => id === continuedBy);
+  const usable = usableSnapshots(timeline);
+  if (usable.length > 0 && (successor === undefined || periodsOf(successor).length === 0)) {
+    const base = usable.findLast(({ isSuspect }) => !isSuspect) ?? usable[0];
+    const reason =
+      'the timeline has ended a retention ago; its last state stays, because no timeline continues its history';
+    return {
+      timeline,
+      base,
+      expired: filesBefore(timeline, base),
+      needless: needlessFiles(timeline, Infinity),
+      reason,
+    };
+  }
+  const { stored, hashes, manifestFiles } = timeline;
+  // The manifest goes first, so that an interrupted removal does not look like a loss.
+  const expired = namesOf([...manifestFiles, ...stored.snapshots, ...hashes, ...stored.segments]);
+  // Snapshots without their segments are still of use to etcd's own tools.
+  if (usable.length === 0 && stored.snapshots.length > 0 && successor === undefined) {
+    return { timeline, expired: [], needless: [], reason: '' };
+  }
+  return {
+    timeline,
+    expired,
+    needless: [],
+    reason: 'the timeline has ended a retention ago, and a later one has its history',
+  };
+}
+
+function filesBefore({ stored, hashes, segments }: Timeline, base: Snapshot | undefined): string[] {
   if (base === undefined) return [];
-  const kept = timeline.snapshots.filter(({ timeMs }) => timeMs >= base.timeMs);
-  const low = Math.min(...kept.map((snapshot) => snapshot.low));
-  return [
-    ...timeline.snapshots.filter((snapshot) => !kept.includes(snapshot)),
-    ...timeline.hashes.filter(({ timeMs }) => timeMs < base.timeMs),
-    ...timeline.segments.filter(({ last, untilMs }) => last <= low && untilMs < base.timeMs - marginMs),
-  ];
+  const isKept = (snapshot: Snapshot) => compareSnapshots(snapshot, base) >= 0;
+  const low = Math.min(...stored.snapshots.filter(isKept).map((snapshot) => snapshot.low));
+  const isEarlier = ({ runMs, last, untilMs }: SegmentFile) =>
+    runMs === 0 ? last < low || untilMs < base.timeMs - marginMs : runMs < base.runMs - marginMs;
+  // The next job continues after the last segment.
+  const lastName = lastSegmentOf(segments)?.name;
+  return namesOf([
+    ...stored.snapshots.filter((snapshot) => !isKept(snapshot)),
+    ...hashes.filter(({ revision }) => revision < base.high),
+    ...stored.segments.filter((segment) => segment.last <= low && isEarlier(segment) && segment.name !== lastName),
+  ]);
 }
 
-/** Returns merged segments' parts, and all hashes but the last one for each snapshot. */
-function needlessFiles({ replaced, hashes, snapshots }: Timeline, nowMs: number): { readonly name: string }[] {
-  const isSuperseded = (timeMs: number, nextMs: number | undefined) =>
-    nextMs !== undefined && !snapshots.some((snapshot) => timeMs <= snapshot.timeMs && snapshot.timeMs <= nextMs);
-  return [
-    ...replaced.filter(({ by }) => by.untilMs < nowMs - replacedMs).map(({ file }) => file),
-    ...hashes.filter(({ timeMs }, i) => isSuperseded(timeMs, hashes[i + 1]?.timeMs)),
-  ];
+/** Returns the parts of segments that were merged by a run time, and all hashes but the last one for each snapshot. */
+function needlessFiles({ replaced, hashes, snapshots }: Timeline, mergedByRunMs: number): string[] {
+  const isSuperseded = (revision: number, next: number | undefined) =>
+    next !== undefined && !snapshots.some(({ high }) => revision <= high && high < next);
+  return namesOf([
+    ...replaced.filter(({ by }) => by.runMs <= mergedByRunMs).map(({ file }) => file),
+    ...hashes.filter(({ revision }, i) => isSuperseded(revision, hashes[i + 1]?.revision)),
+  ]);
 }

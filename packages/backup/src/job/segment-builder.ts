@@ -1,12 +1,19 @@
 import { mvccpb } from '@quorate/api';
 import { Fifo } from '@quorate/base';
+import { precisionMs } from '../catalog/stretches.ts';
 import type { Encoding } from '../coding.ts';
 import { addChecksum, type Probe, RecordWriter } from '../format/records.ts';
 import type { Position } from '../format/segment.ts';
+import type { WallTime } from './clocks.ts';
+import type { ClusterHead } from './cluster-reads.ts';
 import type { LeaseLookups } from './lease-lookups.ts';
 
 /** The probes of about seven hours wait for their revisions. Later revisions then have no exact time. */
 const probesMax = 100_000;
+/** The builder remembers the sums of this many revisions, to compare them with those of another job. */
+const sumsMax = 2 ** 18;
+
+type QueuedProbe = { -readonly [Name in keyof Probe | 'startMs']: ClusterHead[Name] };
 
 /** The content of a segment. */
 export interface Cut {
@@ -14,6 +21,9 @@ export interface Cut {
   readonly end: Position;
   readonly fromMs: number;
   readonly untilMs: number;
+  readonly job: string;
+  /** The monotonic time of `untilMs`, or -Infinity before the first probe of the id. */
+  readonly seenMs: number;
   readonly blocks: readonly Uint8Array[];
 }
 
@@ -21,6 +31,8 @@ export interface Cut {
 export class SegmentBuilder {
   /** The end of the last complete revision. */
   position: Position;
+  /** All times of a segment are those of this id. */
+  job: string;
   private readonly compress: Encoding['compress'];
   private readonly leases: LeaseLookups;
   private start: Position;
@@ -29,17 +41,24 @@ export class SegmentBuilder {
   private part: RecordWriter | undefined;
   private partSum = 0;
   /** These probes have seen revisions that have not arrived, or have not been written for lack of a later one. */
-  private readonly probes = new Fifo<{ -readonly [Name in keyof Probe]: Probe[Name] }>();
-  private lastProbe: { revision: number; untilMs: number } | undefined;
+  private probes = new Fifo<QueuedProbe>();
+  private lastProbe: QueuedProbe | undefined;
+  private readonly sums = new Uint32Array(sumsMax);
+  private readonly firstRevision: number;
+  private seenMs = -Infinity;
+  private arrivalMs = 0;
   private writtenByMs = 0;
   private fromMs: number | undefined;
   private untilMs: number;
 
-  constructor(compress: Encoding['compress'], leases: LeaseLookups, position: Position, untilMs: number) {
+  constructor(compress: Encoding['compress'], leases: LeaseLookups, position: Position, { wallMs, job }: WallTime) {
     this.compress = compress;
     this.leases = leases;
     this.position = this.start = position;
-    this.untilMs = untilMs;
+    this.firstRevision = position.revision;
+    this.sums[position.revision % sumsMax] = position.sum;
+    this.untilMs = wallMs;
+    this.job = job;
     this.records = new RecordWriter(compress);
   }
 
@@ -58,19 +77,27 @@ export class SegmentBuilder {
     return this.fromMs !== undefined || (this.probes.peek()?.revision ?? Infinity) <= this.position.revision;
   }
 
-  addProbe({ revision, byMs, untilMs }: Probe): void {
-    if (this.lastProbe?.revision === revision && this.probes.length > 0) this.lastProbe.untilMs = untilMs;
-    else if (this.probes.length < probesMax) {
-      const probe = { revision, byMs, untilMs };
-      this.probes.push(probe);
-      this.lastProbe = probe;
+  /** Returns the sum of the timeline at a revision, if this builder has seen it lately. */
+  sumAt(revision: number): number | undefined {
+    const last = this.position.revision;
+    const isKnown = revision >= this.firstRevision && revision <= last && revision > last - sumsMax;
+    return isKnown ? this.sums[revision % sumsMax] : undefined;
+  }
+
+  addProbe({ revision, byMs, untilMs, startMs, job }: ClusterHead): void {
+    if (job !== this.job) return;
+    if (this.lastProbe?.revision === revision && this.probes.length > 0) {
+      Object.assign(this.lastProbe, { untilMs, startMs });
+    } else if (this.probes.length < probesMax) {
+      this.lastProbe = { revision, byMs, untilMs, startMs };
+      this.probes.push(this.lastProbe);
     }
   }
 
   /** Adds events of the next revision. They count only when the revision is complete. */
-  addEvents(events: readonly mvccpb.Event[], isComplete: boolean, arrivalMs: number): void {
+  addEvents(events: readonly mvccpb.Event[], isComplete: boolean, arrival: WallTime): void {
     const revision = this.position.revision + 1;
-    if (isComplete) this.addTime(revision, arrivalMs);
+    if (isComplete) this.addTime(revision, arrival);
     const writer = this.writerFor(isComplete);
     for (const { type, kv } of events) {
       const isDelete = type === mvccpb.EventType.DELETE;
@@ -82,6 +109,7 @@ export class SegmentBuilder {
     if (this.part !== undefined) this.records.append(this.part);
     const { sum, raftTerm, indexLead } = this.position;
     this.position = { revision, sum: addChecksum(sum, this.partSum), lastSum: this.partSum, raftTerm, indexLead };
+    this.sums[revision % sumsMax] = this.position.sum;
     this.dropPart();
   }
 
@@ -95,16 +123,17 @@ export class SegmentBuilder {
     return (this.part ?? this.records).compressed();
   }
 
-  /** Returns all complete revisions since the last call. */
-  async cut(): Promise<Cut> {
+  /** Returns all complete revisions since the last call. @param nextJob the id for the next segment */
+  async cut(nextJob: string): Promise<Cut> {
     this.writeProbesBefore(this.position.revision + 1);
-    const { records, start, position: end, untilMs, fromMs = untilMs } = this;
+    const { records, start, position: end, untilMs, fromMs = untilMs, job, seenMs } = this;
     for (const lease of this.leases.take()) records.lease(lease);
     this.records = new RecordWriter(this.compress);
     this.start = end;
     this.writtenByMs = 0;
     this.fromMs = undefined;
-    return { start, end, fromMs, untilMs, blocks: await records.finish() };
+    if (nextJob !== job) [this.job, this.probes, this.arrivalMs, this.seenMs] = [nextJob, new Fifo(), 0, -Infinity];
+    return { start, end, fromMs, untilMs, job, seenMs, blocks: await records.finish() };
   }
 
   private writerFor(isComplete: boolean): RecordWriter {
@@ -113,19 +142,23 @@ export class SegmentBuilder {
   }
 
   /** While the target is away the watch pauses, and a probe then knows a better time than the arrival. */
-  private addTime(revision: number, arrivalMs: number): void {
+  private addTime(revision: number, arrival: WallTime): void {
     this.writeProbesBefore(revision);
-    const byMs = Math.min(arrivalMs, this.probes.peek()?.byMs ?? Infinity);
+    if (arrival.job === this.job) this.arrivalMs = arrival.wallMs;
+    // After a jump of the clock, the change comes after every time that can be restored from this segment.
+    const lateMs = Math.max(arrival.wallMs, this.arrivalMs, (this.lastProbe?.untilMs ?? 0) + precisionMs + 1);
+    const byMs = Math.min(arrival.job === this.job ? arrival.wallMs : lateMs, this.probes.peek()?.byMs ?? Infinity);
     if (byMs !== this.writtenByMs) this.records.time(byMs);
     this.writtenByMs = byMs;
   }
 
   private writeProbesBefore(revision: number): void {
     while ((this.probes.peek()?.revision ?? Infinity) < revision) {
-      const probe = this.probes.shift() as Probe;
+      const probe = this.probes.shift() as QueuedProbe;
       this.records.probe(probe);
       this.fromMs ??= probe.byMs;
       this.untilMs = probe.untilMs;
+      this.seenMs = probe.startMs;
     }
   }
 }

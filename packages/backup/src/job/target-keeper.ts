@@ -1,76 +1,214 @@
-import { loadCatalog, periodsOf, type Timeline } from '../catalog.ts';
-import { isBackupName } from '../format/names.ts';
-import type { JobDeps, JobOptions } from './contract.ts';
-import type { Pause } from './pause.ts';
-import { expiredFiles } from './retention.ts';
+import { humanBytes } from '@quorate/base';
+import { gapsOf, lostFilesOf } from '../catalog/gaps.ts';
+import { loadCatalog } from '../catalog/load-catalog.ts';
+import { periodsOf } from '../catalog/periods.ts';
+import { endOf, Succession } from '../catalog/succession.ts';
+import { type Timeline, timelineOf } from '../catalog/timeline.ts';
+import { comparePlaces, encodeManifest } from '../format/manifest.ts';
+import { hex32, isBackupName, manifestName } from '../format/names.ts';
+import { candidatesOf, lineageOf } from './choose-timeline.ts';
+import type { RunClock } from './clocks.ts';
+import type { JobContext, JobOptions } from './contract.ts';
+import { DivergenceFinder } from './find-divergence.ts';
+import type { ManifestKeeper } from './manifest-keeper.ts';
+import { proveTimeline } from './prove-timeline.ts';
+import { type Pruning, planRetention } from './retention.ts';
+import type { Scope } from './scope.ts';
+import type { Session } from './session.ts';
 import type { SnapshotKeeper } from './snapshot-keeper.ts';
+import { isTimelineEnd } from './timeline-end.ts';
 import type { TimelineWriter } from './timeline-writer.ts';
 
 /** Listing the target takes at most this share of the time. */
-const listShare = 0.01;
+const listShare = 0.1;
 /** The search for unfinished files lists the target again, so it follows only some listings. */
-const unfinishedRounds = 15;
+const unfinishedRounds = 30;
+/** A full target takes no manifest, and only the retention can make room. */
+const manifestWaitMs = 2_000;
 
-/** The parts that write the timeline of a job. */
-export interface Current {
+interface KeeperDeps extends JobContext {
+  readonly clusterId: string;
+  readonly run: RunClock;
   readonly writer: TimelineWriter;
-  readonly keeper: SnapshotKeeper;
+  readonly manifest: ManifestKeeper;
+  readonly snapshots: SnapshotKeeper;
+  /** Returns the session while the cluster is known to continue the timeline. */
+  readonly session: () => Session | undefined;
+  /** Is called when the files of this job no longer belong to the timeline. */
+  readonly onDiverged: () => void;
 }
 
-/** Lists the target regularly, removes what has expired, and notices what is missing. */
+/** Lists the target regularly. It notices missing files and other jobs, and removes what has expired. */
 export class TargetKeeper {
-  private readonly deps: JobDeps;
+  private readonly deps: KeeperDeps;
   private readonly options: JobOptions;
-  private readonly current: () => Current;
-  private readonly otherJobs = new Set<string>();
+  private readonly scope: Scope;
+  private readonly divergence: DivergenceFinder;
+  private readonly startRunMs: number;
+  /** The findings of the last listing, which are not logged again. */
+  private warnings = new Set<string>();
+  /** The ends of the other latest timelines, with the monotonic times since which they have not moved. */
+  private rivals = new Map<string, number>();
 
-  constructor(deps: JobDeps, options: JobOptions, current: () => Current) {
+  constructor(deps: KeeperDeps, options: JobOptions, scope: Scope) {
     this.deps = deps;
     this.options = options;
-    this.current = current;
+    this.scope = scope;
+    this.startRunMs = deps.run.next();
+    const readRevision = async () =>
+      (
+        await deps
+          .session()
+          ?.checkHead()
+          .catch(() => undefined)
+      )?.revision;
+    this.divergence = new DivergenceFinder({ ...deps, readRevision });
   }
 
-  /** Runs until the signal of the pause ends it. */
-  async run(pause: Pause): Promise<never> {
-    const { clock, status, store } = this.deps;
+  /** Runs until the scope ends. */
+  async run(): Promise<never> {
+    const { clock, report, store } = this.deps;
     const { retentionMs, timing } = this.options;
+    const intervalMs = Math.min(timing.listMs, Math.max(1_000, retentionMs / 4));
     for (let round = 0; ; round++) {
-      const startMs = clock.nowMs();
-      const { writer, keeper } = this.current();
-      const [{ savedRevision }, { lastName }] = [status.current, keeper];
       let listMs = 0;
-      try {
-        const timelines = await loadCatalog(store);
+      await report.attempt('retention', this.scope, async () => {
+        const startMs = clock.nowMs();
+        const { succession, own } = await this.list();
         listMs = clock.nowMs() - startMs;
-        const own = timelines.find(({ id }) => id === writer.id);
-        const isUnchanged = this.current().keeper === keeper && keeper.lastName === lastName;
-        if (isUnchanged && savedRevision > 0) this.checkOwnFiles(own, savedRevision, keeper);
-        this.warnOfOtherJobs(timelines);
-        await store.remove(expiredFiles(timelines, { nowMs: clock.wallMs(), retentionMs, own: writer }));
+        this.warn(succession, own);
+        await this.prune(succession, own);
+        await this.followSilentRivals(succession, own);
         if (round % unfinishedRounds === 0) await store.removeUnfinished(isBackupName);
-        status.succeeded('retention');
-      } catch (error) {
-        await pause.for(0);
-        status.failed('retention', error);
-      }
-      await pause.for(Math.max(timing.listMs, listMs / listShare));
+      });
+      await this.scope.for(Math.max(intervalMs, listMs / listShare));
     }
   }
 
-  private checkOwnFiles(own: Timeline | undefined, revision: number, keeper: SnapshotKeeper): void {
-    if (own !== undefined && periodsOf(own).some(({ lastRevision }) => lastRevision >= revision)) return;
-    this.deps.logger.warn('files of the backup are missing, so a new snapshot follows; see `quorate backup list`');
-    keeper.startAgain();
+  /** Lists the target, and brings the manifest and the keeper of the snapshots up to date. */
+  private async list(): Promise<{ readonly succession: Succession; readonly own: Timeline }> {
+    const { store, writer, manifest, snapshots, wall, logger } = this.deps;
+    const [{ savedRevision }, { last, isRestorable }] = [writer, snapshots];
+    const saved = manifest.isSaved ? manifest.current : undefined;
+    const listed = await loadCatalog(store);
+    this.scope.signal.throwIfAborted();
+    const found = listed.find(({ id }) => id === writer.id) ?? timelineOf(writer.id, []);
+    manifest.takeListing(found, saved, new Set(listed.map(({ id }) => id)));
+    manifest.add({ diverged: await this.divergence.find(found) });
+    if (manifest.current.diverged.some(({ job }) => wall.isOwn(job))) this.deps.onDiverged();
+    const { stored, hashes, manifestFiles } = found;
+    const names = new Set(saved?.snapshots.map(({ name }) => name));
+    for (const { name } of [...stored.snapshots, ...found.manifest.snapshots]) names.add(name);
+    // The listing cannot have a snapshot that was saved after its beginning.
+    const content = {
+      ...manifest.current,
+      snapshots: manifest.current.snapshots.filter(({ name }) => names.has(name)),
+    };
+    const own = timelineOf(writer.id, [...stored.snapshots, ...stored.segments, ...hashes, ...manifestFiles], content);
+    if (snapshots.last === last && savedRevision >= (last?.high ?? Infinity)) {
+      const period = periodsOf(own).findLast(
+        (one) => one.firstRevision <= savedRevision && savedRevision <= one.lastRevision,
+      );
+      if (period === undefined && isRestorable) {
+        logger.warn('files of the backup are missing, so a new snapshot follows; see `quorate backup list`');
+      }
+      snapshots.takePeriod(period);
+    }
+    return { succession: new Succession([...listed.filter((one) => one !== found), own]), own };
   }
 
-  private warnOfOtherJobs(timelines: readonly Timeline[]): void {
-    const { job: own, startedMs } = this.options;
-    for (const { id, segments } of timelines) {
-      for (const { job, untilMs } of segments) {
-        if (job === own || untilMs <= startedMs || this.otherJobs.has(job)) continue;
-        this.otherJobs.add(job);
-        this.deps.logger.warn('another job writes to this target; the shorter retention applies', { timeline: id });
+  private warn(succession: Succession, own: Timeline): void {
+    const { logger, report, wall } = this.deps;
+    const warnings = new Set<string>();
+    const once = (message: string, fields: Record<string, string>, details?: Record<string, number>) => {
+      const key = `${message} ${JSON.stringify(fields)}`;
+      if (!this.warnings.has(key) && !warnings.has(key)) logger.warn(message, { ...fields, ...details });
+      warnings.add(key);
+    };
+    const lineage = new Set([own.id, ...succession.predecessorsOf(own).map(({ timeline }) => timeline)]);
+    for (const timeline of succession.timelines.filter(
+      ({ id, manifest }) => lineage.has(id) && manifest.snapshots.length > 0,
+    )) {
+      const periods = periodsOf(timeline);
+      // The segments may not have reached the newest snapshot yet.
+      const gaps = gapsOf(timeline, periods).filter((gap) => gap.lastRevision < (periods.at(-1)?.firstRevision ?? 0));
+      for (const { problem, firstRevision, lastRevision } of [...gaps, ...lostFilesOf(timeline, periods)]) {
+        const fields = { timeline: timeline.id, problem, 'first-revision': String(firstRevision) };
+        once('a part of the backup is lost; see `quorate backup list`', fields, { 'last-revision': lastRevision });
       }
     }
+    report.foundLosses(warnings.size);
+    if (own.segments.some(({ job, runMs }) => runMs > this.startRunMs && !wall.isOwn(job))) {
+      once('another job writes to this target; the shorter retention applies', { timeline: own.id });
+    }
+    for (const { id: timeline } of succession.rivalsOf(own)) {
+      const message =
+        'the target has a timeline of another job or cluster, which this job does not prune; a restore needs --timeline';
+      once(message, { timeline });
+    }
+    this.warnings = warnings;
+  }
+
+  private async prune(succession: Succession, own: Timeline): Promise<void> {
+    const { store, logger, report, run } = this.deps;
+    // The snapshots from before the corruption may be the only good ones.
+    if (report.problems.has('member')) return;
+    const { retentionMs } = this.options;
+    for (const pruning of planRetention(succession, { own, runMs: run.next(), retentionMs })) {
+      const { timeline, base, expired, needless, reason } = pruning;
+      await this.markExpired(pruning);
+      this.scope.signal.throwIfAborted();
+      if (expired.length > 0) {
+        const names = new Set(expired);
+        const snapshots = timeline.stored.snapshots.filter(({ name }) => names.has(name));
+        const bytes = [...snapshots, ...timeline.stored.segments.filter(({ name }) => names.has(name))].reduce(
+          (sum, file) => sum + file.bytes,
+          0,
+        );
+        const counts = { files: expired.length, snapshots: snapshots.length, size: humanBytes(bytes) };
+        const kept = base && { 'kept-from-revision': base.high };
+        logger.info('removing expired files', { timeline: timeline.id, reason, ...counts, ...kept });
+      }
+      await store.remove([...new Set([...expired, ...needless])]);
+    }
+  }
+
+  /** Writes into the manifest that the snapshots before the base are no longer expected. */
+  private async markExpired({ timeline, base }: Pruning): Promise<void> {
+    const { store, manifest, writer, random } = this.deps;
+    if (base === undefined) return;
+    const keptFrom = { high: base.high, runMs: Math.min(base.runMs, Number.MAX_SAFE_INTEGER) };
+    if (comparePlaces(keptFrom, timeline.manifest.keptFrom) <= 0) return;
+    if (timeline.id === writer.id) {
+      manifest.add({ keptFrom });
+      await manifest.whenSaved(manifestWaitMs);
+    } else if (timeline.manifest.snapshots.some((snapshot) => comparePlaces(snapshot, keptFrom) < 0)) {
+      // With the same run time, the timeline does not look as if it had grown.
+      const name = manifestName(timeline.id, timeline.runMs, hex32(random.nextUint32()));
+      await store.write(name, encodeManifest({ ...timeline.manifest, keptFrom })).catch(() => {});
+    }
+  }
+
+  /** Two jobs that begin at once write two timelines of one cluster. When one job has stopped, the other one takes over its timeline. */
+  private async followSilentRivals(succession: Succession, own: Timeline): Promise<void> {
+    const { clock, clusterId, manifest, run, logger } = this.deps;
+    const { timing } = this.options;
+    const candidates = candidatesOf(succession, { clusterId, instance: manifest.current.instance });
+    const rivals = new Map<string, number>();
+    for (const rival of succession.rivalsOf(own).filter((one) => candidates.includes(one))) {
+      const key = JSON.stringify(endOf(rival));
+      const sinceMs = this.rivals.get(key) ?? clock.nowMs();
+      const scope = this.deps.session()?.scope;
+      rivals.set(key, sinceMs);
+      if (scope === undefined || clock.nowMs() - sinceMs < 2 * Math.max(timing.idleMs, this.options.intervalMs))
+        continue;
+      const proof = await proveTimeline(this.deps, timing, rival, scope).catch(() => undefined);
+      if (proof !== undefined) rivals.set(key, Infinity);
+      if (proof === undefined || isTimelineEnd(proof)) continue;
+      const successor = { id: own.id, runMs: run.next(), pauseMsAfter: () => 0 };
+      manifest.add({ predecessors: lineageOf(succession, rival, successor, true) });
+      logger.info('following the timeline of a stopped job, whose history this cluster has', { timeline: rival.id });
+    }
+    this.rivals = rivals;
   }
 }

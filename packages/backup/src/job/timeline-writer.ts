@@ -1,10 +1,11 @@
-import { concatBytes } from '@quorate/base';
 import { segmentName } from '../format/names.ts';
 import { encodeSegment, joinBlocks, type Position } from '../format/segment.ts';
+import { joinChunks } from '../join-chunks.ts';
+import type { RunClock } from './clocks.ts';
 import { type ClusterHead, ClusterReads } from './cluster-reads.ts';
-import type { JobDeps, JobOptions } from './contract.ts';
+import type { JobContext, JobOptions } from './contract.ts';
 import { LeaseLookups } from './lease-lookups.ts';
-import { backoffMs, Pause } from './pause.ts';
+import type { Scope } from './scope.ts';
 import { type Cut, SegmentBuilder } from './segment-builder.ts';
 
 /** A segment ends at this size of changes. While the one before it is not saved, the watch then pauses. */
@@ -14,12 +15,11 @@ const smallBytesMax = 512 * 1024;
 const mergedBytesMax = 4 * 1024 * 1024;
 /** A segment waits this long for the TTLs of its leases. Later ones go into the next segment. */
 const leaseWaitMs = 50;
-const retryMsMax = 5_000;
 
-export interface TimelineStart {
+export interface WriterStart {
   readonly id: string;
-  readonly clusterId: string;
   readonly position: Position;
+  /** The end of the last segment on the wall clock. */
   readonly untilMs: number;
 }
 
@@ -31,17 +31,19 @@ interface NumberedCut extends Cut {
 /** Writes the segments of one timeline, one after the other and whatever happens to the cluster. */
 export class TimelineWriter {
   readonly id: string;
-  readonly clusterId: string;
   readonly builder: SegmentBuilder;
   /** The size of all changes that this process has saved. */
   changeBytes = 0;
   /** The last revision that the cluster is known to have had. */
   clusterRevision: number;
-  /** Resolves when {@link end} has taken effect, and rejects when the job stops before that. */
-  readonly finished: Promise<void>;
-  private readonly deps: JobDeps;
+  /** The segments reach this revision. */
+  savedRevision: number;
+  /** The segments have all changes before this monotonic time. */
+  savedUntilMs = -Infinity;
+  private readonly finished: Promise<void>;
+  private readonly deps: JobContext & { readonly run: RunClock };
   private readonly options: JobOptions;
-  private readonly pause: Pause;
+  private readonly scope: Scope;
   private readonly leases: LeaseLookups;
   private small: NumberedCut[] = [];
   private smallBytes = 0;
@@ -49,21 +51,22 @@ export class TimelineWriter {
   private merging: Promise<void> | undefined;
   private isEnding = false;
 
-  constructor(deps: JobDeps, options: JobOptions, start: TimelineStart, signal: AbortSignal) {
+  /** @param scope ends the writer, also if it has not saved everything */
+  constructor(deps: TimelineWriter['deps'], options: JobOptions, start: WriterStart, scope: Scope) {
     this.deps = deps;
     this.options = options;
-    this.id = deps.status.timeline = start.id;
-    this.clusterId = start.clusterId;
-    this.clusterRevision = deps.status.savedRevision = start.position.revision;
-    this.pause = new Pause(deps.clock, signal);
-    const reads = new ClusterReads(deps, signal);
+    this.id = start.id;
+    this.clusterRevision = this.savedRevision = start.position.revision;
+    this.scope = scope;
+    const reads = new ClusterReads(deps, scope.signal);
     this.leases = new LeaseLookups(
       (id) => reads.grantedSeconds(id),
-      () => this.pause.wake(),
+      () => scope.wake(),
     );
-    this.builder = new SegmentBuilder(deps.encoding.compress, this.leases, start.position, start.untilMs);
+    const time = { ...deps.wall.read(), wallMs: start.untilMs };
+    this.builder = new SegmentBuilder(deps.encoding.compress, this.leases, start.position, time);
     this.finished = this.run();
-    this.finished.catch((error: unknown) => signal.aborted || deps.status.failed('changes', error));
+    this.finished.catch((error: unknown) => scope.signal.aborted || deps.report.failed('changes', error));
   }
 
   get isFull(): boolean {
@@ -71,85 +74,76 @@ export class TimelineWriter {
   }
 
   addHead(head: ClusterHead): void {
-    const { builder, deps } = this;
+    const { builder } = this;
     this.clusterRevision = Math.max(this.clusterRevision, head.revision);
     builder.position = { ...builder.position, raftTerm: Math.max(builder.position.raftTerm, head.raftTerm) };
     builder.addProbe(head);
-    if (head.revision <= deps.status.savedRevision) deps.status.savedUntil(head.untilMs);
+    if (head.revision <= this.savedRevision) this.savedUntilMs = head.startMs;
     this.leases.resume();
-    this.pause.wake();
+    this.scope.wake();
   }
 
   /** Call it after events were added. @returns false if the builder is still full after the time */
   async whenRoom(timeoutMs: number): Promise<boolean> {
-    this.pause.wake();
-    if (this.isFull) await this.pause.until(() => !this.isFull, timeoutMs);
+    this.scope.wake();
+    if (this.isFull) await this.scope.until(() => !this.isFull, timeoutMs);
     return !this.isFull;
   }
 
-  /** Saves what is left. */
+  /** Saves what is left. @throws the reason of the scope, if that ends first */
   end(): Promise<void> {
     this.isEnding = true;
-    this.pause.wake();
+    this.scope.wake();
     return this.finished;
   }
 
   private async run(): Promise<void> {
-    const { builder, pause, leases, options } = this;
-    const { clock, status } = this.deps;
-    let cutMs = -Infinity;
-    for (let number = 1; ; number++) {
-      const isUrgent = () => this.isEnding || this.isFull;
-      const isAwaited = () => status.flushes > 0 && clock.nowMs() >= cutMs + options.timing.probeMs;
-      await pause.until(() => isUrgent() || isAwaited(), cutMs + options.intervalMs - clock.nowMs());
-      await pause.until(() => isUrgent() || builder.hasChanges, cutMs + options.timing.idleMs - clock.nowMs());
-      await pause.until(() => isUrgent() || builder.hasChanges || builder.hasProbes);
-      await pause.until(() => leases.isIdle, leaseWaitMs);
-      if (!builder.hasChanges && !builder.hasProbes) return this.merging;
-      cutMs = clock.nowMs();
+    const { builder, scope, leases, options } = this;
+    const { clock, report, wall, run, store, flushMs } = this.deps;
+    const hasJumped = () => wall.read().job !== builder.job;
+    const isUrgent = () => this.isEnding || this.isFull || hasJumped();
+    for (let cutMs = -Infinity; ; ) {
+      const isAwaited = () => flushMs() !== undefined && clock.nowMs() >= cutMs + options.timing.probeMs;
+      await scope.until(() => isUrgent() || isAwaited(), cutMs + options.intervalMs - clock.nowMs());
+      await scope.until(() => isUrgent() || builder.hasChanges, cutMs + options.timing.idleMs - clock.nowMs());
+      await scope.until(() => isUrgent() || builder.hasChanges || builder.hasProbes);
+      await scope.until(() => leases.isIdle, leaseWaitMs);
+      if (!builder.hasChanges && !builder.hasProbes && this.isEnding) return this.merging;
+      // The first segment of the next id shows its time at once.
+      cutMs = hasJumped() ? -Infinity : clock.nowMs();
       this.changeBytes += builder.changeBytes;
-      const cut = { ...(await builder.cut()), firstNumber: number, lastNumber: number };
-      pause.wake();
-      const bytes = await this.saveWithRetries(cut);
-      status.savedRevision = cut.end.revision;
-      if (cut.untilMs >= options.startedMs) status.savedUntil(cut.untilMs);
-      status.savedChanges(bytes, cut.end.revision > cut.start.revision);
-      this.keepForMerge(cut, bytes);
-    }
-  }
-
-  private async saveWithRetries(cut: NumberedCut): Promise<number> {
-    const { store, status } = this.deps;
-    const { name, content } = await this.encode(cut);
-    for (let failures = 1; ; failures++) {
-      try {
-        await store.write(name, content);
-        status.succeeded('changes');
-        return content.length;
-      } catch (error) {
-        await this.pause.for(0);
-        status.failed('changes', error);
-        await this.pause.for(backoffMs(this.options.timing.retryMs, failures, retryMsMax));
-      }
+      const number = run.next();
+      const cut = { ...(await builder.cut(wall.read().job)), firstNumber: number, lastNumber: number };
+      scope.wake();
+      const { name, content } = await this.encode(cut);
+      await report.retry('changes', scope, () => store.write(name, content));
+      this.savedRevision = cut.end.revision;
+      this.savedUntilMs = Math.max(this.savedUntilMs, cut.seenMs);
+      report.savedChanges(content.length, cut.end.revision > cut.start.revision);
+      this.keepForMerge(cut, content.length);
     }
   }
 
   private async encode({ start, end, blocks, ...fields }: NumberedCut): Promise<{ name: string; content: Uint8Array }> {
     const { keys, encrypt } = this.deps.encoding;
-    const name = segmentName(this.id, { ...fields, after: start.revision, last: end.revision, job: this.options.job });
-    const chunks: Uint8Array[] = [];
-    for await (const chunk of encrypt([joinBlocks(blocks)])) chunks.push(chunk);
-    return { name, content: encodeSegment({ name, keys, sumBefore: start.sum, end }, concatBytes(chunks)) };
+    const name = segmentName(this.id, { ...fields, after: start.revision, last: end.revision });
+    const content = await joinChunks(encrypt([joinBlocks(blocks)]));
+    return { name, content: encodeSegment({ name, keys, sumBefore: start.sum, end }, content) };
   }
 
   /** Two segments a second would make a restore slow. The job cannot read what it has encrypted, so it merges from memory. */
   private keepForMerge(cut: NumberedCut, bytes: number): void {
     const nowMs = this.deps.clock.nowMs();
+    if (this.small.length > 0 && this.small[0]?.job !== cut.job) this.mergeSmall();
     const isSmall = bytes <= smallBytesMax;
     if (this.small.length === 0) this.smallSinceMs = nowMs;
     if (isSmall) this.small.push(cut);
     this.smallBytes += bytes;
-    if (isSmall && this.smallBytes < mergedBytesMax && nowMs - this.smallSinceMs < this.options.timing.mergeMs) return;
+    const isDue = this.smallBytes >= mergedBytesMax || nowMs - this.smallSinceMs >= this.options.timing.mergeMs;
+    if (!isSmall || isDue) this.mergeSmall();
+  }
+
+  private mergeSmall(): void {
     const cuts = this.small;
     this.small = [];
     this.smallBytes = 0;
@@ -158,8 +152,10 @@ export class TimelineWriter {
 
   /** The retention removes the parts later. */
   private async merge(cuts: readonly NumberedCut[]): Promise<void> {
-    const { store, status } = this.deps;
-    const { start, fromMs, firstNumber } = cuts[0] as NumberedCut;
+    const { store, report } = this.deps;
+    const { start, firstNumber } = cuts[0] as NumberedCut;
+    // A segment before the first probe has the time of the job before it.
+    const { fromMs } = cuts.find(({ seenMs }) => seenMs > -Infinity) ?? (cuts[0] as NumberedCut);
     const blocks = cuts.flatMap((cut) => cut.blocks);
     try {
       const { name, content } = await this.encode({
@@ -170,10 +166,10 @@ export class TimelineWriter {
         blocks,
       });
       await store.write(name, content);
-      status.savedChanges(content.length, false);
-      status.succeeded('merge');
+      report.savedChanges(content.length, false);
+      report.succeeded('merge');
     } catch (error) {
-      status.failed('merge', error);
+      report.failed('merge', error);
     }
     this.merging = undefined;
   }

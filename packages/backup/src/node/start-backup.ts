@@ -4,28 +4,29 @@ import { NodeClock, NodeRandom } from '@quorate/base/node';
 import type { Client } from '@quorate/client';
 import { MetricsRegistry } from '@quorate/infrastructure';
 import type { BackupStore } from '../backup-store.ts';
-import { hex32 } from '../format/names.ts';
 import { BackupJob } from '../job/backup-job.ts';
 import { type JobTiming, jobTiming } from '../job/contract.ts';
-import { type BackupStatus, JobStatus } from '../job/job-status.ts';
+import type { BackupStatus } from '../job/health.ts';
 import { createEncoding } from './coding.ts';
 import { openStore } from './stores/open-store.ts';
 
 /** The options of {@link startBackup}. */
 export interface BackupOptions {
   /** A client of the cluster, as the user `root` if there are users. It stays open when the backup stops. */
-  readonly client: Pick<Client, 'call' | 'stream'>;
+  readonly client: Pick<Client, 'call' | 'stream'> & Partial<Pick<Client, 'avoidEndpoint'>>;
   /** A directory, or `s3://bucket/prefix`. */
   readonly to: string;
   /** Public keys of age. With any, the backup is encrypted. */
   readonly recipients?: readonly string[] | undefined;
+  /** Allows plain text in a target whose last backup is encrypted. */
+  readonly unencrypted?: boolean | undefined;
   /** The job saves the changes this often. The default is 500 ms. */
   readonly intervalMs?: number | undefined;
   /** The longest time between two snapshots. The default is 6 hours. */
   readonly snapshotIntervalMs?: number | undefined;
   /** The shortest time between two hashes for `quorate backup verify`; 0 for none. The default is 1 minute. */
   readonly hashIntervalMs?: number | undefined;
-  /** Every moment of this time can be restored. The default is 7 days. */
+  /** Every moment of this time can be restored. It is counted while a job runs. The default is 7 days. */
   readonly retentionMs?: number | undefined;
   /** The variables that configure S3. The default is `process.env`. */
   readonly env?: Readonly<Record<string, string | undefined>> | undefined;
@@ -38,9 +39,12 @@ export interface Backup extends AsyncDisposable {
   readonly status: BackupStatus;
   /** Returns the metrics in the text format of Prometheus. */
   metrics(): string;
-  /** Resolves when all changes before the call can be restored. */
+  /** Resolves when all changes before the call can be restored, also those of users and roles. */
   flush(options?: { readonly timeoutMs?: number }): Promise<void>;
-  /** Saves the last changes, for at most 10 seconds. Call it before the client is closed. @returns false if some may not be saved */
+  /**
+   * Saves the last changes, for at most 10 seconds, or 25 if they need a snapshot. Call it before the client is closed.
+   * @returns false if some may not be saved
+   */
   stop(): Promise<boolean>;
 }
 
@@ -51,7 +55,15 @@ const defaults = {
   hashIntervalMs: 60_000,
   retentionMs: 7 * 86_400_000,
 };
-const known: readonly string[] = ['client', 'to', 'recipients', 'env', 'logger', ...Object.keys(defaults)];
+const known: readonly string[] = [
+  'client',
+  'to',
+  'recipients',
+  'unencrypted',
+  'env',
+  'logger',
+  ...Object.keys(defaults),
+];
 
 const warningLogger: Logger = {
   ...silentLogger,
@@ -89,29 +101,30 @@ export async function openBackup(options: BackupOptions, setup: Setup) {
   const durations = checkOptions(options);
   const { client, to, recipients = [], env = process.env, logger = warningLogger } = options;
   const [random, metrics] = [new NodeRandom(), new MetricsRegistry()];
-  const status = new JobStatus({ clock, logger, metrics }, durations.intervalMs);
-  metrics.onScrape(() => status.refreshMetrics());
   const encoding = await createEncoding(recipients);
   const job = new BackupJob(
-    { client, clock, random, logger, status, encoding, store: store ?? (await openStore(to, { env, logger })) },
-    { ...durations, timing, waitsAtStart, job: hex32(random.nextUint32()), startedMs: clock.wallMs() },
+    { client, clock, random, logger, metrics, encoding, store: store ?? (await openStore(to, { env, logger })) },
+    { ...durations, timing, waitsAtStart, allowsPlainText: options.unencrypted === true },
   );
-  let stopped: Promise<boolean> | undefined;
+  metrics.onScrape(() => job.refreshMetrics());
+  let stopped: Promise<string | undefined> | undefined;
+  /** @returns why changes may not be saved */
+  const stop = () => {
+    stopped ??= job.stop(stopMs);
+    return stopped;
+  };
   const backup: Backup = {
     get status() {
-      return status.current;
+      return job.status;
     },
     metrics: () => metrics.expose(),
     flush: ({ timeoutMs } = {}) => job.flush(timeoutMs),
-    stop() {
-      stopped ??= job.stop(stopMs);
-      return stopped;
-    },
+    stop: async () => (await stop()) === undefined,
     async [Symbol.asyncDispose]() {
       if (!(await backup.stop())) logger.warn('the last changes may not be saved');
     },
   };
-  return { backup, job, status };
+  return { backup, job, stop };
 }
 
 /** A mistyped `recipients` must not result in a backup without encryption. */
@@ -122,6 +135,8 @@ function checkOptions(options: BackupOptions): typeof defaults {
     throw new TypeError('the option client must be a client of Quorate');
   if (typeof options.to !== 'string') throw new TypeError('the option to must be a directory or an s3:// URL');
   if (!Array.isArray(options.recipients ?? [])) throw new TypeError('the option recipients must be an array');
+  if (options.unencrypted && options.recipients?.length)
+    throw new TypeError('give recipients or unencrypted, not both');
   const durations = { ...defaults };
   for (const name of Object.keys(defaults) as (keyof typeof defaults)[]) {
     const ms = options[name] ?? defaults[name];

@@ -1,8 +1,8 @@
 import type { Clock, Disk, Logger, Random } from '@quorate/base';
 import type { BackupStore } from '../backup-store.ts';
-import type { Period } from '../catalog.ts';
+import type { Period } from '../catalog/periods.ts';
+import type { Snapshot } from '../catalog/timeline.ts';
 import type { Decoding } from '../coding.ts';
-import type { SnapshotFile } from '../format/names.ts';
 
 export interface ReadDeps {
   readonly store: BackupStore;
@@ -25,11 +25,13 @@ export interface Moment {
   readonly revision?: number | undefined;
   readonly timeMs?: number | undefined;
   readonly timeline?: string | undefined;
+  /** The name of the snapshot to begin with, without its folders. */
+  readonly snapshot?: string | undefined;
 }
 
 /** What a restore reads. */
 export interface Plan {
   readonly period: Period;
-  readonly snapshot: SnapshotFile;
+  readonly snapshot: Snapshot;
   readonly revision: number;
 }

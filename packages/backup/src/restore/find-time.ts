@@ -1,11 +1,9 @@
 import { KeyValueFields } from '@quorate/state-machine';
-import type { Period } from '../catalog.ts';
+import type { Stretch } from '../catalog/stretches.ts';
 import { type Probe, readRecords } from '../format/records.ts';
 import type { ReadDeps } from './contract.ts';
 import { readSegments } from './read-segments.ts';
 
-/** A restore to a time has no later change, and all changes that are older by this much. */
-export const precisionMs = 2_000;
 /** The longest time of a probe. */
 const probeMsMax = 5_000;
 
@@ -18,13 +16,13 @@ export interface FoundTime {
   readonly next: Probe | undefined;
 }
 
-/** Reads the times in the segments around a time, which must not be before the period. */
-export async function findTime(deps: ReadDeps, period: Period, timeMs: number): Promise<FoundTime> {
-  const byTime = period.segments.toSorted((a, b) => a.untilMs - b.untilMs || a.after - b.after);
+/** Reads the times in the segments around a time, which must not be before the stretch. */
+export async function findTime(deps: ReadDeps, stretch: Stretch, timeMs: number): Promise<FoundTime> {
+  const byTime = stretch.segments.toSorted((a, b) => a.untilMs - b.untilMs || a.after - b.after);
   const earlier = byTime.findLast(({ untilMs }) => untilMs <= timeMs - probeMsMax);
   const start = earlier === undefined ? 0 : byTime.findIndex(({ untilMs }) => untilMs === earlier.untilMs);
   const end = byTime.findIndex(({ untilMs }) => untilMs >= timeMs);
-  const snapshots = period.snapshots.filter((snapshot) => snapshot.timeMs <= timeMs);
+  const snapshots = stretch.snapshots.filter((snapshot) => snapshot.timeMs <= timeMs);
   const probes = snapshots.map(({ high, timeMs: ms }): Probe => ({ revision: high, byMs: ms, untilMs: ms }));
   const fields = new KeyValueFields();
   let revision = earlier === undefined ? 0 : (byTime[start]?.after ?? 0);

@@ -1,11 +1,14 @@
 import { CodedError, hasCode, messageOf } from '@quorate/base';
-import { loadCatalog, newestOf, type Period, periodsOf, spanOf, type Timeline } from '../catalog.ts';
-import { clusterIdOf, type SnapshotFile } from '../format/names.ts';
+import { loadCatalog } from '../catalog/load-catalog.ts';
+import { type Period, periodsOf } from '../catalog/periods.ts';
+import { isSavedBy, precisionMs, type Stretch, stretchesAt } from '../catalog/stretches.ts';
+import { Succession } from '../catalog/succession.ts';
+import { compareSnapshots, hasData, type Snapshot, type Timeline, withArchivedFiles } from '../catalog/timeline.ts';
+import { clusterIdOf } from '../format/names.ts';
 import type { Moment, Plan, ReadDeps } from './contract.ts';
-import { findTime, precisionMs } from './find-time.ts';
+import { findTime } from './find-time.ts';
+import { pinMoment } from './pin-moment.ts';
 
-/** Of two timelines that end within this time, both may be current. */
-const concurrentMs = 60_000;
 /** A restore gives up after this number of damaged files. */
 const attemptsMax = 50;
 
@@ -15,20 +18,27 @@ interface Nearest {
   readonly timeMs: number;
 }
 
-/** Lists the timelines, or only the chosen one. @throws CodedError backup/empty, backup/moment */
+/** A revision of a period, and which snapshots are not later than the moment. */
+interface Target {
+  readonly period: Period;
+  readonly revision: number;
+  readonly isEarlyEnough: (snapshot: Snapshot) => boolean;
+}
+
+/** Lists the timelines, each after its predecessors, or only the chosen one. @throws CodedError backup/empty, backup/moment */
 export async function loadTimelines(
   { store }: ReadDeps,
   chosen: string | undefined,
-  excluded?: ReadonlySet<string>,
+  damaged?: ReadonlySet<string>,
 ): Promise<Timeline[]> {
-  const all = await loadCatalog(store, excluded);
-  if (all.length === 0 && !excluded?.size) {
+  const all = new Succession(await loadCatalog(store, damaged)).timelines.filter(hasData);
+  if (all.length === 0) {
     const isTimeline = clusterIdOf(store.location.split(/[\\/]/).at(-1) ?? '') !== undefined;
     const hint = isTimeline ? '; this is a timeline, so give the folder above it, and its name with --timeline' : '';
     throw new CodedError('backup/empty', `there is no backup in ${store.location}${hint}`);
   }
   const timelines = all.filter(({ id }) => chosen === undefined || id === chosen);
-  if (timelines.length > 0 || excluded?.size) return timelines;
+  if (timelines.length > 0) return timelines;
   const ids = all.map(({ id }) => `\n  ${id}`).join('');
   throw new CodedError('backup/moment', `there is no timeline ${JSON.stringify(chosen)}; the backup has:${ids}`);
 }
@@ -45,96 +55,105 @@ export async function withPlan<Result>(
 ): Promise<Result> {
   const first = await loadTimelines(deps, asked.timeline);
   // The meaning of the moment must not change with the files that are left.
-  const moment = pin(deps, first, asked);
-  const excluded = new Set<string>();
-  let users: string | undefined;
-  for (let timelines = first; ; timelines = await loadTimelines(deps, asked.timeline, excluded)) {
+  const moment = pinMoment(deps, first, asked);
+  const damaged = new Set<string>();
+  for (let timelines = first; ; timelines = await loadTimelines(deps, asked.timeline, damaged)) {
     try {
-      const current = await plan(deps, timelines, moment);
-      users ??= current.snapshot.users;
-      if (current.snapshot.users !== users)
-        deps.logger.warn('the snapshot that is used instead has other users or roles');
-      return await work(current);
+      return await work(planFor(deps, await findTarget(deps, timelines, moment), moment));
     } catch (error) {
-      if (!hasCode(error, 'backup/damaged') || excluded.size >= attemptsMax) throw error;
+      if (!hasCode(error, 'backup/damaged') || damaged.size >= attemptsMax) throw error;
       deps.logger.warn(messageOf(error));
-      excluded.add((error as CodedError<string, string>).data as string);
+      damaged.add((error as CodedError<string, string>).data as string);
     }
   }
 }
 
-/** Chooses the timeline, and for the latest moment the revision. */
-function pin(deps: ReadDeps, timelines: readonly Timeline[], moment: Moment): Moment {
-  const { revision, timeMs } = moment;
-  const spans = timelines.map((timeline) => ({ timeline, ...spanOf(timeline) }));
-  let found: typeof spans;
-  if (revision !== undefined) {
-    found = spans.filter(({ firstRevision, lastRevision }) => firstRevision <= revision && revision <= lastRevision);
-  } else if (timeMs !== undefined) {
-    const around = (marginMs: number) =>
-      spans.filter((one) => one.fromMs <= timeMs && timeMs <= one.untilMs + marginMs);
-    found = around(0).length > 0 ? around(0) : around(precisionMs);
-  } else {
-    const newest = newestOf(timelines) as Timeline;
-    const { fromMs, untilMs } = spanOf(newest);
-    const isRival = ({ timeline, untilMs: endMs }: (typeof spans)[number]) =>
-      endMs > fromMs && (timeline.clusterId !== newest.clusterId || endMs > untilMs - concurrentMs);
-    found = spans.filter((one) => one.timeline === newest || isRival(one));
+function planFor({ logger }: ReadDeps, { period, revision, isEarlyEnough }: Target, moment: Moment): Plan {
+  const fits = (one: Snapshot) =>
+    one.high <= revision &&
+    (moment.snapshot === undefined ? isEarlyEnough(one) : one.name.endsWith(`/${moment.snapshot}`));
+  const snapshot = period.snapshots.findLast(fits);
+  if (snapshot === undefined) {
+    const problem = `revision ${revision} cannot be restored from the snapshot ${JSON.stringify(moment.snapshot)}`;
+    throw new CodedError('backup/moment', `${problem}; restore all members again, the first one without --snapshot`);
   }
-  if (found.length > 1) {
-    const lines = found.map(
-      ({ timeline, firstRevision, lastRevision, fromMs, untilMs }) =>
-        `\n  ${timeline.id}: revisions ${firstRevision} to ${lastRevision}, ${deps.showTime(fromMs)} to ${deps.showTime(untilMs)}`,
-    );
-    throw new CodedError(
-      'backup/moment',
-      `several timelines have this moment; choose one with --timeline:${lines.join('')}`,
+  const better = period.timeline.lostSnapshots.findLast((one) => fits(one) && compareSnapshots(one, snapshot) > 0);
+  if (better !== undefined && better.users !== snapshot.users) {
+    logger.warn(`${better.name} ${better.reason}, and the snapshot that is used instead has other users or roles`);
+  }
+  if (snapshot.isSuspect) {
+    logger.warn(
+      `the member that sent ${snapshot.name} had a CORRUPT alarm later; check it with "quorate backup verify --all"`,
     );
   }
-  const [only] = found;
-  if (only === undefined) return moment;
-  return {
-    timeline: only.timeline.id,
-    timeMs,
-    revision: timeMs === undefined ? (revision ?? only.lastRevision) : undefined,
-  };
+  return { period, snapshot, revision };
 }
 
-async function plan(deps: ReadDeps, timelines: readonly Timeline[], moment: Moment): Promise<Plan> {
+async function findTarget(deps: ReadDeps, timelines: readonly Timeline[], moment: Moment): Promise<Target> {
   const all = timelines.flatMap(periodsOf);
   const own = all.filter(({ timeline }) => timeline.id === moment.timeline);
   const { timeMs, revision = 0 } = moment;
-  if (timeMs !== undefined) return planTime(deps, own, all, timeMs);
-  const period = own.findLast(
-    ({ firstRevision, lastRevision }) => firstRevision <= revision && revision <= lastRevision,
-  );
-  if (period === undefined) {
-    const nearest = nearestEnds(own.length > 0 ? own : all, (end) => end.revision - revision);
-    throw missing(deps, `revision ${revision} cannot be restored`, nearest);
+  const has = (one: Period) =>
+    timeMs === undefined
+      ? one.firstRevision <= revision && revision <= one.lastRevision
+      : stretchesAt(one, timeMs).length > 0;
+  if (timeMs !== undefined) {
+    const target = await findTimeTarget(deps, own, timeMs);
+    if (target !== undefined) return target;
+  } else {
+    const period = own.findLast(has);
+    if (period !== undefined) return { period, revision, isEarlyEnough: () => true };
   }
-  return { period, revision, snapshot: period.snapshots.findLast(({ high }) => high <= revision) as SnapshotFile };
+  const timeline = timelines.find(({ id }) => id === moment.timeline);
+  const isArchived = timeline !== undefined && !own.some(has) && periodsOf(withArchivedFiles(timeline)).some(has);
+  const problem = `${timeMs === undefined ? `revision ${revision}` : deps.showTime(timeMs)} cannot be restored`;
+  const nearest =
+    timeMs === undefined
+      ? nearestEnds(own.length > 0 ? own : all, (end) => end.revision - revision)
+      : nearestEnds(all, (end) => end.timeMs - timeMs);
+  throw missing(
+    deps,
+    isArchived ? `${problem} until its archived files are brought back in the bucket` : problem,
+    nearest,
+  );
 }
 
-async function planTime(deps: ReadDeps, own: readonly Period[], all: readonly Period[], timeMs: number): Promise<Plan> {
+/** @returns undefined if no period has the time */
+async function findTimeTarget(deps: ReadDeps, periods: readonly Period[], timeMs: number): Promise<Target | undefined> {
   const asked = deps.showTime(timeMs);
-  const period = own.findLast(({ fromMs, untilMs }) => fromMs <= timeMs && timeMs <= untilMs + precisionMs);
-  if (period === undefined) {
-    throw missing(
-      deps,
-      `${asked} cannot be restored`,
-      nearestEnds(all, (end) => end.timeMs - timeMs),
-    );
+  const found = [];
+  for (const stretch of periods.flatMap((period) => stretchesAt(period, timeMs))) {
+    // Without changes of keys, only their times tell snapshots with different users apart.
+    const isEarlyEnough = (snapshot: Snapshot) => isSavedBy(snapshot, stretch, timeMs);
+    const result = await findTime(deps, stretch, timeMs);
+    const { period } = stretch;
+    if (period.snapshots.some((one) => one.high <= result.revision && isEarlyEnough(one))) {
+      found.push({ ...result, stretch, period, isEarlyEnough });
+    }
   }
-  const { revision, untilMs, next } = await findTime(deps, period, timeMs);
-  if (timeMs - untilMs > precisionMs) {
-    const { timeline } = period;
+  const known = found.filter(({ untilMs }) => timeMs - untilMs <= precisionMs).sort((a, b) => a.revision - b.revision);
+  const [earliest = found[0], latest] = [known[0], known.at(-1)];
+  if (earliest === undefined) return undefined;
+  const { period, revision, untilMs, next } = earliest;
+  const { timeline } = period;
+  if (latest === undefined) {
     const after = next === undefined ? [] : [{ timeline, revision: next.revision, timeMs: next.byMs }];
     const problem = `the job could not see the cluster at ${asked}, so the revision of that time is unknown`;
     throw missing(deps, problem, [{ timeline, revision, timeMs: untilMs }, ...after]);
   }
-  // Without changes of keys, only their times tell snapshots with different users apart.
-  const snapshot = period.snapshots.findLast((one) => one.high <= revision && one.timeMs <= timeMs) as SnapshotFile;
-  return { period, revision, snapshot };
+  if (latest.revision > revision && (await revisionJustBefore(deps, latest.stretch, timeMs)) > revision) {
+    const both = `at revision ${revision} and at revision ${latest.revision} of timeline ${timeline.id}`;
+    throw new CodedError(
+      'backup/moment',
+      `the clocks of the jobs have shown ${asked} twice, ${both}; choose one with --revision`,
+    );
+  }
+  return earliest;
+}
+
+/** Two jobs of one cluster may differ by the precision. */
+async function revisionJustBefore(deps: ReadDeps, stretch: Stretch, timeMs: number): Promise<number> {
+  return (await findTime(deps, stretch, Math.max(stretch.fromMs, timeMs - precisionMs))).revision;
 }
 
 /** Returns the closest end of a period on each side. */

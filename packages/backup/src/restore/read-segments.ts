@@ -1,7 +1,8 @@
-import { concatBytes, Fifo } from '@quorate/base';
+import { Fifo } from '@quorate/base';
 import { withMissingFile } from '../errors.ts';
 import type { SegmentFile } from '../format/names.ts';
 import { loadSegment, type SegmentHeader, splitBlocks } from '../format/segment.ts';
+import { joinChunks } from '../join-chunks.ts';
 import type { ReadDeps } from './contract.ts';
 
 /** A remote store answers slowly, so several segments are read at once, up to the size. */
@@ -38,12 +39,11 @@ async function openSegment({ store, decoding }: ReadDeps, file: SegmentFile): Pr
   const { header, content } = await loadSegment(store, file).catch((error: unknown) => {
     throw withMissingFile(file.name, error);
   });
-  const chunks: Uint8Array[] = [];
-  if (header.keys !== '') for await (const chunk of decoding.decrypt(file.name)([content])) chunks.push(chunk);
+  const plain = header.keys === '' ? content : await joinChunks(decoding.decrypt(file.name)([content]));
   async function* blocks(): AsyncGenerator<Uint8Array> {
     let previous: Promise<Uint8Array> | undefined;
     // The next block is decompressed while the caller works on this one.
-    for (const block of splitBlocks(header.keys === '' ? content : concatBytes(chunks))) {
+    for (const block of splitBlocks(plain)) {
       const current = decoding.decompress(block);
       current.catch(() => {});
       if (previous !== undefined) yield await previous;

@@ -1,27 +1,31 @@
 import { CodedError, hasCode, messageOf } from '@quorate/base';
 import { Database } from '@quorate/bbolt';
 import { hashKeys } from '@quorate/state-machine';
-import { newestOf, type Period, periodsOf, spanOf, type Timeline } from '../catalog.ts';
+import { type Gap, gapsOf, lostFilesOf } from '../catalog/gaps.ts';
+import { type Period, periodsOf } from '../catalog/periods.ts';
+import { Succession } from '../catalog/succession.ts';
+import type { Snapshot, Timeline } from '../catalog/timeline.ts';
 import { damaged } from '../errors.ts';
+import { loadHashOrigin } from '../format/hash.ts';
+import { isSuspect } from '../format/manifest.ts';
 import type { HashFile, SnapshotFile } from '../format/names.ts';
 import type { RestoreDeps } from './contract.ts';
 import { replay } from './replay.ts';
 import { withStore } from './with-store.ts';
 import { writeDatabase } from './write-database.ts';
 
-export interface Verdict {
-  readonly timeline: string;
-  readonly firstRevision: number;
-  readonly lastRevision: number;
+export interface Verdict extends Omit<Gap, 'problem'> {
   /** The revision at which the hash was compared. Without it only checksums were. */
   readonly hashRevision?: number;
   readonly problem?: string;
+  /** A doubt that the check could not settle. */
+  readonly warning?: string;
 }
 
 /**
  * Restores snapshots into the file at `path`, compares each with the last hash that the cluster gave after it, and reads the segments up to
  * the next one. It also reports the revisions that the timelines have lost.
- * @param isAll checks everything, not only the newest snapshot
+ * @param isAll checks everything, not only the newest snapshot of the latest timelines
  */
 export async function* verify(
   deps: RestoreDeps,
@@ -29,66 +33,70 @@ export async function* verify(
   isAll: boolean,
   path: string,
 ): AsyncGenerator<Verdict> {
-  const newest = newestOf(timelines);
-  for (const timeline of timelines.filter((one) => isAll || one === newest)) {
+  const succession = new Succession(timelines);
+  for (const timeline of isAll ? succession.timelines : succession.latest) {
     const periods = periodsOf(timeline);
+    const { stored, hashes, lostSnapshots } = timeline;
+    const hadSnapshot = stored.snapshots.length + hashes.length + lostSnapshots.length > 0;
     // A job that was stopped during its first snapshot has lost nothing.
-    if (timeline !== newest && timeline.snapshots.length + timeline.hashes.length === 0) continue;
+    if (!hadSnapshot && !succession.latest.includes(timeline)) continue;
     yield* gapsOf(timeline, periods);
-    for (const [i, { firstRevision: revision }] of periods.entries()) {
-      if (periods[i - 1]?.lastRevision !== revision - 1) continue;
-      const problem = 'a segment is missing, and only a snapshot has this revision';
-      yield { timeline: timeline.id, firstRevision: revision, lastRevision: revision, problem };
-    }
+    yield* lostFilesOf(timeline, periods);
+    const trusted = await trustedHashes(deps, timeline);
     for (const period of isAll ? periods : periods.slice(-1)) {
       for (const [i, snapshot] of period.snapshots.entries()) {
         const next = period.snapshots[i + 1];
-        if (isAll || next === undefined) yield await verifySnapshot(deps, period, snapshot, next, path);
+        if (isAll || next === undefined) yield await verifySnapshot(deps, { period, snapshot, next, trusted }, path);
       }
     }
   }
 }
 
-/** Returns the revisions after the first snapshot that no period has. */
-export function gapsOf(timeline: Timeline, periods: readonly Period[]): Verdict[] {
-  const span = spanOf(timeline);
-  if (periods.length === 0) {
-    const { firstRevision, lastRevision } = span;
-    return [{ timeline: timeline.id, firstRevision, lastRevision, problem: 'there is no usable snapshot' }];
+/** Leaves out the hashes of members that had a CORRUPT alarm later, and those of another cluster. */
+async function trustedHashes({ store }: RestoreDeps, { hashes, manifest }: Timeline): Promise<readonly HashFile[]> {
+  if (manifest.corrupt.length + manifest.diverged.length === 0) return hashes;
+  const trusted: HashFile[] = [];
+  for (const hash of hashes) {
+    const { members, job, runMs } = await loadHashOrigin(store, hash);
+    const hasDiverged = manifest.diverged.some((other) => other.job === job && hash.revision > other.after);
+    if (!hasDiverged && !isSuspect(manifest, members, runMs)) trusted.push(hash);
   }
-  const starts = [...periods.map(({ firstRevision }) => firstRevision), span.lastRevision + 1];
-  const ends = [(timeline.snapshots[0]?.high ?? 0) - 1, ...periods.map(({ lastRevision }) => lastRevision)];
-  return starts.flatMap((start, i) => {
-    const [firstRevision, lastRevision] = [(ends[i] as number) + 1, start - 1];
-    if (firstRevision > lastRevision) return [];
-    return [{ timeline: timeline.id, firstRevision, lastRevision, problem: 'a segment is missing' }];
-  });
+  return trusted;
+}
+
+interface Subject {
+  readonly period: Period;
+  readonly snapshot: Snapshot;
+  readonly next: Snapshot | undefined;
+  readonly trusted: readonly HashFile[];
 }
 
 async function verifySnapshot(
   deps: RestoreDeps,
-  period: Period,
-  snapshot: SnapshotFile,
-  next: SnapshotFile | undefined,
+  { period, snapshot, next, trusted }: Subject,
   path: string,
 ): Promise<Verdict> {
   const lastRevision = next?.high ?? period.lastRevision;
   const range = { timeline: period.timeline.id, firstRevision: snapshot.high, lastRevision };
-  const hash = period.timeline.hashes.findLast(
-    ({ revision, timeMs }) => timeMs >= snapshot.timeMs && revision >= snapshot.high && revision <= lastRevision,
-  );
+  const later = trusted.filter(({ revision }) => revision >= snapshot.high && revision <= period.lastRevision);
+  // The hash of a sound member shows whether a suspect snapshot is older than the corruption.
+  const hash =
+    later.findLast(({ revision }) => revision <= lastRevision) ?? (snapshot.isSuspect ? later[0] : undefined);
   const revision = hash?.revision ?? snapshot.high;
   try {
     await writeDatabase(deps, { period, snapshot, revision }, path);
     await checkStructure(deps, snapshot, path);
-    if (hash !== undefined) await compareHash(deps, hash, path);
+    const isCompared = hash !== undefined && (await compareHash(deps, hash, path));
     // The first of them has ended the restore above, so that the check of their continuity leaves no place out.
     const rest = period.segments.filter(({ after, last }) => last >= revision && after <= lastRevision);
     await replay(deps, rest, { change() {} });
-    return hash === undefined ? range : { ...range, hashRevision: revision };
+    if (isCompared) return { ...range, hashRevision: revision };
+    return snapshot.isSuspect ? { ...range, warning: 'their member had a CORRUPT alarm later' } : range;
   } catch (error) {
     if (!['backup/damaged', 'backup/diverged', 'backup/hash'].some((code) => hasCode(error, code))) throw error;
-    return { ...range, problem: messageOf(error) };
+    const cause =
+      snapshot.isSuspect && hasCode(error, 'backup/hash') ? 'the snapshot is that of a corrupt member: ' : '';
+    return { ...range, problem: cause + messageOf(error) };
   }
 }
 
@@ -98,18 +106,23 @@ async function checkStructure(deps: RestoreDeps, { name }: SnapshotFile, path: s
   if (errors.length > 0) throw damaged(name, errors[0] as string);
 }
 
-/** The hash depends on the compacted revision, so the database is compacted as the member's was. */
+/**
+ * The hash depends on the compacted revision, so the database is compacted as the member's was.
+ * @returns false if the snapshot is compacted further @throws CodedError backup/hash
+ */
 async function compareHash(
   deps: RestoreDeps,
   { revision, compactRevision, hash }: HashFile,
   path: string,
-): Promise<void> {
+): Promise<boolean> {
   const own = await withStore(deps, path, async (store) => {
+    if (store.compactRevision > compactRevision) return undefined;
     if (compactRevision > 0) await store.compact(compactRevision).physical;
     // With a revision, the store could return the hash that it has computed before the compaction.
     return hashKeys(store, 0);
   });
-  if (typeof own !== 'string' && (own.hash === hash || own.otherHash === hash)) return;
+  if (own === undefined) return false;
+  if (typeof own !== 'string' && (own.hash === hash || own.otherHash === hash)) return true;
   const found = typeof own === 'string' ? own : own.hash;
   throw new CodedError(
     'backup/hash',

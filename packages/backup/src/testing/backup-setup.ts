@@ -1,3 +1,4 @@
+import type { TestContext } from 'node:test';
 import { CodedError, concatBytes, type Logger, MemoryDisk, SeededRandom, silentLogger } from '@quorate/base';
 import { NodeClock } from '@quorate/base/node';
 import type { BackupStore } from '../backup-store.ts';
@@ -25,16 +26,25 @@ export class BackupSetup {
   readonly files = new Map<string, Uint8Array>();
   readonly warnings: string[] = [];
   readonly clock = new NodeClock();
+  readonly archived = new Set<string>();
   isAway = false;
+  bytesMax = Infinity;
   identities: string[] = [];
   private readonly logger: Logger = {
     ...silentLogger,
     warn: (message, fields) => this.warnings.push(`${message} ${JSON.stringify(fields ?? {})}`),
   };
 
+  private readonly t: TestContext;
+
+  /** Its jobs stop when the test ends. */
+  constructor(t: TestContext) {
+    this.t = t;
+  }
+
   /** Each has its own `close`, which stands for a kill if the job still runs. */
   openStore(): BackupStore {
-    const { files } = this;
+    const { files, archived } = this;
     let isClosed = false;
     const check = () => {
       if (this.isAway || isClosed) throw new CodedError('backup/store', 'the store is away');
@@ -45,17 +55,21 @@ export class BackupSetup {
         check();
         const below = [...files].filter(([name]) => name.startsWith(`${folder}/`));
         const folders = folder === '' ? [...new Set([...files.keys()].map((name) => name.split('/')[0] ?? ''))] : [];
-        return { folders, files: below.map(([name, { length }]) => ({ name, bytes: length })) };
+        return {
+          folders,
+          files: below.map(([name, { length }]) => ({ name, bytes: length, isArchived: archived.has(name) })),
+        };
       },
       async *read(name) {
         const content = files.get(name);
         if (content === undefined) throw new CodedError('backup/not-found', name);
         yield content;
       },
-      async write(name, content) {
+      write: async (name, content) => {
         const chunks: Uint8Array[] = [];
         for await (const chunk of content instanceof Uint8Array ? [content] : content) chunks.push(chunk);
         check();
+        if (concatBytes(chunks).length > this.bytesMax) throw new CodedError('backup/store', 'the store is full');
         files.set(name, concatBytes(chunks));
       },
       async remove(names) {
@@ -69,10 +83,17 @@ export class BackupSetup {
     };
   }
 
-  async start(client: BackupOptions['client'], options?: Partial<BackupOptions>, times?: Partial<JobTiming>) {
+  async open(client: BackupOptions['client'], options?: Partial<BackupOptions>, times?: Partial<JobTiming>) {
     const all = { client, to: '', intervalMs: 5, hashIntervalMs: 0, logger: this.logger, ...options };
     const setup = { waitsAtStart: true, timing: { ...timing, ...times }, store: this.openStore(), clock: this.clock };
-    const { backup } = await openBackup(all, setup);
+    const { backup, job } = await openBackup(all, setup);
+    this.t.after(() => job.stop(0));
+    return backup;
+  }
+
+  /** Starts a job, and waits until it has saved the cluster. */
+  async start(...args: Parameters<BackupSetup['open']>) {
+    const backup = await this.open(...args);
     await backup.flush();
     return backup;
   }

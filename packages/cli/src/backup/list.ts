@@ -1,4 +1,12 @@
-import { gapsOf, loadTimelines, type Period, periodsOf } from '@quorate/backup/parts';
+import {
+  gapsOf,
+  loadTimelines,
+  lostFilesOf,
+  type Period,
+  periodsOf,
+  Succession,
+  stretchesOf,
+} from '@quorate/backup/parts';
 import { humanBytes } from '@quorate/base';
 import type { Invocation } from '../command-line/command.ts';
 import { localTime } from '../local-time.ts';
@@ -12,16 +20,25 @@ export function list(invocation: Invocation): Promise<void> {
   const { flags, program } = invocation;
   const isJson = wantsJson(flags);
   return withSource(invocation, async (source) => {
-    const timelines = (await loadTimelines(source, timelineOf(flags))).map((timeline) => {
+    const { timelines: all, latest } = new Succession(await loadTimelines(source, timelineOf(flags)));
+    const timelines = all.map((timeline) => {
       const periods = periodsOf(timeline);
-      return { id: timeline.id, periods: periods.map(describe), gaps: gapsOf(timeline, periods) };
+      const [gaps, lost] = [gapsOf(timeline, periods), lostFilesOf(timeline, periods)];
+      return { id: timeline.id, periods: periods.map(describe), gaps, lost };
     });
+    if (latest.length > 1) {
+      source.note(
+        `Warning: these timelines overlap, so a restore needs --timeline: ${latest.map(({ id }) => id).join(', ')}`,
+      );
+    }
     if (isJson) {
-      const all = { periods: timelines.flatMap(({ periods }) => periods), gaps: timelines.flatMap(({ gaps }) => gaps) };
-      program.stdout.write(`${JSON.stringify(all)}\n`);
+      const [periods, gaps, lost] = (['periods', 'gaps', 'lost'] as const).map((key) =>
+        timelines.flatMap((one): object[] => one[key]),
+      );
+      program.stdout.write(`${JSON.stringify({ periods, gaps, lost, latest: latest.map(({ id }) => id) })}\n`);
       return;
     }
-    for (const { id, periods, gaps } of timelines) {
+    for (const { id, periods, gaps, lost } of timelines) {
       const entries = [...periods, ...gaps].sort((a, b) => a.firstRevision - b.firstRevision);
       const lines = entries.map((entry) => {
         const revisions = `  revisions ${entry.firstRevision} to ${entry.lastRevision}`;
@@ -31,7 +48,8 @@ export function list(invocation: Invocation): Promise<void> {
         const notes = withoutTimes.map((gap) => `    only by revision: ${gap.from} to ${gap.until}\n`);
         return `${revisions}, ${from} to ${until} (${files})\n${notes.join('')}`;
       });
-      program.stdout.write(`timeline ${id}\n${lines.join('')}`);
+      const losses = lost.map(({ firstRevision, problem }) => `  at revision ${firstRevision}, ${problem}\n`);
+      program.stdout.write(`timeline ${id}\n${[...lines, ...losses].join('')}`);
     }
   });
 }
@@ -48,14 +66,18 @@ function describe(period: Period) {
 }
 
 /** Returns the longer times in which no job saw the cluster while it may have changed. */
-function timesWithoutJob({ segments, fromMs: startMs }: Period): { readonly from: string; readonly until: string }[] {
+function timesWithoutJob(period: Period): { readonly from: string; readonly until: string }[] {
   const gaps: { from: string; until: string }[] = [];
-  let seen = { untilMs: startMs, last: 0 };
-  for (const { fromMs, untilMs, last } of segments) {
-    if (untilMs <= seen.untilMs) continue;
-    if (fromMs - seen.untilMs > silenceMs && last > seen.last)
-      gaps.push({ from: localTime(seen.untilMs), until: localTime(fromMs) });
-    seen = { untilMs, last };
+  let seen = { untilMs: period.fromMs, last: 0 };
+  for (const stretch of stretchesOf(period)) {
+    for (const { fromMs, untilMs, last } of stretch.segments) {
+      if (last <= seen.last && untilMs <= seen.untilMs) continue;
+      if (fromMs - seen.untilMs > silenceMs && last > seen.last && last > period.firstRevision) {
+        gaps.push({ from: localTime(seen.untilMs), until: localTime(fromMs) });
+      }
+      // A job that catches up has no new times.
+      if (untilMs !== seen.untilMs) seen = { untilMs, last };
+    }
   }
   return gaps;
 }

@@ -45,10 +45,13 @@ const root: Command = {
         text('to', 'the directory or s3://bucket/prefix to write to', { isRequired: true }),
         { name: 'recipient', kind: 'strings', meaning: 'a public key of age to encrypt for' },
         text('recipients-file', 'a file with such keys, one in each line'),
+        { name: 'unencrypted', kind: 'bool', meaning: 'allows plain text in a target whose last backup is encrypted' },
         text('interval', 'how often changes are saved', { default: '500ms' }),
         text('snapshot-interval', 'the longest time between two snapshots', { default: '6h' }),
         text('hash-interval', 'the shortest time between two hashes for verify; 0 for none', { default: '1m' }),
-        text('retention', 'every moment of this time can be restored', { default: '7d' }),
+        text('retention', 'every moment of this time can be restored; it is counted while a job runs', {
+          default: '7d',
+        }),
         text('listen-metrics', 'the address for /health and /metrics, such as 127.0.0.1:9379'),
         ...connectionFlags,
       ],
@@ -91,6 +94,7 @@ const root: Command = {
       flags: [
         ...readFlags,
         ...momentFlags,
+        text('snapshot', 'the snapshot to begin with, which the restore of the first member prints'),
         text('data-dir', 'the new data directory', { isRequired: true }),
         ...newMemberFlags,
         {

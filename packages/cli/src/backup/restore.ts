@@ -2,17 +2,22 @@ import { rmSync } from 'node:fs';
 import { stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import {
+  bumpStep,
+  chooseBump,
   compactDatabase,
   defaultTtlSeconds,
+  loadRestores,
   loadTimelines,
   type Moment,
   type Plan,
+  recordRestore,
+  restoreOf,
   spanOf,
   type WrittenDatabase,
   withPlan,
   writeDatabase,
 } from '@quorate/backup/parts';
-import { noMetrics, silentLogger } from '@quorate/base';
+import { messageOf, noMetrics, silentLogger } from '@quorate/base';
 import { restoreDirectoryName } from '@quorate/storage';
 import { restoreSnapshot } from 'quorate/parts';
 import type { Invocation } from '../command-line/command.ts';
@@ -24,7 +29,6 @@ import { sha256 } from '../sha256.ts';
 import { layoutOfFlags, newMemberOf } from '../utl/new-member-flags.ts';
 import { momentOf, planText, type Source, wantsJson, withSource } from './source.ts';
 
-const bumpStep = 1_000_000_000;
 /** A database below this size fits any usual quota with its history. */
 const compactBytesMin = 512 * 1024 * 1024;
 
@@ -39,13 +43,11 @@ export function restore(invocation: Invocation): Promise<void> {
   const isJson = wantsJson(flags);
   if (flags.text('data-dir') === '') throw badArguments('--data-dir is empty');
   return withSource(invocation, async (source) => {
-    const moment = momentOf(invocation, source);
+    const moment = { ...momentOf(invocation, source), snapshot: flags.text('snapshot').split('/').at(-1) || undefined };
     const highest = Math.max(...(await loadTimelines(source, undefined)).map((one) => spanOf(one).lastRevision));
     const restored = await withPlan(source, moment, async (plan) => {
-      // Clients may have seen the revisions of an earlier restore.
-      const usual = bumpStep * (1 + Math.round((highest - plan.revision) / bumpStep));
-      const bump = flags.isSet('bump-revision') ? flags.integer('bump-revision') : usual;
-      return { plan, bump, ...(await writeDirectory(invocation, source, plan, bump)) };
+      const { bump, record } = await bumpOf(invocation, source, plan, highest);
+      return { plan, bump, ...(await writeDirectory(invocation, source, { plan, bump, record })) };
     });
     const { plan, bump, changes, unknownLeases } = restored;
     if (unknownLeases > 0) {
@@ -68,11 +70,41 @@ export function restore(invocation: Invocation): Promise<void> {
 const hasPeers = ({ flags }: Invocation): boolean =>
   new Set(flags.list('initial-cluster').map((member) => member.split('=')[0])).size > 1;
 
+/** Clients may have seen the revisions of an earlier restore. @returns the bump, and a function that records it for later restores */
+async function bumpOf(
+  { flags }: Invocation,
+  { store, note }: Source,
+  { period, revision }: Plan,
+  highestSaved: number,
+) {
+  const cluster = [...flags.list('initial-cluster').toSorted(), flags.text('initial-cluster-token')];
+  const own = restoreOf(period.timeline.id, revision, cluster, flags.text('name'));
+  const loadRecords = () =>
+    loadRestores(store).catch((error: unknown) => {
+      note(
+        `Warning: revisions may repeat those of an earlier restore, whose record cannot be read: ${messageOf(error)}`,
+      );
+      return [];
+    });
+  const bump = flags.isSet('bump-revision')
+    ? flags.integer('bump-revision')
+    : chooseBump(own, await loadRecords(), highestSaved);
+  const record = async () => {
+    if (bump === 0) return;
+    await recordRestore(store, { ...own, bump }).catch((error: unknown) =>
+      note(
+        `Warning: the restore cannot be recorded in the backup (${messageOf(error)}). ` +
+          `Until a job has saved the new cluster, give a later restore --bump-revision=${bump + bumpStep}.`,
+      ),
+    );
+  };
+  return { bump, record };
+}
+
 async function writeDirectory(
   invocation: Invocation,
   source: Source,
-  plan: Plan,
-  bump: number,
+  { plan, bump, record }: { readonly plan: Plan; readonly bump: number; readonly record: () => Promise<void> },
 ): Promise<WrittenDatabase> {
   const { flags, program } = invocation;
   // Members that were restored to different moments get different cluster ids, and so reject each other.
@@ -89,8 +121,10 @@ async function writeDirectory(
     written = await writeDatabase(source, plan, path);
     source.endProgress();
     // The cluster has compacted the changes on the way, and their history could exceed its quota.
-    if (bump === 0 || (await stat(path)).size <= Math.max(compactBytesMin, plan.snapshot.bytes)) return;
-    await new Progress(program.stderr, 'compacting').during(compactDatabase(source, path));
+    if (bump > 0 && (await stat(path)).size > Math.max(compactBytesMin, plan.snapshot.bytes)) {
+      await new Progress(program.stderr, 'compacting').during(compactDatabase(source, path));
+    }
+    await record();
   };
   const deps = { ...source, logger: silentLogger, metrics: noMetrics, sha256 };
   await restoreSnapshot(deps, { createDatabase, layout, member, bumpRevision: bump }).finally(() => stopListening());
@@ -110,8 +144,8 @@ function report(invocation: Invocation, moment: Moment, { plan, bump, changes }:
     );
   }
   if (hasPeers(invocation)) {
-    const when = moment.timeMs === undefined ? `--revision=${revision}` : `--time=${localTime(moment.timeMs)}`;
-    lines.push(`Restore the other members with: --timeline=${period.timeline.id} ${when} --bump-revision=${bump}`);
+    const start = `--timeline=${period.timeline.id} --snapshot=${snapshot.name.split('/').at(-1)}`;
+    lines.push(`Restore the other members with: ${start} --revision=${revision} --bump-revision=${bump}`);
   }
   return `${lines.join('\n')}\n`;
 }

@@ -5,7 +5,7 @@ import { openBackup } from '@quorate/backup/parts';
 import { humanBytes, type Logger, messageOf } from '@quorate/base';
 import { type Client, connect, EtcdError } from '@quorate/client';
 import { createLogger } from '@quorate/infrastructure/node';
-import { ExitError, exitCodes, type Invocation } from '../command-line/command.ts';
+import { ExitError, exitCodes, type Invocation, type Program } from '../command-line/command.ts';
 import type { FlagValues } from '../command-line/flag.ts';
 import { Progress } from '../command-line/progress.ts';
 import { badArguments } from '../ctl/arguments.ts';
@@ -37,20 +37,22 @@ export function runJob(invocation: Invocation): Promise<void> {
   );
   return withExitCodes(async () => {
     const recipients = await recipientsOf(flags);
+    const unencrypted = flags.isOn('unencrypted');
+    if (unencrypted && recipients.length > 0) throw badArguments('give --recipient or --unencrypted, not both');
     const client = await clientOf(invocation, logger);
     let current: Backup | undefined;
     const server = await listen(flags.text('listen-metrics'), () => current);
     let timer: NodeJS.Timeout | undefined;
     try {
-      const options = { client, to: flags.text('to'), recipients, env: program.env, logger, ...durations };
-      const { backup, job, status } = await openBackup(options, { waitsAtStart: true });
+      const options = { client, to: flags.text('to'), recipients, unencrypted, env: program.env, logger, ...durations };
+      const { backup, job, stop } = await openBackup(options, { waitsAtStart: true });
       current = backup;
-      if (isShown) timer = setInterval(() => progress.show(statusText(backup, status.snapshotProgress)), statusMs);
-      await Promise.race([job.finished, nextSignal()]);
-      const isComplete = await backup.stop();
+      if (isShown) timer = setInterval(() => progress.show(statusText(backup, job.snapshotProgress)), statusMs);
+      await Promise.race([job.finished, nextSignal(program, logger)]);
+      const problem = await stop();
       const fields = { 'saved-revision': backup.status.savedRevision };
-      if (isComplete) logger.info('stopped with all changes saved', fields);
-      else logger.warn('stopped, and the last changes may not be saved', fields);
+      if (problem === undefined) logger.info('stopped with all changes saved', fields);
+      else logger.warn('stopped, and the last changes may not be saved', { ...fields, problem });
     } catch (error) {
       throw error instanceof EtcdError
         ? new ExitError(exitCodes.badConnection, `${error.message}; a backup needs the role root`)
@@ -111,13 +113,20 @@ function statusText(
 }
 
 /** A second signal ends the process at once. */
-function nextSignal(): Promise<void> {
+function nextSignal({ hasTerminal, stderr }: Program, logger: Logger): Promise<void> {
+  // Node.js undoes what `nohup` has set, so the job tells by its output that it is meant to outlive the terminal.
+  const endsAtHangUp = hasTerminal || stderr.isTTY === true;
+  const signals = [...endingSignals, ...(endsAtHangUp ? (['SIGHUP'] as const) : [])];
+  if (endsAtHangUp) process.stderr.on('error', () => {});
+  else process.on('SIGHUP', () => logger.info('ignoring SIGHUP; SIGTERM stops the job'));
   return new Promise((resolve) => {
-    const onSignal = () => {
-      for (const signal of endingSignals) process.off(signal, onSignal);
+    const onSignal = (received: NodeJS.Signals) => {
+      // A terminal that closes sends SIGHUP twice.
+      if (received === 'SIGHUP') process.on('SIGHUP', () => {});
+      for (const signal of signals) process.off(signal, onSignal);
       resolve();
     };
-    for (const signal of endingSignals) process.removeAllListeners(signal).on(signal, onSignal);
+    for (const signal of signals) process.removeAllListeners(signal).on(signal, onSignal);
   });
 }
 

@@ -16,12 +16,12 @@ export function verifyBackup(invocation: Invocation): Promise<void> {
         flags.isOn('all'),
         path,
       )) {
-        const { timeline, firstRevision, lastRevision, hashRevision, problem } = verdict;
+        const { timeline, firstRevision, lastRevision, hashRevision, problem, warning } = verdict;
         const result =
           hashRevision === undefined
             ? 'ok by their checksums; the cluster has given no hash for them'
             : `ok, with the hash of the cluster at revision ${hashRevision}`;
-        const text = `timeline ${timeline}, revisions ${firstRevision} to ${lastRevision}: ${problem ?? result}`;
+        const text = `timeline ${timeline}, revisions ${firstRevision} to ${lastRevision}: ${problem ?? result}${warning ? `. Warning: ${warning}` : ''}`;
         source.endProgress();
         program.stdout.write(`${isJson ? jsonLine(verdict) : text}\n`);
         isWhole &&= problem === undefined;

@@ -1,18 +1,38 @@
 import type { Clock } from '@quorate/base';
 
-/** Lets a loop wait for a time, for a change, or for its end. */
-export class Pause {
+/** The lifetime of some tasks. It lets them wait for a time or a change, and it ends with its parent. */
+export class Scope {
   private readonly clock: Clock;
-  private readonly signal: AbortSignal;
+  private readonly controller = new AbortController();
   private readonly waiting = new Set<() => void>();
+  private readonly children = new Set<Scope>();
+  private parent: Scope | undefined;
 
-  constructor(clock: Clock, signal: AbortSignal) {
+  constructor(clock: Clock) {
     this.clock = clock;
-    this.signal = signal;
-    signal.addEventListener('abort', () => this.wake());
   }
 
-  /** Waits until the condition holds, but at most `timeoutMs`. It is checked at each {@link wake}. @throws the reason of the signal */
+  get signal(): AbortSignal {
+    return this.controller.signal;
+  }
+
+  child(): Scope {
+    const child = new Scope(this.clock);
+    child.parent = this;
+    this.children.add(child);
+    if (this.signal.aborted) child.end(this.signal.reason);
+    return child;
+  }
+
+  /** Makes all waits throw the reason. Only the first call counts. */
+  end(reason: unknown): void {
+    this.controller.abort(reason);
+    this.parent?.children.delete(this);
+    for (const child of this.children) child.end(reason);
+    this.wake();
+  }
+
+  /** Waits until the condition holds, but at most `timeoutMs`. It is checked at each {@link wake}. @throws the reason of the end */
   async until(condition: () => boolean, timeoutMs = Infinity): Promise<void> {
     this.signal.throwIfAborted();
     if (condition() || timeoutMs <= 0) return;

@@ -1,0 +1,23 @@
+import { latin1FromBytes, latin1ToBytes } from '@quorate/base';
+import type { BackupStore } from '../backup-store.ts';
+import { joinChunks } from '../join-chunks.ts';
+import type { HashFields, HashFile } from './names.ts';
+
+/** Tells where a hash comes from. */
+export interface HashOrigin {
+  readonly members: readonly string[];
+  readonly job: string;
+  readonly runMs: number;
+}
+
+export const encodeHash = (fields: HashFields & HashOrigin): Uint8Array => latin1ToBytes(`${JSON.stringify(fields)}\n`);
+
+/** Returns an unknown origin for a hash of an earlier release, and for a file that cannot be read. */
+export async function loadHashOrigin(store: BackupStore, { name }: HashFile): Promise<HashOrigin> {
+  const unknown: HashOrigin = { members: [], job: '', runMs: 0 };
+  try {
+    return { ...unknown, ...JSON.parse(latin1FromBytes(await joinChunks(store.read(name)))) };
+  } catch {
+    return unknown;
+  }
+}

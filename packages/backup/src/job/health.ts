@@ -1,0 +1,53 @@
+import type { Step } from './job-report.ts';
+
+/** The state of a backup. */
+export interface BackupStatus {
+  /** A restore would give the cluster as it was a few seconds ago, with the users and roles of at most a minute ago. */
+  readonly healthy: boolean;
+  /** The folder that the job writes to. It is empty until the job has reached the cluster. */
+  readonly timeline: string;
+  /** The last revision that can be restored. It is 0 while the timeline has no snapshot. */
+  readonly savedRevision: number;
+  /** The age of the last moment up to which all changes are saved. It does not grow while a cluster that responds is idle. */
+  readonly lagSeconds: number;
+  readonly problem?: string;
+}
+
+/** How far a timeline can be restored. Times are monotonic. */
+export interface Progress {
+  readonly timeline: string;
+  /** It is 0 if a restore would fail, or would use a snapshot that the job does not trust. */
+  readonly revision: number;
+  /** All changes of keys before this time are saved. */
+  readonly keysMs: number;
+  /** The saved users and roles were still those of the cluster at this time. */
+  readonly usersMs: number;
+}
+
+interface Conditions {
+  readonly nowMs: number;
+  readonly intervalMs: number;
+  readonly problems: ReadonlyMap<Step, { readonly text: string }>;
+}
+
+const lagMsMax = 10_000;
+const usersLagMsMax = 45_000;
+/** A failure of these steps makes the backup unhealthy at once. */
+const vitalSteps: readonly Step[] = ['member', 'changes', 'snapshot', 'manifest', 'users'];
+
+export const unsavedUsers = 'a change of users or roles is not saved yet';
+
+export function statusOf({ timeline, revision, keysMs, usersMs }: Progress, conditions: Conditions): BackupStatus {
+  const { nowMs, intervalMs, problems } = conditions;
+  const lagMs = Math.max(0, Math.round(nowMs - keysMs));
+  const defects = [
+    revision === 0 && 'the first snapshot is not complete',
+    lagMs > lagMsMax + intervalMs && 'the job is behind: the cluster or the target is slow',
+    nowMs - usersMs > usersLagMsMax && unsavedUsers,
+  ];
+  const failure = vitalSteps.map((step) => problems.get(step)?.text).find(Boolean);
+  const defect = defects.find(Boolean);
+  const problem = failure ?? [...problems.values()][0]?.text ?? defect;
+  const healthy = failure === undefined && defect === undefined;
+  return { healthy, timeline, savedRevision: revision, lagSeconds: lagMs / 1000, ...(problem && { problem }) };
+}

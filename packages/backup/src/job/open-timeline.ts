@@ -1,0 +1,220 @@
+import { hasCode } from '@quorate/base';
+import { ClosedError } from '@quorate/client';
+import { periodsOf } from '../catalog/periods.ts';
+import { type Timeline, timelineOf } from '../catalog/timeline.ts';
+import type { Manifest } from '../format/manifest.ts';
+import { ChangeFollower } from './change-follower.ts';
+import type { ClusterIdentity } from './choose-timeline.ts';
+import { RunClock } from './clocks.ts';
+import { ClusterCheck } from './cluster-check.ts';
+import { ClusterReads, type MemberStatus } from './cluster-reads.ts';
+import type { JobContext, JobOptions } from './contract.ts';
+import type { Progress } from './health.ts';
+import { ManifestKeeper } from './manifest-keeper.ts';
+import { RevisionWatch } from './revision-watch.ts';
+import type { SnapshotProgress } from './save-snapshot.ts';
+import { backoffMs, type Scope } from './scope.ts';
+import { type Session, sessionOf } from './session.ts';
+import { SnapshotKeeper } from './snapshot-keeper.ts';
+import { TargetKeeper } from './target-keeper.ts';
+import { isTimelineEnd, type TimelineEnd, timelineEnd } from './timeline-end.ts';
+import { TimelineWriter, type WriterStart } from './timeline-writer.ts';
+
+const retryMsMax = 2_000;
+/** Every so many probes also read the raft index. */
+const indexRounds = 20;
+
+export interface TimelineStart extends WriterStart {
+  readonly cluster: ClusterIdentity;
+  /** What the target has of the timeline. It is missing for a new one. */
+  readonly listed: Timeline | undefined;
+  readonly predecessors: Manifest['predecessors'];
+  /** The monotonic time up to which the job has saved all changes, as far as it knows. */
+  readonly savedUntilMs: number;
+}
+
+/** Reports an error of the cluster, and leaves a corrupt member. */
+export function reportClusterError({ client, report }: JobContext, error: unknown): void {
+  if (hasCode(error, 'backup/corrupt')) {
+    report.failed('member', error);
+    client.avoidEndpoint?.((error as Error).message);
+  } else {
+    // The client reports the status of a member that stops in the same way.
+    report.failed('cluster', error instanceof ClosedError ? 'the member has stopped, or the client is closed' : error);
+  }
+}
+
+/** The parts that write one timeline. */
+export class OpenTimeline {
+  readonly id: string;
+  private readonly deps: JobContext;
+  private readonly options: JobOptions;
+  private readonly start: TimelineStart;
+  /** The first scope ends the work with the target, and the second one, its child, that with the cluster. */
+  private readonly scope: Scope;
+  private readonly following: Scope;
+  private readonly run: RunClock;
+  private readonly writer: TimelineWriter;
+  private readonly manifest: ManifestKeeper;
+  private readonly snapshots: SnapshotKeeper;
+  private session: Session | undefined;
+  private alarms: readonly string[] = [];
+  private keysMs: number;
+
+  constructor(deps: JobContext, options: JobOptions, start: TimelineStart, parent: Scope) {
+    const { id, listed = timelineOf(start.id, []), cluster, predecessors } = start;
+    this.id = id;
+    this.deps = deps;
+    this.options = options;
+    this.start = start;
+    this.keysMs = start.savedUntilMs;
+    this.scope = parent.child();
+    this.following = this.scope.child();
+    const run = new RunClock(deps.clock, listed.runMs);
+    const writer = new TimelineWriter({ ...deps, run }, options, start, this.scope);
+    const manifest = new ManifestKeeper({ ...deps, run }, id, this.scope);
+    [this.run, this.writer, this.manifest] = [run, writer, manifest];
+    this.snapshots = new SnapshotKeeper({ ...deps, run, writer, manifest }, options);
+    manifest.takeListing(listed, undefined);
+    manifest.add({ instance: cluster.instance, isEncrypted: deps.encoding.keys !== '', predecessors });
+    const files = [...listed.stored.snapshots, ...listed.stored.segments];
+    const periods = periodsOf(timelineOf(id, files, manifest.current));
+    this.snapshots.takePeriod(periods.findLast(({ lastRevision }) => lastRevision === start.position.revision));
+    manifest.run().catch(() => {});
+  }
+
+  get progress(): Progress {
+    const { writer, snapshots } = this;
+    if (snapshots.isRestorable) this.keysMs = Math.max(this.keysMs, writer.savedUntilMs);
+    const revision = snapshots.isRestorable ? writer.savedRevision : 0;
+    return { timeline: this.id, revision, keysMs: this.keysMs, usersMs: snapshots.usersMs };
+  }
+
+  get snapshotProgress(): SnapshotProgress | undefined {
+    return this.snapshots.progress;
+  }
+
+  /** The last revision that the job has received. */
+  get revision(): number {
+    return this.writer.builder.position.revision;
+  }
+
+  /** Tells whether a restore has all changes of keys and users before a monotonic time. */
+  isSavedAfter(ms: number): boolean {
+    const { writer, snapshots, manifest } = this;
+    const isUsed = writer.savedRevision >= (snapshots.last?.high ?? Infinity);
+    return (
+      snapshots.isRestorable && isUsed && manifest.isSaved && Math.min(writer.savedUntilMs, snapshots.usersMs) > ms
+    );
+  }
+
+  /** Opens one session after the other. @returns why the timeline has ended @throws the reason of {@link close} */
+  async follow(): Promise<TimelineEnd> {
+    const { deps, following, run, writer, manifest, snapshots } = this;
+    const isNew = this.start.listed === undefined;
+    // Without its manifest, a new timeline would overlap with those that it follows.
+    if (isNew) await manifest.whenSaved();
+    const onDiverged = () => following.end(timelineEnd('diverged'));
+    const parts = { clusterId: this.start.cluster.clusterId, run, writer, manifest, snapshots, onDiverged };
+    const target = new TargetKeeper({ ...deps, ...parts, session: () => this.session }, this.options, following);
+    target.run().catch(() => {});
+    try {
+      for (let isFirst = true, failures = 0; ; isFirst = false) {
+        const startMs = deps.clock.nowMs();
+        const error = await this.runSession(isNew && isFirst);
+        following.signal.throwIfAborted();
+        if (isTimelineEnd(error)) return error;
+        reportClusterError(deps, error);
+        failures = deps.clock.nowMs() - startMs > retryMsMax ? 1 : failures + 1;
+        await following.for(backoffMs(this.options.timing.retryMs, failures, retryMsMax));
+      }
+    } catch (error) {
+      if (isTimelineEnd(error)) return error;
+      throw error;
+    }
+  }
+
+  /** Leaves the cluster, and saves what is left. @throws the reason of the parent scope, if that ends first */
+  async close(): Promise<void> {
+    const reason = new Error('the timeline is closed');
+    this.following.end(reason);
+    await this.writer.end();
+    await this.manifest.whenSaved();
+    this.scope.end(reason);
+  }
+
+  /** Runs a watch, and the probes and snapshots that belong to it. @returns the error that has ended them */
+  private async runSession(isNew: boolean): Promise<unknown> {
+    const { deps, writer, manifest } = this;
+    const scope = this.following.child();
+    const reads = new ClusterReads(deps, scope.signal);
+    const known = () => {
+      const { position } = writer.builder;
+      const revision = Math.max(position.revision, writer.clusterRevision);
+      return { clusterId: this.start.cluster.clusterId, instance: manifest.current.instance, position, revision };
+    };
+    const check = new ClusterCheck({ reads, scope, known, onStatus: (status) => this.noteStatus(status) });
+    const session = sessionOf(scope, reads, check);
+    const end = (error: unknown) => scope.end(error);
+    const start = ({ losesDeletes }: MemberStatus) => {
+      deps.report.succeeded('member');
+      const watch = new RevisionWatch({ ...deps, reads, check, scope, losesDeletes });
+      const follower = new ChangeFollower(deps.clock, watch, writer, isNew);
+      const keep = async () => {
+        await scope.until(() => follower.isProven);
+        this.session = session;
+        await this.snapshots.run(session);
+      };
+      const tasks = [follower.run(() => scope.wake()), this.probe(session, follower), keep()];
+      return Promise.all(tasks.map((task) => task.catch(end)));
+    };
+    await check.checkAll().then(start, end);
+    this.session = undefined;
+    return scope.signal.reason;
+  }
+
+  private noteStatus({ instance, corrupt }: MemberStatus): void {
+    const { manifest, run } = this;
+    const raised = corrupt.filter((member) => !this.alarms.includes(member));
+    this.alarms = corrupt;
+    if (raised.length > 0) manifest.add({ corrupt: raised.map((member) => ({ member, runMs: run.next() })) });
+    // A cluster gets its instance id when its last member has become one of Quorate.
+    if (this.session !== undefined && instance !== undefined && manifest.current.instance === undefined)
+      manifest.add({ instance });
+  }
+
+  /** Gives the changes their times, and finds a watch that delivers nothing. */
+  private async probe(session: Session, follower: ChangeFollower): Promise<never> {
+    const { writer } = this;
+    const { clock, report } = this.deps;
+    const { scope } = session;
+    const { probeMs, stallMs } = this.options.timing;
+    await scope.until(() => follower.isProven, stallMs);
+    for (let currentMs = clock.nowMs(), round = 0; ; await scope.for(probeMs)) {
+      const read = round++ % indexRounds === 0 ? this.noteIndex(session) : session.checkHead();
+      const head = await read.catch((error: unknown) => {
+        scope.signal.throwIfAborted();
+        report.failed('cluster', error);
+      });
+      const isBehind = head !== undefined && head.revision > this.revision;
+      if (!isBehind) currentMs = clock.nowMs();
+      if (clock.nowMs() - Math.max(currentMs, follower.activeMs) > 4 * stallMs) throw new Error('the watch is silent');
+      if (head === undefined) continue;
+      // Older releases of etcd send nothing for a compacted delete.
+      if (!follower.isProven && !isBehind) throw timelineEnd('unproven');
+      if (!follower.isProven) continue;
+      writer.addHead(head);
+      report.succeeded('cluster');
+    }
+  }
+
+  /** Reads the head, and notes how far the raft index is ahead of the revision. */
+  private async noteIndex({ checkStatus, checkHead }: Session) {
+    const { builder } = this.writer;
+    const { appliedIndex } = await checkStatus();
+    const head = await checkHead();
+    const indexLead = Math.max(appliedIndex - head.revision, builder.position.indexLead ?? -Infinity);
+    builder.position = { ...builder.position, indexLead };
+    return head;
+  }
+}

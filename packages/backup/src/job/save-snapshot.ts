@@ -1,0 +1,76 @@
+import { services } from '@quorate/api';
+import type { Snapshot } from '../catalog/timeline.ts';
+import { snapshotName } from '../format/names.ts';
+import { databaseOf } from '../format/snapshot-digest.ts';
+import type { RunClock } from './clocks.ts';
+import type { JobContext } from './contract.ts';
+import { readMembers, type Session } from './session.ts';
+
+const { Snapshot: SnapshotMethod } = services.Maintenance.methods;
+
+/** A snapshot fails when it makes no progress for this time. */
+const silenceMs = 120_000;
+/** No poll has this checksum, so another snapshot follows. */
+const unknownUsers = '00000000';
+
+export interface SnapshotProgress {
+  readonly bytes: number;
+  readonly totalBytes: number;
+}
+
+export interface SavedSnapshot extends Snapshot {
+  readonly members: readonly string[];
+}
+
+/** Streams a snapshot of the cluster into a timeline. */
+export async function saveSnapshot(
+  { client, clock, encoding, store, run }: JobContext & { readonly run: RunClock },
+  session: Session,
+  timeline: string,
+  onProgress: (progress: SnapshotProgress) => void,
+): Promise<SavedSnapshot> {
+  const { checksum: usersBefore } = await session.reads.users();
+  const { revision: low, members } = await readMembers(session);
+  await session.checkStatus();
+  const scope = session.scope.child();
+  const responses = client.stream(SnapshotMethod, {}, { signal: scope.signal });
+  const next = () => {
+    const timer = clock.setTimer(silenceMs, () => scope.end(new Error('the member sends nothing')));
+    return responses.next().finally(() => timer.cancel());
+  };
+  let [received, bytes] = [0, 0];
+  async function* blobs(first: Awaited<ReturnType<typeof next>>): AsyncGenerator<Uint8Array> {
+    for (let response = first; !response.done; response = await next()) {
+      received += response.value.blob.length;
+      onProgress({ bytes: received, totalBytes: received + response.value.remainingBytes });
+      yield response.value.blob;
+    }
+  }
+  async function* checked(snapshot: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
+    const digest = yield* databaseOf(encoding, snapshot);
+    if (digest === undefined) throw new Error('the snapshot of the member does not match its checksum');
+    await session.checkStatus();
+    yield digest;
+  }
+  async function* counted(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
+    for await (const chunk of chunks) {
+      bytes += chunk.length;
+      yield chunk;
+    }
+  }
+  try {
+    const first = await next();
+    const { revision: high, member, byMs: timeMs, job } = await session.checkHead();
+    const runMs = run.next();
+    // Another member may not have applied the revision of the first read.
+    if (!members.has(member)) throw new Error('the client has moved to another member');
+    const users = (await session.reads.users()).checksum === usersBefore ? usersBefore : unknownUsers;
+    const fields = { low, high, timeMs, users, job, isEncrypted: encoding.keys !== '' };
+    const name = snapshotName(timeline, fields);
+    await store.write(name, counted(encoding.encrypt(checked(blobs(first)))));
+    return { ...fields, name, bytes, runMs, isSuspect: false, members: [...members] };
+  } finally {
+    scope.end(new Error('the snapshot has ended'));
+    await responses.return();
+  }
+}
