@@ -4,6 +4,7 @@
 // `edits` replace text in a module of the build. The text must occur exactly once. When it does not, the product has changed and the
 // mutation needs an update.
 import { autopilotModel } from './mutations/autopilot-model.mjs';
+import { backupModel } from './mutations/backup-model.mjs';
 import { client } from './mutations/client.mjs';
 import { clientModel } from './mutations/client-model.mjs';
 import { consensus } from './mutations/consensus.mjs';
@@ -40,4 +41,5 @@ export const mutations = [
   ...autopilotModel,
   ...histories,
   ...space,
+  ...backupModel,
 ];

@@ -1,8 +1,14 @@
 import { runAutopilotModel } from './autopilot-model/run-autopilot-model.ts';
+import { runBackupModel } from './backup-model/run-backup-model.ts';
 import { runClientModel } from './client-model/run-client-model.ts';
 import { runReplicaModel } from './replica-model/run-replica-model.ts';
 
-/** The model tests of the libraries and of the autopilot. */
-export const models = { client: runClientModel, replica: runReplicaModel, autopilot: runAutopilotModel };
+/** The model tests of the libraries, the autopilot and the backup. */
+export const models = {
+  client: runClientModel,
+  replica: runReplicaModel,
+  autopilot: runAutopilotModel,
+  backup: runBackupModel,
+};
 
 export type ModelName = keyof typeof models;

@@ -5,6 +5,7 @@ export const usage = `npm run sim -- [options]
   --client         runs the model test of the client library instead of scenarios
   --replica        runs the model test of the replica library
   --autopilot      runs the model test of the autopilot
+  --backup         runs the model test of the continuous backup
   --seeds N        number of seeds to run (100)
   --from S         first seed (1)
   --minutes M      runs further seeds for M minutes instead of --seeds
@@ -24,6 +25,7 @@ export interface Options {
   readonly client: boolean;
   readonly replica: boolean;
   readonly autopilot: boolean;
+  readonly backup: boolean;
   readonly seeds: number;
   readonly from: number;
   readonly minutes: number | undefined;
@@ -42,6 +44,7 @@ export interface Options {
 const options = {
   replica: { type: 'boolean', default: false },
   autopilot: { type: 'boolean', default: false },
+  backup: { type: 'boolean', default: false },
   client: { type: 'boolean', default: false },
   seeds: { type: 'string', default: '100' },
   from: { type: 'string', default: '1' },
@@ -63,8 +66,11 @@ export function readOptions(args: readonly string[]): Options {
   const { values } = parseArgs({ args: [...args], options });
   const { seed, minutes, scenario, trace, 'every-crash': everyCrash, ...rest } = values;
   if (seed !== undefined && scenario !== undefined) throw new Error('--seed and --scenario cannot be used together');
-  if ((values.client || values.replica || values.autopilot) && (scenario ?? everyCrash ?? values.script) !== undefined)
-    throw new Error('--autopilot, --replica or --client cannot be used with --scenario, --every-crash or --script');
+  const isModel = values.client || values.replica || values.autopilot || values.backup;
+  if (isModel && (scenario ?? everyCrash ?? values.script) !== undefined)
+    throw new Error(
+      '--autopilot, --backup, --replica or --client cannot be used with --scenario, --every-crash or --script',
+    );
   if (trace && seed === undefined && scenario === undefined) throw new Error('--trace requires --seed or --scenario');
   if (everyCrash !== undefined && (seed === undefined || trace))
     throw new Error('--every-crash requires --seed, without --trace');
