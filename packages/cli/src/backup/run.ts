@@ -67,9 +67,12 @@ export function runJob(invocation: Invocation): Promise<void> {
 }
 
 function durationOf(flags: FlagValues, name: string): number {
-  const ms = parseLongDurationMs(flags.text(name));
-  if (ms !== undefined && (ms > 0 || name === 'hash-interval')) return ms;
-  throw badArguments(`--${name} must be a duration such as 500ms, 6h or 7d, not ${JSON.stringify(flags.text(name))}`);
+  const ms = parseLongDurationMs(flags.text(name), { mayBeMonths: name === 'retention' });
+  if (typeof ms === 'number' && (ms > 0 || name === 'hash-interval')) return ms;
+  const cause = typeof ms === 'string' ? ms : 'it must be longer than 0';
+  throw badArguments(
+    `--${name} must be a duration such as 500ms, 6h or 7d, not ${JSON.stringify(flags.text(name))}: ${cause}`,
+  );
 }
 
 /** An empty flag, as from a variable that is not set, must not result in a backup without encryption. */

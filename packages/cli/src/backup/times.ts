@@ -1,78 +1,114 @@
 import { parseDurationMs } from '@quorate/infrastructure';
 import { badArguments } from '../ctl/arguments.ts';
 import { localTime, offsetMs } from '../local-time.ts';
+import { examples, readWrittenTime, type WrittenTime, weekdays } from './written-time.ts';
 
 const dayMs = 86_400_000;
 const unitsMs: readonly (readonly [RegExp, number])[] = [
-  [/^(?:w|weeks?)$/, 7 * dayMs],
+  [/^(?:w|wks?|weeks?)$/, 7 * dayMs],
   [/^(?:d|days?)$/, dayMs],
   [/^(?:hrs?|hours?)$/, 3_600_000],
   [/^(?:mins?|minutes?)$/, 60_000],
   [/^(?:secs?|seconds?)$/, 1_000],
 ];
-const months = ['jan', 'feb', 'mar', 'apr', 'may', 'jun', 'jul', 'aug', 'sep', 'oct', 'nov', 'dec'];
 
-const day = String.raw`(\d{4})[-/](\d\d?)[-/](\d\d?)|(today|yesterday)`;
-const clock = String.raw`(\d\d?):(\d\d)(?::(\d\d)(?:[.,](\d+))?)?(?: ?([ap]m))?`;
-const zone = String.raw`(z|utc|gmt)?(?:([+-])(\d\d?):?(\d\d)?)?`;
-/** Go prints the name of the zone after its offset. */
-const timePattern = new RegExp(`^(?:${day})?[t _]?(?:${clock})? ?${zone}(?:(?<=[+-]\\d{4}) [a-z]{2,5})?$`);
+export interface DurationOptions {
+  /** Rejects `6m` too, because other programs for backups read it as six months in a retention. */
+  readonly mayBeMonths?: boolean;
+}
 
-const examples =
-  'write it like 2026-12-26T14:03:00+01:00, "2026-12-26 14:03", 14:03:20, "yesterday 23:00" or "10m ago"';
-
-/** Parses a duration of Go, also with days, weeks and whole words: `90s`, `1d12h`, `2 hours 5 min`. */
-export function parseLongDurationMs(text: string): number | undefined {
-  const compact = text.trim().toLowerCase();
-  const parts = compact.match(/[\d.]+ *[a-zµμ]+ */g);
-  if (parts === null || parts.join('') !== compact) return compact === '0' ? 0 : undefined;
+/**
+ * Parses a duration of Go, also with days, weeks and whole words: `90s`, `1d12h`, `2 hours 5 min`.
+ * @returns the duration, or the reason why the text has no single meaning
+ */
+export function parseLongDurationMs(text: string, { mayBeMonths = false }: DurationOptions = {}): number | string {
+  const compact = text.trim().replace(/(?<=[a-z])(?:,? and |, ?)/gi, ' ');
+  if (compact === '0') return 0;
+  if (/\d,\d/.test(compact)) return 'a comma may separate decimals or thousands; write 1.5h or 1500s';
+  const parts = [...compact.matchAll(/(\d+\.?\d*|\.\d+)\s*([a-zµμ]+)\s*/giy)];
+  if (parts.length === 0 || parts.map(([part]) => part).join('') !== compact)
+    return 'each part needs a number without a sign, and a unit';
+  const hasHours = parts.some(([, , unit = '']) => /^h/i.test(unit));
+  const hasSeconds = parts.some(([, , unit = '']) => /^s/i.test(unit));
   let sum = 0;
-  for (const part of parts) {
-    const [, amount = '', unit = ''] = /^([\d.]+) *(\S+)/.exec(part) ?? [];
+  for (const [, amount = '', written = ''] of parts) {
+    const unit = written.toLowerCase();
+    const inDays = (days: number) => `${Math.round(Number(amount) * days)}d`;
+    if (unit === 'm' && (written === 'M' || mayBeMonths) && !hasHours && !hasSeconds)
+      return `${amount}${written} may mean minutes or months; write ${amount}min or ${inDays(30)}`;
+    if (/^(?:mos?|mons?|mths?|months?)$/.test(unit)) return `months differ in length; use days, such as ${inDays(30)}`;
+    if (/^(?:y|yrs?|years?)$/.test(unit)) return `years differ in length; use days, such as ${inDays(365)}`;
     const unitMs = unitsMs.find(([pattern]) => pattern.test(unit))?.[1];
-    sum += unitMs === undefined ? (parseDurationMs(amount + unit) ?? Number.NaN) : Number(amount) * unitMs;
+    const ms = unitMs === undefined ? parseDurationMs(amount + unit) : Number(amount) * unitMs;
+    if (ms === undefined) return `the unit ${JSON.stringify(written)} is none of ms, s, min, h, d and w`;
+    sum += ms;
   }
-  return Number.isFinite(sum) ? sum : undefined;
+  return sum <= Number.MAX_SAFE_INTEGER ? sum : 'it is too long';
 }
 
 /** Parses a time as people type it. Without a zone it is local. @throws ExitError that names the cause */
 export function parseMomentMs(text: string, nowMs: number): number {
-  const fail = (cause: string) => badArguments(`cannot read the time ${JSON.stringify(text)}: ${cause}`);
-  const plain = withNumericDate(text.trim().toLowerCase().replace(/\s+/g, ' '));
-  if (plain === 'now') return nowMs;
-  const [, seconds] = /^@(\d{1,12}(?:\.\d+)?)$/.exec(plain) ?? [];
-  if (seconds !== undefined) return Math.floor(Number(seconds) * 1000);
-  const [, before, negative] = /^(.+?) ?ago$|^-(.+)$/.exec(plain) ?? [];
-  const agoMs = parseLongDurationMs(before ?? negative ?? '');
-  if (agoMs !== undefined) return Math.floor(nowMs - agoMs);
-  const [, year, month, date, word, hour, minute, second, fraction = '', half, utc, sign, zoneHours, zoneMinutes] =
-    timePattern.exec(plain) ?? [];
-  if (year === undefined && hour === undefined) throw fail(examples);
-  const zoneMs = (sign === '-' ? -1 : 1) * (Number(zoneHours ?? 0) * 60 + Number(zoneMinutes ?? 0)) * 60_000;
-  const hasZone = utc !== undefined || sign !== undefined;
-  const today = new Date(nowMs + (hasZone ? zoneMs : offsetMs(nowMs)) - (word === 'yesterday' ? dayMs : 0));
-  const hours = half === undefined ? Number(hour ?? 0) : (Number(hour) % 12) + (half === 'pm' ? 12 : 0);
-  const days = year === undefined ? today.toISOString().slice(0, 10) : `${year}-${two(month)}-${two(date)}`;
-  const written = `${days}T${two(hours)}:${two(minute)}:${two(second)}.${fraction.padEnd(3, '0').slice(0, 3)}Z`;
+  // Texts that are copied from a page have other spaces and dashes, and cmd.exe passes single quotes on.
+  const plain = text
+    .normalize('NFKC')
+    .replace(/[\u2010-\u2015\u2212]/g, '-')
+    .replace(/\s+/g, ' ')
+    .replace(/^[ '"]+|[ '"]+$/g, '');
+  const result = relativeMs(plain, nowMs) ?? unixMs(plain) ?? absoluteMs(plain.toLowerCase(), nowMs);
+  if (typeof result === 'number') return result;
+  throw badArguments(`cannot read the time ${JSON.stringify(text)}: ${result}`);
+}
+
+// Each of these functions returns the moment, or the reason why the text has none, or undefined for a text of another form.
+
+function relativeMs(text: string, nowMs: number): number | string | undefined {
+  if (/^now$/i.test(text)) return nowMs;
+  const [, before, negative] = /^(.+?) ?ago$|^(?:now ?)?- ?(.+)$/i.exec(text) ?? [];
+  const duration = before ?? negative;
+  if (duration === undefined)
+    return text !== '0' && typeof parseLongDurationMs(text.toLowerCase()) === 'number'
+      ? `a duration needs "ago" after it; ${examples}`
+      : undefined;
+  const agoMs = parseLongDurationMs(duration.replace(/^an? /i, '1 '));
+  if (typeof agoMs === 'string') return agoMs;
+  return agoMs > nowMs ? 'it is before 1970' : Math.floor(nowMs - agoMs);
+}
+
+function unixMs(text: string): number | string | undefined {
+  if (!text.startsWith('@')) return undefined;
+  const [, seconds, fraction = ''] = /^@(\d{1,10})(?:\.(\d+))?$/.exec(text) ?? [];
+  if (seconds !== undefined) return Number(seconds + fraction.padEnd(3, '0').slice(0, 3));
+  // As seconds, these milliseconds, microseconds and nanoseconds would be after the year 30000.
+  const [, milliseconds] = /^@(\d{13})(?:\d{3}){0,2}$/.exec(text) ?? [];
+  return milliseconds === undefined ? '@ needs the seconds since 1970, such as @1798290199' : Number(milliseconds);
+}
+
+function absoluteMs(text: string, nowMs: number): number | string {
+  const time = readWrittenTime(text);
+  if (typeof time === 'string') return time;
+  const { clock, weekday, zoneMs } = time;
+  const date = isoDateOf(time, nowMs + (zoneMs ?? offsetMs(nowMs)));
+  const written = `${date}T${clock}Z`;
   const wallMs = Date.parse(written);
-  const exists = !Number.isNaN(wallMs) && new Date(wallMs).toISOString() === written;
-  if (!exists || Math.abs(zoneMs) > 14 * 3_600_000) throw fail('there is no such date or time');
-  if (hasZone) return wallMs - zoneMs;
+  if (Number.isNaN(wallMs) || new Date(wallMs).toISOString() !== written) return 'there is no such date or time';
+  const actualWeekday = new Date(wallMs).getUTCDay();
+  if (weekday !== undefined && weekday !== actualWeekday) return `${date} is a ${weekdays[actualWeekday]}`;
+  if (zoneMs !== undefined) return wallMs - zoneMs;
   const offsets = new Set([offsetMs(wallMs - dayMs), offsetMs(wallMs + dayMs)]);
   const [only, other] = [...offsets].map((ms) => wallMs - ms).filter((ms) => ms + offsetMs(ms) === wallMs);
-  if (only === undefined) throw fail('the clocks have skipped it');
-  if (other !== undefined)
-    throw fail(`the clocks have shown it twice; write ${localTime(only)} or ${localTime(other)}`);
-  return only;
+  if (only === undefined) return 'the clocks have skipped it';
+  return other === undefined ? only : `the clocks have shown it twice; write ${localTime(only)} or ${localTime(other)}`;
 }
 
-/** Converts `Sat Dec 26 14:03:00 UTC 2026` of `date`, and `Sat, 26 Dec 2026 14:03:00 GMT`. systemd puts a weekday first. */
-function withNumericDate(text: string): string {
-  const numeric = (year: string, name: string, date: string) => `${year}-${months.indexOf(name) + 1}-${date}`;
-  return text
-    .replace(/^(?:mon|tue|wed|thu|fri|sat|sun),? /, '')
-    .replace(/^([a-z]{3}) (\d\d?) (.+) (\d{4})$/, (_, name, date, time, year) => `${numeric(year, name, date)} ${time}`)
-    .replace(/^(\d\d?) ([a-z]{3}) (\d{4})/, (_, date, name, year) => numeric(year, name, date));
+/** @param wallNowMs is the present time as the clocks of the zone show it */
+function isoDateOf({ date }: WrittenTime, wallNowMs: number): string {
+  const dateAt = (ms: number) => new Date(ms).toISOString().slice(0, 10);
+  if (typeof date === 'string') return dateAt(date === 'today' ? wallNowMs : wallNowMs - dayMs);
+  const inYear = (year: number) => `${year}-${two(date.month)}-${two(date.day)}`;
+  if (date.year !== undefined) return inYear(date.year);
+  // Logs leave out the year, and a backup has only the past.
+  const thisYear = new Date(wallNowMs).getUTCFullYear();
+  return inYear(inYear(thisYear) > dateAt(wallNowMs) ? thisYear - 1 : thisYear);
 }
 
-const two = (value: string | number | undefined): string => String(value ?? 0).padStart(2, '0');
+const two = (value: number): string => String(value).padStart(2, '0');
