@@ -1,12 +1,12 @@
 import { emptyBytes } from '@quorate/base';
 import { FileError, quoted } from './file-error.ts';
-import type { KeyRecord, SourceLease } from './record.ts';
+import { type KeyRecord, parseOrigin, type SourceLease } from './record.ts';
 import { base64Of, textOf, utf8Of } from './scalars.ts';
 import type { MapNode, SyntaxNode } from './syntax-node.ts';
 import type { Warnings } from './warnings.ts';
 
 const fieldNames = {
-  export: ['key', 'keyBase64', 'value', 'valueBase64', 'lease', 'ttl'],
+  export: ['key', 'keyBase64', 'value', 'valueBase64', 'lease', 'ttl', 'origin'],
   etcdctl: ['key', 'value', 'create_revision', 'mod_revision', 'version', 'lease'],
   consul: ['key', 'value', 'flags'],
 };
@@ -76,12 +76,16 @@ function textOrBase64({ fields, line }: MapNode, name: string): Uint8Array {
 }
 
 function exportedLease(entry: MapNode): SourceLease | undefined {
-  const [id, ttl] = [optionalText(entry, 'lease'), optionalText(entry, 'ttl')];
+  const [id, ttl, from] = [optionalText(entry, 'lease'), optionalText(entry, 'ttl'), optionalText(entry, 'origin')];
   if (id === undefined && ttl === undefined) return undefined;
+  const lineOf = (name: string) => (entry.fields.get(name) ?? entry).line;
   const ttlSeconds = Number(ttl);
-  if (Number.isInteger(ttlSeconds) && ttlSeconds > 0 && ttlSeconds <= ttlSecondsMax)
-    return { id: id ?? '', ttlSeconds };
-  throw new FileError((entry.fields.get('ttl') ?? entry).line, 'ttl must be a number of seconds');
+  if (!Number.isInteger(ttlSeconds) || ttlSeconds <= 0 || ttlSeconds > ttlSecondsMax)
+    throw new FileError(lineOf('ttl'), 'ttl must be a number of seconds');
+  if (from === undefined) return { id: id ?? '', ttlSeconds };
+  const origin = parseOrigin(from);
+  if (origin === undefined) throw new FileError(lineOf('origin'), 'origin must have the form CLUSTER@REVISION');
+  return { id: id ?? '', ttlSeconds, origin };
 }
 
 function etcdctlLease(entry: MapNode): SourceLease | undefined {

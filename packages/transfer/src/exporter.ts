@@ -1,6 +1,6 @@
 import { decodeUtf8, encodeBase64 } from '@quorate/api';
 import type { LeaseTtls } from './lease-ttls.ts';
-import { recordOf, type StoredKey } from './record.ts';
+import { type LeaseOrigin, originText, recordOf, type StoredKey } from './record.ts';
 import { Warnings } from './warnings.ts';
 
 /** `json` has one object in each line, and `yaml` is a list. */
@@ -22,11 +22,16 @@ export class Exporter {
   count = 0;
   private readonly ttls: LeaseTtls | undefined;
   private readonly format: ExportFormat;
+  private readonly originField: { readonly origin?: string };
 
-  /** @param ttls is undefined to leave the leases out */
-  constructor(ttls: LeaseTtls | undefined, format: ExportFormat) {
+  /**
+   * @param ttls is undefined to leave the leases out
+   * @param origin lets an import into the same cluster return the keys to their leases
+   */
+  constructor(ttls: LeaseTtls | undefined, format: ExportFormat, origin?: LeaseOrigin) {
     this.ttls = ttls;
     this.format = format;
+    this.originField = origin === undefined ? {} : { origin: originText(origin) };
   }
 
   /** Yields the text of the next keys in pieces, each of which ends with a whole entry. */
@@ -36,7 +41,8 @@ export class Exporter {
     for (const stored of keys) {
       const { key, value, lease } = await recordOf(stored, this.ttls);
       const fields = Object.assign(textField('key', key), textField('value', value));
-      if (lease?.ttlSeconds !== undefined) Object.assign(fields, { lease: lease.id, ttl: lease.ttlSeconds });
+      if (lease?.ttlSeconds !== undefined)
+        Object.assign(fields, { lease: lease.id, ttl: lease.ttlSeconds }, this.originField);
       else if (lease !== undefined) this.warnings.add('leaseNotExported', key);
       text += entryOf(fields);
       this.count++;

@@ -1,24 +1,22 @@
 import { equalBytes, latin1FromBytes } from '@quorate/base';
-import type { LeaseTtls } from './lease-ttls.ts';
+import type { Destination } from './destination.ts';
+import { type OriginalLeasePolicy, OriginalLeases } from './original-leases.ts';
 import type { KeyRecord, SourceLease, StoredKey } from './record.ts';
 import { Warnings } from './warnings.ts';
-
-/** The cluster that an import writes to. `read` and `write` each make one transaction. */
-export interface Destination {
-  readonly ttls: LeaseTtls;
-  read(keys: readonly Uint8Array[]): Promise<readonly (StoredKey | undefined)[]>;
-  write(keys: readonly StoredKey[]): Promise<void>;
-  grant(ttlSeconds: number): Promise<bigint>;
-  /** Returns true if a transaction was rejected for its size. */
-  isTooLarge(error: unknown): boolean;
-}
 
 export type Effect = 'created' | 'changed' | 'unchanged';
 
 export interface ImportOptions {
   readonly isDryRun: boolean;
+  readonly originalLeases: OriginalLeasePolicy;
   /** Is called for each key before it is written. */
   readonly onKey?: (key: Uint8Array, effect: Effect, current: StoredKey | undefined) => void;
+}
+
+/** A key as it will be written. */
+interface Write extends StoredKey {
+  /** Is set if the key returns to its original lease, which may end before the write. */
+  readonly returning?: { readonly record: KeyRecord; readonly current: StoredKey | undefined };
 }
 
 /** Members accept this by default: `--max-txn-ops` and `--max-request-bytes`, which also covers the names of the keys. */
@@ -38,6 +36,7 @@ export class Importer {
   unconfirmedKeys = 0;
   private readonly destination: Destination;
   private readonly options: ImportOptions;
+  private readonly originals: OriginalLeases;
   /** The leases of the destination by those of the source. */
   private readonly leases = new Map<string, bigint>();
   private readonly planned = new Map<string, StoredKey>();
@@ -48,6 +47,7 @@ export class Importer {
   constructor(destination: Destination, options: ImportOptions) {
     this.destination = destination;
     this.options = options;
+    this.originals = new OriginalLeases(destination, options.originalLeases);
   }
 
   async run(records: AsyncIterable<KeyRecord>): Promise<void> {
@@ -82,25 +82,46 @@ export class Importer {
     await this.inTransactions(records, async (part) => {
       stored.push(...(await this.destination.read(part.map(({ key }) => key))));
     });
-    const writes: StoredKey[] = [];
+    const writes: Write[] = [];
     for (const [i, record] of records.entries()) {
       const current = this.planned.get(latin1FromBytes(record.key)) ?? stored[i];
-      const effect = effectOf(record, current);
+      const effect = (await this.isMoved(record, current)) ? 'changed' : effectOf(record, current);
       this.counts[effect]++;
       this.options.onKey?.(record.key, effect, current);
       if (effect === 'unchanged') await this.compareExpiry(record, current?.lease ?? 0n);
-      else writes.push({ key: record.key, value: record.value, lease: await this.leaseFor(record, current) });
+      else writes.push(await this.writeOf(record, current));
     }
     if (this.options.isDryRun) this.plan(writes);
     else await this.inTransactions(writes, (part) => (this.writing = this.write(part)));
   }
 
-  private async write(keys: readonly StoredKey[]): Promise<void> {
+  private async write(writes: readonly Write[]): Promise<void> {
     if (this.isStopped) return;
-    this.unconfirmedKeys = keys.length;
-    await this.destination.write(keys);
+    this.unconfirmedKeys = writes.length;
+    try {
+      await this.destination.write(writes.map(({ key, value, lease }) => ({ key, value, lease })));
+    } catch (error) {
+      if (!this.destination.isLeaseMissing(error)) throw error;
+      this.unconfirmedKeys = 0;
+      const replaced = await this.withoutEndedLeases(writes);
+      if (replaced.every((write, i) => write === writes[i])) throw error;
+      return this.write(replaced);
+    }
     this.unconfirmedKeys = 0;
-    this.writtenKeys += keys.length;
+    this.writtenKeys += writes.length;
+  }
+
+  /** Chooses the lease again for each key whose original lease has ended during the import. */
+  private async withoutEndedLeases(writes: readonly Write[]): Promise<Write[]> {
+    const { ttls } = this.destination;
+    ttls.clear();
+    const replaced: Write[] = [];
+    for (const write of writes) {
+      const { lease, returning } = write;
+      const hasEnded = returning !== undefined && (await ttls.secondsOf(lease)) === undefined;
+      replaced.push(hasEnded ? await this.writeOf(returning.record, returning.current) : write);
+    }
+    return replaced;
   }
 
   private plan(writes: readonly StoredKey[]): void {
@@ -133,11 +154,38 @@ export class Importer {
       this.warnings.add('ttlDiffers', key);
   }
 
-  /** Returns the lease with which a key is written, and warns if its expiry changes. */
-  private async leaseFor({ key, lease }: KeyRecord, current: StoredKey | undefined): Promise<bigint> {
+  /**
+   * Returns true if a key must go to its original lease even if it has its value. The owner may have chosen the present lease itself, so
+   * only the word of the user replaces that lease.
+   */
+  private async isMoved({ key, lease }: KeyRecord, current: StoredKey | undefined): Promise<boolean> {
+    if (this.options.originalLeases !== 'trusted' || lease === undefined || current === undefined) return false;
+    const match = await this.originals.match(key, lease);
+    return match.kind === 'original' && match.id !== current.lease;
+  }
+
+  /** Chooses the lease with which a key is written, and warns if its expiry changes. */
+  private async writeOf(record: KeyRecord, current: StoredKey | undefined): Promise<Write> {
+    const { key, value, lease } = record;
     const currentLease = current?.lease ?? 0n;
-    if (currentLease !== 0n && lease !== undefined && (await this.isSameLease(lease, currentLease)))
-      return currentLease;
+    if (lease === undefined) return { key, value, lease: await this.newLeaseFor(record, current) };
+    if (currentLease !== 0n && (await this.isSameLease(lease, currentLease)))
+      return { key, value, lease: currentLease };
+    const match = await this.originals.match(key, lease);
+    if (match.kind === 'original') {
+      if (current !== undefined) this.warnings.add(currentLease === 0n ? 'leaseAdded' : 'leaseReturned', key);
+      return { key, value, lease: match.id, returning: { record, current } };
+    }
+    const policy = this.options.originalLeases;
+    const expectsOriginal = policy === 'trusted' || (policy === 'verified' && lease.origin !== undefined);
+    if (match.kind === 'uncertain') this.warnings.add('leaseUncertain', key);
+    else if (expectsOriginal && lease.ttlSeconds !== undefined) this.warnings.add('leaseEnded', key);
+    return { key, value, lease: await this.newLeaseFor(record, current) };
+  }
+
+  /** Returns 0 if the source has no TTL. */
+  private async newLeaseFor({ key, lease }: KeyRecord, current: StoredKey | undefined): Promise<bigint> {
+    const currentLease = current?.lease ?? 0n;
     if (lease?.ttlSeconds === undefined) {
       if (currentLease !== 0n) this.warnings.add('leaseRemoved', key);
       else if (lease !== undefined) this.warnings.add('leaseNotCopied', key);

@@ -1,7 +1,9 @@
+export type { Destination } from './destination.ts';
 export { Exporter, type ExportFormat, textField } from './exporter.ts';
 export { FileError } from './file-error.ts';
-export { type Destination, type Effect, Importer } from './importer.ts';
+export { type Effect, Importer } from './importer.ts';
 export { LeaseTtls } from './lease-ttls.ts';
+export type { OriginalLeasePolicy } from './original-leases.ts';
 export { type ReadOptions, readRecords } from './read-records.ts';
-export { type FileKind, fileKinds, type KeyRecord, recordOf, type StoredKey } from './record.ts';
+export { type FileKind, fileKinds, type KeyRecord, type LeaseOrigin, recordOf, type StoredKey } from './record.ts';
 export { Warnings } from './warnings.ts';

@@ -18,4 +18,8 @@ export class LeaseTtls {
     this.cache.set(id, seconds);
     return seconds > 0 ? seconds : undefined;
   }
+
+  clear(): void {
+    this.cache.clear();
+  }
 }

@@ -24,6 +24,20 @@ export interface SourceLease {
   readonly id: string;
   /** Is undefined if the source does not tell it. */
   readonly ttlSeconds: number | undefined;
+  readonly origin?: LeaseOrigin;
+}
+
+/** Tells in which cluster and at which revision a key had its lease. A file has it as `CLUSTER@REVISION`. */
+export interface LeaseOrigin {
+  readonly clusterId: bigint;
+  readonly revision: number;
+}
+
+export const originText = ({ clusterId, revision }: LeaseOrigin): string => `${clusterId.toString(16)}@${revision}`;
+
+export function parseOrigin(text: string): LeaseOrigin | undefined {
+  const [, cluster, revision] = /^([\da-f]{1,16})@([1-9]\d{0,15})$/.exec(text) ?? [];
+  return cluster === undefined ? undefined : { clusterId: BigInt(`0x${cluster}`), revision: Number(revision) };
 }
 
 /** @param ttls is undefined if leases are not transferred */

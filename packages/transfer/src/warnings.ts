@@ -5,6 +5,10 @@ import { quoted } from './file-error.ts';
 const sentences = {
   leaseRemoved: (keys) => `the new value removes the lease of ${keys}, which will never expire`,
   leaseReplaced: (keys) => `the new value moves ${keys} to a new lease, which nobody renews`,
+  leaseReturned: (keys) => `the source moves ${keys} from the present lease back to the original one`,
+  leaseEnded: (keys) => `the cluster does not have the original lease of ${keys}, and nobody renews the new one`,
+  leaseUncertain: (keys) =>
+    `a lease with the id that the source names for ${keys} is alive, but may belong to another client; only "ctl import --original-leases" uses it`,
   leaseAdded: (keys) => `the source adds an expiry to ${keys} that had none`,
   leaseNotCopied: (keys) => `${keys} with a lease at the source will never expire at the destination`,
   leaseNotExported: (keys) => `the file has no expiry for ${keys} with a lease`,

@@ -1,11 +1,11 @@
-import { decodeUtf8 } from '@quorate/api';
 import { type Change, hasPrefix, loadTimelines, replay, spanOf, type Timeline } from '@quorate/backup/parts';
-import { hasCode, latin1FromBytes, messageOf } from '@quorate/base';
+import { hasCode, messageOf } from '@quorate/base';
 import { textField } from '@quorate/transfer';
 import { exitCodes, type Invocation, SilentExit } from '../command-line/command.ts';
 import { LineWriter } from '../command-line/line-writer.ts';
 import { jsonLine } from '../command-line/output.ts';
 import { localTime } from '../local-time.ts';
+import { keyText, prefixOf } from './key-text.ts';
 import { type Source, timelineOf, timeOf, wantsJson, withSource } from './source.ts';
 
 /** Changes of one kind that follow each other in a revision. */
@@ -21,7 +21,7 @@ interface Entry {
 export function log(invocation: Invocation): Promise<void> {
   const { args, flags, program } = invocation;
   const isJson = wantsJson(flags);
-  const prefix = Buffer.from(args[0] ?? '');
+  const prefix = prefixOf(args[0]);
   const [onlyDeletes, showsKeys] = [flags.isOn('deletes'), flags.isOn('keys')];
   return withSource(invocation, async (source) => {
     const sinceMs = flags.isSet('since') ? timeOf(flags.text('since'), source) : 0;
@@ -70,15 +70,6 @@ function noteLimits({ note }: Source, timelines: readonly Timeline[], sinceMs: n
   note(
     `The backup begins after ${place(first.firstRevision, first.fromMs)}, and ends with ${place(last.lastRevision, last.untilMs)}.`,
   );
-}
-
-/** Bytes that are no text, and characters that a terminal would obey, become escapes. */
-function keyText(key: Uint8Array): string {
-  const bytesOf = (text: string, encoding: BufferEncoding) =>
-    Buffer.from(text, encoding).toString('hex').replace(/../g, '\\x$&');
-  const text = decodeUtf8(key, 0, key.length);
-  if (text === undefined) return latin1FromBytes(key).replace(/[^ -~]/g, (byte) => bytesOf(byte, 'latin1'));
-  return text.replace(/\p{Cc}|\p{Bidi_Control}/gu, (character) => bytesOf(character, 'utf8'));
 }
 
 const textOf = ({ revision, byMs, type, key, count }: Entry): string =>

@@ -69,6 +69,7 @@ const root: Command = {
       name: 'log',
       usage: '[prefix]',
       summary: 'Shows the revisions that have changed or deleted keys with a prefix',
+      examples: "quorate backup log 'ids/\\xff\\x00' --from=/var/backups/etcd --deletes --since='1h ago'",
       flags: [
         ...readFlags,
         text('since', 'leaves out earlier changes; a time as for restore'),

@@ -126,7 +126,7 @@ for (const [name, input] of files) {
 const wrongFiles: readonly (readonly [string, string])[] = [
   [
     '{"key":"a","value":"1"}\n{"key":"a","valeu":"1"}',
-    'line 2: "valeu" is none of key, keyBase64, value, valueBase64, lease, ttl',
+    'line 2: "valeu" is none of key, keyBase64, value, valueBase64, lease, ttl, origin',
   ],
   ['{"key":"","value":"1"}', 'line 1: the key is empty'],
   ['{"key":"a"}', 'line 1: it needs either value or valueBase64'],

@@ -2,6 +2,7 @@
 // left out.
 
 export interface Header {
+  readonly cluster_id?: string;
   readonly member_id?: string;
   readonly revision?: string;
   readonly raft_term?: string;

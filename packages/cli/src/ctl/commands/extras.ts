@@ -86,6 +86,12 @@ with the output of "quorate utl inspect -w json" for them.`,
       dryRun,
       { name: 'prefix', kind: 'string', meaning: 'is put before each key, for example config/' },
       {
+        name: 'original-leases',
+        kind: 'bool',
+        meaning:
+          'attaches keys to the leases that the file names, if these are alive; only for a file from this cluster',
+      },
+      {
         name: 'kind',
         kind: 'string',
         choices: ['export', 'etcdctl', 'consul', 'tree', 'env'],

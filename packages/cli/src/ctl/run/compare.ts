@@ -2,6 +2,7 @@ import { type KeyRecord, type LeaseTtls, recordOf, type StoredKey } from '@quora
 import { DifferenceExit, type Invocation } from '../../command-line/command.ts';
 import { goQuote } from '../../command-line/go-text.ts';
 import { LineWriter } from '../../command-line/line-writer.ts';
+import { bytesOf } from '../../command-line/words.ts';
 import { badArguments } from '../arguments.ts';
 import { connectDestination } from '../destination.ts';
 import { changedLines } from '../output/changed-lines.ts';
@@ -28,8 +29,8 @@ async function withSides(
     warn(invocation.program, '--dest-endpoints is empty, so the destination is in the same cluster');
   const destination = endpoints === '' ? undefined : await connectDestination(invocation, endpoints);
   await withSession(invocation, async (session) => {
-    const from = { client: session.client, prefix: Buffer.from(prefix), revision: flags.integer('rev') || undefined };
-    const to = { client: destination ?? session.client, prefix: Buffer.from(otherPrefix), revision: undefined };
+    const from = { client: session.client, prefix: bytesOf(prefix), revision: flags.integer('rev') || undefined };
+    const to = { client: destination ?? session.client, prefix: bytesOf(otherPrefix), revision: undefined };
     try {
       await run(session, from, to);
     } catch (error) {

@@ -2,6 +2,7 @@ import { printable } from '@quorate/infrastructure';
 import { FileError, type FileKind, fileKinds, readRecords, Warnings } from '@quorate/transfer';
 import { ExitError, exitCodes, type Invocation } from '../../command-line/command.ts';
 import { keyCount, Progress } from '../../command-line/progress.ts';
+import { bytesOf } from '../../command-line/words.ts';
 import { badArguments } from '../arguments.ts';
 import { withSession } from '../session.ts';
 import { leaseTtlsOf, pagesOf } from '../transfer/cluster.ts';
@@ -16,7 +17,7 @@ export async function exportKeys(invocation: Invocation): Promise<void> {
   const format = exportFormat(flags);
   await withSession(invocation, async (session) => {
     const { client } = session;
-    const pages = pagesOf({ client, prefix: Buffer.from(args[0] ?? ''), revision: flags.integer('rev') || undefined });
+    const pages = pagesOf({ client, prefix: bytesOf(args[0] ?? ''), revision: flags.integer('rev') || undefined });
     await writeExport(invocation, format, pages, leaseTtlsOf(session, client)).catch((error: unknown) => {
       throw session.failure(error);
     });
@@ -33,7 +34,10 @@ function fileKind(text: string): FileKind | undefined {
 export async function importKeys(invocation: Invocation): Promise<void> {
   const { args, flags, program } = invocation;
   if (args.length > 1) throw badArguments('import takes one file; without it, it reads the input');
-  const options = { kind: fileKind(flags.text('kind')), prefix: Buffer.from(flags.text('prefix')) };
+  const options = { kind: fileKind(flags.text('kind')), prefix: bytesOf(flags.text('prefix')) };
+  // Keys under another prefix are copies.
+  const defaultPolicy = options.prefix.length === 0 ? 'verified' : 'never';
+  const policy = flags.isOn('original-leases') ? 'trusted' : defaultPolicy;
   const check = async (file: AsyncIterable<Uint8Array>): Promise<void> => {
     const progress = new Progress(program.stderr, 'check', keyCount);
     let count = 0;
@@ -46,7 +50,7 @@ export async function importKeys(invocation: Invocation): Promise<void> {
   await withSession(invocation, async (session) => {
     const input = checkedInput(program, args[0] ?? '-', flags.isOn('dry-run') ? undefined : check);
     try {
-      await writeKeys(session, session.client, 'import', (warnings) => readRecords(input, warnings, options));
+      await writeKeys(session, session.client, 'import', (warnings) => readRecords(input, warnings, options), policy);
     } catch (error) {
       const isFileProblem = error instanceof FileError || (error as NodeJS.ErrnoException).syscall !== undefined;
       if (!isFileProblem) throw session.failure(error);

@@ -41,8 +41,9 @@ export function leaseTtlsOf(session: Session, client: Client): LeaseTtls {
 export function destinationOf(session: Session, client: Client): Destination {
   const commit = (success: etcdserverpb.RequestOp[]) =>
     session.tryCall(client, Txn, Txn.request.create({ success }), {
-      isExpected: (error) => success.length > 1 && isTooLarge(error),
+      isExpected: (error) => (success.length > 1 && isTooLarge(error)) || isLeaseMissing(error),
     });
+  let clusterId: bigint | undefined;
   return {
     ttls: leaseTtlsOf(session, client),
     async read(keys) {
@@ -55,9 +56,30 @@ export function destinationOf(session: Session, client: Client): Destination {
       await commit(keys.map((key) => RequestOp.create({ requestPut: PutRequest.create(key) })));
     },
     grant: async (ttl) => (await session.tryCall(client, LeaseGrant, LeaseGrant.request.create({ ttl }))).id,
+    async clusterId(key) {
+      clusterId ??= (await session.tryCall(client, Range, RangeRequest.create({ key, countOnly: true }))).header
+        ?.clusterId;
+      return clusterId ?? 0n;
+    },
+    async leaseAt(key, revision) {
+      const isExpected = (error: unknown) =>
+        hasSymbol(error, 'ErrGRPCCompacted') || hasSymbol(error, 'ErrGRPCFutureRev');
+      try {
+        const { kvs } = await session.tryCall(client, Range, RangeRequest.create({ key, revision }), { isExpected });
+        return kvs[0]?.lease ?? 0n;
+      } catch (error) {
+        if (!isExpected(error)) throw error;
+        return hasSymbol(error, 'ErrGRPCCompacted') ? 'compacted' : 0n;
+      }
+    },
     isTooLarge,
+    isLeaseMissing,
   };
 }
+
+const hasSymbol = (error: unknown, symbol: EtcdError['symbol']): boolean =>
+  error instanceof EtcdError && error.symbol === symbol;
+const isLeaseMissing = (error: unknown): boolean => hasSymbol(error, 'ErrGRPCLeaseNotFound');
 
 function isTooLarge(error: unknown): boolean {
   if (!(error instanceof EtcdError)) return false;

@@ -1,5 +1,5 @@
 import { pipeline } from 'node:stream/promises';
-import { Exporter, type ExportFormat, type LeaseTtls, type StoredKey } from '@quorate/transfer';
+import { Exporter, type ExportFormat, type LeaseOrigin, type LeaseTtls, type StoredKey } from '@quorate/transfer';
 import { ExitError, exitCodes, type Invocation } from '../../command-line/command.ts';
 import type { FlagValues } from '../../command-line/flag.ts';
 import { terminalText } from '../../command-line/output.ts';
@@ -21,9 +21,10 @@ export async function writeExport(
   format: ExportFormat,
   pages: AsyncIterable<Iterable<StoredKey>>,
   ttls: LeaseTtls,
+  origin?: LeaseOrigin,
 ): Promise<void> {
   const path = flags.text('output');
-  const exporter = new Exporter(flags.isOn('leases') ? ttls : undefined, format);
+  const exporter = new Exporter(flags.isOn('leases') ? ttls : undefined, format, origin);
   const progress = new Progress(program.stderr, 'export', keyCount);
   const file = path === '' ? undefined : new OutputFile(path);
   const isShown = file === undefined && program.hasTerminal === true;

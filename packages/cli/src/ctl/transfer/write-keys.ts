@@ -1,6 +1,6 @@
 import { type Client, UnknownOutcomeError } from '@quorate/client';
 import { printable } from '@quorate/infrastructure';
-import { Importer, type KeyRecord, type Warnings } from '@quorate/transfer';
+import { Importer, type KeyRecord, type OriginalLeasePolicy, type Warnings } from '@quorate/transfer';
 import type { Program } from '../../command-line/command.ts';
 import { keyCount, Progress } from '../../command-line/progress.ts';
 import { cleanUpOnSignal } from '../../end-on-signals.ts';
@@ -17,12 +17,17 @@ export async function writeKeys(
   client: Client,
   title: string,
   records: (warnings: Warnings) => AsyncIterable<KeyRecord>,
+  originalLeases: OriginalLeasePolicy = 'never',
 ): Promise<void> {
   const { program, flags } = session;
   const isDryRun = flags.isOn('dry-run');
   const progress = new Progress(program.stderr, title, keyCount);
   let count = 0;
-  const importer = new Importer(destinationOf(session, client), { isDryRun, onKey: () => progress.report(++count) });
+  const importer = new Importer(destinationOf(session, client), {
+    isDryRun,
+    originalLeases,
+    onKey: () => progress.report(++count),
+  });
   const reportPart = (cause: string, unknownKeys: number): void => {
     progress.end();
     if (importer.writtenKeys + unknownKeys > 0) warn(program, ...importer.warnings.messages());

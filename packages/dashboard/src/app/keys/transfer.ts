@@ -7,11 +7,12 @@ import {
   type FileKind,
   Importer,
   LeaseTtls,
+  type OriginalLeasePolicy,
   readRecords,
   type StoredKey,
 } from '@quorate/transfer';
 import { type ByteString, fromBytes, toBytes } from '../../gateway/bytes.ts';
-import { GatewayError } from '../../gateway/errors.ts';
+import { GatewayError, isFailure } from '../../gateway/errors.ts';
 import type { Gateway } from '../../gateway/gateway.ts';
 import { type KeyValue, keyValueOf } from '../../gateway/keys.ts';
 import { readPages } from '../../gateway/pages.ts';
@@ -71,6 +72,21 @@ function clusterOf(gateway: Gateway, signal: AbortSignal): Destination {
       );
     },
     grant: async (TTL) => BigInt((await gateway.call('lease/grant', { TTL }, { signal })).ID ?? 0),
+    async clusterId(key) {
+      const { header } = await gateway.call('kv/range', { key: base64(key), count_only: true }, { signal });
+      return BigInt(header?.cluster_id ?? 0);
+    },
+    async leaseAt(key, revision) {
+      try {
+        const { kvs } = await gateway.call('kv/range', { key: base64(key), revision }, { signal });
+        return BigInt(kvs?.[0]?.lease ?? 0);
+      } catch (error) {
+        if (isFailure(error, 'compacted')) return 'compacted';
+        if (error instanceof GatewayError && /future revision/.test(error.message)) return 0n;
+        throw error;
+      }
+    },
+    isLeaseMissing: (error) => error instanceof GatewayError && /requested lease not found/.test(error.message),
     isTooLarge: (error) =>
       error instanceof GatewayError && /too many operations|too large|larger than max/i.test(error.message),
   };
@@ -98,6 +114,9 @@ async function* chunksOf(file: Blob): AsyncGenerator<Uint8Array> {
     yield new Uint8Array(await file.slice(start, start + chunkBytes).arrayBuffer());
 }
 
+/** Keys under another prefix are copies. */
+const leasePolicyOf = ({ prefix }: ImportSource): OriginalLeasePolicy => (prefix === '' ? 'verified' : 'never');
+
 function run(importer: Importer, { file, kind, prefix }: ImportSource): Promise<void> {
   return importer.run(readRecords(chunksOf(file), importer.warnings, { kind, prefix: toBytes(prefix) }));
 }
@@ -118,7 +137,11 @@ export async function previewImport(
     if (keys[effect].length < previewKeysMax) keys[effect].push(fromBytes(key));
     onProgress(++count);
   };
-  const importer = new Importer(clusterOf(gateway, signal), { isDryRun: true, onKey });
+  const importer = new Importer(clusterOf(gateway, signal), {
+    isDryRun: true,
+    originalLeases: leasePolicyOf(source),
+    onKey,
+  });
   await run(importer, source);
   return { checksum, counts: importer.counts, keys, warnings: importer.warnings.messages() };
 }
@@ -130,6 +153,10 @@ export function startImport(
   { onProgress, signal }: TaskOptions,
 ): { readonly importer: Importer; readonly done: Promise<void> } {
   const onKey = (): void => onProgress(importer.writtenKeys);
-  const importer = new Importer(clusterOf(gateway, signal), { isDryRun: false, onKey });
+  const importer = new Importer(clusterOf(gateway, signal), {
+    isDryRun: false,
+    originalLeases: leasePolicyOf(source),
+    onKey,
+  });
   return { importer, done: run(importer, source) };
 }
