@@ -75,6 +75,7 @@ test('a time with several meanings or none is rejected with its cause', () => {
     'such as 365d': ['a year ago'],
     'decimals or thousands': ['1,5h ago'],
     'before 1970': ['99999999d ago'],
+    'write it like': ['2026-12', '14h30', '1403-05'],
     'is no month': ['26 Decimal 2026 14:03'],
   });
 });

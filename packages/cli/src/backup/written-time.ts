@@ -68,12 +68,12 @@ export function readWrittenTime(text: string): WrittenTime | string {
   const problem = dateFields ? undefined : dateProblem(ordered);
   if (problem !== undefined) return problem;
   const clockFields = firstMatch(clockPatterns, clockText);
+  // Without a date, `2026-12` or `14h30` may be a month or a duration.
+  if (dateFields === undefined && (clockFields === undefined || !/^\d\d?:|^[\d.]+ ?[ap]/.test(clockText)))
+    return examples;
   const zoneText = (clockFields?.rest ?? afterDate).trim();
-  if (clockFields === undefined) {
-    if (dateFields === undefined) return examples;
-    if (typeof date === 'string' || !/^(?:z|utc|gmt)?$/.test(zoneText))
-      return `the date needs a time of day with hours and minutes; ${examples}`;
-  }
+  if (clockFields === undefined && (typeof date === 'string' || !/^(?:z|utc|gmt)?$/.test(zoneText)))
+    return `the date needs a time of day with hours and minutes; ${examples}`;
   if (dateFields === undefined && clockFields?.second === undefined && /^ ?- ?\d\d?:\d\d$/.test(zoneText))
     return `it may be a range or have a zone; give one time, and write a zone as UTC${zoneText.replaceAll(' ', '')}`;
   const clock = clockOf(clockFields ?? {});
