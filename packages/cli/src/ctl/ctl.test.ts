@@ -93,11 +93,10 @@ test('exported keys are the same after the import, whatever their bytes are', as
     await ctl(['export', 'export/', '--leases', '-o', file]);
     const before = await ctl(['export', 'export/', '--format', format]);
     await output(['del', 'export/', '--prefix']);
-    assert.equal(
-      await output(['import', file, '--dry-run']),
-      'created: 3, changed: 0, unchanged: 0 (nothing was written)\n',
-    );
-    assert.equal(await output(['import', file]), 'created: 3, changed: 0, unchanged: 0\n');
+    const [dryRun, written] = [await ctl(['import', file, '--dry-run']), await ctl(['import', file])];
+    assert.equal(dryRun.stdout, 'created: 3, changed: 0, unchanged: 0 (nothing was written)\n');
+    assert.deepEqual(written, { code: 0, stdout: 'created: 3, changed: 0, unchanged: 0\n', stderr: dryRun.stderr });
+    assert.match(written.stderr, /^Warning: .*--original-leases.*\n$/);
     assert.deepEqual(await ctl(['export', 'export/', '--format', format]), before);
   }
   assert.match(await output(['lease', 'list']), /^found 3 leases\n/);
