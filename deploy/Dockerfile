@@ -11,7 +11,7 @@ RUN npm pack --silent --pack-destination=/tmp && mkdir /quorate && tar -xzf /tmp
 
 FROM node:24-alpine
 COPY --from=build /quorate /usr/lib/quorate
-RUN for name in quorate etcdctl etcdutl; do ln -s /usr/lib/quorate/entrypoint.sh /usr/local/bin/$name; done \
+RUN for name in quorate etcd etcdctl etcdutl; do ln -s /usr/lib/quorate/entrypoint.sh /usr/local/bin/$name; done \
   && mkdir /var/lib/quorate && chown 65532:65532 /var/lib/quorate
 USER 65532:65532
 VOLUME /var/lib/quorate
@@ -22,5 +22,6 @@ ENV ETCD_DATA_DIR=/var/lib/quorate
 ENV ETCD_LISTEN_CLIENT_URLS=http://0.0.0.0:2379
 ENV ETCD_ADVERTISE_CLIENT_URLS=http://localhost:2379
 ENV ETCD_LISTEN_METRICS_URLS=http://127.0.0.1:2381
-HEALTHCHECK --interval=10s --start-period=30s CMD ["wget", "-q", "-O", "/dev/null", "http://127.0.0.1:2381/readyz"]
+# Docker passes a configured proxy to each container, and -Y off bypasses it.
+HEALTHCHECK --interval=10s --start-period=30s CMD ["wget", "-Y", "off", "-q", "-O", "/dev/null", "http://127.0.0.1:2381/readyz"]
 ENTRYPOINT ["quorate"]

@@ -1,5 +1,5 @@
 #!/bin/sh
-# The command `quorate` of the image. Like etcd, a member refuses a flag beside its variable, so a flag removes the variable of the image.
+# The commands of the image. Like etcd, a member refuses a flag beside its variable, so a flag removes the variable of the image.
 for argument do
   case ${argument%%=*} in
     -name | --name) unset ETCD_NAME ;;
@@ -9,6 +9,11 @@ for argument do
     -listen-metrics-urls | --listen-metrics-urls) unset ETCD_LISTEN_METRICS_URLS ;;
   esac
 done
+# The image of etcd has no entry point, so a command that was written for it begins with the program.
+case ${0##*/}:${1-} in
+  quorate:etcd | quorate:/usr/local/bin/etcd) shift ;;
+  quorate:/usr/local/bin/etcd[cu]tl) tool=${1##*/} && shift && set -- "$tool" "$@" ;;
+esac
 case ${0##*/} in
   etcdctl | etcdutl) set -- "${0##*/}" "$@" ;;
 esac

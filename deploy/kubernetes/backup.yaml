@@ -23,10 +23,12 @@ spec:
       template:
         spec:
           restartPolicy: OnFailure
+          automountServiceAccountToken: false
           securityContext:
             runAsNonRoot: true
             runAsUser: 65532
             fsGroup: 65532
+            seccompProfile: { type: RuntimeDefault }
           containers:
             - name: backup
               image: quorate
@@ -44,6 +46,10 @@ spec:
                 - { name: ETCDCTL_CACERT, value: /tls/ca.crt }
                 - { name: ETCDCTL_CERT, value: /tls/tls.crt }
                 - { name: ETCDCTL_KEY, value: /tls/tls.key }
+              securityContext:
+                allowPrivilegeEscalation: false
+                readOnlyRootFilesystem: true
+                capabilities: { drop: [ALL] }
               volumeMounts:
                 - { name: backup, mountPath: /backup }
                 - { name: tls, mountPath: /tls, readOnly: true }

@@ -8,6 +8,20 @@ spec:
   resources:
     requests: { storage: 100Gi }
 ---
+# The name has no "etcd", because etcd's alert rules would take the job for a member.
+apiVersion: v1
+kind: Service
+metadata:
+  name: quorate-continuous-backup
+  labels: { app: quorate-continuous-backup }
+spec:
+  # The metrics matter most while the job is not healthy.
+  clusterIP: None
+  publishNotReadyAddresses: true
+  selector: { app: quorate-continuous-backup }
+  ports:
+    - { name: metrics, port: 9379 }
+---
 apiVersion: apps/v1
 kind: Deployment
 metadata:
@@ -22,12 +36,15 @@ spec:
     metadata:
       labels: { app: quorate-continuous-backup }
     spec:
+      # The job may need 25 seconds after SIGTERM to save its last changes.
+      terminationGracePeriodSeconds: 60
       automountServiceAccountToken: false
       securityContext:
         runAsNonRoot: true
         runAsUser: 65532
         fsGroup: 65532
         fsGroupChangePolicy: OnRootMismatch
+        seccompProfile: { type: RuntimeDefault }
       containers:
         - name: backup
           image: quorate
@@ -40,7 +57,7 @@ spec:
             - { name: ETCDCTL_CACERT, value: /tls/ca.crt }
             - { name: ETCDCTL_CERT, value: /tls/tls.crt }
             - { name: ETCDCTL_KEY, value: /tls/tls.key }
-          # A restart mends nothing that the job does not mend itself, so there is no liveness probe.
+          # /health also fails for problems that a restart does not cure, such as a CORRUPT alarm, so it must not be a liveness probe.
           readinessProbe:
             httpGet: { path: /health, port: metrics }
           resources:

@@ -23,6 +23,20 @@ spec:
   ports:
     - { name: client, port: 2379 }
 ---
+# The Prometheus Operator names a job after its service, and etcd's alert rules select the jobs that have "etcd" in their name.
+apiVersion: v1
+kind: Service
+metadata:
+  name: quorate-etcd
+  labels: { app: quorate }
+spec:
+  # A member that is down must stay a target, so that the rules count it.
+  clusterIP: None
+  publishNotReadyAddresses: true
+  selector: { app: quorate }
+  ports:
+    - { name: metrics, port: 2381 }
+---
 apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:
@@ -41,8 +55,11 @@ metadata:
 spec:
   serviceName: quorate-members
   replicas: 3
-  # All members of a new cluster start together. An update replaces one after the other, each when the last one is ready.
+  # No member is ready before a majority runs, so all pods must start together.
   podManagementPolicy: Parallel
+  # A rolling update ignores the disruption budget, and deletes a member even while another one is down. update.sh replaces the pods instead.
+  # The null removes the field from a StatefulSet that has had rolling updates.
+  updateStrategy: { type: OnDelete, rollingUpdate: null }
   selector:
     matchLabels: { app: quorate }
   template:

@@ -1,12 +1,15 @@
 // Checks the files in `deploy` without a container engine: it runs their settings and steps in namespaces of this machine, and compares the
 // manifests with the schemas of Kubernetes. It needs root, because it replaces /etc/hosts for its own processes. A check whose tools are missing
 // is skipped.
+//
+//     node scripts/deploy/main.mjs [PARTS OF THE NAMES OF CHECKS]
 import assert from 'node:assert/strict';
 import { spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
 import {
   chmodSync,
   chownSync,
+  cpSync,
   mkdirSync,
   mkdtempSync,
   readdirSync,
@@ -17,12 +20,13 @@ import {
   writeFileSync,
 } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { waitUntil } from '@quorate/testing/network';
 import { parse } from 'yaml';
+import { checkBackupLifecycle, checkMetricsServices, checkPodSecurity, checkUpdateRules } from './manifest-rules.mjs';
 import { withMembers } from './members.mjs';
-import { deploy, environmentOf, imageSettings, manifests } from './settings.mjs';
+import { deploy, environmentOf, imageSettings, manifestFiles, manifests, podTemplateOf } from './settings.mjs';
 
 const root = fileURLToPath(new URL('../..', import.meta.url));
 const command = join(root, 'dist', 'bin', 'quorate');
@@ -52,10 +56,10 @@ function enterNamespace() {
   const lines = hosts.map((host) => `${addressOf(host)} ${host}\n`);
   // The service `quorate` leads to any member.
   writeFileSync(names, `127.0.0.1 localhost\n${lines.join('')}${addressOf('quorate-0.quorate-members')} quorate\n`);
-  const script = 'mount --bind "$1" /etc/hosts && exec "$2" "$3"';
+  const script = 'mount --bind "$1" /etc/hosts && shift && exec "$@"';
   const { status } = spawnSync(
     'unshare',
-    ['--mount', 'sh', '-c', script, 'sh', names, process.execPath, fileURLToPath(import.meta.url)],
+    ['--mount', 'sh', '-c', script, 'sh', names, process.execPath, ...process.argv.slice(1)],
     {
       stdio: 'inherit',
       env: { ...process.env, QUORATE_DEPLOY_FOLDER: folder },
@@ -114,8 +118,8 @@ async function checkKubernetes() {
 
 /** @param {string} file */
 function backupContainerOf(file) {
-  const { spec } = manifests(file).find(({ kind }) => kind !== 'PersistentVolumeClaim');
-  return (spec.jobTemplate?.spec ?? spec).template.spec.containers[0];
+  return podTemplateOf(manifests(file).find(({ kind }) => kind === 'CronJob' || kind === 'Deployment')).spec
+    .containers[0];
 }
 
 function checkSnapshotJob() {
@@ -164,7 +168,7 @@ function checkManifests() {
   const packages = join(folder, 'python');
   if (!works('python3', '-m', 'pip', 'install', '--quiet', '--target', packages, 'kubernetes-validate'))
     return 'pip cannot install kubernetes-validate';
-  for (const name of ['quorate.yaml', 'backup.yaml', 'continuous-backup.yaml']) {
+  for (const name of manifestFiles) {
     const file = join(deploy, 'kubernetes', name);
     run('python3', ['-m', 'kubernetes_validate', '--strict', file], { env: { ...process.env, PYTHONPATH: packages } });
   }
@@ -193,9 +197,29 @@ function buildImage() {
   return join(folder, 'quorate');
 }
 
-/** Runs the command as the first process of a container does: as another user, as process 1, on a read-only root file system. */
+/** Runs the commands of the image as Kubernetes does, and as Docker does: after the entry point. */
+function checkImageCommands() {
+  const image = join(folder, 'commands');
+  mkdirSync(image);
+  cpSync(join(deploy, 'entrypoint.sh'), join(image, 'entrypoint.sh'));
+  symlinkSync(join(root, 'dist'), join(image, 'dist'));
+  for (const name of imageSettings().commands) symlinkSync('entrypoint.sh', join(image, name));
+  for (const [name, argument] of Object.entries({ etcd: '--version', etcdctl: 'version', etcdutl: 'version' })) {
+    const version = new RegExp(`^${name} version`, 'im');
+    assert.match(run(join(image, name), [argument]), version);
+    for (const word of [name, `/usr/local/bin/${name}`])
+      assert.match(run(join(image, 'quorate'), [word, argument]), version);
+  }
+  return undefined;
+}
+
+/**
+ * Runs the command as the first process of a container does: as another user, as process 1, on a read-only root file system. It has its own
+ * network, in which the proxy of the environment does not exist.
+ */
 async function checkImage() {
   if (!works('wget', '--version')) return 'there is no wget';
+  if (!works('ip', '-Version')) return 'there is no ip';
   const { environment, user, healthCheck } = imageSettings();
   const [uid = '', gid = ''] = user.split(':');
   mkdirSync(join(folder, 'tmp'));
@@ -208,31 +232,40 @@ async function checkImage() {
   chownSync(data, Number(uid), Number(gid));
   const script = `mount --bind ${data} ${data} && mount -o remount,bind,ro / && exec setpriv --reuid=${uid} --regid=${gid} --clear-groups ${image}/quorate --name=default`;
   const probe = `
+    ip link set lo up
     "$@" & sleep 0.1; child=$!
     for i in $(seq 300); do ${healthCheck.join(' ')} && break; sleep 0.1; done
     ${healthCheck.join(' ')} || { kill -9 $child; exit 1; }
     kill -TERM "$(pgrep --parent $child)"; wait $child`;
-  const settings = { ...environment, ETCD_DATA_DIR: join(data, 'member') };
+  const settings = { ...environment, ETCD_DATA_DIR: join(data, 'member'), http_proxy: 'http://127.0.0.1:3128' };
   const args = ['-c', probe, 'sh', 'unshare', '--mount', '--pid', '--fork', '--mount-proc', 'sh', '-c', script];
-  run('sh', args, { env: { PATH: process.env.PATH, ...settings }, timeout: 60_000 });
+  run('unshare', ['--net', 'sh', ...args], { env: { PATH: process.env.PATH, ...settings }, timeout: 60_000 });
   return undefined;
 }
 
 function checkUnit() {
   if (!works('systemd-analyze', '--version')) return 'there is no systemd-analyze';
   for (const name of ['quorate.service', 'quorate-backup.service']) {
-    const unit = join(folder, name);
-    const text = readFileSync(join(deploy, name), 'utf8');
-    writeFileSync(unit, text.replace('/usr/local/bin/quorate', command));
-    const output = run('sh', ['-c', `systemd-analyze verify --man=no ${unit} 2>&1`]);
+    const unit = join(deploy, name);
+    const output = run('sh', ['-c', 'systemd-analyze verify --man=no "$1" 2>&1', 'sh', unit]);
     if (output.includes(name)) throw new Error(output);
+    // The command is in another folder than usual, which only the PATH of the unit's settings names.
+    const [program = '', ...args] =
+      /^ExecStart=(.*?)(?: --|$)/m.exec(readFileSync(unit, 'utf8'))?.[1]?.split(' ') ?? [];
+    const PATH = `${dirname(command)}:${dirname(process.execPath)}:/usr/bin:/bin`;
+    assert.match(run(program, [...args, '--help'], { env: { PATH } }), /--listen-metrics/);
   }
   return undefined;
 }
 
-/** Each returns the reason if it cannot run here. @type {[string, () => string | undefined | Promise<string | undefined>][]} */
+/** Each returns the reason if it cannot run here. @type {[string, () => unknown][]} */
 const checks = [
+  ['the security settings of the pods', checkPodSecurity],
+  ['the rules for an update', checkUpdateRules],
+  ['the services for metrics', checkMetricsServices],
+  ['the probes and the end of the continuous backup', checkBackupLifecycle],
   ['the units of systemd', checkUnit],
+  ['the commands of the image', checkImageCommands],
   ['the steps of the image', checkImage],
   ['the members of compose.yaml', checkCompose],
   ['the members and the backups of Kubernetes, with TLS', checkKubernetes],
@@ -243,7 +276,9 @@ if (process.getuid?.() !== 0 || !works('unshare', '--mount', 'true'))
   console.log('deploy: not checked, because that needs root and namespaces of Linux');
 else if (process.env.QUORATE_DEPLOY_FOLDER === undefined) enterNamespace();
 else {
+  const wanted = process.argv.slice(2);
   for (const [name, check] of checks) {
+    if (wanted.length > 0 && !wanted.some((part) => name.includes(part))) continue;
     const startMs = performance.now();
     const missing = await check();
     const took = ((performance.now() - startMs) / 1000).toFixed(1).padStart(5);

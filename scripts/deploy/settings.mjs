@@ -6,6 +6,11 @@ import { parseAllDocuments } from 'yaml';
 
 export const deploy = fileURLToPath(new URL('../../deploy', import.meta.url));
 
+export const manifestFiles = ['quorate.yaml', 'backup.yaml', 'continuous-backup.yaml'];
+
+/** @param {any} workload is a StatefulSet, a Deployment or a CronJob */
+export const podTemplateOf = ({ spec }) => (spec.jobTemplate?.spec ?? spec).template;
+
 /** @param {string} name @returns {any[]} */
 export const manifests = (name) =>
   parseAllDocuments(readFileSync(join(deploy, 'kubernetes', name), 'utf8')).map((document) => document.toJS());
@@ -30,6 +35,7 @@ export function imageSettings() {
     [...text.matchAll(new RegExp(`^(?:HEALTHCHECK .*)?${instruction} (.*)$`, 'gm'))].map(([, value = '']) => value);
   return {
     environment: Object.fromEntries(values('ENV').map((value) => value.split(/=(.*)/s).slice(0, 2))),
+    commands: /for name in ([^;]+);/.exec(text)?.[1]?.split(' ') ?? [],
     user: values('USER')[0] ?? '',
     healthCheck: JSON.parse(values('CMD')[0] ?? ''),
   };

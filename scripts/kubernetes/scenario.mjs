@@ -13,6 +13,7 @@ import { Members } from './members.mjs';
 import { Network } from './network.mjs';
 import { startService } from './service.mjs';
 import { initialReplicas, StatefulSet } from './stateful-set.mjs';
+import { step } from './step.mjs';
 import { Workload } from './workload.mjs';
 
 assert.equal(process.pid, 1, 'this file changes the network and the mounts; start it with `npm run kubernetes`');
@@ -50,17 +51,6 @@ setInterval(checkRestarts, 1_000);
 function countFormations() {
   const logs = readdirSync(folder).filter((name) => name.endsWith('.log'));
   return logs.flatMap((name) => readFileSync(join(folder, name), 'utf8').match(/forms a new cluster/g) ?? []).length;
-}
-
-/** @template T @param {string} name @param {() => Promise<T>} action */
-async function step(name, action) {
-  const startMs = performance.now();
-  const result = await action().catch((error) => {
-    console.log(`FAILED       ${name}`);
-    throw error;
-  });
-  console.log(`ok ${((performance.now() - startMs) / 1000).toFixed(1).padStart(6)} s  ${name}`);
-  return result;
 }
 
 /**

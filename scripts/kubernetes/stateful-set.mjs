@@ -16,7 +16,7 @@ const podSpec = spec.template.spec;
 const [container] = podSpec.containers;
 
 export const initialReplicas = spec.replicas;
-export const clientService = services.find((service) => service !== headless);
+export const clientService = services.find((service) => service.spec.clusterIP !== 'None');
 
 export class StatefulSet {
   /** The present pods by their ordinal. @type {Pod[]} */
