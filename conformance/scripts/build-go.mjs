@@ -16,10 +16,11 @@ const programs = [
 ];
 
 /**
- * These programs are built only by name: for the suites `clients`, `upstream` and `robustness`, and for benchmarks. With `test`
- * the tests of a package are built.
+ * These programs are built only by name: for the suites `clients`, `backup`, `upstream` and `robustness`, and for benchmarks. With
+ * `test` the tests of a package are built.
  */
 const optionalPrograms = [
+  { name: 'etcd35', module: 'etcd35', package: 'go.etcd.io/etcd/server/v3' },
   { name: 'etcd36', module: 'etcd36', package: 'go.etcd.io/etcd/server/v3' },
   { name: 'benchmark', module: 'benchmark', package: 'go.etcd.io/etcd/v3/tools/benchmark' },
   { name: 'e2e.test', module: 'upstream', package: 'go.etcd.io/etcd/tests/v3/e2e', test: true, tags: 'e2e' },

@@ -14,7 +14,7 @@ const CATCH_UP_ENTRIES = 50;
  * The additional log entries that each kind of leader keeps: etcd 3.4 always keeps 5,000, and Quorate truncates its log every 1,000
  * entries.
  */
-const ENTRIES_KEPT: Readonly<Record<ServerKind, number>> = { etcd34: 5000, etcd37: 0, quorate: 1000 };
+const ENTRIES_KEPT: Readonly<Record<ServerKind, number>> = { etcd34: 5000, etcd35: 5000, etcd37: 0, quorate: 1000 };
 const SLACK_ENTRIES = 300;
 const CONCURRENT_WRITES = 50;
 const LAG_TIMEOUT_MS = 120_000;

@@ -7,9 +7,10 @@ export const conformanceDir = fileURLToPath(new URL('../..', import.meta.url));
 export const repositoryDir = fileURLToPath(new URL('../../..', import.meta.url));
 const binDir = join(conformanceDir, '.bin');
 
-export type ServerKind = 'quorate' | 'etcd34' | 'etcd37';
+export type ServerKind = 'quorate' | 'etcd34' | 'etcd35' | 'etcd37';
 export type ClientVersion = '3.4' | '3.7';
 
+/** The servers of the comparing suites. Only the suite `backup` uses etcd 3.5. */
 export const serverKinds: readonly ServerKind[] = ['quorate', 'etcd34', 'etcd37'];
 
 /** A command with its fixed first arguments, or the reason why it is missing. */
@@ -32,10 +33,10 @@ export function missingPrograms(): string[] {
   return builtPrograms.filter((name) => !existsSync(join(binDir, name)));
 }
 
-function built(name: (typeof builtPrograms)[number]): Program {
+function built(name: (typeof builtPrograms)[number] | 'etcd35'): Program {
   const command = join(binDir, name);
   if (existsSync(command)) return { found: true, command, args: [] };
-  return { found: false, reason: `${name} is not built (npm run build-go -w @quorate/conformance)` };
+  return { found: false, reason: `${name} is not built (npm run build-go -w @quorate/conformance -- ${name})` };
 }
 
 function installed(name: string, variable: string): Program {
@@ -66,8 +67,9 @@ export function serverProgram(kind: ServerKind): Program {
       return quorate();
     case 'etcd34':
       return installed('etcd', 'ETCD34');
+    case 'etcd35':
     case 'etcd37':
-      return built('etcd37');
+      return built(kind);
     default:
       return kind satisfies never;
   }
