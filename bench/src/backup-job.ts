@@ -15,6 +15,7 @@ export const encryptionFlag = (identityFile: string): string =>
   `--recipient=${execFileSync(quorateCommand, ['backup', 'keygen', identityFile], { encoding: 'utf8' }).trim()}`;
 
 export interface JobHealth {
+  readonly httpStatus: number;
   readonly healthy: boolean;
   readonly timeline: string;
   /** Is 0 until the timeline can be restored. */
@@ -26,6 +27,8 @@ export interface JobOptions {
   readonly endpoint: string;
   readonly logFile: string;
   readonly flags?: readonly string[];
+  /** Another build, with its first arguments. */
+  readonly program?: { readonly command: string; readonly args: readonly string[] };
 }
 
 const healthIntervalMs = 100;
@@ -51,18 +54,27 @@ export class BackupJob {
     this.logFile = logFile;
   }
 
-  static async start(target: BackupTarget, { endpoint, logFile, flags = [] }: JobOptions): Promise<BackupJob> {
+  static async start(target: BackupTarget, options: JobOptions): Promise<BackupJob> {
+    const { endpoint, logFile, flags = [], program = { command: quorateCommand, args: [] } } = options;
     const [port = 0] = await freePorts(1);
     const args = [`--endpoints=${endpoint}`, `--to=${target.location}`, `--listen-metrics=127.0.0.1:${port}`, ...flags];
     const log = openSync(logFile, 'a');
-    const child = spawn(quorateCommand, ['backup', 'run', ...args], { env: target.env, stdio: ['ignore', log, log] });
+    const child = spawn(program.command, [...program.args, 'backup', 'run', ...args], {
+      env: target.env,
+      stdio: ['ignore', log, log],
+    });
     closeSync(log);
     killAtExit(child);
     return new BackupJob(child, port, logFile);
   }
 
-  private get isRunning(): boolean {
-    return this.child.exitCode === null && this.child.signalCode === null;
+  /** The exit code or the signal that has ended the job; undefined while it runs. */
+  get exit(): number | string | undefined {
+    return this.child.exitCode ?? this.child.signalCode ?? undefined;
+  }
+
+  get log(): string {
+    return readFileSync(this.logFile, 'utf8');
   }
 
   usage(): Usage {
@@ -73,7 +85,8 @@ export class BackupJob {
   async health(): Promise<JobHealth | undefined> {
     try {
       const signal = AbortSignal.timeout(healthTimeoutMs);
-      return (await (await fetch(`http://127.0.0.1:${this.port}/health`, { signal })).json()) as JobHealth;
+      const response = await fetch(`http://127.0.0.1:${this.port}/health`, { signal });
+      return { ...((await response.json()) as JobHealth), httpStatus: response.status };
     } catch {
       return undefined;
     }
@@ -82,7 +95,7 @@ export class BackupJob {
   /** Waits until the job reports a health that `isExpected` accepts. @throws Error if the job ends first */
   async waitFor(what: string, isExpected: (health: JobHealth) => boolean, timeoutMs = 120_000): Promise<JobHealth> {
     for (const endMs = performance.now() + timeoutMs; ; await setTimeout(healthIntervalMs)) {
-      if (!this.isRunning) this.fail(`has ended before ${what}`);
+      if (this.exit !== undefined) this.fail(`has ended before ${what}`);
       const health = await this.health();
       if (health !== undefined && isExpected(health)) return health;
       if (performance.now() > endMs) this.fail(`reports ${JSON.stringify(health)} instead of ${what}`);
@@ -109,6 +122,6 @@ export class BackupJob {
   }
 
   private fail(problem: string): never {
-    assert.fail(`the backup job ${problem}:\n${readFileSync(this.logFile, 'utf8').slice(-2000)}`);
+    assert.fail(`the backup job ${problem}:\n${this.log.slice(-2000)}`);
   }
 }

@@ -1,4 +1,5 @@
 import { runAutopilotSuite } from './autopilot/suite.ts';
+import { runBackupSuite } from './backup/suite.ts';
 import { runClientSuite } from './client/suite.ts';
 import { runClientsSuite } from './clients.ts';
 import { runChaosSuite } from './cluster/chaos-suite.ts';
@@ -48,6 +49,7 @@ const suites: Partial<Record<SuiteName, Suite>> = {
   kill: runKillSuite,
   mistakes: runMistakesSuite,
   autopilot: runAutopilotSuite,
+  backup: runBackupSuite,
   chaos: runChaosSuite,
   partition: runPartitionSuite,
   mixed: runMixedSuite,

@@ -18,6 +18,7 @@ const suiteNames = [
   'kill',
   'mistakes',
   'autopilot',
+  'backup',
   'chaos',
   'partition',
   'mixed',
@@ -36,6 +37,7 @@ const slowSuites: readonly SuiteName[] = [
   'kill',
   'mistakes',
   'autopilot',
+  'backup',
   'dashboard',
   'upstream',
   'robustness',
@@ -52,7 +54,7 @@ export interface Options {
   readonly filter: string;
   readonly verbose: boolean;
   readonly keep: boolean;
-  /** Runs only the tests of the suites `upstream`, `robustness`, `mistakes` and `autopilot` that CI runs. */
+  /** Runs only the tests of the suites `upstream`, `robustness`, `mistakes`, `autopilot` and `backup` that CI runs. */
   readonly quick: boolean;
   readonly seed: number;
   readonly operations: number;
@@ -61,7 +63,7 @@ export interface Options {
   readonly minutes: number;
   readonly openWith: readonly ServerKind[];
   readonly mixWith: readonly ServerKind[];
-  /** The command of an earlier release, which the suite `autopilot` upgrades from. */
+  /** The command of an earlier release, which the suites `autopilot` and `backup` upgrade from. */
   readonly previous: string | undefined;
 }
 
@@ -78,9 +80,9 @@ export const usage = `usage: node conformance/dist/main.js [options]
   --minutes n              duration of the chaos, partition, client and robustness suites; 0, the default, selects the quick form of all cluster suites
   --open-with a,b          servers that must open the data directory after a kill (default etcd34,etcd37)
   --mix-with a,b           other servers of the mixed suite (default etcd34,etcd37)
-  --previous path          bin/quorate of an earlier release, which the autopilot suite upgrades from
+  --previous path          bin/quorate of an earlier release, which the suites autopilot and backup upgrade from
   --verbose                print each step that passed
-  --quick                  run only the CI tests of the suites upstream, robustness, mistakes and autopilot
+  --quick                  run only the CI tests of the suites upstream, robustness, mistakes, autopilot and backup
   --keep                   keep scratch directories
   --help`;
 

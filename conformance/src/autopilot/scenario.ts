@@ -2,12 +2,12 @@ import type { Options } from '../options.ts';
 import type { ServerKind } from '../support/programs.ts';
 import type { Site } from './site.ts';
 
-export interface Scenario {
+export interface Scenario<Place extends Site = Site> {
   /** States the promise. */
   readonly name: string;
   /** CI runs the scenario. */
   readonly isQuick?: boolean;
   /** The scenario is skipped without these programs. `previous` is the earlier release of the option `--previous`. */
   readonly needs?: readonly (ServerKind | 'previous')[];
-  readonly run: (site: Site, options: Options) => Promise<void>;
+  readonly run: (site: Place, options: Options) => Promise<void>;
 }

@@ -71,6 +71,11 @@ export class Site {
     return machines;
   }
 
+  /** Returns the ends of all logs, for the report of a failure. */
+  logTails(): string[] {
+    return this.machines.map((machine) => machine.logTail());
+  }
+
   async close(): Promise<void> {
     for (const machine of this.machines) machine.connection.close();
     await killAll(this.machines);

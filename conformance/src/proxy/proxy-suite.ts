@@ -275,7 +275,7 @@ const scenarios: readonly Scenario[] = [
   },
 ];
 
-async function startProxy(
+export async function startProxy(
   kind: ServerKind,
   directory: string,
   backend: string,

@@ -1,0 +1,49 @@
+import type { Options } from '../options.ts';
+import { serverProgram } from '../support/programs.ts';
+import type { Report } from '../support/report.ts';
+import { removeScratchDir } from '../support/server.ts';
+import { errorText } from '../support/text.ts';
+import type { Scenario } from './scenario.ts';
+import type { Site } from './site.ts';
+
+interface Run<Place extends Site> {
+  readonly options: Options;
+  readonly report: Report;
+  readonly concurrency: number;
+  readonly newSite: () => Place;
+}
+
+/** Runs the scenarios that the options select, each on a site of its own. */
+export async function runScenarios<Place extends Site>(
+  scenarios: readonly Scenario<Place>[],
+  run: Run<Place>,
+): Promise<void> {
+  const { filter, quick } = run.options;
+  const queue = scenarios.filter(({ name, isQuick }) => name.includes(filter) && (isQuick === true || !quick));
+  const work = async () => {
+    for (let next = queue.shift(); next !== undefined; next = queue.shift()) await runScenario(next, run);
+  };
+  await Promise.all(Array.from({ length: run.concurrency }, work));
+}
+
+async function runScenario<Place extends Site>(
+  { name, needs = [], run }: Scenario<Place>,
+  { options, report, newSite }: Run<Place>,
+): Promise<void> {
+  const [missing] = needs.flatMap((kind) => {
+    if (kind === 'previous') return options.previous === undefined ? ['it needs the option --previous'] : [];
+    const program = serverProgram(kind);
+    return program.found ? [] : [program.reason];
+  });
+  if (missing !== undefined) return report.skip(name, missing);
+  const site = newSite();
+  try {
+    await run(site, options);
+    report.pass(name);
+  } catch (error) {
+    report.fail(name, [errorText(error), ...site.logTails()].join('\n'));
+  } finally {
+    await site.close();
+    if (!options.keep) removeScratchDir(site.directory);
+  }
+}

@@ -1,0 +1,53 @@
+import assert from 'node:assert/strict';
+import { type Machine, TIMEOUT_MS } from '../autopilot/machine.ts';
+import { initialCluster, startAll } from '../autopilot/site.ts';
+import { waitUntil } from '../support/text.ts';
+import type { BackupSite } from './backup-site.ts';
+
+/** Replaces the directory of a member by a restore, and returns the output of the command. */
+export async function restoreMember(
+  { target }: BackupSite,
+  machine: Machine,
+  cluster: readonly Machine[],
+  ...flags: readonly string[]
+): Promise<string> {
+  await machine.stop();
+  machine.removeData();
+  // Of etcd's releases, only 3.7 starts from a restored directory.
+  if (machine.kind !== 'etcd37') machine.kind = 'quorate';
+  const own = [
+    `--data-dir=${machine.dataDir}`,
+    `--name=${machine.name}`,
+    `--initial-advertise-peer-urls=${machine.peerUrl}`,
+  ];
+  return target.run('restore', ...own, initialCluster(cluster), ...flags);
+}
+
+/** Stops a cluster, restores each member with the same command, and starts the members. */
+export async function restoreCluster(
+  site: BackupSite,
+  cluster: readonly Machine[],
+  ...flags: readonly string[]
+): Promise<void> {
+  await Promise.all(cluster.map((machine) => machine.kill()));
+  for (const machine of cluster) await restoreMember(site, machine, cluster, ...flags);
+  await startRestored(cluster);
+}
+
+/** Starts restored members, and fails early if they reject each other. */
+export async function startRestored(cluster: readonly Machine[]): Promise<void> {
+  for (const machine of cluster) machine.start();
+  await waitUntil('the restored members to serve', TIMEOUT_MS, async () => {
+    for (const { name, log } of cluster)
+      assert.ok(!/cluster ID mismatch/i.test(log), `${name} has another cluster id than its peers`);
+    return (await Promise.all(cluster.map((machine) => machine.isHealthy()))).every(Boolean);
+  });
+}
+
+/** Restarts a single member without its data. */
+export async function startEmpty(machine: Machine, ...flags: readonly string[]): Promise<void> {
+  await machine.stop();
+  machine.removeData();
+  machine.start(...flags);
+  await startAll([machine]);
+}

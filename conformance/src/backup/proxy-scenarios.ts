@@ -1,0 +1,39 @@
+import assert from 'node:assert/strict';
+import type { BackupJob } from '@quorate/bench/backup-job';
+import type { BackupSite } from './backup-site.ts';
+import { reactionTimeoutMs } from './progress.ts';
+import { write } from './requests.ts';
+import type { BackupScenario } from './scenario.ts';
+
+async function saveThroughProxy(site: BackupSite): Promise<void> {
+  const { target } = site;
+  const machine = await site.startSingle();
+  const proxy = await site.startProxy(machine);
+  const timelines = new Set<string>();
+  const saveInOneTimeline = async (job: BackupJob, value: string) => {
+    const revision = await write(machine, value);
+    await job.waitFor(
+      `saving revision ${revision}`,
+      ({ timeline, savedRevision }) => {
+        if (timeline !== '') timelines.add(timeline);
+        assert.ok(timelines.size <= 1, `the job begins another timeline before it has saved "${value}"`);
+        return savedRevision >= revision;
+      },
+      reactionTimeoutMs,
+    );
+    return revision;
+  };
+  const before = await site.startJob(proxy);
+  const first = await saveInOneTimeline(before, 'first');
+  for (const value of ['second', 'third']) await saveInOneTimeline(before, value);
+  await before.stop();
+  await write(machine, 'without a job');
+  await saveInOneTimeline(await site.startJob(proxy), 'last');
+  assert.deepEqual(await target.timelines(), [...timelines]);
+  assert.deepEqual(await target.export(`--revision=${first}`), { key: 'first' });
+  assert.deepEqual(await target.export(), { key: 'last' });
+}
+
+export const proxyScenarios: readonly BackupScenario[] = [
+  { name: 'stalls: the job saves one timeline through the gRPC proxy', quickWith: 'etcd35', run: saveThroughProxy },
+];
