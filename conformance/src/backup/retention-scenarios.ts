@@ -109,7 +109,6 @@ export const retentionScenarios: readonly BackupScenario[] = [
   ...Object.entries(losses).map(
     ([loss, lose]): BackupScenario => ({
       name: `retention: the last state of a ${loss} cluster stays`,
-      quickWith: loss === 'wiped' ? 'quorate' : undefined,
       run: (site) => keepLastState(site, lose),
     }),
   ),

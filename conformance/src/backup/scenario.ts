@@ -9,7 +9,7 @@ export interface BackupScenario {
   /** States the promise. */
   readonly name: string;
   /** CI runs the scenario with this server. */
-  readonly quickWith?: ServerKind | undefined;
+  readonly quickWith?: ServerKind;
   /** The scenario is skipped without the option `--previous`. */
   readonly needsPrevious?: boolean;
   readonly run: (site: BackupSite, options: Options) => Promise<void>;

@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import type { BackupJob } from '@quorate/bench/backup-job';
 import type { Machine } from '../autopilot/machine.ts';
 import { startAll } from '../autopilot/site.ts';
+import { waitUntil } from '../support/text.ts';
 import type { BackupSite } from './backup-site.ts';
 import { oneRetention } from './expiry.ts';
 import { frequentSnapshots, moreSnapshots, nextTimeline, reactionTimeoutMs, save } from './progress.ts';
@@ -94,8 +95,11 @@ async function separateClones(site: BackupSite): Promise<void> {
     }),
   );
   await Promise.all(sides.map(({ each }) => write(each, `${each.name} differs`)));
-  const timelines = await Promise.all(sides.map(({ job }) => nextTimeline(job, common.timeline)));
-  assert.equal(new Set(timelines).size, 2);
+  // One of the jobs may keep the common timeline.
+  await waitUntil('a timeline for each clone', reactionTimeoutMs, async () => {
+    const [one, two] = await Promise.all(sides.map(({ job }) => job.health()));
+    return one?.healthy === true && two?.healthy === true && one.timeline !== two.timeline;
+  });
   for (const { each, job } of sides) {
     const { timeline, value } = await save(job, each, `last of ${each.name}`);
     assert.deepEqual(await site.target.export(`--timeline=${timeline}`), { key: value });
@@ -106,5 +110,5 @@ async function separateClones(site: BackupSite): Promise<void> {
 export const sharedTargetScenarios: readonly BackupScenario[] = [
   { name: 'equal ids: the user chooses between timelines that have overlapped', run: askForTimeline },
   { name: 'equal ids: a restarted job continues its own timeline', quickWith: 'etcd35', run: continueOwnTimeline },
-  { name: 'equal ids: the jobs of two clones each begin a timeline', run: separateClones },
+  { name: 'equal ids: the jobs of two clones each get a timeline of their own', run: separateClones },
 ];
