@@ -1,4 +1,4 @@
-import { type Change, hasPrefix, loadTimelines, replay, spanOf, type Timeline } from '@quorate/backup/parts';
+import { type Change, hasPrefix, loadTimelines, replay, Succession, spanOf, type Timeline } from '@quorate/backup/parts';
 import { hasCode, messageOf } from '@quorate/base';
 import { textField } from '@quorate/transfer';
 import { exitCodes, type Invocation, SilentExit } from '../command-line/command.ts';
@@ -56,16 +56,18 @@ export function log(invocation: Invocation): Promise<void> {
 
 /** Tells of which times the backup knows nothing, because a key may have changed in them too. */
 function noteLimits({ note }: Source, timelines: readonly Timeline[], sinceMs: number): void {
-  const [first, ...later] = timelines.map(spanOf).sort((a, b) => a.fromMs - b.fromMs);
+  const [first, ...later] = timelines.map((timeline) => ({ timeline, ...spanOf(timeline) }));
   if (first === undefined) return;
   const place = (revision: number, wallMs: number) => `revision ${revision} (${localTime(wallMs)})`;
+  const succession = new Succession(timelines);
   let last = first;
   for (const span of later) {
-    if (span.fromMs >= Math.max(last.untilMs, sinceMs)) {
+    const follows = succession.predecessorsOf(span.timeline).some(({ timeline }) => timeline === last.timeline.id);
+    if (follows && span.fromMs >= sinceMs) {
       const [from, to] = [place(last.lastRevision, last.untilMs), place(span.firstRevision, span.fromMs)];
       note(`Warning: a timeline ends at ${from}, and the changes from there up to ${to} are unknown.`);
     }
-    if (span.untilMs > last.untilMs) last = span;
+    if (follows || span.untilMs > last.untilMs) last = span;
   }
   note(
     `The backup begins after ${place(first.firstRevision, first.fromMs)}, and ends with ${place(last.lastRevision, last.untilMs)}.`,
@@ -80,9 +82,11 @@ const jsonOf = ({ id }: Timeline, { revision, byMs, type, key, count }: Entry): 
 
 /** Visits the changes, and continues after missing and damaged segments. @returns false if there were any */
 async function visitAll(source: Source, timeline: Timeline, sinceMs: number, visitor: Parameters<typeof replay>[2]) {
-  const start = timeline.segments.findLastIndex(({ untilMs }) => untilMs < sinceMs - 60_000);
-  const sinceUntilMs = timeline.segments[start]?.untilMs ?? 0;
-  let segments = timeline.segments.filter(({ after, last, untilMs }) => last > after && untilMs >= sinceUntilMs);
+  // The times of the segments do not always rise, because a clock may jump.
+  const first = timeline.segments.findIndex(({ untilMs }) => untilMs >= sinceMs - 60_000);
+  const sinceUntilMs = timeline.segments.at(first < 0 ? -1 : Math.max(0, first - 1))?.untilMs;
+  const start = timeline.segments.findIndex(({ untilMs }) => untilMs === sinceUntilMs);
+  let segments = timeline.segments.slice(start).filter(({ after, last }) => last > after);
   let isComplete = true;
   const warn = (problem: string) => {
     isComplete = false;

@@ -67,7 +67,7 @@ export function runJob(invocation: Invocation): Promise<void> {
 }
 
 function durationOf(flags: FlagValues, name: string): number {
-  const ms = parseLongDurationMs(flags.text(name), { mayBeMonths: name === 'retention' });
+  const ms = parseLongDurationMs(flags.text(name));
   if (typeof ms === 'number' && (ms > 0 || name === 'hash-interval')) return ms;
   const cause = typeof ms === 'string' ? ms : 'it must be longer than 0';
   throw badArguments(

@@ -81,13 +81,13 @@ test('a time with several meanings or none is rejected with its cause', () => {
 });
 
 test('run rejects a duration that may mean minutes or months, and offers both spellings', async () => {
-  for (const flag of ['--retention=6M', '--retention=6m', '--snapshot-interval=6M', '--hash-interval=6M']) {
+  for (const flag of ['--retention=6M', '--snapshot-interval=6M', '--hash-interval=6M']) {
     // The wrong address ends a job that has accepted the duration.
     const args = ['run', '--to=unused', '--endpoints=unix://unused', '--listen-metrics=wrong', flag];
     const { code, stderr } = await runProgram((program) => runBackup(args, program));
     assert.notEqual(code, 0);
     assert.match(stderr, /minutes or months; write 6min or 180d/, flag);
   }
-  for (const text of ['90min', '1h30m', '1H30M', '90m0s'])
+  for (const text of ['90m', '90min', '1h30m', '1H30M', '90m0s'])
     assert.equal(parseLongDurationMs(text, { mayBeMonths: true }), 5_400_000, text);
 });

@@ -12,16 +12,11 @@ const unitsMs: readonly (readonly [RegExp, number])[] = [
   [/^(?:secs?|seconds?)$/, 1_000],
 ];
 
-export interface DurationOptions {
-  /** Rejects `6m` too, because other programs for backups read it as six months in a retention. */
-  readonly mayBeMonths?: boolean;
-}
-
 /**
  * Parses a duration of Go, also with days, weeks and whole words: `90s`, `1d12h`, `2 hours 5 min`.
  * @returns the duration, or the reason why the text has no single meaning
  */
-export function parseLongDurationMs(text: string, { mayBeMonths = false }: DurationOptions = {}): number | string {
+export function parseLongDurationMs(text: string): number | string {
   const compact = text.trim().replace(/(?<=[a-z])(?:,? and |, ?)/gi, ' ');
   if (compact === '0') return 0;
   if (/\d,\d/.test(compact)) return 'a comma may separate decimals or thousands; write 1.5h or 1500s';
@@ -34,7 +29,7 @@ export function parseLongDurationMs(text: string, { mayBeMonths = false }: Durat
   for (const [, amount = '', written = ''] of parts) {
     const unit = written.toLowerCase();
     const inDays = (days: number) => `${Math.round(Number(amount) * days)}d`;
-    if (unit === 'm' && (written === 'M' || mayBeMonths) && !hasHours && !hasSeconds)
+    if (written === 'M' && !hasHours && !hasSeconds)
       return `${amount}${written} may mean minutes or months; write ${amount}min or ${inDays(30)}`;
     if (/^(?:mos?|mons?|mths?|months?)$/.test(unit)) return `months differ in length; use days, such as ${inDays(30)}`;
     if (/^(?:y|yrs?|years?)$/.test(unit)) return `years differ in length; use days, such as ${inDays(365)}`;
