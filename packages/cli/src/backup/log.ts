@@ -1,4 +1,12 @@
-import { type Change, hasPrefix, loadTimelines, replay, Succession, spanOf, type Timeline } from '@quorate/backup/parts';
+import {
+  type Change,
+  hasPrefix,
+  loadTimelines,
+  replay,
+  Succession,
+  spanOf,
+  type Timeline,
+} from '@quorate/backup/parts';
 import { hasCode, messageOf } from '@quorate/base';
 import { textField } from '@quorate/transfer';
 import { exitCodes, type Invocation, SilentExit } from '../command-line/command.ts';

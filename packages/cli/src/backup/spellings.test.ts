@@ -89,5 +89,5 @@ test('run rejects a duration that may mean minutes or months, and offers both sp
     assert.match(stderr, /minutes or months; write 6min or 180d/, flag);
   }
   for (const text of ['90m', '90min', '1h30m', '1H30M', '90m0s'])
-    assert.equal(parseLongDurationMs(text, { mayBeMonths: true }), 5_400_000, text);
+    assert.equal(parseLongDurationMs(text), 5_400_000, text);
 });

@@ -213,8 +213,9 @@ class BackupModel {
   }
 
   /** Starts a job for the same cluster, for another one with the same ids, or for a copy. */
-  private async addJob({ endpoint }: Machine): Promise<void> {
+  private async addJob(first: Machine): Promise<void> {
     const { world } = this;
+    const { endpoint } = first;
     const kind = pick(world.random, ['same cluster', 'other cluster', 'other cluster', 'copy']);
     world.check(kind, true, () => '');
     const machine = world.addMachine(kind === 'same cluster' ? endpoint : undefined);
@@ -222,5 +223,10 @@ class BackupModel {
     if (kind !== 'same cluster') this.replace(machine, world.add(copy));
     if (kind === 'other cluster') await this.pass(between(world.random, 0, 60_000));
     world.startJob(machine);
+    if (chance(world.random, 0.6)) return;
+    // The first job must not take the timeline of the second one for its own, although that one no longer grows.
+    await this.pass(100_000);
+    machine.process?.kill();
+    await this.stopJob(first);
   }
 }
