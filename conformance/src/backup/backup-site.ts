@@ -56,8 +56,8 @@ export class BackupSite extends Site {
   }
 
   /** Starts the gRPC proxy of the same program in front of a member. */
-  async startProxy({ endpoint }: Machine): Promise<{ readonly endpoint: string }> {
-    const proxy = await startProxy(this.kind, this.directory, endpoint, []);
+  async startProxy({ endpoint }: Machine, flags: readonly string[] = []): Promise<{ readonly endpoint: string }> {
+    const proxy = await startProxy(this.kind, this.directory, endpoint, flags);
     killAtExit(proxy.child.process);
     this.proxies.push(proxy.child);
     return proxy;

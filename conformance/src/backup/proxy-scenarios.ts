@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import type { BackupJob } from '@quorate/bench/backup-job';
+import { waitUntil } from '@quorate/testing/network';
 import type { BackupSite } from './backup-site.ts';
 import { reactionTimeoutMs } from './progress.ts';
 import { write } from './requests.ts';
@@ -34,6 +35,14 @@ async function saveThroughProxy(site: BackupSite): Promise<void> {
   assert.deepEqual(await target.export(), { key: 'last' });
 }
 
+async function refuseNamespace(site: BackupSite): Promise<void> {
+  const job = await site.startJob(await site.startProxy(await site.startSingle(), ['--namespace=app/']));
+  await waitUntil('the end of the job', reactionTimeoutMs, () => job.exit !== undefined);
+  assert.equal(job.exit, 1);
+  assert.match(job.log, /shows only a namespace/);
+}
+
 export const proxyScenarios: readonly BackupScenario[] = [
   { name: 'stalls: the job saves one timeline through the gRPC proxy', quickWith: 'etcd35', run: saveThroughProxy },
+  { name: 'stalls: the job refuses a gRPC proxy with a namespace', run: refuseNamespace },
 ];

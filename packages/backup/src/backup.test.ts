@@ -4,6 +4,7 @@ import { type Client, op } from '@quorate/client';
 import { waitUntil } from '@quorate/testing/network';
 import { type QuorateOptions, startQuorate } from 'quorate';
 import { loadCatalog } from './catalog/load-catalog.ts';
+import type { JobClient } from './job/contract.ts';
 import { generateKey } from './node/coding.ts';
 import { startBackup } from './node/start-backup.ts';
 import { BackupSetup } from './testing/backup-setup.ts';
@@ -174,6 +175,49 @@ test('the instance id, or else a hash, shows another cluster that has repeated t
   }
 });
 
+test('a cluster that was rolled back is noticed, although it has repeated the last change', async (t) => {
+  const [setup, first, second] = [new BackupSetup(t), await startClient(t), await startClient(t)];
+  const backup = await setup.start(asEtcd(first));
+  await putEach(first, backup, 'common', 'old', 'done');
+  await backup.stop();
+  for (const key of ['common', 'new', 'done']) await second.put(key, '1');
+  await lengthenLog(second);
+  await (await setup.start(asEtcd(second))).stop();
+  assert.deepEqual(await setup.keysAt(), ['common=1', 'done=1', 'new=1']);
+});
+
+test('a new timeline begins when a member does not confirm the last hash, at a start and after a new connection', async (t) => {
+  const [setup, client] = [new BackupSetup(t), await startClient(t)];
+  let [offset, breaks] = [0, false];
+  const repaired: JobClient = {
+    ...observed(client, () => {
+      if (!breaks) return;
+      breaks = false;
+      throw new Error('the connection is lost');
+    }),
+    async call(method, request, options) {
+      const response = await client.call(method, request, options);
+      return method.name === 'HashKV' ? { ...response, hash: (response as { hash: number }).hash + offset } : response;
+    },
+  };
+  const startWithHash = async () => {
+    const backup = await setup.start(repaired, { hashIntervalMs: 3_600_000 });
+    await until('the hash', () => setup.names('hashes').some((name) => name.startsWith(backup.status.timeline)));
+    return backup;
+  };
+  await client.put('a', '1');
+  const first = await startWithHash();
+  await first.stop();
+  offset++;
+  const second = await startWithHash();
+  const { timeline } = second.status;
+  assert.notEqual(timeline, first.status.timeline);
+  [offset, breaks] = [2, true];
+  await client.put('b', '1');
+  await until('the next timeline', () => second.status.timeline !== timeline);
+  assert.match(setup.warnings.at(-1) ?? '', /a member was corrupt/);
+});
+
 test('of two jobs that continue one timeline from copies of a cluster, one begins its own, and the user chooses', async (t) => {
   const [setup, first, second] = [new BackupSetup(t), await startClient(t), await startClient(t)];
   for (const client of [first, second]) await client.put('a', '1');
@@ -289,6 +333,8 @@ test('a missing or archived snapshot is reported, and the job warns once', async
     (await setup.verify()).flatMap(({ problem }) => problem ?? []),
     ['their snapshot is missing', `the snapshot ${oldest} is missing`, `the snapshot ${middle} is archived`],
   );
+  for (const name of setup.files.keys()) if (name.includes('/manifests/')) flipBit(setup, name);
+  assert.ok((await setup.verify()).some(({ problem }) => problem?.startsWith('the manifest is missing or damaged')));
 });
 
 test('the retention frees a target that is too full for a manifest', async (t) => {

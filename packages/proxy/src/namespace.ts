@@ -55,7 +55,11 @@ export class Namespace {
 
   private prefixOp(op: etcdserverpb.RequestOp): etcdserverpb.RequestOp {
     const { requestRange, requestPut, requestDeleteRange, requestTxn } = op;
-    if (requestRange !== undefined) return { ...op, requestRange: this.prefixRange(requestRange) };
+    if (requestRange !== undefined) {
+      // etcd's proxy lets a transaction read the empty key, and a backup job notices a namespace by that.
+      const key = concatBytes([this.prefix, requestRange.key]);
+      return { ...op, requestRange: { ...this.prefixRange(requestRange), key } };
+    }
     if (requestPut !== undefined) return { ...op, requestPut: { ...requestPut, key: this.prefixKey(requestPut.key) } };
     if (requestDeleteRange !== undefined) return { ...op, requestDeleteRange: this.prefixRange(requestDeleteRange) };
     if (requestTxn !== undefined) return { ...op, requestTxn: this.prefixTxn(requestTxn) };

@@ -1,3 +1,4 @@
+import { emptyManifest } from '../format/manifest.ts';
 import { type Period, spanOf } from './periods.ts';
 import type { Timeline } from './timeline.ts';
 
@@ -34,7 +35,7 @@ export function gapsOf(timeline: Timeline, periods: readonly Period[]): Gap[] {
 }
 
 /** Returns the files that are lost although their revisions may have another snapshot. */
-export function lostFilesOf({ id, lostSnapshots }: Timeline, periods: readonly Period[]): Gap[] {
+export function lostFilesOf({ id, lostSnapshots, manifest, runMs }: Timeline, periods: readonly Period[]): Gap[] {
   const at = (revision: number, problem: string): Gap => ({
     timeline: id,
     firstRevision: revision,
@@ -42,7 +43,11 @@ export function lostFilesOf({ id, lostSnapshots }: Timeline, periods: readonly P
     problem,
   });
   const adjacent = periods.filter(({ firstRevision }, i) => periods[i - 1]?.lastRevision === firstRevision - 1);
+  const lacksManifest = runMs > 0 && manifest === emptyManifest;
   return [
+    ...(lacksManifest
+      ? [at(periods[0]?.firstRevision ?? 0, 'the manifest is missing or damaged, so snapshots may be lost unnoticed')]
+      : []),
     ...lostSnapshots.map(({ name, high, reason }) => at(high, `the snapshot ${name} ${reason}`)),
     ...adjacent.map(({ firstRevision }) =>
       at(firstRevision, 'a segment is missing, and only a snapshot has this revision'),

@@ -105,7 +105,8 @@ export class BackupJob {
   }
 
   refreshMetrics(): void {
-    this.deps.report.showStatus(this.status);
+    const { healthy, savedRevision, lagSeconds } = this.status;
+    this.deps.report.showStatus(healthy, savedRevision, lagSeconds);
   }
 
   /** Resolves when all changes before the call can be restored, also those of users. @throws Error after the timeout, or if the job has ended */

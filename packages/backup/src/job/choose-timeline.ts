@@ -82,7 +82,11 @@ export function predecessorsFor(findings: Findings, successor: Successor): Prede
   });
   const empty = succession.timelines.filter((timeline) => !hasData(timeline) && timeline.id !== successor.id);
   const emptyEntries = empty.map((timeline) => ({ ...endOf(timeline), sinceRunMs: successor.runMs, pausedMs: 0 }));
-  return [...followed, ...emptyEntries];
+  // The predecessors of a timeline of an earlier release are in no manifest yet.
+  const own = succession.timelines
+    .filter(({ id }) => id === successor.id)
+    .flatMap((one) => succession.predecessorsOf(one));
+  return [...own, ...followed, ...emptyEntries];
 }
 
 /** Returns the entries by which a successor follows a timeline and all predecessors of that timeline. */

@@ -24,6 +24,13 @@ export function requireSoundMember(member: string, corrupt: readonly string[]): 
   if (corrupt.includes(member)) throw new CodedError('backup/corrupt', `member ${member} has a CORRUPT alarm`);
 }
 
+/** Snapshots would have the whole keys, and the changes only their ends. @throws CodedError backup/target */
+export async function requireWholeCluster(reads: ClusterReads): Promise<void> {
+  if (!(await reads.hasNamespace())) return;
+  const remedy = 'give the members, or a proxy without --namespace, as --endpoints';
+  throw new CodedError('backup/target', `the endpoint is a proxy that shows only a namespace; ${remedy}`);
+}
+
 interface CheckDeps {
   readonly reads: ClusterReads;
   readonly scope: Scope;
@@ -69,6 +76,7 @@ export class ClusterCheck {
 
   /** Makes all checks. A restore begins a new raft log, which shows it even if the cluster has repeated the last saved change. */
   async checkAll(): Promise<MemberStatus> {
+    await requireWholeCluster(this.deps.reads);
     // The alarms come first, because a corrupt member may look restored.
     await this.checkStatus();
     const { revision } = await this.checkHead();

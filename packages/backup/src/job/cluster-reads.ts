@@ -1,4 +1,4 @@
-import { type etcdserverpb, GrpcStatus, type Init, instanceStatus, type Method, services } from '@quorate/api';
+import { etcdserverpb, GrpcStatus, type Init, instanceStatus, type Method, services } from '@quorate/api';
 import { crc32c, utf8ToBytes } from '@quorate/base';
 import { CompactedError, callPolicies, type EtcdError } from '@quorate/client';
 import { compareVersions } from '@quorate/state-machine';
@@ -6,7 +6,7 @@ import { type HashFields, hex32 } from '../format/names.ts';
 import type { Probe } from '../format/records.ts';
 import type { JobContext } from './contract.ts';
 
-const { Range } = services.KV.methods;
+const { Range, Txn } = services.KV.methods;
 const { HashKV } = services.Maintenance.methods;
 const { AuthStatus, UserList, UserGet, RoleList, RoleGet } = services.Auth.methods;
 
@@ -68,6 +68,15 @@ export class ClusterReads {
       if (error instanceof CompactedError) return true;
       throw error;
     }
+  }
+
+  /** A member rejects an empty key. A proxy with a namespace adds its prefix to the key first. */
+  async hasNamespace(): Promise<boolean> {
+    const requestRange = etcdserverpb.RangeRequest.create({ countOnly: true });
+    return this.call(Txn, { success: [etcdserverpb.RequestOp.create({ requestRange })] }).then(
+      () => true,
+      (error: EtcdError) => (error.code === GrpcStatus.InvalidArgument ? false : Promise.reject(error)),
+    );
   }
 
   /** Scans the index of the member. */

@@ -4,7 +4,7 @@ import type { Succession } from '../catalog/succession.ts';
 import type { Timeline } from '../catalog/timeline.ts';
 import { timelineName } from '../format/names.ts';
 import { candidatesOf, isTargetEncrypted, predecessorsFor } from './choose-timeline.ts';
-import { requireSoundMember } from './cluster-check.ts';
+import { requireSoundMember, requireWholeCluster } from './cluster-check.ts';
 import { ClusterReads } from './cluster-reads.ts';
 import type { JobContext, JobOptions } from './contract.ts';
 import type { TimelineStart } from './open-timeline.ts';
@@ -29,6 +29,7 @@ export async function findStart(
   const { clock, encoding, logger, random, store, wall } = deps;
   const reads = new ClusterReads(deps, scope.signal);
   const [{ clusterId, member }, { instance, corrupt }] = [await reads.head(), await reads.status()];
+  await requireWholeCluster(reads);
   const cluster = { clusterId, instance };
   if (
     previous === undefined &&
@@ -52,9 +53,10 @@ export async function findStart(
     const proof = await proveTimeline(deps, options.timing, timeline, scope);
     verdicts.set(timeline.id, isTimelineEnd(proof) ? proof : 'proven');
     if (isTimelineEnd(proof) || proof.header.keys !== encoding.keys) continue;
-    const { header, untilMs } = proof;
+    const { header, untilMs, hasEqualHash } = proof;
+    const unconfirmedMember = hasEqualHash ? undefined : member;
     const savedUntilMs = clock.nowMs() - Math.max(0, wall.read().wallMs - untilMs);
-    return { ...describe(timeline.id, timeline, savedUntilMs), position: header.end, untilMs };
+    return { ...describe(timeline.id, timeline, savedUntilMs), position: header.end, untilMs, unconfirmedMember };
   }
   const { revision, raftTerm, untilMs, startMs, ...head } = await reads.head();
   if (head.clusterId !== clusterId) throw new Error('the endpoints belong to several clusters');

@@ -1,19 +1,32 @@
-import { encodeHash } from '../format/hash.ts';
-import { hashName } from '../format/names.ts';
+import { encodeHash, type HashOrigin } from '../format/hash.ts';
+import { isSuspect } from '../format/manifest.ts';
+import { type HashFields, hashName } from '../format/names.ts';
 import type { RunClock } from './clocks.ts';
+import { compareHash } from './compare-hash.ts';
 import type { JobContext, JobOptions } from './contract.ts';
+import type { ManifestKeeper } from './manifest-keeper.ts';
 import { readMembers, type Session } from './session.ts';
+import { isTimelineEnd } from './timeline-end.ts';
 import type { TimelineWriter } from './timeline-writer.ts';
 
 /** The cluster computes hashes in at most this share of the time. */
 const hashShare = 0.001;
+/** The same for the comparisons after new connections. */
+const comparisonShare = 0.01;
 
 /** Saves the hashes of the cluster with which `verify` compares a restore. */
 export class HashKeeper {
-  private readonly deps: JobContext & { readonly run: RunClock; readonly writer: TimelineWriter };
+  private readonly deps: JobContext & {
+    readonly run: RunClock;
+    readonly writer: TimelineWriter;
+    readonly manifest: ManifestKeeper;
+  };
   private readonly options: JobOptions;
   private dueMs = -Infinity;
   private hashedRevision = 0;
+  private last: (HashFields & HashOrigin & { readonly session: Session }) | undefined;
+  /** The next comparison waits until this time. */
+  private restedMs = -Infinity;
 
   constructor(deps: HashKeeper['deps'], options: JobOptions) {
     this.deps = deps;
@@ -24,6 +37,23 @@ export class HashKeeper {
   makeDue(): void {
     this.dueMs = -Infinity;
     this.hashedRevision = 0;
+  }
+
+  /** After a new connection, the job may see another member, or one whose data was repaired. It must confirm the last hash. */
+  async compareIfDue(session: Session): Promise<void> {
+    const { clock, report, manifest } = this.deps;
+    const { last } = this;
+    if (last === undefined || last.session === session || clock.nowMs() < this.restedMs) return;
+    this.last = { ...last, session };
+    if (isSuspect(manifest.current, last.members, last.runMs)) return;
+    const startMs = clock.nowMs();
+    await report.attempt('hash', session.scope, () =>
+      compareHash(session.reads, last).catch((error: unknown) => {
+        if (isTimelineEnd(error)) session.scope.end(error);
+        throw error;
+      }),
+    );
+    this.restedMs = startMs + (clock.nowMs() - startMs) / comparisonShare;
   }
 
   async saveIfDue(session: Session): Promise<void> {
@@ -38,7 +68,9 @@ export class HashKeeper {
       durationMs = clock.nowMs() - startMs;
       await session.checkStatus();
       while (writer.savedRevision < fields.revision) await session.scope.for(timing.probeMs);
-      await store.write(hashName(writer.id, fields), encodeHash({ ...fields, members: [...members], job, runMs }));
+      const hash = { ...fields, members: [...members], job, runMs };
+      await store.write(hashName(writer.id, fields), encodeHash(hash));
+      this.last = { ...hash, session };
       this.hashedRevision = fields.revision;
     });
     this.dueMs = clock.nowMs() + Math.max(hashIntervalMs, durationMs / hashShare);

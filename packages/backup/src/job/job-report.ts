@@ -1,5 +1,4 @@
 import { type Clock, type Logger, type Metrics, messageOf } from '@quorate/base';
-import type { BackupStatus } from './health.ts';
 import { backoffMs, type Scope } from './scope.ts';
 
 const steps = {
@@ -93,7 +92,7 @@ export class JobReport {
   }
 
   /** Sets the gauges that depend on the time. */
-  showStatus({ healthy, savedRevision, lagSeconds }: BackupStatus): void {
+  showStatus(healthy: boolean, savedRevision: number, lagSeconds: number): void {
     this.gauge('healthy', 'It is 1 if all but the last seconds can be restored.', Number(healthy));
     this.gauge('saved_revision', 'The last revision that can be restored.', savedRevision);
     this.gauge('lag_seconds', 'The age of the last moment up to which all changes are saved.', lagSeconds);

@@ -6,6 +6,9 @@ import type { RunClock } from './clocks.ts';
 import type { JobContext } from './contract.ts';
 import type { Scope } from './scope.ts';
 
+/** A full target takes no manifest, and only the retention can make room. */
+export const manifestWaitMs = 2_000;
+
 const areEqual = (a: Manifest, b: Manifest): boolean => equalBytes(encodeManifest(a), encodeManifest(b));
 
 /** Holds the manifest of the timeline that a job writes, and keeps it in the target. */

@@ -10,7 +10,7 @@ import { ClusterCheck } from './cluster-check.ts';
 import { ClusterReads, type MemberStatus } from './cluster-reads.ts';
 import type { JobContext, JobOptions } from './contract.ts';
 import type { Progress } from './health.ts';
-import { ManifestKeeper } from './manifest-keeper.ts';
+import { ManifestKeeper, manifestWaitMs } from './manifest-keeper.ts';
 import { RevisionWatch } from './revision-watch.ts';
 import type { SnapshotProgress } from './save-snapshot.ts';
 import { backoffMs, type Scope } from './scope.ts';
@@ -29,6 +29,8 @@ export interface TimelineStart extends WriterStart {
   /** What the target has of the timeline. It is missing for a new one. */
   readonly listed: Timeline | undefined;
   readonly predecessors: Manifest['predecessors'];
+  /** The member of the cluster, if no hash has shown that it has the saved keys. */
+  readonly unconfirmedMember?: string | undefined;
   /** The monotonic time up to which the job has saved all changes, as far as it knows. */
   readonly savedUntilMs: number;
 }
@@ -80,6 +82,7 @@ export class OpenTimeline {
     const files = [...listed.stored.snapshots, ...listed.stored.segments];
     const periods = periodsOf(timelineOf(id, files, manifest.current));
     this.snapshots.takePeriod(periods.findLast(({ lastRevision }) => lastRevision === start.position.revision));
+    if (start.unconfirmedMember !== undefined) this.snapshots.distrustOthersThan(start.unconfirmedMember);
     manifest.run().catch(() => {});
   }
 
@@ -112,13 +115,13 @@ export class OpenTimeline {
   async follow(): Promise<TimelineEnd> {
     const { deps, following, run, writer, manifest, snapshots } = this;
     const isNew = this.start.listed === undefined;
-    // Without its manifest, a new timeline would overlap with those that it follows.
-    if (isNew) await manifest.whenSaved();
     const onDiverged = () => following.end(timelineEnd('diverged'));
     const parts = { clusterId: this.start.cluster.clusterId, run, writer, manifest, snapshots, onDiverged };
     const target = new TargetKeeper({ ...deps, ...parts, session: () => this.session }, this.options, following);
     target.run().catch(() => {});
     try {
+      // Without its manifest, a timeline would overlap with those that it follows.
+      await manifest.whenSaved(isNew ? Infinity : manifestWaitMs);
       for (let isFirst = true, failures = 0; ; isFirst = false) {
         const startMs = deps.clock.nowMs();
         const error = await this.runSession(isNew && isFirst);

@@ -1,15 +1,25 @@
 import { hasCode } from '@quorate/base';
 import { lastSegmentOf, type Timeline } from '../catalog/timeline.ts';
-import { loadSegment, type SegmentHeader } from '../format/segment.ts';
+import { isTrustedHash } from '../format/hash.ts';
+import type { SegmentFile } from '../format/names.ts';
+import { addChecksum } from '../format/records.ts';
+import { loadSegment, type Position, type SegmentHeader } from '../format/segment.ts';
 import { ClusterCheck } from './cluster-check.ts';
 import { ClusterReads } from './cluster-reads.ts';
+import { compareHash } from './compare-hash.ts';
 import type { JobContext, JobTiming } from './contract.ts';
-import { RevisionWatch } from './revision-watch.ts';
+import { checksumOf, RevisionWatch } from './revision-watch.ts';
 import type { Scope } from './scope.ts';
 import { isTimelineEnd, type TimelineEnd, timelineEnd } from './timeline-end.ts';
 
+/** A cluster that was rolled back may repeat the last change, so the proof also reads this much of the changes before it. */
+const revisionsMax = 1_000;
+const bytesMax = 1024 * 1024;
+
 /** The last segment of a timeline that the cluster continues, or the reason why it does not. */
-export type Proof = { readonly header: SegmentHeader; readonly untilMs: number } | TimelineEnd;
+export type Proof =
+  | { readonly header: SegmentHeader; readonly untilMs: number; readonly hasEqualHash: boolean }
+  | TimelineEnd;
 
 /** Asks the cluster whether its history contains that of a timeline. @throws the errors of the client and the store */
 export async function proveTimeline(
@@ -28,17 +38,18 @@ export async function proveTimeline(
     const reads = new ClusterReads(deps, scope.signal);
     const known = { clusterId, instance: manifest.instance, position, revision: position.revision };
     const check = new ClusterCheck({ reads, scope, known: () => known });
-    const { instance, losesDeletes } = await check.checkAll();
+    const { losesDeletes } = await check.checkAll();
     if (position.lastSum === undefined) return timelineEnd('unproven');
     // Older releases of etcd send nothing for a compacted delete.
     const mayBeSilent = check.headRevision === position.revision && (await reads.isCompacted(position.revision - 1));
     const silence = mayBeSilent ? timelineEnd('unproven') : new Error('the watch is silent');
     const timer = deps.clock.setTimer(mayBeSilent ? stallMs : 4 * stallMs, () => scope.end(silence));
     const watch = new RevisionWatch({ ...deps, reads, check, scope, losesDeletes });
-    await readFirstRevision(watch, header).finally(() => timer.cancel());
-    if (instance === undefined || manifest.instance === undefined)
-      await compareHash(reads, timeline, position.revision);
-    return { header, untilMs: last.untilMs };
+    const start = await earlierPosition(deps, reads, timeline, position);
+    await compareChanges(watch, start, position).finally(() => timer.cancel());
+    const hash = timeline.hashes.findLast(({ revision }) => revision <= position.revision);
+    const isTrusted = hash !== undefined && (await isTrustedHash(deps.store, manifest, hash));
+    return { header, untilMs: last.untilMs, hasEqualHash: isTrusted && (await compareHash(reads, hash)) };
   } catch (error) {
     if (isTimelineEnd(error)) return error;
     if (!hasCode(error, 'backup/damaged')) throw error;
@@ -49,15 +60,47 @@ export async function proveTimeline(
   }
 }
 
-async function readFirstRevision(watch: RevisionWatch, { end }: SegmentHeader): Promise<void> {
-  for (;;) for await (const { first } of watch.open(end)) if (first !== undefined) return;
+/** Returns the earliest position within the limits from which the cluster can still send its changes. */
+async function earlierPosition(
+  { store }: JobContext,
+  reads: ClusterReads,
+  { segments }: Timeline,
+  end: Position,
+): Promise<Position> {
+  const recent: SegmentFile[] = [];
+  let bytes = 0;
+  for (const segment of segments.filter(({ after, last }) => last > after).reverse()) {
+    bytes += segment.bytes;
+    if (end.revision - segment.after > revisionsMax || bytes > bytesMax) break;
+    recent.push(segment);
+  }
+  // The compacted ones are at the end of the list.
+  let count = 0;
+  for (let limit = recent.length; count < limit; ) {
+    const middle = (count + limit) >>> 1;
+    if (await reads.isCompacted((recent[middle] as SegmentFile).after)) limit = middle;
+    else count = middle + 1;
+  }
+  const first = recent[count - 1];
+  if (first === undefined) return end;
+  return { revision: first.after, sum: (await loadSegment(store, first)).header.sumBefore, raftTerm: end.raftTerm };
 }
 
-/** Two clusters of etcd may have equal ids and an equal last change. Hashes can be compared only until the next compaction. */
-async function compareHash(reads: ClusterReads, { hashes, manifest }: Timeline, revision: number): Promise<void> {
-  const saved = hashes.findLast((hash) => hash.revision <= revision);
-  if (saved === undefined || manifest.corrupt.length + manifest.diverged.length > 0) return;
-  if (saved.revision < 2 || (await reads.isCompacted(saved.revision - 1))) return;
-  const { compactRevision, hash } = await reads.hash(saved.revision);
-  if (compactRevision === saved.compactRevision && hash !== saved.hash) throw timelineEnd('restored');
+/** @throws CodedError backup/timeline-end unless the changes from the start on add up to the sum at the end */
+async function compareChanges(watch: RevisionWatch, start: Position, end: Position): Promise<void> {
+  for (let position = start; ; ) {
+    let sum = 0;
+    for await (const { first, parts } of watch.open(position)) {
+      for (const { events, isComplete } of parts) {
+        if (position.revision === end.revision) break;
+        sum = addChecksum(sum, checksumOf(events));
+        if (!isComplete) continue;
+        position = { ...position, revision: position.revision + 1, sum: addChecksum(position.sum, sum), lastSum: sum };
+        sum = 0;
+      }
+      if (first === undefined || position.revision < end.revision) continue;
+      if (position.sum !== end.sum) throw timelineEnd('restored');
+      return;
+    }
+  }
 }

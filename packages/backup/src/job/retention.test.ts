@@ -116,7 +116,7 @@ test('an ended timeline stays whole for a retention, and its last state until a 
   assert.deepEqual(left({}, 39 * stepMs), lastState);
   assert.deepEqual(left({ continuedBy: timelineName(0, 'a', 3) }, stepMs), lastState);
   // The successor cannot be restored, the timeline has grown, or the job does not follow it.
-  assert.deepEqual(left({ continuedBy: ownId }, stepMs, { keeps: (name) => !name.endsWith('.db') }), whole);
+  assert.deepEqual(left({ continuedBy: ownId }, stepMs, { keeps: (name) => !name.endsWith('.db') }), lastState);
   assert.deepEqual(left({ continuedBy: ownId, runMs: earlier.runMs - 1 }, stepMs), whole);
   assert.deepEqual(left(undefined, stepMs), whole);
 });

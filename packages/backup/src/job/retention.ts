@@ -58,7 +58,6 @@ export function planRetention(succession: Succession, options: RetentionOptions)
     needless,
     reason: 'they are older than the retention',
   };
-  if (periodsOf(own).length === 0) return [ofOwn];
   const ofEarlier = succession.predecessorsOf(own).map((entry): Pruning => {
     const timeline = succession.timelines.find(({ id }) => id === entry.timeline) as Timeline;
     const isOver = entry.sinceRunMs <= cutoffMs || runMs - entry.sinceRunMs + entry.pausedMs >= 2 * options.retentionMs;
@@ -114,7 +113,7 @@ function pruneEnded(timeline: Timeline, { continuedBy }: Predecessor, { timeline
     timeline,
     expired,
     needless: [],
-    reason: 'the timeline has ended a retention ago, and a later one has its history',
+    reason: 'the timeline has ended a retention ago, and nothing shows that the later one has another history',
   };
 }
 

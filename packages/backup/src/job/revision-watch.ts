@@ -55,6 +55,9 @@ interface WatchDeps extends Pick<JobContext, 'client' | 'clock' | 'wall'> {
 
 const revisionOf = (event: mvccpb.Event | undefined): number => event?.kv?.modRevision ?? 0;
 
+export const checksumOf = (events: readonly mvccpb.Event[]): number =>
+  events.reduce((sum, { kv }) => addChecksum(sum, crc32c(0, mvccpb.KeyValue.encode(kv as mvccpb.KeyValue))), 0);
+
 class SkippedRevision extends Error {}
 
 /** Splits the events of one watch into revisions, and compares the first one with the saved checksum. */
@@ -95,9 +98,7 @@ class RevisionReader {
       if (isComplete) this.revision = revision;
       return;
     }
-    for (const { kv } of events) {
-      this.firstSum = addChecksum(this.firstSum, crc32c(0, mvccpb.KeyValue.encode(kv as mvccpb.KeyValue)));
-    }
+    this.firstSum = addChecksum(this.firstSum, checksumOf(events));
     if (!isComplete) return;
     if (this.firstSum !== (this.start.lastSum ?? this.firstSum)) throw timelineEnd('restored');
     this.first = { lastSum: this.firstSum };

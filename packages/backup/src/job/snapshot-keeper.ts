@@ -40,6 +40,7 @@ export class SnapshotKeeper {
   private firstRevision = Infinity;
   /** The count of the writer at the last snapshot. */
   private changeBytes = 0;
+  private unconfirmed: Snapshot | undefined;
   private durationMs = 0;
   private failures = 0;
   private retryMs = -Infinity;
@@ -71,6 +72,12 @@ export class SnapshotKeeper {
     this.compareUsers();
   }
 
+  /** No hash has shown that this member has the keys of the last snapshot, so one from another member is replaced. */
+  distrustOthersThan(member: string): void {
+    const members = this.deps.manifest.current.snapshots.find(({ name }) => name === this.last?.name)?.members ?? [];
+    if (members.length > 0 && !members.includes(member)) this.unconfirmed = this.last;
+  }
+
   /** Runs until the session ends. */
   async run(session: Session): Promise<never> {
     return Promise.race([this.users.run(session, () => this.compareUsers()), this.saveWhenDue(session)]);
@@ -92,6 +99,7 @@ export class SnapshotKeeper {
     const { clock, report } = this.deps;
     const { timing } = this.options;
     for (; ; await session.scope.for(timing.probeMs)) {
+      await this.hashes.compareIfDue(session);
       const reason = this.reasonForSnapshot();
       if (reason === undefined) {
         report.succeeded('snapshot');
@@ -108,6 +116,8 @@ export class SnapshotKeeper {
     const { last, deps } = this;
     if (last === undefined) return 'the changes need a snapshot';
     if (this.isLastSuspect()) return 'the last snapshot may come from a member with a CORRUPT alarm';
+    if (last.name === this.unconfirmed?.name)
+      return 'the last snapshot is that of another member, and no hash confirms it';
     const ageMs = deps.run.next() - last.runMs;
     // The wall clock adds the time in which no job ran. If it is wrong, the snapshot only comes early.
     const isOver = Math.max(ageMs, deps.wall.read().wallMs - last.timeMs) >= this.options.snapshotIntervalMs;

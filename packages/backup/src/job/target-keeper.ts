@@ -10,7 +10,7 @@ import { candidatesOf, lineageOf } from './choose-timeline.ts';
 import type { RunClock } from './clocks.ts';
 import type { JobContext, JobOptions } from './contract.ts';
 import { DivergenceFinder } from './find-divergence.ts';
-import type { ManifestKeeper } from './manifest-keeper.ts';
+import { type ManifestKeeper, manifestWaitMs } from './manifest-keeper.ts';
 import { proveTimeline } from './prove-timeline.ts';
 import { type Pruning, planRetention } from './retention.ts';
 import type { Scope } from './scope.ts';
@@ -23,8 +23,6 @@ import type { TimelineWriter } from './timeline-writer.ts';
 const listShare = 0.1;
 /** The search for unfinished files lists the target again, so it follows only some listings. */
 const unfinishedRounds = 30;
-/** A full target takes no manifest, and only the retention can make room. */
-const manifestWaitMs = 2_000;
 
 interface KeeperDeps extends JobContext {
   readonly clusterId: string;
@@ -74,9 +72,10 @@ export class TargetKeeper {
       let listMs = 0;
       await report.attempt('retention', this.scope, async () => {
         const startMs = clock.nowMs();
+        const { savedRevision } = this.deps.writer;
         const { succession, own } = await this.list();
         listMs = clock.nowMs() - startMs;
-        this.warn(succession, own);
+        this.warn(succession, own, savedRevision);
         await this.prune(succession, own);
         await this.followSilentRivals(succession, own);
         if (round % unfinishedRounds === 0) await store.removeUnfinished(isBackupName);
@@ -117,7 +116,7 @@ export class TargetKeeper {
     return { succession: new Succession([...listed.filter((one) => one !== found), own]), own };
   }
 
-  private warn(succession: Succession, own: Timeline): void {
+  private warn(succession: Succession, own: Timeline, savedRevision: number): void {
     const { logger, report, wall } = this.deps;
     const warnings = new Set<string>();
     const once = (message: string, fields: Record<string, string>, details?: Record<string, number>) => {
@@ -130,9 +129,10 @@ export class TargetKeeper {
       ({ id, manifest }) => lineage.has(id) && manifest.snapshots.length > 0,
     )) {
       const periods = periodsOf(timeline);
+      const losses = [...(periods.length > 0 ? gapsOf(timeline, periods) : []), ...lostFilesOf(timeline, periods)];
       // The segments may not have reached the newest snapshot yet.
-      const gaps = gapsOf(timeline, periods).filter((gap) => gap.lastRevision < (periods.at(-1)?.firstRevision ?? 0));
-      for (const { problem, firstRevision, lastRevision } of [...gaps, ...lostFilesOf(timeline, periods)]) {
+      const reached = timeline === own ? savedRevision : (timeline.segments.at(-1)?.last ?? 0);
+      for (const { problem, firstRevision, lastRevision } of losses.filter((gap) => gap.firstRevision <= reached)) {
         const fields = { timeline: timeline.id, problem, 'first-revision': String(firstRevision) };
         once('a part of the backup is lost; see `quorate backup list`', fields, { 'last-revision': lastRevision });
       }

@@ -3,6 +3,7 @@ import { CodedError, hasCode } from '@quorate/base';
 const reasons = {
   other: 'the endpoints belong to another cluster',
   restored: 'the cluster was restored, or has lost changes',
+  differs: 'the member has other keys than those that were saved: the cluster was restored, or a member was corrupt',
   diverged: 'another job has continued the timeline from another cluster',
   compacted: 'the cluster was compacted or restored, and lacks the changes after the last saved revision',
   unproven: 'the cluster cannot show that it has the saved history',

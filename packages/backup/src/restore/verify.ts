@@ -6,8 +6,7 @@ import { type Period, periodsOf } from '../catalog/periods.ts';
 import { Succession } from '../catalog/succession.ts';
 import type { Snapshot, Timeline } from '../catalog/timeline.ts';
 import { damaged } from '../errors.ts';
-import { loadHashOrigin } from '../format/hash.ts';
-import { isSuspect } from '../format/manifest.ts';
+import { isTrustedHash } from '../format/hash.ts';
 import type { HashFile, SnapshotFile } from '../format/names.ts';
 import type { RestoreDeps } from './contract.ts';
 import { replay } from './replay.ts';
@@ -42,7 +41,8 @@ export async function* verify(
     if (!hadSnapshot && !succession.latest.includes(timeline)) continue;
     yield* gapsOf(timeline, periods);
     yield* lostFilesOf(timeline, periods);
-    const trusted = await trustedHashes(deps, timeline);
+    const trusted: HashFile[] = [];
+    for (const hash of hashes) if (await isTrustedHash(deps.store, timeline.manifest, hash)) trusted.push(hash);
     for (const period of isAll ? periods : periods.slice(-1)) {
       for (const [i, snapshot] of period.snapshots.entries()) {
         const next = period.snapshots[i + 1];
@@ -50,18 +50,6 @@ export async function* verify(
       }
     }
   }
-}
-
-/** Leaves out the hashes of members that had a CORRUPT alarm later, and those of another cluster. */
-async function trustedHashes({ store }: RestoreDeps, { hashes, manifest }: Timeline): Promise<readonly HashFile[]> {
-  if (manifest.corrupt.length + manifest.diverged.length === 0) return hashes;
-  const trusted: HashFile[] = [];
-  for (const hash of hashes) {
-    const { members, job, runMs } = await loadHashOrigin(store, hash);
-    const hasDiverged = manifest.diverged.some((other) => other.job === job && hash.revision > other.after);
-    if (!hasDiverged && !isSuspect(manifest, members, runMs)) trusted.push(hash);
-  }
-  return trusted;
 }
 
 interface Subject {

@@ -56,7 +56,7 @@ test('the commands find deleted keys, bring them back, and restore a member', as
     assert.equal((await restored.client().leases.timeToLive(lease.id)).grantedSeconds, 500);
     assert.equal((await restored.client().maintenance.status()).revision, 1_000_000_005);
     await assert.rejects(restored.client().get('b', { revision: 5 }), CompactedError);
-    const next = await startBackup({ client: restored.client(), to });
+    const next = await startBackup({ client: restored.client(), to, recipients: [recipient] });
     await next.flush();
     await next.stop();
   } finally {

@@ -12,7 +12,9 @@ import {
   type Plan,
   recordRestore,
   restoreOf,
+  Succession,
   spanOf,
+  type Timeline,
   type WrittenDatabase,
   withPlan,
   writeDatabase,
@@ -44,7 +46,8 @@ export function restore(invocation: Invocation): Promise<void> {
   if (flags.text('data-dir') === '') throw badArguments('--data-dir is empty');
   return withSource(invocation, async (source) => {
     const moment = { ...momentOf(invocation, source), snapshot: flags.text('snapshot').split('/').at(-1) || undefined };
-    const highest = Math.max(...(await loadTimelines(source, undefined)).map((one) => spanOf(one).lastRevision));
+    const timelines = await loadTimelines(source, undefined);
+    const highest = Math.max(...timelines.map((one) => spanOf(one).lastRevision));
     const restored = await withPlan(source, moment, async (plan) => {
       const { bump, record } = await bumpOf(invocation, source, plan, highest);
       return { plan, bump, ...(await writeDirectory(invocation, source, { plan, bump, record })) };
@@ -55,16 +58,21 @@ export function restore(invocation: Invocation): Promise<void> {
         `Warning: ${unknownLeases} leases had ended before the job saw them, and get a TTL of ${defaultTtlSeconds} s.`,
       );
     }
-    if (moment.revision === undefined && moment.timeMs === undefined && highest > plan.revision) {
-      source.note(
-        'Warning: another timeline has higher revisions, so the cluster was restored or replaced; see "quorate backup list".',
-      );
-    }
+    if (moment.revision === undefined && moment.timeMs === undefined) warnOfOtherHistories(source, timelines, plan);
     source.endProgress();
     const { period, revision, snapshot } = plan;
     const result = { timeline: period.timeline.id, revision, bump, changes, snapshot: snapshot.name };
     program.stdout.write(isJson ? `${JSON.stringify(result)}\n` : report(invocation, moment, restored));
   });
+}
+
+/** The latest timeline may be that of a cluster that has started without its data. */
+function warnOfOtherHistories({ note }: Source, timelines: readonly Timeline[], { period, revision }: Plan): void {
+  const hasHigher = timelines.some((timeline) => spanOf(timeline).lastRevision > revision);
+  const earlier = new Succession(timelines).predecessorsOf(period.timeline);
+  if (!hasHigher && earlier.every(({ continuedBy }) => continuedBy !== undefined)) return;
+  const finding = hasHigher ? 'has higher revisions' : 'has an earlier history';
+  note(`Warning: another timeline ${finding}, so the cluster was restored or replaced; see "quorate backup list".`);
 }
 
 const hasPeers = ({ flags }: Invocation): boolean =>

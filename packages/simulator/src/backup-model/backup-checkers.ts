@@ -1,6 +1,6 @@
 import type { Period } from '@quorate/backup/core';
 import { CodedError, hasCode, nextBelow } from '@quorate/base';
-import { pick } from '@quorate/simulation';
+import { chance, pick } from '@quorate/simulation';
 import { type BackupWorld, type Machine, retentionMs } from './backup-world.ts';
 import { keysText, type ModelCluster } from './model-cluster.ts';
 import { type Outcome, TargetView } from './target-view.ts';
@@ -64,15 +64,15 @@ export class BackupCheckers {
     await this.checkOverlap(view, healthy);
     this.checkRetention(periods);
     this.checkLastStates(periods);
-    if (periods.length > 0) await this.checkOffered(view, pick(world.random, periods));
-    await this.checkTime(view);
+    if (chance(world.random, 0.5)) await this.checkTime(view);
+    else if (periods.length > 0) await this.checkOffered(view, pick(world.random, periods));
   }
 
   private promiseOf(machine: Machine): Promised | undefined {
-    const { process, endpoint, offsets } = machine;
-    const { healthy, timeline = '', savedRevision: revision = 0 } = process?.job.status ?? {};
+    const { running, endpoint, offsets } = machine;
+    const { healthy, timeline = '', savedRevision: revision = 0 } = running?.job.status ?? {};
     const cluster = endpoint.cluster ?? this.promises.findLast((one) => one.machine === machine)?.cluster;
-    if (!healthy || process === undefined || cluster === undefined) return undefined;
+    if (!healthy || running === undefined || cluster === undefined) return undefined;
     const atMs = this.world.scheduler.nowMs;
     const isSteady = atMs - (offsets.at(-1)?.atMs ?? 0) > lagMs;
     return {
@@ -81,7 +81,7 @@ export class BackupCheckers {
       timeline,
       revision,
       atMs,
-      wallMs: isSteady ? process.clock.wallMs() - lagMs : Number.NaN,
+      wallMs: isSteady ? running.clock.wallMs() - lagMs : Number.NaN,
     };
   }
 

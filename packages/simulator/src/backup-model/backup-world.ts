@@ -25,7 +25,7 @@ export interface Machine {
   readonly skew: ClockSkew;
   /** The errors of its wall clock, each from a simulated time on. */
   readonly offsets: { readonly atMs: number; readonly offsetMs: number }[];
-  process: JobProcess | undefined;
+  running: JobProcess | undefined;
 }
 
 /** What the logs of the jobs have told of a timeline. */
@@ -86,7 +86,7 @@ export class BackupWorld {
 
   addMachine(endpoint = new Endpoint()): Machine {
     const [name, skew] = [`job${this.machines.length + 1}`, { rate: 1, wallOffsetMs: 0 }];
-    const machine = { name, endpoint, skew, offsets: [{ atMs: 0, offsetMs: 0 }], process: undefined };
+    const machine = { name, endpoint, skew, offsets: [{ atMs: 0, offsetMs: 0 }], running: undefined };
     this.machines.push(machine);
     return machine;
   }
@@ -123,9 +123,9 @@ export class BackupWorld {
     job.finished.catch((error: Error) => this.check('the job runs', false, () => String(error.stack)));
     const kill = () => {
       isAlive = false;
-      machine.process = undefined;
+      machine.running = undefined;
     };
-    machine.process = { job, clock, kill };
+    machine.running = { job, clock, kill };
   }
 
   private clockOf(skew: ClockSkew, isAlive: () => boolean): Clock {

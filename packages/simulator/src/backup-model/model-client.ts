@@ -1,7 +1,7 @@
-import { etcdserverpb, type Method, mvccpb } from '@quorate/api';
+import { etcdserverpb, GrpcStatus, type Method, mvccpb } from '@quorate/api';
 import type { JobClient } from '@quorate/backup/core';
 import { type Clock, crc32c, delay, latin1ToBytes } from '@quorate/base';
-import { CompactedError } from '@quorate/client';
+import { CompactedError, EtcdError } from '@quorate/client';
 import type { SimulationDeps } from '../cluster/simulated-cluster.ts';
 import { keysText, type ModelCluster } from './model-cluster.ts';
 import { snapshotOf } from './model-database.ts';
@@ -64,6 +64,8 @@ function respond(cluster: ModelCluster, name: string, revision: number): object 
   switch (name) {
     case 'Range':
       return { header };
+    case 'Txn':
+      throw new EtcdError('key is not provided', { code: GrpcStatus.InvalidArgument });
     case 'Status':
       return {
         header,

@@ -65,7 +65,7 @@ class BackupModel {
   private async pass(durationMs: number): Promise<void> {
     const { scheduler, machines } = this.world;
     const endMs = scheduler.nowMs + durationMs;
-    const isRunning = machines.some(({ process }) => process !== undefined);
+    const isRunning = machines.some(({ running }) => running !== undefined);
     for (
       let nextMs = checkMs * Math.floor(scheduler.nowMs / checkMs + 1);
       isRunning && nextMs < endMs;
@@ -89,9 +89,9 @@ class BackupModel {
       this.isIdle = chance(random, 0.25);
       await this.operate(pick(random, world.machines));
     }
-    if (first.process === undefined) world.startJob(first);
+    if (first.running === undefined) world.startJob(first);
     await this.pass(chance(random, 0.5) ? retentionMs + 2 * snapshotIntervalMs : 80_000);
-    const { healthy, problem, timeline } = first.process?.job.status ?? {};
+    const { healthy, problem, timeline } = first.running?.job.status ?? {};
     world.check('liveness', healthy === true, () => `the job stays unhealthy: ${problem}`);
     const snapshots = (await new TargetView(world).periods()).flatMap((one) =>
       one.timeline.id === timeline ? one.snapshots : [],
@@ -155,18 +155,18 @@ class BackupModel {
   private async stopJob(machine: Machine): Promise<void> {
     const { world } = this;
     const { random } = world;
-    const { process } = machine;
-    if (process !== undefined && chance(random, 0.5)) {
+    const { running } = machine;
+    if (running !== undefined && chance(random, 0.5)) {
       this.changeUsers(machine);
       const cluster = machine.endpoint.cluster as ModelCluster;
       const { revision, usersVersion } = cluster;
-      const problem = await process.job.stop(5_000);
-      const outcome = await new TargetView(world).restore({ timeline: process.job.status.timeline });
+      const problem = await running.job.stop(5_000);
+      const outcome = await new TargetView(world).restore({ timeline: running.job.status.timeline });
       const isSaved = 'keys' in outcome && outcome.revision >= revision && outcome.usersVersion === usersVersion;
       const isExcused = problem !== undefined || world.harmed.size > 0 || world.machines.length > 1;
       world.check('stop', isSaved || isExcused, () => `revision ${revision} with users ${usersVersion} is not saved`);
     }
-    process?.kill();
+    running?.kill();
     const pauseMs = pick(random, [0, 10_000, 60_000, 1.5 * retentionMs, 3 * retentionMs]);
     await this.pass(pauseMs / 2);
     if (chance(random, 0.5)) await this.changeCluster(machine);
@@ -226,7 +226,7 @@ class BackupModel {
     if (chance(world.random, 0.6)) return;
     // The first job must not take the timeline of the second one for its own, although that one no longer grows.
     await this.pass(100_000);
-    machine.process?.kill();
+    machine.running?.kill();
     await this.stopJob(first);
   }
 }
