@@ -75,7 +75,8 @@ export class ClusterReads {
     const requestRange = etcdserverpb.RangeRequest.create({ countOnly: true });
     return this.call(Txn, { success: [etcdserverpb.RequestOp.create({ requestRange })] }).then(
       () => true,
-      (error: EtcdError) => (error.code === GrpcStatus.InvalidArgument ? false : Promise.reject(error)),
+      // etcd's proxy passes the message on, but not its status.
+      (error: EtcdError) => (error.message.includes('key is not provided') ? false : Promise.reject(error)),
     );
   }
 
