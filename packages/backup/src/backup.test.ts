@@ -245,7 +245,11 @@ test('a restore fails if two jobs have not noticed that their clusters differ', 
   const [one, other] = [await setup.start(asEtcd(first), {}, slow), await setup.start(asEtcd(second), {}, slow)];
   await putEach(first, one, 'b');
   await putEach(second, other, 'x');
+  // A stop would notice it, but a kill leaves these files.
+  const files = [...setup.files];
   await Promise.all([one.stop(), other.stop()]);
+  setup.files.clear();
+  for (const [name, content] of files) setup.files.set(name, content);
   assert.match((await setup.verify())[0]?.problem ?? '', /does not continue/);
   await assert.rejects(setup.keysAt({ revision: 3 }), /different histories/);
 });
@@ -335,6 +339,44 @@ test('a missing or archived snapshot is reported, and the job warns once', async
   );
   for (const name of setup.files.keys()) if (name.includes('/manifests/')) flipBit(setup, name);
   assert.ok((await setup.verify()).some(({ problem }) => problem?.startsWith('the manifest is missing or damaged')));
+});
+
+test('a stop replaces a snapshot that has just vanished, and an empty cluster keeps its timeline', async (t) => {
+  const [setup, client] = [new BackupSetup(t), await startClient(t)];
+  const first = await setup.start(client);
+  await first.stop();
+  const second = await setup.start(client, {}, { listMs: 60_000 });
+  assert.equal(second.status.timeline, first.status.timeline);
+  await putEach(client, second, 'a');
+  for (const name of setup.names('snapshots')) setup.files.delete(name);
+  assert.equal(await second.stop(), true);
+  assert.deepEqual(await setup.keysAt(), ['a=1']);
+});
+
+test('a job saves a snapshot at its start if the cluster has compacted the revision of its last hash', async (t) => {
+  const [setup, client] = [new BackupSetup(t), await startClient(t)];
+  await client.put('a', '1');
+  const first = await setup.start(client, { hashIntervalMs: 3_600_000 });
+  await until('the hash', () => setup.names('hashes').length > 0);
+  await putEach(client, first, 'b', 'c');
+  await first.stop();
+  await client.compact(3);
+  const second = await setup.start(client);
+  await until('the snapshot', () => setup.names('snapshots').length === 2);
+  assert.equal(second.status.timeline, first.status.timeline);
+});
+
+test('verify accepts a snapshot that the segments have not reached yet', async (t) => {
+  const [setup, client] = [new BackupSetup(t), await startClient(t)];
+  const backup = await setup.start(client);
+  await putEach(client, backup, 'a', 'b');
+  await client.auth.addRole('reader');
+  await backup.stop();
+  for (const name of setup.names('changes')) if (/\/0*\d-0*3-/.test(name)) setup.files.delete(name);
+  assert.deepEqual(
+    (await setup.verify()).flatMap(({ problem }) => problem ?? []),
+    [],
+  );
 });
 
 test('the retention frees a target that is too full for a manifest', async (t) => {

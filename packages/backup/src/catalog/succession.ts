@@ -2,9 +2,6 @@ import type { Predecessor } from '../format/manifest.ts';
 import { spanOf } from './periods.ts';
 import { hasData, type Timeline } from './timeline.ts';
 
-/** A larger step of the revision between two timelines is that of a restore. */
-const revisionGapMax = 100_000_000;
-
 /** Returns the end of a timeline, by which a successor notices that it grows. */
 export function endOf(timeline: Timeline): Pick<Predecessor, 'timeline' | 'runMs' | 'revision'> {
   return { timeline: timeline.id, runMs: timeline.runMs, revision: spanOf(timeline).lastRevision };
@@ -49,16 +46,13 @@ export class Succession {
   }
 }
 
-/** Earlier releases wrote no manifests, so only the wall clock orders their timelines. */
+/** Earlier releases wrote no manifests, so only the wall clock orders their timelines, and each may be another history. */
 function orderByTime(timelines: readonly Timeline[]): (readonly [string, Predecessor[]])[] {
   const spans = timelines.map((timeline) => ({ timeline, ...spanOf(timeline) })).sort((a, b) => a.fromMs - b.fromMs);
-  const entries = spans.map((span, i) => {
-    const next = spans[i + 1];
-    const gap = (next?.firstRevision ?? Infinity) - span.lastRevision;
-    const isContinued = next?.timeline.clusterId === span.timeline.clusterId && gap >= 0 && gap < revisionGapMax;
-    const continuedBy = isContinued && span.untilMs <= next.fromMs ? next.timeline.id : undefined;
-    return { untilMs: span.untilMs, entry: { ...endOf(span.timeline), sinceRunMs: 0, pausedMs: 0, continuedBy } };
-  });
+  const entries = spans.map(({ timeline, untilMs }) => ({
+    untilMs,
+    entry: { ...endOf(timeline), sinceRunMs: 0, pausedMs: 0 },
+  }));
   return spans.map(({ timeline, fromMs }, i) => {
     const before = entries.slice(0, i).filter(({ untilMs }) => untilMs <= fromMs);
     return [timeline.id, before.map(({ entry }) => entry)];

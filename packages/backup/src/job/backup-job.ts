@@ -128,6 +128,8 @@ export class BackupJob {
       endMs = Math.min(startMs + snapshotPatience * timeoutMs, Math.max(endMs, clock.nowMs() + timeoutMs / 2));
       return endMs;
     };
+    // No later listing would notice that files are missing.
+    if (this.state.name === 'following') await this.state.timeline.checkFiles(timeoutMs / 2);
     const problem =
       this.state.name === 'following'
         ? await this.flushUntil(deadline).then(

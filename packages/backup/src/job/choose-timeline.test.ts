@@ -20,5 +20,5 @@ test('the timelines of an earlier release keep their order when a job continues 
   const files = [segment(second, 9), { name: manifestName(second, 1, '0000000b'), bytes: 1 }];
   const continued = timelineOf(second, files, mergeManifests(emptyManifest, { predecessors }));
   assert.deepEqual(new Succession([earlier, continued]).latest, [continued]);
-  assert.equal(predecessors[0]?.continuedBy, second);
+  assert.equal(predecessors[0]?.continuedBy, undefined);
 });

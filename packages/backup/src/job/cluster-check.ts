@@ -17,6 +17,10 @@ export interface KnownHistory {
   readonly revision: number;
 }
 
+/** A timeline without any change has none to compare, so only the instance id proves it. */
+export const isEmptyHistory = (known: KnownHistory, instance: string | undefined): boolean =>
+  known.position.revision === 1 && instance !== undefined && instance === known.instance;
+
 /** @throws CodedError backup/corrupt */
 export function requireSoundMember(member: string, corrupt: readonly string[]): void {
   if (corrupt.includes('0'))

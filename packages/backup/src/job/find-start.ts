@@ -53,10 +53,9 @@ export async function findStart(
     const proof = await proveTimeline(deps, options.timing, timeline, scope);
     verdicts.set(timeline.id, isTimelineEnd(proof) ? proof : 'proven');
     if (isTimelineEnd(proof) || proof.header.keys !== encoding.keys) continue;
-    const { header, untilMs, hasEqualHash } = proof;
-    const unconfirmedMember = hasEqualHash ? undefined : member;
+    const { header, untilMs, needsSnapshot } = proof;
     const savedUntilMs = clock.nowMs() - Math.max(0, wall.read().wallMs - untilMs);
-    return { ...describe(timeline.id, timeline, savedUntilMs), position: header.end, untilMs, unconfirmedMember };
+    return { ...describe(timeline.id, timeline, savedUntilMs), position: header.end, untilMs, needsSnapshot };
   }
   const { revision, raftTerm, untilMs, startMs, ...head } = await reads.head();
   if (head.clusterId !== clusterId) throw new Error('the endpoints belong to several clusters');

@@ -3,7 +3,7 @@ import { backoffMs, type Scope } from './scope.ts';
 
 const steps = {
   cluster: 'cannot follow the cluster',
-  member: 'has no member whose data it can trust',
+  member: 'cannot trust the data of its member',
   changes: 'cannot save the changes',
   snapshot: 'cannot save a snapshot',
   manifest: 'cannot save the manifest',

@@ -6,7 +6,7 @@ import type { Manifest } from '../format/manifest.ts';
 import { ChangeFollower } from './change-follower.ts';
 import type { ClusterIdentity } from './choose-timeline.ts';
 import { RunClock } from './clocks.ts';
-import { ClusterCheck } from './cluster-check.ts';
+import { ClusterCheck, isEmptyHistory } from './cluster-check.ts';
 import { ClusterReads, type MemberStatus } from './cluster-reads.ts';
 import type { JobContext, JobOptions } from './contract.ts';
 import type { Progress } from './health.ts';
@@ -29,8 +29,7 @@ export interface TimelineStart extends WriterStart {
   /** What the target has of the timeline. It is missing for a new one. */
   readonly listed: Timeline | undefined;
   readonly predecessors: Manifest['predecessors'];
-  /** The member of the cluster, if no hash has shown that it has the saved keys. */
-  readonly unconfirmedMember?: string | undefined;
+  readonly needsSnapshot?: boolean;
   /** The monotonic time up to which the job has saved all changes, as far as it knows. */
   readonly savedUntilMs: number;
 }
@@ -59,6 +58,7 @@ export class OpenTimeline {
   private readonly writer: TimelineWriter;
   private readonly manifest: ManifestKeeper;
   private readonly snapshots: SnapshotKeeper;
+  private target: TargetKeeper | undefined;
   private session: Session | undefined;
   private alarms: readonly string[] = [];
   private keysMs: number;
@@ -82,7 +82,7 @@ export class OpenTimeline {
     const files = [...listed.stored.snapshots, ...listed.stored.segments];
     const periods = periodsOf(timelineOf(id, files, manifest.current));
     this.snapshots.takePeriod(periods.findLast(({ lastRevision }) => lastRevision === start.position.revision));
-    if (start.unconfirmedMember !== undefined) this.snapshots.distrustOthersThan(start.unconfirmedMember);
+    if (start.needsSnapshot) this.snapshots.distrustLast();
     manifest.run().catch(() => {});
   }
 
@@ -111,6 +111,17 @@ export class OpenTimeline {
     );
   }
 
+  /** Looks for missing files now, for at most this time. */
+  async checkFiles(timeoutMs: number): Promise<void> {
+    let isOver = false;
+    const end = () => {
+      isOver = true;
+      this.following.wake();
+    };
+    Promise.resolve(this.target?.list()).then(end, end);
+    await this.following.until(() => isOver, timeoutMs).catch(() => {});
+  }
+
   /** Opens one session after the other. @returns why the timeline has ended @throws the reason of {@link close} */
   async follow(): Promise<TimelineEnd> {
     const { deps, following, run, writer, manifest, snapshots } = this;
@@ -118,6 +129,7 @@ export class OpenTimeline {
     const onDiverged = () => following.end(timelineEnd('diverged'));
     const parts = { clusterId: this.start.cluster.clusterId, run, writer, manifest, snapshots, onDiverged };
     const target = new TargetKeeper({ ...deps, ...parts, session: () => this.session }, this.options, following);
+    this.target = target;
     target.run().catch(() => {});
     try {
       // Without its manifest, a timeline would overlap with those that it follows.
@@ -159,10 +171,10 @@ export class OpenTimeline {
     const check = new ClusterCheck({ reads, scope, known, onStatus: (status) => this.noteStatus(status) });
     const session = sessionOf(scope, reads, check);
     const end = (error: unknown) => scope.end(error);
-    const start = ({ losesDeletes }: MemberStatus) => {
+    const start = ({ losesDeletes, instance }: MemberStatus) => {
       deps.report.succeeded('member');
       const watch = new RevisionWatch({ ...deps, reads, check, scope, losesDeletes });
-      const follower = new ChangeFollower(deps.clock, watch, writer, isNew);
+      const follower = new ChangeFollower(deps.clock, watch, writer, isNew || isEmptyHistory(known(), instance));
       const keep = async () => {
         await scope.until(() => follower.isProven);
         this.session = session;

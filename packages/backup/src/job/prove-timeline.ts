@@ -4,7 +4,7 @@ import { isTrustedHash } from '../format/hash.ts';
 import type { SegmentFile } from '../format/names.ts';
 import { addChecksum } from '../format/records.ts';
 import { loadSegment, type Position, type SegmentHeader } from '../format/segment.ts';
-import { ClusterCheck } from './cluster-check.ts';
+import { ClusterCheck, isEmptyHistory } from './cluster-check.ts';
 import { ClusterReads } from './cluster-reads.ts';
 import { compareHash } from './compare-hash.ts';
 import type { JobContext, JobTiming } from './contract.ts';
@@ -18,7 +18,7 @@ const bytesMax = 1024 * 1024;
 
 /** The last segment of a timeline that the cluster continues, or the reason why it does not. */
 export type Proof =
-  | { readonly header: SegmentHeader; readonly untilMs: number; readonly hasEqualHash: boolean }
+  | { readonly header: SegmentHeader; readonly untilMs: number; readonly needsSnapshot: boolean }
   | TimelineEnd;
 
 /** Asks the cluster whether its history contains that of a timeline. @throws the errors of the client and the store */
@@ -38,7 +38,8 @@ export async function proveTimeline(
     const reads = new ClusterReads(deps, scope.signal);
     const known = { clusterId, instance: manifest.instance, position, revision: position.revision };
     const check = new ClusterCheck({ reads, scope, known: () => known });
-    const { losesDeletes } = await check.checkAll();
+    const { instance, losesDeletes } = await check.checkAll();
+    if (isEmptyHistory(known, instance)) return { header, untilMs: last.untilMs, needsSnapshot: false };
     if (position.lastSum === undefined) return timelineEnd('unproven');
     // Older releases of etcd send nothing for a compacted delete.
     const mayBeSilent = check.headRevision === position.revision && (await reads.isCompacted(position.revision - 1));
@@ -48,8 +49,9 @@ export async function proveTimeline(
     const start = await earlierPosition(deps, reads, timeline, position);
     await compareChanges(watch, start, position).finally(() => timer.cancel());
     const hash = timeline.hashes.findLast(({ revision }) => revision <= position.revision);
-    const isTrusted = hash !== undefined && (await isTrustedHash(deps.store, manifest, hash));
-    return { header, untilMs: last.untilMs, hasEqualHash: isTrusted && (await compareHash(reads, hash)) };
+    const isTrusted = hash !== undefined && hash.revision > 1 && (await isTrustedHash(deps.store, manifest, hash));
+    // After a compaction nothing shows that the member has the keys of the last snapshot.
+    return { header, untilMs: last.untilMs, needsSnapshot: isTrusted && !(await compareHash(reads, hash)) };
   } catch (error) {
     if (isTimelineEnd(error)) return error;
     if (!hasCode(error, 'backup/damaged')) throw error;

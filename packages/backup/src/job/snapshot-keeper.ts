@@ -72,10 +72,9 @@ export class SnapshotKeeper {
     this.compareUsers();
   }
 
-  /** No hash has shown that this member has the keys of the last snapshot, so one from another member is replaced. */
-  distrustOthersThan(member: string): void {
-    const members = this.deps.manifest.current.snapshots.find(({ name }) => name === this.last?.name)?.members ?? [];
-    if (members.length > 0 && !members.includes(member)) this.unconfirmed = this.last;
+  /** Replaces the last snapshot, because no hash has shown that the cluster has its keys. */
+  distrustLast(): void {
+    this.unconfirmed = this.last;
   }
 
   /** Runs until the session ends. */
@@ -116,8 +115,7 @@ export class SnapshotKeeper {
     const { last, deps } = this;
     if (last === undefined) return 'the changes need a snapshot';
     if (this.isLastSuspect()) return 'the last snapshot may come from a member with a CORRUPT alarm';
-    if (last.name === this.unconfirmed?.name)
-      return 'the last snapshot is that of another member, and no hash confirms it';
+    if (last.name === this.unconfirmed?.name) return 'no hash confirms the last snapshot';
     const ageMs = deps.run.next() - last.runMs;
     // The wall clock adds the time in which no job ran. If it is wrong, the snapshot only comes early.
     const isOver = Math.max(ageMs, deps.wall.read().wallMs - last.timeMs) >= this.options.snapshotIntervalMs;

@@ -85,7 +85,7 @@ export class TargetKeeper {
   }
 
   /** Lists the target, and brings the manifest and the keeper of the snapshots up to date. */
-  private async list(): Promise<{ readonly succession: Succession; readonly own: Timeline }> {
+  async list(): Promise<{ readonly succession: Succession; readonly own: Timeline }> {
     const { store, writer, manifest, snapshots, wall, logger } = this.deps;
     const [{ savedRevision }, { last, isRestorable }] = [writer, snapshots];
     const saved = manifest.isSaved ? manifest.current : undefined;

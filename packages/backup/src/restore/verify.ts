@@ -39,8 +39,8 @@ export async function* verify(
     const hadSnapshot = stored.snapshots.length + hashes.length + lostSnapshots.length > 0;
     // A job that was stopped during its first snapshot has lost nothing.
     if (!hadSnapshot && !succession.latest.includes(timeline)) continue;
-    yield* gapsOf(timeline, periods);
-    yield* lostFilesOf(timeline, periods);
+    const losses = [...gapsOf(timeline, periods), ...lostFilesOf(timeline, periods)];
+    yield* losses.filter((gap) => periods.length === 0 || !isAheadOfSegments(timeline, gap));
     const trusted: HashFile[] = [];
     for (const hash of hashes) if (await isTrustedHash(deps.store, timeline.manifest, hash)) trusted.push(hash);
     for (const period of isAll ? periods : periods.slice(-1)) {
@@ -50,6 +50,16 @@ export async function* verify(
       }
     }
   }
+}
+
+/** A running job may save a snapshot before the segments that lead to it. It saves a hash only after them. */
+function isAheadOfSegments(
+  { stored, snapshots, hashes }: Timeline,
+  { firstRevision, lastRevision, problem }: Gap,
+): boolean {
+  if (!problem.startsWith('a segment is missing') || stored.segments.some(({ last }) => last >= firstRevision))
+    return false;
+  return snapshots.some(({ high }) => high >= lastRevision) && hashes.every(({ revision }) => revision < firstRevision);
 }
 
 interface Subject {
