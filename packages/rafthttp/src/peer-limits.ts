@@ -5,6 +5,8 @@
 export interface PeerLimits {
   /** If no byte of a stream or of a body arrives for this time, the connection is closed. */
   readonly stallMs: number;
+  /** The same for the body of a snapshot. */
+  readonly snapshotStallMs?: number;
   /** If the peer reads no byte of a stream for this time, the connection is closed. */
   readonly writeStallMs: number;
   /** The minimum time between two attempts to open the same stream. */

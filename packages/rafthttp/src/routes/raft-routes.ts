@@ -106,7 +106,7 @@ export class RaftRoutes {
     }
     this.addSender(request);
     const sender = senderOf((name) => request.header(name))?.id ?? unknownSender;
-    const reader = new BodyReader(withStallTimeout(clock, request.body, limits.stallMs));
+    const reader = new BodyReader(withStallTimeout(clock, request.body, limits.snapshotStallMs ?? limits.stallMs));
     const fail = (status: number, text: string, what = 'failed to receive a snapshot'): HandlerResponse => {
       metrics.snapshotReceive(sender).failures.add(1);
       this.context.logger.warn(what, { 'remote-snapshot-sender-id': sender, error: text });

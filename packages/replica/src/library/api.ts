@@ -12,17 +12,33 @@ export type Records<Item> = Iterator<Item> | AsyncIterable<Item>;
 /** The argument of `restore` for this result of `snapshot`. */
 export type Restored<Snapshot> = Snapshot extends Records<infer Item> ? AsyncIterable<Item> : Snapshot;
 
+/** Describes the state that a snapshot has. */
+export interface SnapshotInfo {
+  /** The position of its last command. */
+  readonly position: number;
+  /** The version of the machine that the cluster uses at that position. */
+  readonly version: number;
+}
+
 /** The state that is replicated. Only the replica calls these methods. */
 export interface Machine<Command = unknown, Result = unknown, Snapshot = unknown> {
+  /** Raise it with every change of what `apply` does, or of the form of the snapshot. The default is 1. */
+  readonly version?: number | undefined;
   /**
    * Changes the state, synchronously and in the same way on every node. If it throws, the node stops.
    * @param position counts the commands of the cluster from 1
+   * @param version is the one that the cluster uses. The machine must behave as that version does
    */
-  apply(command: Command, position: number): Result;
+  apply(command: Command, position: number, version: number): Result;
   /** Returns the state as one value, or as {@link Records}. Records are read while later commands are applied, and must not show those. */
-  snapshot(): Snapshot;
+  snapshot(info: SnapshotInfo): Snapshot;
   /** Replaces the whole state. */
-  restore(snapshot: Restored<Snapshot>): unknown;
+  restore(snapshot: Restored<Snapshot>, info: SnapshotInfo): unknown;
+  /**
+   * A machine that stores its state returns the position of the last command in it, so that a start need not restore and replay that
+   * state. It stores the position together with each change by `apply` and `restore`.
+   */
+  position?(): number;
 }
 
 /** The kind of a value that a codec converts. */
@@ -87,13 +103,22 @@ export interface ReplicaOptions<Command = unknown, Result = unknown, Snapshot = 
   readonly snapshotEvery?: number | undefined;
   /** The time without a leader before an election: 1,000 by default. Heartbeats are sent ten times as often. */
   readonly electionMs?: number | undefined;
+  /** By default the nodes compare their states, and one that differs from the majority stops. */
+  readonly compareStates?: boolean | undefined;
   /** By default, problems that need an operator go to standard error. */
   readonly logger?: Logger | undefined;
   /** The replica calls it when it has failed and stopped. By default the error is an uncaught exception. */
   readonly onFatal?: ((error: ReplicaError) => void) | undefined;
 }
 
-/** A node is `joining` until it knows that it was added, and `recovering` from the loss of its directory until it has the data again. */
+/** The options of `recoverReplica`: those with which the node then starts, and its source. */
+export interface RecoveryOptions<Command = unknown, Result = unknown, Snapshot = unknown>
+  extends ReplicaOptions<Command, Result, Snapshot> {
+  /** A file of `backup`, or the directory of a node that does not run. */
+  readonly from: string;
+}
+
+/** A node is `leader` once it has applied all acknowledged commands. It is `joining` until it knows that it was added, and `recovering` from the loss of its directory until it has the data again. */
 export type Role = 'leader' | 'follower' | 'learner' | 'joining' | 'recovering' | 'removed' | 'stopped';
 
 /** A member of the cluster, as this node sees it. */
@@ -112,6 +137,10 @@ export interface ReplicaStatus {
   readonly term: number;
   /** The position of the last applied command. */
   readonly position: number;
+  /** The version of the machine that the cluster uses. */
+  readonly version: number;
+  /** A snapshot from the leader is replacing the state, and calls wait for that. */
+  readonly isRestoring: boolean;
   /** These three count the entries of the log. One entry may have many commands. */
   readonly commitIndex: number;
   readonly appliedIndex: number;
@@ -120,7 +149,12 @@ export interface ReplicaStatus {
 }
 
 /** The part of the status that has changed. */
-export type ReplicaEvent = 'role' | 'leader' | 'members';
+export type ReplicaEvent = 'role' | 'leader' | 'members' | 'version';
+
+/** A change of the state of this node: a command, or a snapshot from the leader that stands for all commands up to its position. */
+export type Applied<Command = unknown, Result = unknown> =
+  | { readonly kind: 'command'; readonly position: number; readonly command: Command; readonly result: Result | undefined }
+  | { readonly kind: 'snapshot'; readonly position: number };
 
 /** A running node. Its calls work on every node, and reject with a {@link ReplicaError}. */
 export interface Replica<Command = unknown, Result = unknown> extends AsyncDisposable {
@@ -134,11 +168,15 @@ export interface Replica<Command = unknown, Result = unknown> extends AsyncDispo
   removeMember(id: NodeId, options?: CallOptions): Promise<void>;
   /** Resolves when this voter is the leader. */
   transferLeadership(id: NodeId, options?: CallOptions): Promise<void>;
+  /** Writes all acknowledged commands to a file for `recoverReplica`. The timeout limits only the wait for the leader. */
+  backup(path: string, options?: CallOptions): Promise<SnapshotInfo>;
   status(): ReplicaStatus;
   /** Returns the metrics in the text format of Prometheus. */
   metrics(): string;
   /** Calls the listener with the current status, and after each change. @returns a function that removes it */
   on(event: ReplicaEvent, listener: (status: ReplicaStatus) => void): () => void;
+  /** Calls the listener for each later change of the state, in their order. @returns a function that removes it */
+  on(event: 'applied', listener: (applied: Applied<Command, Result>) => void): () => void;
   /** Transfers the leadership, fails the waiting calls, and closes sockets and files. The options limit the transfer. */
   stop(options?: CallOptions): Promise<void>;
 }

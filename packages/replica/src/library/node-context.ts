@@ -3,6 +3,7 @@ import type { PeerDialer, PeerHandler } from '@quorate/rafthttp';
 import type { GuardedDisk } from '../log/guarded-disk.ts';
 import type { FailureName } from '../loop/outcomes.ts';
 import type { Replica } from '../loop/replica.ts';
+import type { Contacts } from './cluster/description.ts';
 import type { ReplicaError } from './replica-error.ts';
 import type { Settings } from './settings.ts';
 import type { SnapshotDeps } from './state/snapshot-stream.ts';
@@ -39,6 +40,7 @@ export interface NodeContext {
   readonly settings: Settings;
   readonly metrics: Metrics;
   readonly user: SnapshotDeps;
+  readonly contacts: Contacts;
   /** Stops the node with this error. */
   readonly fail: (error: unknown) => void;
 }

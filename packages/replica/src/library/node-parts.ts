@@ -12,11 +12,14 @@ import { Replica } from '../loop/replica.ts';
 import { RequestIds } from '../loop/request-ids.ts';
 import { LostLogGuard } from '../lost-log/lost-log-guard.ts';
 import type { ListedMember } from '../lost-log/member-lists.ts';
+import type { AppliedEvents } from './applied-events.ts';
 import { CommandSender } from './calls/command-sender.ts';
 import { MembershipCalls } from './calls/membership-calls.ts';
 import { ClusterMonitor } from './cluster/cluster-monitor.ts';
 import { type Description, describingHandler, fetchDescription, isOtherCluster } from './cluster/description.ts';
 import { removedError } from './cluster/first-start.ts';
+import { StateComparison } from './cluster/state-comparison.ts';
+import { VersionUpgrade } from './cluster/version-upgrade.ts';
 import { EntryKind, entryEncoder } from './format/entries.ts';
 import type { NodeContext, NodeLoop } from './node-context.ts';
 import { loopMetrics } from './node-metrics.ts';
@@ -28,6 +31,8 @@ import { StreamSnapshots } from './stream-snapshots.ts';
 /** The loop forgets a proposal or a read after this number of election timeouts. The library repeats them. */
 const attemptElections = 5;
 const compactEveryBytes = 4 * 1024 * 1024;
+/** A machine may need long for a record of its snapshot, such as the first one of a query. */
+const snapshotStallMs = 600_000;
 
 /** Creates the parts of a node from its open files, and passes events between them. */
 export class NodeParts {
@@ -38,10 +43,11 @@ export class NodeParts {
   readonly commands: CommandSender;
   readonly changes: MembershipCalls;
   readonly monitor: ClusterMonitor;
+  readonly policy: StreamSnapshots;
+  private readonly comparison: StateComparison;
   private readonly context: NodeContext;
   private readonly files: NodeFiles;
   private readonly memberId: bigint;
-  private readonly policy: StreamSnapshots;
   private readonly transport: ListeningPeerTransport;
   /** These run from the connection to the other nodes until the stop. */
   private readonly tasks: readonly { start(): void; stop(): void }[];
@@ -52,10 +58,11 @@ export class NodeParts {
   private durable = new Membership([]);
   private isFlushDue = false;
   private sessionCount = 0;
+  private appliedTerm = 0;
   private onReplayed = () => {};
 
   /** @param onChange is called when the role, the leader or the members may have changed */
-  constructor(context: NodeContext, files: NodeFiles, onChange: () => void) {
+  constructor(context: NodeContext, files: NodeFiles, onChange: () => void, events: AppliedEvents) {
     const { clock, disk, detailLogger: logger } = context.deps;
     const { settings, user, fail: onFatal } = context;
     const { directory, wal, snapshots, raftStorage } = files;
@@ -67,7 +74,12 @@ export class NodeParts {
     const state: UserStateMachine = new UserStateMachine({
       ...{ user, node, snapshots },
       onApplied: () => this.entriesApplied(),
-      onRestored: () => this.snapshotter.snapshotInstalled(state),
+      onRestored: () => {
+        this.snapshotter.snapshotInstalled(state);
+        events.restored(state.cluster.position);
+      },
+      onCommand: (command, position, result) => events.applied(command, position, result),
+      onComparison: () => this.connected !== undefined && this.comparison.takeDigest(),
     });
     this.state = state;
     const isConnected = (id: bigint) => this.transport.activeSince(id) !== undefined;
@@ -79,6 +91,7 @@ export class NodeParts {
       files.start.index,
     );
     this.loop = this.makeLoop(node);
+    this.comparison = new StateComparison(context, { loop: this.loop, state, describe: () => this.describe() });
     this.guard = this.makeGuard();
     const { loop, guard } = this;
     this.transport = this.makeTransport();
@@ -89,8 +102,13 @@ export class NodeParts {
       describe: () => this.describe(),
       hasLeader: () => loop.leader !== 0n,
       isRecovering: () => guard.isRecovering,
+      isRestoring: () => state.isRestoring,
     });
+    const upgrade = new VersionUpgrade(context, { loop, state, describe: () => this.describe() });
+    const each = (task: { check(): Promise<void> }) => new PeriodicTask(clock, settings.electionMs, () => task.check().catch(onFatal));
     this.tasks = [
+      each(this.comparison),
+      each(upgrade),
       guard,
       new DirectoryMonitor({ clock, disk, directory, wal, onFatal }),
       new PeriodicTask(clock, settings.heartbeatMs, () => this.tick()),
@@ -101,7 +119,8 @@ export class NodeParts {
   /** Restores the machine and replays the log. Only then the node knows its cluster, and connects to the others. */
   async start(): Promise<void> {
     const { deps, user } = this.context;
-    await this.state.load(this.files.start);
+    const { start, isEmpty, raftStorage } = this.files;
+    await this.state.load(start, isEmpty ? undefined : raftStorage.lastIndex());
     user.checkRunning();
     this.loop.start();
     if (this.state.appliedIndex < this.loop.committedIndex) {
@@ -113,7 +132,7 @@ export class NodeParts {
     this.monitor.checkOptions();
     this.durable = this.state.cluster.membership;
     this.connectMembers();
-    deps.sockets.serve(describingHandler(this.transport.handler, () => this.describe()));
+    deps.sockets.serve(describingHandler(this.transport.handler, () => this.describe(), this.context.contacts));
     for (const task of this.tasks) task.start();
     this.commands.update();
     await this.monitor.start();
@@ -141,6 +160,9 @@ export class NodeParts {
     }
     this.guard.entriesApplied();
     this.commands.update();
+    this.dropFirstEntries();
+    if (state.appliedTerm !== this.appliedTerm) this.onChange();
+    this.appliedTerm = state.appliedTerm;
     const { membership, nodes } = state.cluster;
     if (membership === this.connected && nodes.all.length === this.sessionCount) return;
     this.sessionCount = nodes.all.length;
@@ -148,6 +170,11 @@ export class NodeParts {
     this.changes.update();
     this.connectMembers();
     this.onChange();
+  }
+
+  /** An empty node must start from a snapshot, because its machine need not have the initial state of the cluster. */
+  private dropFirstEntries(): void {
+    this.snapshotter.dropThrough(this.state.instanceIndex, this.state, this.loop);
   }
 
   /** A commit index is synced only with the next entry. This adds one, so that a restart knows which nodes have run or were removed. */
@@ -176,6 +203,7 @@ export class NodeParts {
   private tick(): void {
     this.saveAppliedIndex().catch(this.context.fail);
     if (this.isFlushDue) this.flush();
+    this.dropFirstEntries();
     this.commands.tick();
     this.changes.tick();
     if (this.commands.hasSession) void this.changes.maybePromote();
@@ -196,9 +224,11 @@ export class NodeParts {
 
   private describe(): Description {
     const { id, url, cluster, clusterId } = this.files.identity;
-    const { instance, membership, nodes } = this.state.cluster;
+    const { instance, membership, nodes, position } = this.state.cluster;
     const served = nodes.all.map(({ member }) => member);
-    return { cluster, clusterId, instance, id, url, members: membership.all, served };
+    const initial = instance === undefined && this.files.identity.isFounder ? this.state.initialDigest : undefined;
+    const machine = { position, version: this.context.settings.version, initial, digest: this.comparison.digest };
+    return { cluster, clusterId, instance, id, url, members: membership.all, served, ...machine };
   }
 
   private makeNode(): RawNode {
@@ -276,7 +306,7 @@ export class NodeParts {
     const dialer = identifyingDialer(deps.sockets.dialer, { text: () => state.cluster.instance });
     return makePeerTransport(
       { clock: deps.clock, logger: deps.detailLogger, metrics, dialer },
-      { peerUrls: [settings.url] },
+      { peerUrls: [settings.url], limits: { snapshotStallMs } },
       {
         memberId: this.memberId,
         clusterId: BigInt(this.files.identity.clusterId),

@@ -19,10 +19,10 @@ import { AppliedIndexFile } from './applied-index-file.ts';
 import { findIdentity, type Identity, otherCluster } from './cluster/first-start.ts';
 import { jsonBytes, parseJson } from './format/items.ts';
 import type { NodeContext } from './node-context.ts';
-import { changedUrlAdvice, emptyDirectoryAdvice, ReplicaError } from './replica-error.ts';
+import { changedUrlAdvice, damagedDirectoryAdvice, emptyDirectoryAdvice, ReplicaError } from './replica-error.ts';
 import type { Settings } from './settings.ts';
 import { ClusterState } from './state/cluster-state.ts';
-import { SnapshotStream } from './state/snapshot-stream.ts';
+import { type SnapshotDeps, SnapshotStream } from './state/snapshot-stream.ts';
 
 export interface NodeFiles {
   readonly identity: Identity;
@@ -35,10 +35,12 @@ export interface NodeFiles {
   readonly logStatus: LogStatus;
   readonly logStatusFile: LogStatusFile;
   readonly applied: AppliedIndexFile;
+  /** The node has taken no part in a cluster yet, so what the machine stores says nothing about this log. */
+  readonly isEmpty: boolean;
 }
 
 /** `INDEX.snap.db` is the state itself here, so it is removed only when a newer one is in force, and never by its age. */
-class StateFiles extends SnapshotStore {
+export class StateFiles extends SnapshotStore {
   private readonly fileDeps: SnapshotStoreDeps;
 
   constructor(deps: SnapshotStoreDeps, directory: string) {
@@ -57,7 +59,7 @@ class StateFiles extends SnapshotStore {
 }
 
 /** The folder is not `member`, so that an etcd that is started here by mistake changes none of the files. */
-function layoutOf(root: string): DataDirectoryLayout {
+export function layoutOf(root: string): DataDirectoryLayout {
   const member = `${root}/replica`;
   const snap = `${member}/snap`;
   return { root, member, snap, wal: `${member}/wal`, database: `${snap}/db`, lock: `${member}/quorate.lock` };
@@ -75,7 +77,7 @@ export async function openFiles(context: NodeContext, opened: CleanupStack): Pro
     return await openOrCreate(context, opened);
   } catch (cause) {
     if (!(cause instanceof CodedError && /^(wal|snap)\//.test(cause.code))) throw cause;
-    const text = `${context.settings.dataDir} is damaged: ${cause.message}. ${emptyDirectoryAdvice}`;
+    const text = `${context.settings.dataDir} is damaged: ${cause.message}. ${damagedDirectoryAdvice}`;
     throw new ReplicaError('replica/storage', text, { cause });
   }
 }
@@ -120,33 +122,39 @@ async function openOrCreate(context: NodeContext, opened: CleanupStack): Promise
   if (logStatus.kind === 'stale') throw staleLogError(settings);
   // Without a hard state the node has sent nothing, and a crash may have left only some of the first entries.
   const isEmpty = isEmptyHardState(content.hardState);
-  if (isEmpty) await saveInitialState(context, snapshots);
+  if (isEmpty && identity.format === 1) {
+    await saveInitialState(context.user, snapshots, Object.assign(new ClusterState(), { version: settings.version }));
+  }
   await snapshots.requireDatabase(start.index);
   await snapshots.removeLeftovers();
   await removeFiles(deps, layout.snap, await snapshots.statesExcept(start.index), 'removed an unused snapshot');
   const raftStorage = isEmpty
     ? new PackedStorage()
     : raftStorageOf({ ...start, confState: start.confState ?? emptyConfState }, content);
-  return { identity, directory, wal, snapshots, raftStorage, start, logStatus, logStatusFile, applied };
+  return { identity, directory, wal, snapshots, raftStorage, start, logStatus, logStatusFile, applied, isEmpty };
 }
 
 /** Writes everything that must be durable before the log exists. */
 async function prepareFirstStart(context: NodeContext, logStatusFile: LogStatusFile): Promise<Identity> {
   const identity = await findIdentity(context);
-  await logStatusFile.save({ kind: context.settings.peers.length > 1 ? 'unverified' : 'complete' });
+  await logStatusFile.save(firstLogStatus(identity));
   return identity;
 }
 
+export const firstLogStatus = ({ id, firstPeers }: Identity): LogStatus => ({
+  kind: firstPeers.some((peer) => peer.id !== id) ? 'unverified' : 'complete',
+});
+
 /** Every start restores a snapshot, so that no command is applied to a machine that already has it. */
-async function saveInitialState(context: NodeContext, snapshots: StateFiles): Promise<void> {
+export async function saveInitialState(user: SnapshotDeps, snapshots: StateFiles, cluster: ClusterState): Promise<void> {
   await snapshots.removeDatabasesBefore(1);
-  const initial = new SnapshotStream(context.user, new ClusterState());
+  const initial = new SnapshotStream(user, cluster);
   await snapshots.saveDatabase(0, initial.chunks()).finally(() => initial.close());
 }
 
 function checkIdentity({ format, id, url, cluster }: Identity, settings: Settings): void {
   const { dataDir } = settings;
-  if (format !== 1)
+  if (format > 2)
     throw new ReplicaError('replica/storage', `${dataDir} was written by a newer release of the library`);
   if (cluster !== settings.cluster) {
     throw otherCluster(

@@ -14,6 +14,8 @@ export type ReplicaErrorCode =
   | 'replica/membership'
   | 'replica/removed'
   | 'replica/machine'
+  | 'replica/version'
+  | 'replica/diverged'
   | 'replica/other-cluster'
   | 'replica/stale-log'
   | 'replica/storage'
@@ -39,7 +41,10 @@ export function withCode(code: ReplicaErrorCode, cause: unknown): ReplicaError {
 }
 
 export const emptyDirectoryAdvice =
-  'If the other nodes have the data, move the directory aside and start again: the node then gets the data from them.';
+  'If the other nodes have the data, move the directory aside and start again with them in peers and join: true. ' +
+  'The node then gets the data from them.';
+
+export const damagedDirectoryAdvice = `${emptyDirectoryAdvice} If no node has the data, or this is a copy of a running node, recoverReplica saves what it can.`;
 
 export const changedUrlAdvice =
-  'Check dataDir and peers. A URL stays with its node; if the first start had a wrong one and has never worked, delete the directory.';
+  'Check dataDir and peers. A URL stays with its node: add a node with a new id at the new address, or use recoverReplica if the cluster does not run.';

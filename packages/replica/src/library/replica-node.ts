@@ -1,8 +1,9 @@
-import { CleanupStack, messageOf, SliceScheduler } from '@quorate/base';
+import { CleanupStack, messageOf } from '@quorate/base';
 import { MetricsRegistry } from '@quorate/infrastructure';
 import { GuardedDisk } from '../log/guarded-disk.ts';
 import type {
   AddMemberOptions,
+  Applied,
   CallOptions,
   NodeId,
   ProposeOptions,
@@ -10,13 +11,16 @@ import type {
   ReplicaEvent,
   ReplicaStatus,
   Role,
+  SnapshotInfo,
 } from './api.ts';
+import { AppliedEvents } from './applied-events.ts';
+import { writeBackup } from './backup-file.ts';
 import { type Call, Calls } from './calls/calls.ts';
 import { whenReadable } from './calls/when-readable.ts';
-import { startingHandler } from './cluster/description.ts';
+import { Contacts, startingHandler } from './cluster/description.ts';
 import { type Item, jsonItem } from './format/items.ts';
 import { encodeValue } from './format/values.ts';
-import { MachineWaits } from './machine-waits.ts';
+import { userDepsOf } from './machine-waits.ts';
 import type { NodeContext, NodeDeps } from './node-context.ts';
 import { renamed, setStatusGauges } from './node-metrics.ts';
 import { NodeParts } from './node-parts.ts';
@@ -36,6 +40,7 @@ export class ReplicaNode implements Replica {
   private readonly registry = new MetricsRegistry();
   private readonly opened = new CleanupStack();
   private readonly events = new StatusEvents(() => this.status());
+  private readonly appliedEvents: AppliedEvents;
   private readonly calls: Calls;
   /** It is set once the files are open, and so before the user has this object. */
   private parts!: NodeParts;
@@ -47,21 +52,13 @@ export class ReplicaNode implements Replica {
 
   private constructor(environment: NodeDeps, settings: Settings) {
     const deps = { ...environment, disk: new GuardedDisk(environment.disk) };
-    const { clock, disk } = deps;
-    const { machine, codec } = settings;
-    const checkRunning = () => {
+    const { clock } = deps;
+    const user = userDepsOf(deps, settings, () => {
       if (this.reason !== undefined) throw this.reason;
-    };
-    const user = {
-      clock,
-      disk,
-      machine,
-      codec,
-      checkRunning,
-      slices: new SliceScheduler(clock),
-      waits: new MachineWaits(),
-    };
-    this.context = { deps, settings, user, metrics: renamed(this.registry), fail: (error) => this.fail(error) };
+    });
+    const fail = (error: unknown) => this.fail(error);
+    this.context = { deps, settings, user, metrics: renamed(this.registry), contacts: new Contacts(), fail };
+    this.appliedEvents = new AppliedEvents(settings.codec);
     this.calls = new Calls(clock, () => this.parts.monitor.explain());
   }
 
@@ -84,10 +81,10 @@ export class ReplicaNode implements Replica {
 
   private async start(): Promise<void> {
     const { context } = this;
-    context.deps.sockets.serve(startingHandler);
+    context.deps.sockets.serve(startingHandler(context.contacts));
     const files = await openFiles(context, this.opened);
     context.user.checkRunning();
-    this.parts = new NodeParts(context, files, () => this.events.update());
+    this.parts = new NodeParts(context, files, () => this.events.update(), this.appliedEvents);
     await this.parts.start();
   }
 
@@ -144,6 +141,12 @@ export class ReplicaNode implements Replica {
     return this.call(options, (call) => this.parts.changes.transferLeadership(call, checked));
   }
 
+  async backup(path: string, options: CallOptions = noOptions): Promise<SnapshotInfo> {
+    if (typeof path !== 'string' || path === '') throw invalid('the first argument of backup must be the path of a file');
+    await this.read(() => {}, options);
+    return writeBackup(this.context, this.parts, path, options.signal);
+  }
+
   private async call<Value>(options: CallOptions, run: (call: Call<Value>) => void): Promise<Value> {
     checkCallOptions(options);
     const call = this.calls.begin<Value>(options);
@@ -153,13 +156,15 @@ export class ReplicaNode implements Replica {
 
   status(): ReplicaStatus {
     const { state, loop, snapshotter, changes } = this.parts;
-    const { membership, position } = state.cluster;
+    const { membership, position, version } = state.cluster;
     return {
       id: this.context.settings.id,
       role: this.role(),
       leader: this.reason === undefined ? membership.withRaftId(loop.leader)?.id : undefined,
       term: loop.term,
       position,
+      version,
+      isRestoring: state.isRestoring,
       commitIndex: loop.committedIndex,
       appliedIndex: state.appliedIndex,
       snapshotIndex: snapshotter.index,
@@ -178,7 +183,7 @@ export class ReplicaNode implements Replica {
     if (stage === 'removed' || this.reason?.code === 'replica/removed') return 'removed';
     if (this.reason !== undefined) return 'stopped';
     if (guard.isRecovering) return 'recovering';
-    if (loop.isLeader) return 'leader';
+    if (loop.isLeader && state.appliedTerm === loop.term) return 'leader';
     if (stage === undefined) return 'joining';
     return stage === 'voter' ? 'follower' : 'learner';
   }
@@ -188,8 +193,10 @@ export class ReplicaNode implements Replica {
     return this.registry.expose();
   }
 
-  on(event: ReplicaEvent, listener: (status: ReplicaStatus) => void): () => void {
-    return this.events.on(event, listener);
+  on(event: ReplicaEvent, listener: (status: ReplicaStatus) => void): () => void;
+  on(event: 'applied', listener: (applied: Applied) => void): () => void;
+  on(event: ReplicaEvent | 'applied', listener: ((status: ReplicaStatus) => void) & ((applied: Applied) => void)): () => void {
+    return event === 'applied' ? this.appliedEvents.on(listener) : this.events.on(event, listener);
   }
 
   async stop(options?: CallOptions): Promise<void> {

@@ -15,6 +15,8 @@ export interface Settings extends Address {
   readonly dataDir: string;
   readonly join: boolean;
   readonly machine: Machine;
+  readonly version: number;
+  readonly compareStates: boolean;
   readonly codec: Codec;
   readonly commandBytesMax: number;
   readonly snapshotEvery: number | undefined;
@@ -30,7 +32,7 @@ const isObject = (value: unknown): value is Record<string, unknown> => typeof va
 export function settingsOf(options: ReplicaOptions): Settings {
   checkCallOptions(options, [
     ...['id', 'peers', 'dataDir', 'machine', 'join', 'cluster', 'listen', 'tls', 'codec'],
-    ...['commandBytesMax', 'snapshotEvery', 'electionMs', 'logger', 'onFatal'],
+    ...['commandBytesMax', 'snapshotEvery', 'electionMs', 'compareStates', 'logger', 'onFatal'],
   ]);
   const {
     dataDir,
@@ -43,7 +45,7 @@ export function settingsOf(options: ReplicaOptions): Settings {
     cluster = '',
     codec = jsonCodec,
   } = options;
-  const { commandBytesMax = mebibyte, electionMs = 1_000 } = options;
+  const { commandBytesMax = mebibyte, electionMs = 1_000, compareStates = true } = options;
   const hasTls = tls !== undefined;
   const id = checkId(options.id);
   const peers = checkPeers(options.peers, hasTls);
@@ -56,6 +58,9 @@ export function settingsOf(options: ReplicaOptions): Settings {
   checkProperties('machine', machine, ['apply', 'snapshot', 'restore'], 'function');
   if (Object.prototype.toString.call(machine.apply) !== '[object Function]')
     throw invalid('machine.apply must be synchronous');
+  // A machine that was written for an earlier release may use this name for something else.
+  const version = Number.isSafeInteger(machine.version) ? Math.max(1, machine.version as number) : 1;
+  checkType('compareStates', compareStates, 'boolean');
   checkProperties('codec', codec, ['encode', 'decode'], 'function');
   if (hasTls) checkProperties('tls', tls, ['certFile', 'keyFile', 'caFile'], 'string');
   if (logger !== undefined) checkProperties('logger', logger, ['debug', 'info', 'warn', 'error'], 'function');
@@ -67,7 +72,7 @@ export function settingsOf(options: ReplicaOptions): Settings {
   const heartbeatMs = Math.floor(electionMs / 10);
   return {
     ...{ id, url, peers, listen, hasTls, cluster, dataDir, join, machine, codec },
-    ...{ commandBytesMax, snapshotEvery, electionMs, heartbeatMs },
+    ...{ commandBytesMax, snapshotEvery, electionMs, heartbeatMs, version, compareStates },
   };
 }
 

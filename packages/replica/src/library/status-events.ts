@@ -12,6 +12,7 @@ const summaries: Readonly<Record<ReplicaEvent, (status: ReplicaStatus) => string
   role: ({ role }) => role,
   leader: ({ leader }) => leader ?? '',
   members: ({ members }) => members.map(({ id, isLearner }) => `${id} ${isLearner}`).join(),
+  version: ({ version }) => String(version),
 };
 
 /** Informs the user's listeners of changes of the status. */
@@ -25,7 +26,7 @@ export class StatusEvents {
 
   on(event: ReplicaEvent, listener: Subscription['listener']): () => void {
     if (!Object.hasOwn(summaries, event))
-      throw invalid(`unknown event ${String(event)}; there are ${Object.keys(summaries).join(', ')}`);
+      throw invalid(`unknown event ${String(event)}; there are ${[...Object.keys(summaries), 'applied'].join(', ')}`);
     checkType('a listener', listener, 'function');
     const subscription = { event, listener, seen: undefined };
     this.subscriptions.add(subscription);

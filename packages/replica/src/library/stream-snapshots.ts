@@ -1,4 +1,4 @@
-import { type Counter, emptyBytes, messageOf } from '@quorate/base';
+import { type Counter, emptyBytes, hasCode, messageOf } from '@quorate/base';
 import { createConfState, type Message, type RawNode, StateType } from '@quorate/raft';
 import type { OutgoingSnapshot } from '@quorate/rafthttp';
 import type { SnapshotStore } from '@quorate/storage';
@@ -7,8 +7,9 @@ import type { SnapshotPolicy } from '../log/snapshotter.ts';
 import type { AppliedEntries } from '../loop/contract.ts';
 import type { NodeContext } from './node-context.ts';
 import { ReplicaError } from './replica-error.ts';
+import { checkFounder } from './state/founders.ts';
 import { raftIdOf } from './state/membership.ts';
-import { SnapshotStream, verifySnapshot } from './state/snapshot-stream.ts';
+import { restoreSnapshot, SnapshotStream, verifySnapshot } from './state/snapshot-stream.ts';
 import type { UserStateMachine } from './state/user-state-machine.ts';
 
 export interface StreamSnapshotsDeps {
@@ -101,15 +102,20 @@ export class StreamSnapshots implements SnapshotPolicy {
 
   /** Takes a new snapshot for a follower. The one on disk may be older than the log in memory, or than the follower's membership. */
   open(message: Message): Promise<OutgoingSnapshot> {
-    return new Promise((resolve, reject) => {
-      this.waiting.push(() => {
-        try {
-          resolve(this.openNow(message));
-        } catch (error) {
-          this.report(error);
-          reject(error);
-        }
-      });
+    return this.betweenEntries(() => {
+      try {
+        return this.openNow(message);
+      } catch (error) {
+        this.report(error);
+        throw error;
+      }
+    });
+  }
+
+  /** Runs `take` as soon as the state is exactly that of an entry. */
+  betweenEntries<Value>(take: () => Value): Promise<Value> {
+    return new Promise((resolve) => {
+      this.waiting.push(() => resolve((async () => take())()));
       this.entriesApplied();
     });
   }
@@ -157,6 +163,14 @@ export class StreamSnapshots implements SnapshotPolicy {
       const isDamaged = error instanceof ReplicaError && error.code === 'replica/storage';
       this.context.user.checkRunning();
       if (isDamaged && index > state.appliedIndex) await this.context.deps.disk.remove(path);
+      throw error;
+    }
+    try {
+      // Once raft has the snapshot, every later start would restore it.
+      const { cluster } = await restoreSnapshot(this.context.user, path, () => false);
+      checkFounder(this.context.settings, state.initialDigest, cluster);
+    } catch (error) {
+      if (hasCode(error, 'replica/version') || hasCode(error, 'replica/other-cluster')) this.context.fail(error);
       throw error;
     }
   }

@@ -90,6 +90,17 @@ export class Snapshotter {
     );
   }
 
+  /** Drops the applied entries up to an index from memory, so that a follower without them gets a snapshot. */
+  dropThrough(index: number, applied: AppliedEntries, { configuration }: Pick<RaftStatus, 'configuration'>): void {
+    const { raftStorage, raftApplied } = this.deps;
+    if (index < raftStorage.firstIndex() || index > raftApplied()) return;
+    if (applied.appliedIndex > this.compactedIndex) {
+      this.compactedIndex = applied.appliedIndex;
+      raftStorage.createSnapshot(applied.appliedIndex, configuration, emptyBytes);
+    }
+    raftStorage.compact(index);
+  }
+
   /** A single member keeps too few entries to gain from it. */
   private pack({ voters, learners }: ConfState): void {
     if (voters.length + learners.length > 1) this.deps.raftStorage.pack(this.deps.raftApplied());

@@ -4,8 +4,9 @@ import { NodeClock, NodeDisk, NodeRandom } from '@quorate/base/node';
 import { noTls } from '@quorate/infrastructure';
 import { TlsMaterial } from '@quorate/infrastructure/node';
 import { listenPeers, NodePeerDialer } from '@quorate/rafthttp/node';
-import type { Replica, ReplicaOptions, TlsOptions } from '../library/api.ts';
+import type { RecoveryOptions, Replica, ReplicaOptions, SnapshotInfo, TlsOptions } from '../library/api.ts';
 import type { NodeSockets } from '../library/node-context.ts';
+import { recoverDirectory } from '../library/recover-directory.ts';
 import { invalid, withCode } from '../library/replica-error.ts';
 import { ReplicaNode } from '../library/replica-node.ts';
 import { type Settings, settingsOf } from '../library/settings.ts';
@@ -24,9 +25,7 @@ export async function startReplica<Command, Result, Snapshot>(
   const settings = settingsOf(options as ReplicaOptions);
   const { machine, onFatal = throwUncaught } = options;
   const { logger, detailLogger } = loggersOf(settings.id, options.logger);
-  if (runningMachines.has(machine))
-    throw invalid('another replica uses this machine, or its restore still runs; each replica needs its own');
-  runningMachines.add(machine);
+  takeMachine(machine);
   const sockets = await openSockets(settings, options.tls, detailLogger).catch((error: unknown) => {
     runningMachines.delete(machine);
     throw withCode('replica/network', error);
@@ -43,6 +42,32 @@ export async function startReplica<Command, Result, Snapshot>(
   };
   const node = await ReplicaNode.open(deps, { ...settings, dataDir: resolve(settings.dataDir) }, options);
   return node as Replica<Command, Result>;
+}
+
+/**
+ * Creates the directory of a node of a new cluster that continues the state of a backup, or of the directory of a surviving node. Then
+ * start the node with the same options.
+ * @throws ReplicaError
+ */
+export async function recoverReplica<Command, Result, Snapshot>(
+  options: RecoveryOptions<Command, Result, Snapshot>,
+): Promise<SnapshotInfo> {
+  const { from, ...rest } = options ?? {};
+  const settings = settingsOf(rest as ReplicaOptions);
+  if (typeof from !== 'string' || from === '') throw invalid('from must be the path of a backup or of a directory');
+  const deps = { clock: new NodeClock(), disk: new NodeDisk(), random: new NodeRandom(), ...loggersOf(settings.id, options.logger) };
+  takeMachine(settings.machine);
+  try {
+    return await recoverDirectory(deps, { ...settings, dataDir: resolve(settings.dataDir) }, resolve(from));
+  } finally {
+    runningMachines.delete(settings.machine);
+  }
+}
+
+function takeMachine(machine: object): void {
+  if (runningMachines.has(machine))
+    throw invalid('another replica uses this machine, or its restore still runs; each replica needs its own');
+  runningMachines.add(machine);
 }
 
 function throwUncaught(error: unknown): void {

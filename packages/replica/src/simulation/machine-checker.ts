@@ -33,6 +33,9 @@ interface Observation {
 const recordDelayMs = 80;
 const checkedRestoresMax = 10;
 
+/** All machines of a simulation have one version. */
+const infoOf = ({ version = 1 }: Machine, position: number) => ({ position, version });
+
 const impure = 'apply may use the time, random numbers, or data outside of its machine';
 
 /** Compares the result and the state of all machines after each command. */
@@ -61,19 +64,20 @@ export class MachineChecker {
     let isRestored = false;
     const failed = (method: string) => this.failed(node, method, applied ?? 0);
     return {
-      apply: (command, position) => {
+      version: machine.version,
+      apply: (command, position, version) => {
         isRestored ||= applied === undefined && position > 1;
         applied = position;
         if (!this.commands.has(position)) this.commands.set(position, this.copy(command, 'command'));
         try {
-          const result = this.deps.withSkew(instance, () => machine.apply(command, position));
+          const result = this.deps.withSkew(instance, () => machine.apply(command, position, version));
           if (isThenable(result)) throw new TypeError('it must not return a promise');
           const seen = {
             node,
             isRestored,
             result: typeof result === 'object' && result ? this.copy(result, 'result') : result,
           };
-          this.stateOf(machine)
+          this.stateOf(machine, position)
             .then((state) => this.compare(position, { ...seen, state }), failed('snapshot'))
             .catch(() => {});
           return result;
@@ -81,8 +85,8 @@ export class MachineChecker {
           return failed('apply')(error);
         }
       },
-      snapshot: () => {
-        const snapshot = machine.snapshot();
+      snapshot: (info) => {
+        const snapshot = machine.snapshot(info);
         const records = recordsOf(snapshot);
         return records === undefined ? snapshot : this.readLate(node, applied, records, clock);
       },
@@ -109,8 +113,8 @@ export class MachineChecker {
     const given = records === undefined ? this.copy(snapshot, 'snapshot') : await this.drain(records);
     const argument = records === undefined ? snapshot : this.copies(given as unknown[]);
     const position = [...this.first].find(([, { state }]) => this.deps.isEqual(state, given))?.[0] ?? 0;
-    await this.waitFor((async () => machine.restore(argument))()).catch(this.failed(node, 'restore', position));
-    const state = await this.stateOf(machine).catch(this.failed(node, 'snapshot', position));
+    await this.waitFor((async () => machine.restore(argument, infoOf(machine, position)))()).catch(this.failed(node, 'restore', position));
+    const state = await this.stateOf(machine, position).catch(this.failed(node, 'snapshot', position));
     const text = 'the state after restore is not that of its snapshot; restore must replace all of the old state';
     this.expectEqual([given, state], { nodes: [node], position, text });
     return position;
@@ -158,8 +162,8 @@ export class MachineChecker {
   }
 
   /** Reads the state at once, unless its records are asynchronous. */
-  private async stateOf(machine: Machine): Promise<unknown> {
-    const snapshot = machine.snapshot();
+  private async stateOf(machine: Machine, position: number): Promise<unknown> {
+    const snapshot = machine.snapshot(infoOf(machine, position));
     const records = recordsOf(snapshot);
     this.hasRecords = records !== undefined;
     return records === undefined ? this.copy(snapshot, 'snapshot') : this.waitFor(this.drain(records));

@@ -1,4 +1,4 @@
-import { type Clock, type LogFields, nextBelow, type Random, silentLogger, type Timer } from '@quorate/base';
+import { type Clock, hasCode, type LogFields, nextBelow, type Random, silentLogger, type Timer } from '@quorate/base';
 import {
   between,
   chance,
@@ -13,8 +13,9 @@ import {
   type TraceListener,
 } from '@quorate/simulation';
 import type { Codec, Machine, Replica } from '../library/api.ts';
+import { type RecoveryDeps, recoverDirectory } from '../library/recover-directory.ts';
 import { ReplicaNode } from '../library/replica-node.ts';
-import { settingsOf } from '../library/settings.ts';
+import { type Settings, settingsOf } from '../library/settings.ts';
 import { SimulatedSockets } from './simulated-sockets.ts';
 
 export interface SimulatedReplicasDeps {
@@ -32,6 +33,9 @@ export interface SimulatedHost {
   readonly id: string;
   readonly url: string;
   join: boolean;
+  dataDir: string;
+  /** The next start first creates the directory from this path. With `content`, it is a backup that is copied there. */
+  recovery?: { readonly from: string; readonly content?: Uint8Array } | undefined;
   disk: SimulatedDisk | undefined;
   /** It is set while a process runs. */
   sockets: SimulatedSockets | undefined;
@@ -41,6 +45,17 @@ export interface SimulatedHost {
 }
 
 const electionMs = 200;
+
+/** An operator repeats a recovery until it says that the directory has a node. */
+async function recover({ from, content }: NonNullable<SimulatedHost['recovery']>, deps: RecoveryDeps, settings: Settings) {
+  if (content !== undefined) {
+    const file = await deps.disk.open(from, { write: true, create: true });
+    await file.write([content], 0).finally(() => file.close());
+  }
+  await recoverDirectory(deps, settings, from).catch((error: unknown) => {
+    if (!hasCode(error, 'replica/invalid-argument')) throw error;
+  });
+}
 
 /** Runs the nodes of the library on simulated time, disks and network. */
 export class SimulatedReplicas {
@@ -76,6 +91,7 @@ export class SimulatedReplicas {
       id,
       url: `http://node-${id}:7000`,
       join,
+      dataDir: '/data',
       disk: undefined,
       sockets: undefined,
       replica: undefined,
@@ -172,7 +188,7 @@ export class SimulatedReplicas {
   private start(host: SimulatedHost): void {
     if (!this.hosts.includes(host)) return;
     const { scheduler, random, snapshotEvery } = this;
-    const { id, url, join } = host;
+    const { id, url, join, dataDir } = host;
     this.trace.add(id, 'start');
     host.disk?.disk.crash(random, pick(random, ['process', 'synced', 'torn'] as const));
     host.disk ??= this.newDisk(host);
@@ -197,11 +213,12 @@ export class SimulatedReplicas {
       this.trace.add(id, `${message} ${Object.values(fields ?? {})}`);
     const logger = this.deps.onTrace === undefined ? silentLogger : { debug() {}, info: log, warn: log, error: log };
     const peers = Object.fromEntries(this.hosts.map((each) => [each.id, each.url]));
-    const options = { id, peers, dataDir: '/data', join: join && this.hosts.length > 1, electionMs, snapshotEvery };
+    const options = { id, peers, dataDir, join: join && this.hosts.length > 1, electionMs, snapshotEvery };
     const settings = settingsOf({ ...options, machine: this.deps.machineOf(id, clock), codec: this.deps.codec });
     const sizes = { segmentBytes: 16_384, catchUpBytes: 512 };
     const deps = { clock, disk: host.disk.disk, random, logger, detailLogger: logger, sockets, onFatal, sizes };
-    ReplicaNode.open(deps, settings).then((replica) => {
+    const open = () => ReplicaNode.open(deps, settings);
+    (host.recovery === undefined ? open() : recover(host.recovery, deps, settings).then(open)).then((replica) => {
       if (host.sockets === sockets) host.replica = replica;
     }, onFatal);
   }

@@ -1,13 +1,15 @@
 import { nextBelow } from '@quorate/base';
-import type { Machine, Replica, ReplicaError } from '@quorate/replica';
+import type { Replica, ReplicaError } from '@quorate/replica';
 import { type SimulatedHost, SimulatedReplicas } from '@quorate/replica/simulation';
 import { between, chance, pick, sourceOf } from '@quorate/simulation';
 import type { ModelResult } from '../client-model/run-client-model.ts';
 import type { SimulationDeps } from '../cluster/simulated-cluster.ts';
 import type { Violation } from '../history/history.ts';
+import { ListMachines } from './list-machines.ts';
 
 const faultsMs = 8_000;
-const limitMs = faultsMs + 60_000;
+const recoveryFaultsMs = 2_000;
+const limitMs = faultsMs + 90_000;
 /** A state, five files of metadata, and some that a stop has interrupted. */
 const snapshotFilesMax = 12;
 
@@ -20,10 +22,11 @@ class ReplicaModel {
   private readonly cluster: SimulatedReplicas;
   private readonly violations: Violation[] = [];
   private readonly checks: Record<string, number> = {};
-  /** The commands as the first node has applied them. Each is a new number. */
-  private readonly log: number[] = [];
-  /** The list of the current machine of each node. */
-  private readonly lists = new Map<string, number[]>();
+  private readonly machines: ListMachines;
+  private readonly log: number[];
+  private backup: { readonly content: Uint8Array; readonly position: number } | undefined;
+  /** The last commands of the client that has a name. */
+  private readonly named: { readonly command: number; readonly sequence: number }[] = [];
   private readonly refused: number[] = [];
   /** The commands without a client id, in the order in which each process got them. */
   private readonly proposed = new Map<Replica, number[]>();
@@ -44,8 +47,10 @@ class ReplicaModel {
       );
     };
     const size = pick(sourceOf(seed, 'size'), [1, 2, 3, 3, 3, 4]);
+    this.machines = new ListMachines(sourceOf(seed, 'machines'), size === 1, (...args) => this.check(...args));
+    this.log = this.machines.log;
     this.cluster = new SimulatedReplicas(
-      { runSteps, onTrace, onFailure, machineOf: (id) => this.machineOf(id) },
+      { runSteps, onTrace, onFailure, machineOf: (id, clock) => this.machines.start(id, clock) },
       seed,
       size,
     );
@@ -90,6 +95,40 @@ class ReplicaModel {
       const files = (await disk?.disk.list('/data/replica/snap')) ?? [];
       this.check('files', files.length <= snapshotFilesMax, `${id} has ${files}`);
     }
+    if (this.machines.hasOneVersion(cluster.hosts)) {
+      const version = this.machines.versionOf(cluster.hosts[0]?.id ?? '');
+      while (cluster.hosts.some(({ replica }) => replica?.status().version !== version)) await cluster.scheduler.delay(100);
+    }
+    if (chance(cluster.random, 0.5)) await this.recover();
+  }
+
+  /** Replaces the cluster by one that continues its backup, or the directory of one of its nodes. */
+  private async recover(): Promise<void> {
+    const { cluster, machines, backup, log } = this;
+    const { random } = cluster;
+    const survivor = pick(random, cluster.hosts);
+    const isFromBackup = backup !== undefined && chance(random, 0.7);
+    this.operation = isFromBackup ? 'restore of a backup' : 'recovery of a node';
+    const position = isFromBackup ? backup.position : (survivor.replica?.status().position ?? 0);
+    for (const host of cluster.hosts) cluster.removeHost(host);
+    if (isFromBackup) machines.forgetAfter(position);
+    this.seen = position;
+    const repeated = this.named.findLast(({ command }) => log.slice(0, position).includes(command));
+    const isLast = isFromBackup || repeated === this.named.at(-1);
+    const before = log.slice(0, position);
+    if (isFromBackup) {
+      for (let count = pick(random, [1, 3]); count > 0; count--) {
+        cluster.addHost(false).recovery = { from: '/state.backup', content: backup.content };
+      }
+    } else {
+      cluster.hosts.push(Object.assign(survivor, { dataDir: '/recovered', recovery: { from: survivor.dataDir }, join: false }));
+    }
+    cluster.startFaults();
+    cluster.scheduler.after(recoveryFaultsMs, () => cluster.heal());
+    await this.read();
+    if (repeated !== undefined && isLast) await this.proposeNamed(repeated.sequence, repeated.command);
+    await this.settle();
+    this.check(this.operation, before.every((command, i) => log[i] === command), 'the recovered cluster has other commands');
   }
 
   private async repeat(step: () => Promise<unknown>): Promise<void> {
@@ -99,45 +138,21 @@ class ReplicaModel {
     }
   }
 
-  private machineOf(id: string): Machine {
-    const { log } = this;
-    const list: number[] = [];
-    this.lists.set(id, list);
-    return {
-      apply: (command: number, position) => {
-        if (position > log.length) {
-          this.check('once', !log.includes(command), `${command} is applied twice`);
-          log.push(command);
-        }
-        this.check(
-          'agreement',
-          list.push(command) === position && log[position - 1] === command,
-          `${id} differs at ${position}`,
-        );
-        return { position };
-      },
-      snapshot: () => [list.slice(0, 10), list.slice(10)].values(),
-      restore: async (records) => {
-        list.length = 0;
-        for await (const part of records as AsyncIterable<number[]>) list.push(...part);
-        this.check(
-          'restore',
-          list.every((command, i) => command === log[i]),
-          `${id} has restored other commands`,
-        );
-      },
-    };
-  }
-
   private async propose(replica: Replica, command: number, options: object): Promise<void> {
     const { position } = (await replica.propose(command, options)) as { position: number };
     this.check('result', this.log[position - 1] === command, `${command} has the result of position ${position}`);
     this.seen = Math.max(this.seen, position);
   }
 
-  private proposeNamed(sequence: number): Promise<void> {
-    const command = ++this.lastCommand;
-    return this.retry((replica) => this.propose(replica, command, { clientId: 'named', sequence, timeoutMs: 300 }));
+  private proposeNamed(sequence: number, command = ++this.lastCommand): Promise<void> {
+    this.named.push({ command, sequence });
+    return this.retry((replica) =>
+      this.propose(replica, command, { clientId: 'named', sequence, timeoutMs: 300 }).catch((error: ReplicaError) => {
+        // A machine that stores its state does not apply the command again at a start, so its result is gone.
+        if (error.code !== 'replica/invalid-result' || !this.machines.hasPositions) throw error;
+        this.check('result', this.log.includes(command), `${command} has lost its result, but is not applied`);
+      }),
+    );
   }
 
   private async proposeBurst(): Promise<void> {
@@ -161,7 +176,7 @@ class ReplicaModel {
   private read(): Promise<void> {
     return this.retry(async (replica) => {
       const { seen } = this;
-      const length = await replica.read(() => this.lists.get(replica.status().id)?.length ?? 0, { timeoutMs: 300 });
+      const length = await replica.read(() => this.machines.positionOf(replica.status().id), { timeoutMs: 300 });
       this.check('read', length >= seen, `a read has ${length} commands after a call has seen ${seen}`);
       this.seen = Math.max(this.seen, length);
     });
@@ -172,7 +187,8 @@ class ReplicaModel {
     const { random, hosts } = cluster;
     await cluster.scheduler.delay(between(random, 0, 1_000));
     const host = pick(random, hosts);
-    const kind = hosts.length === 1 ? 'add' : pick(random, ['add', 'remove', 'wipe', 'transfer', 'stop'] as const);
+    const kinds = ['add', 'remove', 'wipe', 'transfer', 'stop', 'upgrade', 'backup'] as const;
+    const kind = hosts.length === 1 && chance(random, 0.7) ? 'add' : pick(random, hosts.length === 1 ? kinds.slice(-2) : kinds);
     const options = { timeoutMs: 1_000 };
     this.operation = `${kind} ${host.id}`;
     cluster.trace.add('operator', this.operation);
@@ -191,6 +207,8 @@ class ReplicaModel {
       });
       cluster.removeHost(host);
     } else if (kind === 'transfer') await this.retry((replica) => replica.transferLeadership(host.id, options));
+    else if (kind === 'upgrade') await this.upgrade();
+    else if (kind === 'backup') await this.saveBackup(host);
     else if (kind === 'stop') {
       await this.retry((replica) => replica.stop(), host);
       cluster.crash(host);
@@ -203,6 +221,29 @@ class ReplicaModel {
       await this.settle();
     }
     this.check(kind, true, '');
+  }
+
+  /** Restarts the nodes one by one with the next version. The faults may end before the last one. */
+  private async upgrade(): Promise<void> {
+    const { cluster, machines } = this;
+    await this.settle();
+    machines.release();
+    for (const host of cluster.hosts) {
+      if (this.isHealed) return;
+      machines.upgrade(host.id);
+      cluster.crash(host);
+      await cluster.scheduler.delay(between(cluster.random, 0, 600));
+    }
+  }
+
+  private async saveBackup(host: SimulatedHost): Promise<void> {
+    const { seen } = this;
+    await this.retry(async (replica) => {
+      const { position } = await replica.backup('/state.backup', { timeoutMs: 1_000 });
+      this.check('read', position >= seen, `a backup has ${position} commands after a call has seen ${seen}`);
+      const content = await host.disk?.disk.readFile('/state.backup').catch(() => undefined);
+      if (content !== undefined) this.backup = { content, position };
+    }, host);
   }
 
   /** Resolves when each node has completed a command. */

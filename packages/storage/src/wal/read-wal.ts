@@ -1,4 +1,4 @@
-import { assert } from '@quorate/base';
+import { assert, CodedError } from '@quorate/base';
 import { decodeEntry, decodeHardState, decodeWalMetadata, decodeWalSnapshot } from './raft-codec.ts';
 import { RecordType } from './record-encoder.ts';
 import { type ReadEnd, RecordReader, type RecordView } from './record-reader.ts';
@@ -84,6 +84,32 @@ export async function visitWal(
     if (error !== undefined) throw error;
   } finally {
     await closeAll(files);
+  }
+}
+
+/** Returns the entries after an index as far as they can be read without a gap, and the reason if that is not the end of the log. */
+export async function salvageEntries(
+  deps: ReadDeps,
+  directory: string,
+  index: number,
+): Promise<{ readonly entries: readonly Entry[]; readonly damage?: string }> {
+  const entries: Entry[] = [];
+  const visit = (view: RecordView): void => {
+    if (view.type !== RecordType.entry) return;
+    const entry = decodeEntry(view.bytes, view.start, view.end);
+    const offset = entry.index - index - 1;
+    if (offset > entries.length) throw walError('wal/corrupt', `the entries before ${entry.index} are missing`);
+    entries.length = Math.max(0, offset);
+    if (offset >= 0) entries.push(entry);
+  };
+  try {
+    const files = await openSegments(deps.disk, directory, await selectSegments(deps, directory, index));
+    const { error } = await new RecordReader(files, deps.clock).readAll(visit).finally(() => closeAll(files));
+    if (error !== undefined && error.code !== 'wal/unexpected-eof') throw error;
+    return { entries };
+  } catch (error) {
+    if (!(error instanceof CodedError && /^(wal\/|disk\/not-found)/.test(error.code))) throw error;
+    return { entries, damage: error.message };
   }
 }
 

@@ -133,7 +133,9 @@ export class CommandSender {
     const { loop, guard } = this.deps;
     if (replaces === this.replaces || !guard.isComplete || loop.leader === 0n) return;
     this.replaces = replaces;
-    const request: OpenSession = { member: this.context.settings.id, nonce: this.nonce, replaces };
+    const { cluster, initialDigest: initial } = this.deps.state;
+    const founding = cluster.instance === undefined && { initial, version: cluster.version };
+    const request: OpenSession = { member: this.context.settings.id, nonce: this.nonce, replaces, ...founding };
     loop.propose(EntryKind.openSession, jsonBytes(request), ignoreOutcome);
   }
 

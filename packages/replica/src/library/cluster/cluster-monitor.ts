@@ -1,15 +1,17 @@
 import { PeriodicTask } from '@quorate/infrastructure';
 import type { NodeContext } from '../node-context.ts';
 import { changedUrlAdvice, emptyDirectoryAdvice } from '../replica-error.ts';
+import { otherInitialStateError } from '../state/founders.ts';
 import { type Address, Membership } from '../state/membership.ts';
 import { type Description, isOtherCluster } from './description.ts';
 import { otherCluster } from './first-start.ts';
-import { survey } from './survey.ts';
+import { type Survey, survey, surveyContacts } from './survey.ts';
 
 export interface ClusterMonitorDeps {
   readonly describe: () => Description;
   readonly hasLeader: () => boolean;
   readonly isRecovering: () => boolean;
+  readonly isRestoring: () => boolean;
 }
 
 const firstWarningChecks = 5;
@@ -40,6 +42,11 @@ export class ClusterMonitor {
         `${settings.dataDir} belongs to a cluster in which node ${id} has the URL ${known.url}, not ${url}. ${changedUrlAdvice}`,
       );
     }
+    const others = membership.current.filter(({ id }) => id !== settings.id);
+    if (!settings.join && others.length > 0 && !others.some(({ id }) => settings.peers.some((peer) => peer.id === id))) {
+      const message = 'peers has none of the other members: without its directory, this node may start a second cluster';
+      deps.logger.warn(`${message}. Add them to peers, and set join: true`, { ids: others.map(({ id }) => id) });
+    }
     const ids = this.strangers().map(({ id }) => id);
     if (ids.length === 0 || ids.includes(settings.id)) return;
     deps.logger.warn('some peers are not known as members; only addMember adds a node to an existing cluster', { ids });
@@ -57,9 +64,10 @@ export class ClusterMonitor {
 
   /** Returns why calls may get no result. */
   explain(): string {
-    const { describe, hasLeader, isRecovering } = this.deps;
+    const { describe, hasLeader, isRecovering, isRestoring } = this.deps;
     let cause = hasLeader() ? 'the cluster is slow, or has just lost its majority' : 'there is no leader';
-    if (isRecovering())
+    if (isRestoring()) cause = 'this node is restoring a snapshot from the leader, and waits for machine.restore';
+    else if (isRecovering())
       cause =
         'this node has lost its directory, and gets the data again once all other nodes run and can elect a leader';
     else if (!describe().members.some(({ id }) => id === this.context.settings.id)) {
@@ -73,6 +81,7 @@ export class ClusterMonitor {
     this.checksWithoutLeader = hasLeader ? 0 : this.checksWithoutLeader + 1;
     if (hasLeader && this.strangers().length === 0) this.problems = [];
     else await this.check();
+    await this.checkContacts();
     if (this.checksWithoutLeader % warnEveryChecks === firstWarningChecks)
       this.context.deps.logger.warn(this.explain());
   }
@@ -90,11 +99,31 @@ export class ClusterMonitor {
     const others = responses.filter(({ description }) => isOtherCluster(own, description));
     const mismatch = 'it belongs to another cluster, or was first started with other peers';
     this.problems = [...problems, ...others.map(({ id, url }) => `node ${id} at ${url}: ${mismatch}`)];
+    const founders = responses.filter(({ description }) => !isOtherCluster(own, description) && description.initial !== undefined);
+    const different = founders.filter(({ description }) => description.initial !== (own.initial ?? description.initial));
+    if (different.length >= nodes.length / 2) throw otherInitialStateError(different.map(({ id }) => id));
     const running = others.filter(({ description }) => description.instance !== undefined);
-    if (running.length <= nodes.length / 2) return;
-    throw otherCluster(
-      `${this.context.settings.dataDir} belongs to another cluster than the nodes ${running.map(({ id }) => id).join(', ')}. ` +
-        `Check dataDir and peers. ${emptyDirectoryAdvice}`,
+    if (running.length > nodes.length / 2) throw this.twoClustersError(running);
+  }
+
+  /** Stops a node that has lost its directory and started a cluster of one, when its earlier cluster calls. */
+  private async checkContacts(): Promise<void> {
+    const contacts = await surveyContacts(this.context);
+    const own = this.deps.describe();
+    const earlier = contacts.filter(({ description }) => description.clusterId === own.clusterId && isOtherCluster(own, description));
+    if (earlier.length > 0 && new Membership(own.members).current.length === 1) throw this.twoClustersError(earlier);
+  }
+
+  /** Either side may have the only data, so the advice discards none. */
+  private twoClustersError(others: Survey['responses']): Error {
+    const ids = others.map(({ id }) => id).join(', ');
+    const { position = 0 } = this.deps.describe();
+    const theirs = Math.max(...others.map(({ description }) => description.position ?? Infinity));
+    const counts = `This node has ${position} commands${theirs === Infinity ? '' : `, and they have ${theirs}`}.`;
+    const keepOwn = `To keep the data of this node, stop the nodes ${ids}, move their directories aside, start them with join: true, and call addMember for those that are no members.`;
+    const advice = [...(position > 0 || theirs === 0 ? [keepOwn] : []), ...(theirs > 0 || position === 0 ? [emptyDirectoryAdvice] : [])];
+    return otherCluster(
+      `${this.context.settings.dataDir} belongs to another cluster than the nodes ${ids}. Check dataDir and peers. ${counts} ${advice.join(' ')}`,
     );
   }
 }

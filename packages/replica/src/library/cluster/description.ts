@@ -15,6 +15,14 @@ export interface Description extends Address {
   readonly members: readonly Member[];
   /** The members that have opened a session. */
   readonly served: readonly string[];
+  /** Earlier releases tell none of the following. */
+  readonly position?: number;
+  /** The version of the machine of this node. */
+  readonly version?: number;
+  /** The digest of its initial state, until the cluster has an instance. */
+  readonly initial?: number | undefined;
+  /** The digest of its state at the last comparison. */
+  readonly digest?: { readonly index: number; readonly value: number } | undefined;
 }
 
 const path = '/replica/cluster';
@@ -52,13 +60,44 @@ export async function fetchDescription(
 const respond = (status: number, body: string) =>
   Promise.resolve({ kind: 'whole', status, headers: {}, body } as const);
 
+/** This many URLs of nodes that are no known peers are kept. */
+const contactsMax = 8;
+
+/** The URLs of nodes whose requests this node has not served. They may take it for a member of their cluster. */
+export class Contacts {
+  private readonly urls = new Set<string>();
+
+  add(sender: { readonly urls: readonly string[] } | undefined): void {
+    for (const url of sender?.urls ?? []) if (this.urls.size < contactsMax) this.urls.add(url);
+  }
+
+  take(): string[] {
+    const urls = [...this.urls];
+    this.urls.clear();
+    return urls;
+  }
+}
+
 /** Nodes that start together ask each other, so their requests must not wait. */
-export const startingHandler: PeerHandler = { handle: () => respond(503, 'the node is starting') };
+export function startingHandler(contacts: Contacts): PeerHandler {
+  const check = (_: string, sender: Parameters<Contacts['add']>[0]) => {
+    contacts.add(sender);
+    return 'admitted' as const;
+  };
+  return gatedHandler({ handle: () => respond(503, 'the node is starting') }, { text: () => undefined, check });
+}
 
 /** Adds the description to the routes of raft, and rejects the requests of another instance. */
-export function describingHandler(raft: PeerHandler, describe: () => Description): PeerHandler {
+export function describingHandler(raft: PeerHandler, describe: () => Description, contacts: Contacts): PeerHandler {
   const text = () => describe().instance;
-  const gated = gatedHandler(raft, { text, check: (other) => (areDifferent(text(), other) ? 'refused' : 'admitted') });
+  const gated = gatedHandler(raft, {
+    text,
+    check(other, sender) {
+      if (!areDifferent(text(), other)) return 'admitted';
+      contacts.add(sender);
+      return 'refused';
+    },
+  });
   return {
     handle: (request) => (request.path === path ? respond(200, JSON.stringify(describe())) : gated.handle(request)),
   };

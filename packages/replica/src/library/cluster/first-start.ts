@@ -2,11 +2,12 @@ import { delay } from '@quorate/base';
 import type { NodeContext } from '../node-context.ts';
 import { ReplicaError } from '../replica-error.ts';
 import { type Address, hashOf, Membership } from '../state/membership.ts';
-import { survey } from './survey.ts';
+import { survey, surveyContacts } from './survey.ts';
 
 /** The metadata of the log, as JSON. */
 export interface Identity extends Address {
-  readonly format: 1;
+  /** It is 2 for a recovered node, whose initial state an earlier release would replace with that of the machine. */
+  readonly format: 1 | 2;
   readonly cluster: string;
   readonly clusterId: string;
   /** The members at the first start of this node. */
@@ -16,6 +17,8 @@ export interface Identity extends Address {
 }
 
 const warnEveryAttempts = 50;
+/** Running nodes try to reach each of their members ten times a second. */
+const contactWaitMs = 300;
 
 /** Decides for a node without a log whether it starts a cluster or joins one. */
 export async function findIdentity(context: NodeContext): Promise<Identity> {
@@ -24,8 +27,11 @@ export async function findIdentity(context: NodeContext): Promise<Identity> {
   const own = { format: 1, id, url, cluster } as const;
   for (let attempt = 1; ; attempt++) {
     const { responses, problems } = await survey(context, peers);
+    // The first node of a cluster that has grown may still have only itself in its options.
+    if (peers.length === 1) await delay(deps.clock, contactWaitMs);
+    const contacts = responses.some(({ description }) => description.instance) ? [] : await surveyContacts(context);
     user.checkRunning();
-    const running = responses.filter(({ description }) => description.instance !== undefined);
+    const running = [...responses, ...contacts].filter(({ description }) => description.instance !== undefined);
     const [first] = running;
     if (first !== undefined) {
       const { description } = first;

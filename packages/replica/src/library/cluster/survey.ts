@@ -28,3 +28,15 @@ export async function survey({ deps, settings }: NodeContext, nodes: readonly Ad
     problems: results.filter((result) => typeof result === 'string'),
   };
 }
+
+/** Asks the nodes that have contacted this one. @returns those that know it as a member of their cluster */
+export async function surveyContacts(context: NodeContext): Promise<Survey['responses']> {
+  const { id, url } = context.settings;
+  const { responses } = await survey(
+    context,
+    context.contacts.take().map((contact) => ({ id: '', url: contact })),
+  );
+  return responses
+    .filter(({ description }) => description.members.some((one) => one.id === id && one.url === url && one.stage !== 'removed'))
+    .map((response) => ({ ...response, id: response.description.id }));
+}

@@ -9,11 +9,12 @@ import type { EntryEncoder } from '../../loop/proposer.ts';
  *
  *     openSession   JSON
  *     commands      | 8: session | 8: sequence | 8: acknowledged | items |
- *     flush         nothing
+ *     flush         nothing, or one byte if the nodes compare their states after it
+ *     version       JSON: the version of the machine from here on. Earlier releases of the library stop at it
  *
  * A JSON item `[clientId, sequence]` belongs to the command after it.
  */
-export const EntryKind = { openSession: 1, commands: 2, flush: 3 } as const;
+export const EntryKind = { openSession: 1, commands: 2, flush: 3, version: 4 } as const;
 
 export const entryHeaderBytes = 9;
 export const batchHeaderBytes = 24;
@@ -35,6 +36,9 @@ export interface OpenSession {
   readonly nonce: string;
   /** The member's previous session, or 0. The request is ignored if it has another one, so that a late copy cannot end a newer session. */
   readonly replaces: number;
+  /** The first session of a cluster tells the digest of its initial state, and the version of its machine. */
+  readonly initial?: number | undefined;
+  readonly version?: number | undefined;
 }
 
 export interface BatchHeader {

@@ -1,5 +1,5 @@
 import { allocateUnsafe, crc32c, type DiskFile, readUint32BE, writeUint32BE } from '@quorate/base';
-import { emptyDirectoryAdvice, ReplicaError, withCode } from '../replica-error.ts';
+import { damagedDirectoryAdvice, ReplicaError, withCode } from '../replica-error.ts';
 import { type Item, ItemWriter } from './items.ts';
 
 const headerBytes = 8;
@@ -60,6 +60,6 @@ export async function* readFrames(file: DiskFile): AsyncGenerator<Uint8Array> {
   }
   throw new ReplicaError(
     'replica/storage',
-    `the snapshot ${file.path} is damaged after byte ${position}. ${emptyDirectoryAdvice}`,
+    `the snapshot ${file.path} is damaged after byte ${position}. ${damagedDirectoryAdvice}`,
   );
 }

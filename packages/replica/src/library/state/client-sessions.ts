@@ -16,7 +16,7 @@ const expiredAtOnce = 1_000;
  */
 const resultBytesMax = 64 * 1024 * 1024;
 
-const droppedResult = errorResult(
+export const droppedResult = errorResult(
   'replica/invalid-result',
   'the command was applied before, but its result is no longer stored',
 );

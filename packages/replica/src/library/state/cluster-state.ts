@@ -4,10 +4,19 @@ import { ClientSessions } from './client-sessions.ts';
 import { type Member, Membership } from './membership.ts';
 import { type NodeSession, NodeSessions } from './node-sessions.ts';
 
+/** How a cluster began. Earlier releases have not recorded it. */
+export interface Founding {
+  /** The digest of the initial state. */
+  readonly initial: number;
+  readonly members: readonly string[];
+}
+
 /** In a snapshot the results of the nodes follow it, and then for each client `[clientId, sequence]` and its result. */
 interface Header {
   readonly position: number;
   readonly instance: string | undefined;
+  readonly version?: number;
+  readonly founding?: Founding | undefined;
   readonly members: readonly Member[];
   /** `results` has the number of results in each batch. */
   readonly nodes: readonly (Omit<NodeSession, 'results'> & { readonly results: readonly number[] })[];
@@ -20,20 +29,23 @@ export class ClusterState {
   position = 0;
   /** The nonce of the first session. It tells this cluster from others that were started with the same options. */
   instance: string | undefined;
+  /** The version of the machine that all nodes apply. */
+  version = 1;
+  founding: Founding | undefined;
   membership = new Membership([]);
   readonly nodes = new NodeSessions();
   readonly clients = new ClientSessions();
 
   /** Returns the items of the current state. Later changes do not reach them. */
   toItems(): Iterable<Item> {
-    const { position, instance, membership } = this;
+    const { position, instance, version, founding, membership } = this;
     const batches = this.nodes.all.flatMap(({ results }) => results);
     const nodes = this.nodes.all.map((session) => ({
       ...session,
       results: session.results.map(({ length }) => length),
     }));
     const clients = this.clients.list();
-    const header: Header = { position, instance, members: membership.all, nodes, clients: clients.length };
+    const header: Header = { position, instance, version, founding, members: membership.all, nodes, clients: clients.length };
     return (function* () {
       yield jsonItem(header);
       for (const batch of batches) yield* batch.map(resultToItem);
@@ -44,11 +56,20 @@ export class ClusterState {
     })();
   }
 
+  /** Returns the state with which a new cluster continues this one. */
+  forRecovery(): ClusterState {
+    const state = Object.assign(new ClusterState(), { position: this.position, version: this.version });
+    for (const session of this.clients.list()) state.clients.add(session);
+    return state;
+  }
+
   static async fromItems(next: () => Promise<Item>): Promise<ClusterState> {
     const state = new ClusterState();
     const header = parseJson<Header>((await next()).bytes);
     state.position = header.position;
     state.instance = header.instance;
+    state.version = header.version ?? 1;
+    state.founding = header.founding;
     state.membership = new Membership(header.members);
     for (const node of header.nodes) {
       const results: StoredResult[][] = [];

@@ -1,17 +1,21 @@
-import { type Clock, type Disk, messageOf, Slice, type SliceScheduler } from '@quorate/base';
-import type { Codec, Machine } from '../api.ts';
+import { type Clock, type Disk, type Logger, messageOf, Slice, type SliceScheduler, type Timer } from '@quorate/base';
+import type { Codec, Machine, SnapshotInfo } from '../api.ts';
 import { FrameWriter, readFrames } from '../format/frames.ts';
 import { type Item, itemHeaderBytes, jsonItem, parseJson, readItem } from '../format/items.ts';
 import { decodeValue, encodeValue, viewValue } from '../format/values.ts';
 import type { MachineWaits } from '../machine-waits.ts';
 import { ReplicaError } from '../replica-error.ts';
 import { ClusterState } from './cluster-state.ts';
+import { StateDigest } from './state-digest.ts';
 
 export interface SnapshotDeps {
   readonly clock: Clock;
   readonly disk: Disk;
   readonly slices: SliceScheduler;
+  readonly logger: Logger;
   readonly machine: Machine;
+  /** The version of the machine. */
+  readonly version: number;
   readonly codec: Codec;
   /** It throws once the node stops, which ends long work. */
   readonly checkRunning: () => void;
@@ -23,8 +27,11 @@ type Form = 'value' | 'records';
 
 type AnyIterator = Iterator<unknown> | AsyncIterator<unknown>;
 
-/** A receiver gives up when it gets nothing for some seconds, so the records of a slow machine do not wait for a full frame. */
+/** A receiver gives up when it gets nothing for long, so the records of a slow machine do not wait for a full frame. */
 const frameDelayMs = 500;
+const slowRecordMs = 5_000;
+
+export const infoOf = ({ position, version }: ClusterState): SnapshotInfo => ({ position, version });
 
 export const isThenable = (value: unknown): value is PromiseLike<unknown> =>
   typeof (value as PromiseLike<unknown> | undefined)?.then === 'function';
@@ -41,8 +48,8 @@ export function recordsOf(snapshot: unknown): AnyIterator | undefined {
   if (typeof snapshot !== 'object' || snapshot === null) return undefined;
   if (Symbol.asyncIterator in snapshot) return (snapshot as AsyncIterable<unknown>)[Symbol.asyncIterator]();
   if (typeof (snapshot as AnyIterator).next !== 'function') return undefined;
-  // The iterators of collections would show later changes.
-  const isLive = /^\[object (Map|Set|Array) Iterator]$/.test(Object.prototype.toString.call(snapshot));
+  // The iterators of collections would show later changes, also through `map`, `filter` and `Iterator.from`.
+  const isLive = /^\[object ((Map|Set|Array) Iterator|Iterator Helper|Iterator)]$/.test(Object.prototype.toString.call(snapshot));
   return isLive ? [...(snapshot as Iterable<unknown>)].values() : (snapshot as AnyIterator);
 }
 
@@ -51,22 +58,26 @@ export class SnapshotStream {
   /** The size of the chunks so far. */
   bytes = 0;
   private readonly deps: SnapshotDeps;
-  private readonly fixedItems: readonly Iterable<Item>[];
+  private readonly headItems: Iterable<Item>;
+  private readonly form: Form;
+  private readonly value: Item | undefined;
   private readonly records: AnyIterator | undefined;
+  private waitingSinceMs = Infinity;
+  private slowTimer: Timer | undefined;
   private readonly first: ReturnType<AnyIterator['next']> | undefined;
 
   /** @throws ReplicaError replica/machine */
   constructor(deps: SnapshotDeps, cluster: ClusterState) {
     this.deps = deps;
     try {
-      const snapshot = deps.machine.snapshot();
+      const snapshot = deps.machine.snapshot(infoOf(cluster));
       this.records = recordsOf(snapshot);
       // A generator runs up to its first record now, so that it can copy the state.
       this.first = this.records?.next();
       if (isThenable(this.first)) this.first.then(undefined, () => {});
-      const form: Form = this.records === undefined ? 'value' : 'records';
-      const value = form === 'value' ? [encodeValue(deps.codec, snapshot, 'snapshot')] : [];
-      this.fixedItems = [cluster.toItems(), [jsonItem(form), ...value]];
+      this.form = this.records === undefined ? 'value' : 'records';
+      this.value = this.form === 'value' ? encodeValue(deps.codec, snapshot, 'snapshot') : undefined;
+      this.headItems = cluster.toItems();
     } catch (error) {
       throw machineError('snapshot', error);
     }
@@ -74,7 +85,7 @@ export class SnapshotStream {
 
   /** Yields views that are valid until the next one is requested. */
   async *chunks(): AsyncGenerator<Uint8Array> {
-    const { clock, slices, codec, checkRunning, waits } = this.deps;
+    const { clock, checkRunning } = this.deps;
     const frames = new FrameWriter();
     let takenMs = clock.nowMs();
     const take = () => {
@@ -84,31 +95,68 @@ export class SnapshotStream {
       takenMs = clock.nowMs();
       return frame;
     };
-    for (const items of this.fixedItems) {
+    for (const items of [this.headItems, [jsonItem(this.form)]]) {
       for (const item of items) {
         frames.add(item);
         if (frames.isFull) yield take();
       }
     }
-    try {
-      let slice = new Slice(clock, 0);
-      for (let next = this.first; next !== undefined; next = this.records?.next()) {
-        const { done, value } = isThenable(next) ? await waits.wait(next) : next;
-        if (done) break;
-        frames.add(viewValue(codec, value, 'snapshot'));
-        const nowMs = clock.nowMs();
-        if (frames.isFull || nowMs - takenMs > frameDelayMs) yield take();
-        if (nowMs >= slice.endMs) slice = await slices.next();
-      }
-    } catch (error) {
-      throw machineError('snapshot', error);
-    }
+    const add = (item: Item) => {
+      frames.add(item);
+      return frames.isFull || clock.nowMs() - takenMs > frameDelayMs;
+    };
+    for await (const _ of this.visitItems(add)) yield take();
     if (!frames.isEmpty) yield take();
     yield take();
   }
 
+  /** Returns a number that is equal for equal states, whatever the order of their records. */
+  async digest(): Promise<number> {
+    const { codec, checkRunning } = this.deps;
+    const digest = new StateDigest();
+    const add = (item: Item) => {
+      checkRunning();
+      digest.add(decodeValue(codec, item, 'snapshot'));
+      return false;
+    };
+    await this.visitItems(add).next();
+    return digest.value;
+  }
+
+  /** Visits the items of the machine in slices. It yields only when `visit` returns true, because a promise for each item would be slow. */
+  private async *visitItems(visit: (item: Item) => boolean): AsyncGenerator<void> {
+    const { clock, slices, codec } = this.deps;
+    try {
+      if (this.value !== undefined && visit(this.value)) yield;
+      let slice = new Slice(clock, 0);
+      for (let next = this.first; next !== undefined; next = this.records?.next()) {
+        const { done, value } = isThenable(next) ? await this.waitFor(next) : next;
+        if (done) break;
+        if (visit(viewValue(codec, value, 'snapshot'))) yield;
+        if (slice.isOver()) slice = await slices.next();
+      }
+    } catch (error) {
+      throw machineError('snapshot', error);
+    }
+  }
+
+  private waitFor<Value>(record: PromiseLike<Value>): Promise<Value> {
+    const { clock, logger, waits } = this.deps;
+    this.waitingSinceMs = clock.nowMs();
+    const check = () => {
+      const waitedMs = clock.nowMs() - this.waitingSinceMs;
+      if (waitedMs < slowRecordMs) this.slowTimer = clock.setTimer(slowRecordMs - Math.max(0, waitedMs), check);
+      else logger.warn('machine.snapshot has given no record for 5 seconds; a node that needs it waits for 10 minutes');
+    };
+    this.slowTimer ??= clock.setTimer(slowRecordMs, check);
+    return waits.wait(record).finally(() => {
+      this.waitingSinceMs = Infinity;
+    });
+  }
+
   /** Lets the machine release what it holds for the records. */
   close(): void {
+    this.slowTimer?.cancel();
     (async () => this.records?.return?.())().catch(() => {});
   }
 }
@@ -123,21 +171,43 @@ export async function verifySnapshot({ disk, checkRunning }: SnapshotDeps, path:
   }
 }
 
-/** Restores the machine from a file. @returns the rest of the state, and the size of the file */
+export interface RestoredSnapshot {
+  readonly cluster: ClusterState;
+  /** The size of the file. */
+  readonly bytes: number;
+}
+
+/**
+ * Reads a snapshot file.
+ * @param wantsRestore gets the state of the library, and tells whether the machine is restored
+ * @param digest gets the values of the machine
+ */
 export async function restoreSnapshot(
   deps: SnapshotDeps,
   path: string,
-): Promise<{ cluster: ClusterState; bytes: number }> {
+  wantsRestore: (cluster: ClusterState) => boolean,
+  digest?: StateDigest,
+): Promise<RestoredSnapshot> {
   const file = await deps.disk.open(path);
   try {
     const items = readItems(deps, readFrames(file));
     const next = async () => (await items.next()).value as Item;
     const cluster = await ClusterState.fromItems(next);
-    await restoreMachine(deps, parseJson<Form>((await next()).bytes), items);
+    checkVersion(deps, cluster.version);
+    if (wantsRestore(cluster)) await restoreMachine(deps, parseJson<Form>((await next()).bytes), items, { cluster, digest });
     return { cluster, bytes: file.size() };
   } finally {
     await file.close();
   }
+}
+
+/** @throws ReplicaError replica/version */
+export function checkVersion({ version }: Pick<SnapshotDeps, 'version'>, used: number): void {
+  if (used <= version) return;
+  throw new ReplicaError(
+    'replica/version',
+    `the cluster uses version ${used} of the machine, but this node has only version ${version}. Start it with the newer program.`,
+  );
 }
 
 async function* readItems(
@@ -160,15 +230,20 @@ async function restoreMachine(
   { machine, codec, waits }: SnapshotDeps,
   form: Form,
   items: AsyncIterable<Item>,
+  { cluster, digest }: { readonly cluster: ClusterState; readonly digest: StateDigest | undefined },
 ): Promise<void> {
   let isComplete = false;
   async function* records(): AsyncGenerator<unknown> {
-    for await (const item of items) yield decodeValue(codec, item, 'snapshot');
+    for await (const item of items) {
+      const value = decodeValue(codec, item, 'snapshot');
+      digest?.add(value);
+      yield value;
+    }
     isComplete = true;
   }
   try {
-    if (form === 'records') await waits.waitForRestore(machine.restore(records()));
-    else for await (const value of records()) await waits.waitForRestore(machine.restore(value));
+    if (form === 'records') await waits.waitForRestore(machine.restore(records(), infoOf(cluster)));
+    else for await (const value of records()) await waits.waitForRestore(machine.restore(value, infoOf(cluster)));
     if (!isComplete) throw new Error('it has ended before the last record; read all of them with `for await`');
   } catch (error) {
     throw machineError('restore', error);

@@ -2,7 +2,7 @@ import { messageOf, readUint32BE, type Slice } from '@quorate/base';
 import { decodeConfChange, type Entry, type RawNode, type Snapshot } from '@quorate/raft';
 import type { SnapshotStore } from '@quorate/storage';
 import type { AppliedConfChange, AppliedEntries, StateMachine } from '../../loop/contract.ts';
-import type { Codec } from '../api.ts';
+import type { Codec, Machine } from '../api.ts';
 import {
   type BatchHeader,
   batchHeaderBytes,
@@ -14,19 +14,26 @@ import {
 import { type Item, ItemTag, itemHeaderBytes, parseJson, readItem } from '../format/items.ts';
 import { decodeValue, type StoredResult, storeResult } from '../format/values.ts';
 import { ReplicaError } from '../replica-error.ts';
+import { droppedResult } from './client-sessions.ts';
 import { ClusterState } from './cluster-state.ts';
+import { otherInitialStateError } from './founders.ts';
 import type { Member } from './membership.ts';
 import { type NodeSession, recordBatch } from './node-sessions.ts';
-import { isThenable, restoreSnapshot, type SnapshotDeps } from './snapshot-stream.ts';
+import { checkVersion, isThenable, restoreSnapshot, type SnapshotDeps } from './snapshot-stream.ts';
+import { StateDigest } from './state-digest.ts';
 
 export interface UserStateMachineDeps {
   readonly user: SnapshotDeps;
-  readonly node: RawNode;
+  readonly node: Pick<RawNode, 'applyConfChange'>;
   readonly snapshots: SnapshotStore;
   /** The state machine calls it after each batch of entries, and after a long entry. */
   readonly onApplied: () => void;
   /** A snapshot from the leader has replaced the state. */
   readonly onRestored: () => void;
+  /** The machine has applied a command. The item is valid only during the call. */
+  readonly onCommand: (command: Item, position: number, result: StoredResult) => void;
+  /** All nodes compare the state that they have now. */
+  readonly onComparison: () => void;
 }
 
 /** An entry with commands that is being applied. */
@@ -51,9 +58,15 @@ export class UserStateMachine implements StateMachine<true>, AppliedEntries {
   idHigh = 0;
   idLow = 0;
   lastAppliedMs: number | undefined;
+  isRestoring = false;
+  /** The digest of the initial state of this node, if it has started from that state. */
+  initialDigest: number | undefined;
+  /** The index of the entry that has given the cluster its instance, if this process has applied it. */
+  instanceIndex = 0;
   private readonly deps: UserStateMachineDeps;
   private batch: Batch | undefined;
-  private isRestoring = false;
+  /** The machine has stored the commands up to this position, which must all be in the log up to this index. */
+  private stored = { position: 0, lastIndex: 0 };
 
   constructor(deps: UserStateMachineDeps) {
     this.deps = deps;
@@ -65,7 +78,7 @@ export class UserStateMachine implements StateMachine<true>, AppliedEntries {
 
   /** Tells whether the state is exactly that of {@link appliedIndex}. After an error of the machine it never is. */
   get isBetweenEntries(): boolean {
-    return this.batch === undefined && !this.isRestoring;
+    return this.batch === undefined && !this.isRestoring && this.cluster.position >= this.stored.position;
   }
 
   apply(entry: Entry, slice: Slice): true | undefined {
@@ -85,10 +98,12 @@ export class UserStateMachine implements StateMachine<true>, AppliedEntries {
         return this.applyCommands(this.batch, slice);
       }
     } else if (kind === EntryKind.openSession) this.openSession(entry);
+    else if (kind === EntryKind.version) this.useVersion(parseJson<number>(data.subarray(entryHeaderBytes)));
     else if (kind !== EntryKind.flush) {
       throw new ReplicaError('replica/storage', `entry ${entry.index} is from a newer release of the library`);
     }
     this.finish(entry);
+    if (kind === EntryKind.flush && data.length > entryHeaderBytes && this.isBetweenEntries) this.deps.onComparison();
     return true;
   }
 
@@ -103,7 +118,19 @@ export class UserStateMachine implements StateMachine<true>, AppliedEntries {
     const request = parseJson<OpenSession>(data.subarray(entryHeaderBytes));
     const { cluster } = this;
     if (cluster.membership.current.some(({ id }) => id === request.member)) cluster.nodes.open(index, request);
-    cluster.instance ??= request.nonce;
+    if (cluster.instance !== undefined) return;
+    const { initial, version = 1 } = request;
+    if (initial !== undefined && initial !== (this.initialDigest ?? initial)) throw otherInitialStateError([request.member]);
+    checkVersion(this.deps.user, version);
+    cluster.version = version;
+    if (initial !== undefined) cluster.founding = { initial, members: cluster.membership.current.map(({ id }) => id) };
+    cluster.instance = request.nonce;
+    this.instanceIndex = index;
+  }
+
+  private useVersion(version: number): void {
+    checkVersion(this.deps.user, version);
+    this.cluster.version = Math.max(this.cluster.version, version);
   }
 
   private applyCommands(batch: Batch, slice: Slice): true | undefined {
@@ -127,12 +154,18 @@ export class UserStateMachine implements StateMachine<true>, AppliedEntries {
   private applyCommand(command: Item): StoredResult {
     const { machine, codec } = this.deps.user;
     const position = this.cluster.position + 1;
+    if (position <= this.stored.position) {
+      this.cluster.position = position;
+      return droppedResult;
+    }
     const value = decodeCommand(codec, command, position);
     try {
-      const result = machine.apply(value, position);
+      const result = machine.apply(value, position, this.cluster.version);
       if (isThenable(result)) throw new TypeError('it must not return a promise');
       this.cluster.position = position;
-      return storeResult(codec, result);
+      const stored = storeResult(codec, result);
+      this.deps.onCommand(command, position, stored);
+      return stored;
     } catch (cause) {
       throw new ReplicaError(
         'replica/machine',
@@ -148,6 +181,17 @@ export class UserStateMachine implements StateMachine<true>, AppliedEntries {
     this.appliedTerm = term;
     this.appliedBytes += data.length;
     this.lastAppliedMs = this.deps.user.clock.nowMs();
+    this.checkStoredPosition();
+  }
+
+  private checkStoredPosition(): void {
+    const { stored, cluster } = this;
+    if (cluster.position >= stored.position || this.appliedIndex < stored.lastIndex) return;
+    throw new ReplicaError(
+      'replica/stale-log',
+      `machine.position() is ${stored.position}, but the log ends at command ${cluster.position}. ` +
+        'The directory is an old copy, or the state of the machine belongs to another cluster.',
+    );
   }
 
   applyConfChange(entry: Entry): AppliedConfChange<true> {
@@ -163,15 +207,25 @@ export class UserStateMachine implements StateMachine<true>, AppliedEntries {
     return { id: change.id, result: true, confState };
   }
 
-  /** Replaces the state with a snapshot on disk. */
-  async load({ index, term }: { readonly index: number; readonly term: number }): Promise<void> {
+  /**
+   * Replaces the state with a snapshot on disk.
+   * @param lastIndex the end of the log, if the machine may already have the snapshot and the commands after it
+   */
+  async load({ index, term }: { readonly index: number; readonly term: number }, lastIndex?: number): Promise<void> {
+    const { user, snapshots } = this.deps;
     this.isRestoring = true;
-    const { cluster, bytes } = await restoreSnapshot(this.deps.user, await this.deps.snapshots.requireDatabase(index));
+    const position = lastIndex === undefined ? 0 : storedPosition(user.machine);
+    const wantsRestore = (cluster: ClusterState) => position === 0 || position < cluster.position;
+    const digest = index === 0 ? new StateDigest() : undefined;
+    const { cluster, bytes } = await restoreSnapshot(user, await snapshots.requireDatabase(index), wantsRestore, digest);
+    this.stored = { position: wantsRestore(cluster) ? 0 : position, lastIndex: lastIndex ?? 0 };
+    this.initialDigest = wantsRestore(cluster) ? digest?.value : undefined;
     this.cluster = cluster;
     this.lastSnapshot = { bytes, position: cluster.position };
     this.appliedIndex = index;
     this.appliedTerm = term;
     this.isRestoring = false;
+    this.checkStoredPosition();
   }
 
   async restore({ metadata }: Snapshot): Promise<void> {
@@ -187,6 +241,16 @@ export class UserStateMachine implements StateMachine<true>, AppliedEntries {
 
   whenDiskCaughtUp(): undefined {
     return undefined;
+  }
+}
+
+function storedPosition(machine: Machine): number {
+  try {
+    const position = typeof machine.position === 'function' ? machine.position() : 0;
+    if (Number.isSafeInteger(position) && position >= 0) return position;
+    throw new TypeError(`it must return an integer from 0 on, not ${String(position)}`);
+  } catch (cause) {
+    throw new ReplicaError('replica/machine', `machine.position has failed: ${messageOf(cause)}`, { cause });
   }
 }
 

@@ -1,0 +1,108 @@
+import assert from 'node:assert/strict';
+import { cpSync, readdirSync, rmSync, truncateSync, writeFileSync } from 'node:fs';
+import { test } from 'node:test';
+import { nextTurn, silentLogger } from '@quorate/base';
+import { NodeClock } from '@quorate/base/node';
+import { recoverReplica } from '../index.ts';
+import { ListMachine, listCluster } from './testing/list-cluster.ts';
+import { DurableList } from './testing/stored-list.ts';
+
+const common = () => ({ machine: new ListMachine(), logger: silentLogger });
+
+test('a new cluster continues a backup, with its positions and idempotency keys', async (t) => {
+  const old = await listCluster(t, 3);
+  const nodes = await old.startThree();
+  await nodes[0].propose('a', { clientId: 'key' });
+  await nodes[1].propose('b');
+  const from = old.pathOf('state.backup');
+  assert.deepEqual(await nodes[2].backup(from), { position: 2, version: 1 });
+  await nodes[0].propose('later');
+  await old.stopAll();
+  const { peers, pathOf, startThree } = await listCluster(t, 3);
+  for (const id of [1, 2, 3]) await recoverReplica({ ...common(), from, id, peers, dataDir: pathOf(id) });
+  await assert.rejects(recoverReplica({ ...common(), from, id: 1, peers, dataDir: pathOf(1) }), /has the files of a node/);
+  const [first, second] = await startThree();
+  assert.equal(await first.propose('a', { clientId: 'key' }), 1);
+  await first.propose('c');
+  assert.deepEqual(await second.list(), ['a', 'b', 'c']);
+  assert.equal(second.status().position, 3);
+
+  const options = { ...common(), id: 1, peers, dataDir: pathOf('other') };
+  truncateSync(from, 40);
+  await assert.rejects(recoverReplica({ ...options, from }), /neither a backup nor the directory of a node: it is damaged/);
+  await assert.rejects(recoverReplica({ ...options, from: pathOf('none') }), /neither a backup/);
+});
+
+test('a surviving node begins a new cluster at another address, with all commands of its log', async (t) => {
+  const { startThree, start, stopAll, pathOf, spareUrl, peers } = await listCluster(t, 3, { snapshotEvery: 2 });
+  const nodes = await startThree();
+  for (const command of ['a', 'b', 'c']) await nodes[0].propose(command);
+  const moved = { id: 'new', peers: { new: spareUrl }, dataDir: pathOf('new') };
+  await assert.rejects(recoverReplica({ ...common(), ...moved, from: pathOf(1) }), { code: 'replica/storage' });
+  await stopAll();
+  await assert.rejects(recoverReplica({ ...common(), id: 1, peers, dataDir: pathOf('new'), from: pathOf(1) }), /this node alone/);
+  assert.equal((await recoverReplica({ ...common(), ...moved, from: pathOf(1) })).position, 3);
+  const node = await start('new', moved);
+  await node.propose('d');
+  const url = peers[2] as string;
+  const added = await start(4, { join: true, peers: { new: spareUrl, 4: url } });
+  await node.addMember(4, url);
+  assert.deepEqual(await added.list(), ['a', 'b', 'c', 'd']);
+});
+
+test('the copy of a running node names the way out, and can be recovered whichever of its files are older', async (t) => {
+  const { start, pathOf, peers } = await listCluster(t, 1, { snapshotEvery: 4 });
+  const copy = (from: string | number, to: string, part = '') =>
+    cpSync(`${pathOf(from)}/replica/${part}`, `${pathOf(to)}/replica/${part}`, { recursive: true, filter: (path) => !path.includes('.lock') });
+  for (const [name, count] of [['early', 2], ['late', 3]] as const) {
+    const node = await start(1);
+    for (let i = 0; i < count; i++) await node.propose(name);
+    while (name === 'late' && node.status().snapshotIndex === 0) await nextTurn(new NodeClock());
+    await node.stop();
+    copy(1, name);
+  }
+  for (const [older, position] of [['wal', 4], ['snap', 5]] as const) {
+    copy('late', older);
+    rmSync(`${pathOf(older)}/replica/${older}`, { recursive: true });
+    copy('early', older, older);
+    await assert.rejects(start(1, { dataDir: pathOf(older) }), /is damaged: .* recoverReplica saves what it can/);
+    const recovered = await recoverReplica({ ...common(), id: 1, peers, dataDir: pathOf(`${older}-new`), from: pathOf(older) });
+    assert.ok(recovered.position >= position, `${older}: ${recovered.position}`);
+  }
+});
+
+test('a backup that fails leaves the earlier file and the node as they are', async (t) => {
+  const { start, pathOf } = await listCluster(t, 1);
+  const node = await start(1);
+  await node.propose('a');
+  writeFileSync(pathOf('file'), '');
+  await assert.rejects(node.backup(`${pathOf('file')}/below`), { code: 'replica/storage' });
+  await assert.rejects(node.backup(pathOf(1)), { code: 'replica/storage' });
+  assert.deepEqual(readdirSync(pathOf('')), ['1', 'file']);
+  assert.equal(await node.propose('b'), 2);
+});
+
+test('a machine that tells its position gets neither its snapshot nor its commands again', async (t) => {
+  const { start, pathOf } = await listCluster(t, 1, { snapshotEvery: 3 });
+  const machine = new DurableList(['imported']);
+  const first = await start(1, { machine });
+  await first.propose('a');
+  await first.stop();
+  cpSync(pathOf(1), pathOf('old'), { recursive: true });
+  const second = await start(1, { machine });
+  for (const command of ['b', 'c', 'd']) await second.propose(command, { clientId: command });
+  await second.stop();
+  const third = await start(1, { machine });
+  await assert.rejects(third.propose('d', { clientId: 'd' }), { code: 'replica/invalid-result', mayBeApplied: true });
+  assert.equal(await third.propose('e'), 6);
+  assert.deepEqual(machine.calls, { apply: 5, restore: 1 });
+  await third.stop();
+
+  const empty = new DurableList();
+  const restored = await start(1, { machine: empty });
+  assert.deepEqual(await restored.read(() => empty.items), ['imported', 'a', 'b', 'c', 'd', 'e']);
+  await restored.stop();
+  const error = await start(1, { machine, dataDir: pathOf('old') }).then(({ failure }) => failure, (error: Error) => error);
+  assert.match(error.message, /machine.position\(\) is 5, but the log ends at command 1/);
+  assert.equal(machine.items.length, 6);
+});
