@@ -10,6 +10,7 @@ import { type KeyValue, KeyValueReader } from '../keys/key-value.ts';
 import { op, Transaction } from '../keys/transaction.ts';
 import { knownOptions } from '../known-options.ts';
 import { Mirror, type MirrorOptions } from '../mirror/mirror.ts';
+import { describeForeignKey, isForeignKey } from './foreign-key.ts';
 import { Lock } from './lock.ts';
 import { type OwnedKey, OwnerQueue, type QueueOptions } from './owner-queue.ts';
 
@@ -89,7 +90,15 @@ export class Election<Value> {
     const { results } = await new Transaction(this.parts, this.reader, [], [], [])
       .do(op.range({ prefix: `${this.name}/` }, first))
       .commit(options);
-    return results[0]?.entries[0];
+    const leader = results[0]?.entries[0];
+    this.checkLeader(leader);
+    return leader;
+  }
+
+  /** A foreign key counts as the leader, as it does for etcd's clients, because no candidate can lead while it exists. */
+  private checkLeader(leader: KeyValue<Value> | undefined): void {
+    if (leader !== undefined && isForeignKey(leader))
+      this.parts.warnings.once(describeForeignKey(this.reader.namespace, this.name, leader));
   }
 
   /** Reports the current leader, and every change of the leader or its value. It reports undefined while there is none. */
@@ -116,6 +125,7 @@ export class Election<Value> {
         const identity = `${leader?.modRevision} ${leader?.key}`;
         if (identity === reported) continue;
         reported = identity;
+        this.checkLeader(leader);
         yield leader;
       }
     } finally {

@@ -12,6 +12,7 @@ import { op, Transaction } from '../keys/transaction.ts';
 import type { Lease } from '../leases/lease.ts';
 import type { KeyEvent } from '../watch/key-event.ts';
 import { type ResetEvent, Watch } from '../watch/watch.ts';
+import { describeForeignKey, isForeignKey, type QueueKey, quoteKey } from './foreign-key.ts';
 import { guardKey } from './guard-key.ts';
 
 /** The options of locks and campaigns. */
@@ -51,6 +52,8 @@ export class OwnerQueue {
   private readonly parts: ClientParts;
   private readonly reader: KeyValueReader<Uint8Array>;
   private readonly name: string;
+  /** Names the key that the client waits for, for the message of a timeout. */
+  private obstacle: string | undefined;
 
   constructor(parts: ClientParts, namespace: Namespace, name: string) {
     this.parts = parts;
@@ -101,7 +104,17 @@ export class OwnerQueue {
   }
 
   private timeoutError(): LockTimeoutError {
-    return new LockTimeoutError(`the client did not get ${JSON.stringify(this.name)} in the given time`);
+    const reason = this.obstacle === undefined ? '' : `: ${this.obstacle}`;
+    return new LockTimeoutError(`the client did not get ${JSON.stringify(this.name)} in the given time${reason}`);
+  }
+
+  /** Warns of a foreign key at once, because `tryLock` and a wait without a limit have no error that could name the key. */
+  private noteObstacle(entry: QueueKey, isForeign: boolean): void {
+    const { namespace } = this.reader;
+    this.obstacle = isForeign
+      ? describeForeignKey(namespace, this.name, entry)
+      : `it waited for the key ${quoteKey(namespace, entry.key)}`;
+    if (isForeign) this.parts.warnings.once(this.obstacle);
   }
 
   private transaction(): Transaction<Uint8Array> {
@@ -123,22 +136,32 @@ export class OwnerQueue {
     for (;;) {
       const holder = await this.create(this.name, emptyBytes, lease, signal);
       if (holder.lease === lease.id) return holder.createRevision;
+      this.noteObstacle({ key: this.name, lease: holder.lease }, holder.lease === 0n);
       if (isTry) throw this.timeoutError();
       await this.waitForDelete(this.name, signal);
     }
   }
 
   private async waitForTurn(key: string, createRevision: number, signal: CancelSignal, isTry: boolean): Promise<void> {
-    const before = { sortBy: 'createRevision', order: 'descending', limit: 1, keysOnly: true } as const;
+    const queue = { prefix: `${this.name}/` };
+    // The ranges do not use `keysOnly`, with which a server may omit the lease.
+    const before = { sortBy: 'createRevision', limit: 1, maxCreateRevision: createRevision - 1 } as const;
     for (;;) {
       const { results } = await this.transaction()
-        .do(op.get(key), op.range({ prefix: `${this.name}/` }, { ...before, maxCreateRevision: createRevision - 1 }))
+        .do(
+          op.get(key),
+          op.range(queue, { ...before, order: 'descending' }),
+          op.range(queue, { ...before, order: 'ascending' }),
+        )
         .commit({ signal });
-      const [own, others] = results;
+      const [own, last, first] = results;
       if (own?.createRevision !== createRevision)
         throw new LeaseLostError('the lease was lost while the client waited');
-      const previous = others?.entries[0];
+      const previous = last?.entries[0];
       if (previous === undefined) return;
+      // The previous client may itself wait for a foreign key at the head of the queue.
+      const foreign = [first?.entries[0] ?? previous, previous].find(isForeignKey);
+      this.noteObstacle(foreign ?? previous, foreign !== undefined);
       if (isTry) throw this.timeoutError();
       await this.waitForDelete(previous.keyBytes ?? previous.key, signal);
     }
