@@ -46,6 +46,7 @@ export type { LeaseInfo, Leases } from './leases/leases.ts';
 export type { Election, Leadership } from './locks/election.ts';
 export type { Lock } from './locks/lock.ts';
 export type { LockOptions, QueueOptions } from './locks/owner-queue.ts';
+export type { RunCoordinator, RunCoordinatorOptions } from './locks/run-coordinator.ts';
 export type { ChangeListener, Mirror, MirrorOptions } from './mirror/mirror.ts';
 export { type ConnectOptions, connect, type Pem, type TlsOptions } from './node/connect.ts';
 export type { DeleteEvent, KeyEvent, PutEvent } from './watch/key-event.ts';

@@ -50,6 +50,7 @@ export const knownOptions = {
   commit: { ...call, idempotent: flag, onRepeat: any },
   watch: { ...snapshotWatch, fromRevision: count },
   lock: { ...campaign, etcd3: flag },
+  runCoordinator: { retentionSeconds: any, timeoutMs: positive },
   compact: { ...call, physical: flag },
   rawCall: { ...call, policy: any, onRepeat: any },
   stream: { ...signal, needsLeader: flag, staysOpen: flag, responseBytesMax: positive },

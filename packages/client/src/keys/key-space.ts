@@ -16,6 +16,7 @@ import { knownOptions } from '../known-options.ts';
 import { Election, type Leadership } from '../locks/election.ts';
 import { Lock } from '../locks/lock.ts';
 import { type LockOptions, OwnerQueue, type QueueOptions } from '../locks/owner-queue.ts';
+import { RunCoordinator, type RunCoordinatorOptions } from '../locks/run-coordinator.ts';
 import { Mirror, type MirrorOptions } from '../mirror/mirror.ts';
 import type { KeyEvent } from '../watch/key-event.ts';
 import { type ResetEvent, type SnapshotWatchOptions, Watch, type WatchOptions } from '../watch/watch.ts';
@@ -304,5 +305,17 @@ export class KeySpace<Value = string> {
   /** Returns an election, whose leader this client can observe or become. */
   election(name: string): Election<Value> {
     return new Election(this.parts, this.reader, name);
+  }
+
+  /**
+   * Returns a coordinator that gives each run of a scheduled job to at most one copy of the program. Its keys begin with `prefix`.
+   *
+   * ```ts
+   * cron.setRunCoordinator(client.runCoordinator('runs/')); // node-cron
+   * ```
+   */
+  runCoordinator(prefix: Key, options: RunCoordinatorOptions = {}): RunCoordinator {
+    if (!isKey(prefix)) throw new InvalidRequestError("runCoordinator needs a prefix for its keys, such as 'runs/'");
+    return new RunCoordinator(this.parts, this.reader.namespace.child(prefix), options);
   }
 }

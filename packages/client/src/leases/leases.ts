@@ -118,7 +118,8 @@ export class Leases implements LeaseOwner {
     lease.end(reason);
   }
 
-  private cleanUp(id: bigint): void {
+  /** @internal Revokes a lease in the background. */
+  cleanUp(id: bigint): void {
     if (this.abandoned.get(id) === 'revoking') return;
     this.abandoned.set(id, 'revoking');
     this.sendRevoke(id, { timeoutMs: cleanUpMs }).then(

@@ -1,0 +1,73 @@
+import { timeoutOr } from '../arguments.ts';
+import type { ClientParts } from '../client-parts.ts';
+import { InvalidRequestError } from '../errors.ts';
+import { text } from '../keys/codecs.ts';
+import { compare } from '../keys/compare.ts';
+import { KeyValueReader } from '../keys/key-value.ts';
+import type { Namespace } from '../keys/namespace.ts';
+import { op, Transaction } from '../keys/transaction.ts';
+import { knownOptions } from '../known-options.ts';
+
+/** The options of `runCoordinator`. */
+export interface RunCoordinatorOptions {
+  /**
+   * The time for which the cluster keeps the claim of a run. It must exceed the difference between the clocks of the copies, plus the time by
+   * which a copy can be late. The default is one hour.
+   */
+  readonly retentionSeconds?: number | undefined;
+  /** The time until `shouldRun` fails. The default is the timeout of the client. */
+  readonly timeoutMs?: number | undefined;
+}
+
+/** A new leader may give every lease its whole time again, so a much longer default might never pass in a cluster that is deployed daily. */
+const defaultRetentionSeconds = 3_600;
+
+/**
+ * Gives each run of a scheduled job to at most one of several copies of a program. It fits the interface `RunCoordinator` of node-cron.
+ *
+ * A claim outlives the job and its client, and there is no `onComplete`: a copy that is late must still find the claim.
+ */
+export class RunCoordinator {
+  private readonly parts: ClientParts;
+  private readonly reader: KeyValueReader<string>;
+  private readonly retentionSeconds: number;
+  private readonly timeoutMs: number;
+
+  constructor(parts: ClientParts, namespace: Namespace, options: RunCoordinatorOptions) {
+    parts.warnings.checkOptions('runCoordinator', options, knownOptions.runCoordinator);
+    const { retentionSeconds = defaultRetentionSeconds, timeoutMs } = options;
+    // The cluster would grant its shortest lease, and jobs would run twice.
+    if (!(Number.isFinite(retentionSeconds) && retentionSeconds > 0))
+      throw new InvalidRequestError('the option retentionSeconds of runCoordinator must be a positive, finite number');
+    this.parts = parts;
+    this.reader = new KeyValueReader(namespace, text);
+    this.retentionSeconds = retentionSeconds;
+    this.timeoutMs = timeoutOr(parts.caller.parts.defaultTimeoutMs, timeoutMs);
+  }
+
+  /**
+   * Claims a run. If the call fails, the caller must not run the job.
+   * @param key names the job and the time for which the run is scheduled, and is the same in all copies
+   * @param ttlMs keeps the claim for this time if that is longer than `retentionSeconds`
+   * @returns true for the first call with this key, and false for all others
+   */
+  async shouldRun(key: string, ttlMs = 0): Promise<boolean> {
+    const { parts, reader, timeoutMs } = this;
+    const endMs = parts.clock.nowMs() + timeoutMs;
+    const lease = await parts.leases.grantOnce(Math.max(this.retentionSeconds, ttlMs / 1000), { timeoutMs });
+    let isClaimed = false;
+    try {
+      const result = await new Transaction(parts, reader, [], [], [])
+        .if(compare.missing(key))
+        .do(op.put(key, '', { lease }))
+        .else(op.get(key))
+        .commit({ idempotent: true, timeoutMs: Math.max(1, endMs - parts.clock.nowMs()) });
+      // Only this call uses the lease. A key with it comes from an earlier attempt whose response was lost.
+      isClaimed = result.succeeded || result.results[0]?.lease === lease;
+      return isClaimed;
+    } finally {
+      // After an unknown outcome this also removes a claim that nobody uses, so that a later copy can take the run.
+      if (!isClaimed) parts.leases.cleanUp(lease);
+    }
+  }
+}
