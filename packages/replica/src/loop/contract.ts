@@ -58,8 +58,12 @@ export interface ReplicaDeps<Result, Failure, Author> {
   readonly raftStorage: MemoryStorage;
   readonly log: EntryLog;
   readonly machine: StateMachine<Result>;
-  /** Makes a snapshot from the leader durable, together with the hard state and the entries of the same `Ready`. */
-  readonly snapshotter: { saveReceived(snapshot: Snapshot, ready: Ready): Promise<void> };
+  readonly snapshotter: {
+    /** Makes a snapshot from the leader durable, together with the hard state and the entries of the same `Ready`. */
+    saveReceived(snapshot: Snapshot, ready: Ready): Promise<void>;
+    /** Tells whether the member is writing a snapshot of its own, for which `saveReceived` would wait. */
+    readonly isSaving?: boolean;
+  };
   readonly proposer: Proposer<Result, Failure, Author>;
   readonly metrics: ReplicaMetrics;
   /** The replica calls it once, with the cause, when the member has failed and must stop. */

@@ -23,7 +23,7 @@ import { proposerDeps } from './testing/proposer-deps.ts';
 const heartbeatMs = 10;
 
 /** A replica with a log that is durable at once and a state machine that only counts entries. It has one voter by default. */
-function makeReplica(limits: Partial<ReplicaLimits> = {}, voters: readonly bigint[] = [1n]) {
+function makeReplica(limits: Partial<ReplicaLimits> = {}, voters: readonly bigint[] = [1n], checkQuorum = false) {
   const clock = new ManualClock();
   const raftStorage = new MemoryStorage();
   const node = new RawNode({
@@ -34,6 +34,7 @@ function makeReplica(limits: Partial<ReplicaLimits> = {}, voters: readonly bigin
     random: { nextUint32: () => 0 },
     maxSizePerMsg: 1024,
     maxInflightMsgs: 16,
+    checkQuorum,
   });
   node.bootstrap(voters.map((id) => ({ id })));
   const setup = {
@@ -51,6 +52,7 @@ function makeReplica(limits: Partial<ReplicaLimits> = {}, voters: readonly bigin
     onApply: () => {},
     sync: () => Promise.resolve(),
     sent: [] as Message[],
+    isSavingOwnSnapshot: false,
     saveSnapshot: () => Promise.reject<void>(new Error('no snapshots here')),
     installSnapshot: () => Promise.reject<void>(new Error('no snapshots here')),
   };
@@ -98,7 +100,12 @@ function makeReplica(limits: Partial<ReplicaLimits> = {}, voters: readonly bigin
       metrics: noReplicaMetrics,
       onFatal: (error) => setup.fatal.push(error),
       onRoleChange() {},
-      snapshotter: { saveReceived: () => setup.saveSnapshot() },
+      snapshotter: {
+        saveReceived: () => setup.saveSnapshot(),
+        get isSaving() {
+          return setup.isSavingOwnSnapshot;
+        },
+      },
     },
     {
       heartbeatMs,
@@ -399,7 +406,7 @@ test('a follower acknowledges a snapshot only when it is durable', async () => {
 
 /** Returns a follower that has begun to install the snapshot of index 50. */
 async function installingFollower(limits: Partial<ReplicaLimits> = {}) {
-  const { setup, replica } = makeReplica(limits, [1n, 2n]);
+  const { setup, replica } = makeReplica(limits, [1n, 2n, 3n], true);
   const log: string[] = [];
   const installations: (() => void)[] = [];
   setup.saveSnapshot = async () => void log.push('save');
@@ -409,7 +416,7 @@ async function installingFollower(limits: Partial<ReplicaLimits> = {}) {
     replica.receive(createMessage({ from: 2n, to: 1n, term: 2, ...message }));
     return setup.clock.settleAsync();
   };
-  const confState = createConfState({ voters: [1n, 2n] });
+  const confState = createConfState({ voters: [1n, 2n, 3n] });
   const data = new Uint8Array(100);
   const snapshot = (index: number) =>
     receive({ type: MessageType.MsgSnap, snapshot: { data, metadata: { index, term: 2, confState } } });
@@ -428,7 +435,7 @@ async function installingFollower(limits: Partial<ReplicaLimits> = {}) {
   replica.start();
   await setup.clock.settleAsync();
   await snapshot(50);
-  return { setup, log, receive, snapshot, append, finish };
+  return { setup, replica, log, receive, snapshot, append, finish };
 }
 
 test('entries and a second snapshot wait for the installation of a snapshot', async () => {
@@ -439,6 +446,9 @@ test('entries and a second snapshot wait for the installation of a snapshot', as
   assert.deepEqual(log, ['save']);
   await finish();
   assert.deepEqual(log, ['save', 'apply 51', 'save']);
+  // The leader repeats the entry, because the follower has neither acknowledged nor rejected it.
+  assert.ok(!setup.sent.some(({ reject }) => reject));
+  await append(61);
   await finish();
   assert.deepEqual([log.slice(3), setup.fatal], [['apply 61'], []]);
 });
@@ -452,4 +462,69 @@ test('a follower with a full backlog behind a snapshot drops entries and still a
   await finish();
   await append(53);
   assert.deepEqual(log, ['save', 'apply 51', 'apply 52', 'apply 53']);
+});
+
+test('a restoring follower votes once its leader is silent, and campaigns only after the restore', async () => {
+  for (const queued of ['nothing', 'behind a restore', 'behind an own snapshot']) {
+    const { setup, replica, receive, snapshot, finish } = await installingFollower();
+    const sent = (wanted: MessageType) => setup.sent.filter(({ type, reject }) => type === wanted && !reject).length;
+    const requestVote = () => receive({ type: MessageType.MsgVote, from: 3n, term: 3, index: 60, logTerm: 2 });
+    setup.isSavingOwnSnapshot = queued === 'behind an own snapshot';
+    if (setup.isSavingOwnSnapshot) await finish();
+    if (queued !== 'nothing') await snapshot(60);
+    await requestVote();
+    assert.equal(sent(MessageType.MsgVoteResp), 0, 'the lease of the leader still holds');
+    await receive({ type: MessageType.MsgTimeoutNow });
+    replica.advanceTicks(30);
+    await setup.clock.advanceAsync(30 * heartbeatMs);
+    assert.deepEqual([replica.isRestoring, replica.leader], [true, 0n], queued);
+    await requestVote();
+    assert.deepEqual([sent(MessageType.MsgVoteResp), sent(MessageType.MsgVote)], [1, 0], queued);
+    setup.isSavingOwnSnapshot = false;
+    await finish();
+    await setup.clock.advanceAsync(15 * heartbeatMs);
+    assert.deepEqual([replica.isRestoring, sent(MessageType.MsgVote), setup.fatal], [false, 2, []], queued);
+  }
+});
+
+test('a snapshot that arrives while another one is saved does not stop the responses', async () => {
+  const { setup, receive, snapshot, finish } = await installingFollower();
+  await finish();
+  let saved = () => {};
+  setup.saveSnapshot = () =>
+    new Promise((resolve) => {
+      saved = resolve;
+    });
+  await snapshot(60);
+  await snapshot(70);
+  await setup.clock.advanceAsync(heartbeatMs);
+  saved();
+  await setup.clock.settleAsync();
+  setup.sent.length = 0;
+  await receive({ type: MessageType.MsgHeartbeat });
+  assert.equal(setup.sent.at(-1)?.type, MessageType.MsgHeartbeatResp);
+});
+
+test('a leader is established after its first entry, and begins no transfer to a restoring follower', async () => {
+  const follower = await installingFollower();
+  const { setup, replica } = makeReplica({}, [1n, 2n, 3n]);
+  const receive = (message: Parameters<typeof createMessage>[0]) => {
+    replica.receive(createMessage({ ...message, from: 2n, to: 1n, term: replica.term }));
+    return setup.clock.settleAsync();
+  };
+  const transfereeAfterRequest = async () => {
+    await follower.receive({ type: MessageType.MsgHeartbeat });
+    await receive(follower.setup.sent.at(-1) as Message);
+    await receive({ type: MessageType.MsgTransferLeader });
+    return setup.node.basicStatus().leadTransferee;
+  };
+  replica.start();
+  await setup.clock.advanceAsync(10 * heartbeatMs);
+  await receive({ type: MessageType.MsgVoteResp });
+  assert.deepEqual([replica.isLeader, replica.isEstablishedLeader], [true, false]);
+  await receive({ type: MessageType.MsgAppResp, index: 4 });
+  assert.ok(replica.isEstablishedLeader);
+  assert.equal(await transfereeAfterRequest(), 0n);
+  await follower.finish();
+  assert.equal(await transfereeAfterRequest(), 2n);
 });

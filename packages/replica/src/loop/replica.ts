@@ -2,7 +2,6 @@ import type { Timer } from '@quorate/base';
 import {
   type ConfChange,
   type ConfState,
-  entriesSize,
   type Message,
   MessageType,
   type RawNode,
@@ -19,6 +18,8 @@ import type { Failures, PendingRead, ProposalOutcome } from './outcomes.ts';
 import { PendingReads } from './pending-reads.ts';
 import type { Proposer } from './proposer.ts';
 import { ReplicaRole } from './replica-role.ts';
+import { SnapshotRestore } from './snapshot-restore.ts';
+import { markRestoring, Successors } from './successors.ts';
 import { TurnTime } from './turn-time.ts';
 import { Watchdog } from './watchdog.ts';
 
@@ -48,6 +49,8 @@ export class Replica<Result, Failure, Author = never> {
   private readonly applying: ApplyQueue<Result>;
   /** It is refreshed after every input that can change raft's role, before the replica proposes or sends. */
   private readonly role: ReplicaRole;
+  private readonly restore: SnapshotRestore;
+  private readonly successors: Successors;
   /**
    * While `scheduled`, one turn is deferred. While `persisting`, one `Ready` is being written and no other is taken. `stopped` is final:
    * nothing is sent or applied after it.
@@ -60,8 +63,6 @@ export class Replica<Result, Failure, Author = never> {
   private commitIndex: number;
   /** The term of the last applied entry. Once it is a leader's term, {@link commitIndex} covers all acknowledged entries. */
   private appliedTerm = 0;
-  /** The size of the entries that have arrived during the installation of the last snapshot. */
-  private installBacklogBytes = 0;
   /** True while proposals wait for the disk to catch up. */
   private isWaitingForDisk = false;
   private ticker: Timer | undefined;
@@ -69,7 +70,7 @@ export class Replica<Result, Failure, Author = never> {
   private readonly nextTurn = () => this.turn();
 
   constructor(deps: ReplicaDeps<Result, Failure, Author>, options: ReplicaOptions) {
-    const { clock, metrics, proposer } = deps;
+    const { clock, metrics, proposer, node, snapshotter } = deps;
     this.deps = deps;
     this.options = options;
     this.limits = { ...defaultLimits, ...options.limits };
@@ -89,9 +90,14 @@ export class Replica<Result, Failure, Author = never> {
     });
     this.lastTickMs = clock.nowMs();
     this.watchdog = new Watchdog({ ...options, onStall: (what, ms) => this.reportStall(what, ms) }, this.lastTickMs);
-    this.commitIndex = deps.node.basicStatus().hardState.commit;
+    this.commitIndex = node.basicStatus().hardState.commit;
+    this.successors = new Successors(node);
     this.role = this.makeRole();
     this.applying = this.makeQueue();
+    this.restore = new SnapshotRestore(
+      { node, snapshotter, applying: this.applying },
+      this.limits.installBacklogBytesMax,
+    );
   }
 
   private makeQueue(): ApplyQueue<Result> {
@@ -116,6 +122,7 @@ export class Replica<Result, Failure, Author = never> {
     const onNewLeader = (isFirst: boolean) => {
       // Reads do not fail while there is no leader: the next leader receives their ReadIndex requests.
       if (!isFirst) this.reads.failAll(this.failures.leaderChanged);
+      this.successors.clear();
       metrics.leaderChanged();
     };
     const activeSince = (id: bigint) => this.network.activeSince(id);
@@ -154,6 +161,21 @@ export class Replica<Result, Failure, Author = never> {
 
   get isLeader(): boolean {
     return this.role.isLeader;
+  }
+
+  /** Tells whether this member leads and has applied an entry of its own term, and with it all entries that earlier leaders have committed. */
+  get isEstablishedLeader(): boolean {
+    return this.role.isLeader && this.appliedTerm === this.role.term;
+  }
+
+  /** Tells whether a snapshot of the leader is replacing the state of this member, or is queued for that. */
+  get isRestoring(): boolean {
+    return this.restore.isActive;
+  }
+
+  /** Returns those of these voters that can take over the leadership, the best first. Only the leader knows which followers restore. */
+  successorsAmong(voters: readonly bigint[]): bigint[] {
+    return this.successors.among(voters);
   }
 
   get term(): number {
@@ -250,9 +272,7 @@ export class Replica<Result, Failure, Author = never> {
    */
   isReadable(): boolean {
     return (
-      this.role.isSoleVotingLeader &&
-      this.appliedTerm === this.role.term &&
-      this.commitIndex <= this.deps.machine.appliedIndex
+      this.role.isSoleVotingLeader && this.isEstablishedLeader && this.commitIndex <= this.deps.machine.appliedIndex
     );
   }
 
@@ -277,7 +297,7 @@ export class Replica<Result, Failure, Author = never> {
 
   /** Lets the election timer run ahead, unless this member must not campaign. */
   advanceTicks(ticks: number): void {
-    for (let i = 0; i < ticks && this.mayCampaign; i++) this.deps.node.tick();
+    for (let i = 0; i < ticks && this.mayCampaign && !this.isRestoring; i++) this.deps.node.tick();
     this.schedule();
   }
 
@@ -318,14 +338,14 @@ export class Replica<Result, Failure, Author = never> {
     const { isLeader } = this.role;
     const isPersisting = this.state === 'persisting';
     if (isPersisting && !(isLeader && this.watchdog.isDiskStalled)) this.stepReceivedMessages();
-    // A member must not start an election while a snapshot replaces its state machine.
-    if (this.applying.isInstalling || !this.mayCampaign) return;
+    if (!this.mayCampaign) return;
     // After the event loop was blocked, the followers may have elected another leader. So the blocked time counts too, up to the point
     // where this leader steps down.
     const { electionMs, heartbeatMs } = this.options;
     if (isLeader && intervals > 2 && !this.role.isSoleVotingLeader) this.deps.metrics.heartbeatsLate();
     const ticks = isLeader ? Math.min(intervals, 2 * Math.ceil(electionMs / heartbeatMs)) : 1;
-    for (let i = 0; i < ticks; i++) this.deps.node.tick();
+    if (this.isRestoring) this.restore.tick();
+    else for (let i = 0; i < ticks; i++) this.deps.node.tick();
     this.role.refresh();
   }
 
@@ -376,6 +396,8 @@ export class Replica<Result, Failure, Author = never> {
 
   private stepReceivedMessages(): void {
     const { received } = this;
+    const queuedSnapshot = this.restore.takeQueued();
+    if (queuedSnapshot !== undefined) received.unshift(queuedSnapshot);
     if (received.length === 0) return;
     this.received = [];
     for (const message of received) {
@@ -411,14 +433,14 @@ export class Replica<Result, Failure, Author = never> {
     return true;
   }
 
-  private stepMessage(message: Message): void {
-    if (this.applying.isInstalling) {
-      if (message.type === MessageType.MsgTimeoutNow) return;
-      if (message.type === MessageType.MsgApp && this.installBacklogBytes > this.limits.installBacklogBytesMax) return;
-      this.installBacklogBytes += entriesSize(message.entries);
-    }
+  private stepMessage(received: Message): void {
+    const message = this.restore.filter(received);
+    if (message === undefined) return;
+    // A leader accepts no proposals during a transfer, so a hopeless one must not begin.
+    if (message.type === MessageType.MsgTransferLeader && this.successorsAmong([message.from]).length === 0) return;
     const refused = this.deps.node.step(message);
     if (refused !== undefined) this.deps.logger.debug('raft message refused', { reason: refused.message });
+    else if (this.role.isLeader) this.successors.record(message);
   }
 
   /**
@@ -437,8 +459,11 @@ export class Replica<Result, Failure, Author = never> {
     const mustSync = ready.mustSync || snapshot !== undefined;
     const appliesDuringSync = mustSync && !appliesOwnWrites(ready);
     const afterSync = () => {
-      if (!sendsBeforeSync) this.network.send(ready.messages);
-      if (snapshot !== undefined) this.applying.addSnapshot(snapshot);
+      if (!sendsBeforeSync) this.network.send(this.isRestoring ? markRestoring(ready.messages) : ready.messages);
+      if (snapshot !== undefined) {
+        this.restore.installationStarted();
+        this.applying.addSnapshot(snapshot);
+      }
       if (!appliesDuringSync) this.applying.add(ready.committedEntries);
       this.advance(ready);
     };
@@ -454,12 +479,12 @@ export class Replica<Result, Failure, Author = never> {
   }
 
   private async saveSnapshot(snapshot: Snapshot, ready: Ready): Promise<void> {
-    // Earlier entries and an earlier snapshot still use the log and the state that this one replaces.
+    this.restore.savingStarted();
+    // Entries of the previous `Ready` may still use the log and the state that this snapshot replaces.
     await this.applying.whenIdle();
     if (this.state === 'stopped') return;
     await this.deps.snapshotter.saveReceived(snapshot, ready);
     this.storeInMemory(ready);
-    this.installBacklogBytes = 0;
   }
 
   private storeInMemory({ snapshot, hardState, entries }: Ready): void {

@@ -20,6 +20,8 @@ export interface LeadershipDeps extends LeaderTransferDeps {
   readonly advanceTicks: (ticks: number) => void;
   readonly isLeader: () => boolean;
   readonly isSoleVoter: () => boolean;
+  /** Returns those of these voters that can take over the leadership, the best first. */
+  readonly successorsAmong: (voters: readonly bigint[]) => readonly bigint[];
   /** Returns whether this member is the only one in the configuration, learners included. */
   readonly isSoleMember: () => boolean;
 }
@@ -95,17 +97,17 @@ export class Leadership implements MemberPart {
 
   /**
    * Transfers the leadership before the member stops, if it is the leader and there are other voters. The new leader is the voter that has
-   * been connected for the longest time. Resolves when the other members know the new leader too, because this member's clients connect to
-   * them next.
+   * been connected for the longest time, among those that can take over. Resolves when the other members know the new leader too, because
+   * this member's clients connect to them next.
    */
   async transferOnShutdown(): Promise<void> {
-    const { logger, memberId, peers, isLeader, isSoleVoter } = this.deps;
+    const { logger, memberId, peers, isLeader, isSoleVoter, successorsAmong } = this.deps;
     const { electionMs, heartbeatMs } = this.options;
     const fields = { 'local-member-id': memberId, 'current-leader-member-id': this.deps.leader() };
     if (!isLeader()) logger.info('skipped leadership transfer; local server is not leader', fields);
     else if (isSoleVoter()) logger.info('skipped leadership transfer for single voting member cluster', fields);
     else {
-      const successor = peers.longestConnectedVoter();
+      const [successor] = successorsAmong(peers.connectedVoters());
       if (successor === undefined) {
         logger.warn('leadership transfer failed', { ...fields, error: 'unhealthy cluster' });
       } else if (await this.transfer.move(successor, transferElectionTimeouts * electionMs)) {

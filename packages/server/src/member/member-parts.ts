@@ -201,6 +201,7 @@ function makeLeadership(
       advanceTicks: (ticks) => replica.advanceTicks(ticks),
       leader: () => replica.leader,
       isLeader: () => replica.isLeader,
+      successorsAmong: (voters) => replica.successorsAmong(voters),
       isSoleVoter: () => cluster.voters.length === 1,
       isSoleMember: () => replica.configuration.voters.length + replica.configuration.learners.length === 1,
     },

@@ -118,18 +118,14 @@ export class ClusterPeers implements MemberPart {
     return cluster.members.filter(({ id }) => id !== memberId && replica.network.activeSince(id) !== undefined).length;
   }
 
-  /** Returns the other voter that has been connected for the longest time; undefined when none is connected. */
-  longestConnectedVoter(): bigint | undefined {
+  /** Returns the other voters that are connected, beginning with the one that has been connected for the longest time. */
+  connectedVoters(): bigint[] {
     const { cluster, memberId, replica } = this.deps;
-    let longest: bigint | undefined;
-    let earliestMs = Number.POSITIVE_INFINITY;
-    for (const { id } of cluster.voters) {
+    const connected = cluster.voters.flatMap(({ id }) => {
       const sinceMs = id === memberId ? undefined : replica.network.activeSince(id);
-      if (sinceMs === undefined || sinceMs >= earliestMs) continue;
-      longest = id;
-      earliestMs = sinceMs;
-    }
-    return longest;
+      return sinceMs === undefined ? [] : [{ id, sinceMs }];
+    });
+    return connected.sort((one, other) => one.sinceMs - other.sinceMs).map(({ id }) => id);
   }
 
   stop(): void {

@@ -39,7 +39,10 @@ export const snapshots = [
     why: 'The member installs two snapshots at a time, and the older one may finish last.',
     seeds: 300,
     script: 'two-snapshots',
-    edits: [edit('loop/replica.js', 'await this.applying.whenIdle();', '')],
+    edits: [
+      edit('loop/replica.js', 'await this.applying.whenIdle();', ''),
+      edit('loop/snapshot-restore.js', 'isOutdated || !this.mustQueue', 'true'),
+    ],
   },
   {
     name: 'configuration of a snapshot is lost',

@@ -76,26 +76,38 @@ export class MembershipCalls {
       }
       call.waitsFor = undefined;
       if (this.loop.leader !== raftIdOf(id)) return () => this.propose(change);
-      return () => this.transferTo(connected[0] as Member);
+      const successor = this.successorOf(id);
+      if (successor !== undefined) return () => this.transferTo(successor);
+      call.waitsFor = `node ${id} leads, and the other connected voters restore a snapshot`;
+      return undefined;
     });
   }
 
   transferLeadership(call: Call<void>, id: string): void {
+    const { loop } = this;
+    let isReading = false;
     this.pursueAfterRead(call, () => {
       const member = this.membership.get(id);
       if (member?.stage !== 'voter') return refuse(call, `node ${id} is not a voter`);
-      if (this.loop.leader === raftIdOf(id)) return void call.resolve();
+      if (loop.leader === raftIdOf(id)) {
+        if (!loop.isLeader || loop.isEstablishedLeader) return void call.resolve();
+        call.waitsFor = `node ${id} leads, but has not applied the commands of earlier leaders yet`;
+        // The read ends as soon as the node has applied them, which is earlier than the next tick.
+        if (!isReading) whenReadable(loop, call, () => this.update());
+        isReading = true;
+        return undefined;
+      }
       // A leader accepts no commands during a transfer, so a hopeless one must not begin.
-      call.waitsFor = this.isConnected(id) ? undefined : `node ${id} is not connected`;
-      return this.isConnected(id) ? () => this.transferTo(member) : undefined;
+      call.waitsFor = this.obstacleToLeading(id);
+      return call.waitsFor === undefined ? () => this.transferTo(raftIdOf(id)) : undefined;
     });
   }
 
-  /** Lets another voter lead, if this node leads and one is connected. */
+  /** Lets another voter lead, if this node leads and one can take over. */
   resign(call: Call<void>): void {
     this.pursue(call, () => {
       const { loop } = this;
-      const [successor] = this.connectedVotersExcept(this.context.settings.id);
+      const successor = this.successorOf(this.context.settings.id);
       // After the first step the successor may need the vote of this node.
       const isElecting = call.mayBeApplied && loop.leader === 0n;
       if (successor === undefined || (!loop.isLeader && !isElecting)) return void call.resolve();
@@ -154,12 +166,24 @@ export class MembershipCalls {
     return this.membership.voters.filter((voter) => voter.id !== id && this.isConnected(voter.id));
   }
 
+  /** A follower prefers itself, because it does not know which other followers restore a snapshot. */
+  private successorOf(leaderId: string): bigint | undefined {
+    const own = raftIdOf(this.context.settings.id);
+    const voters = this.connectedVotersExcept(leaderId).map(({ id }) => raftIdOf(id));
+    return voters.includes(own) && !this.loop.isRestoring ? own : this.loop.successorsAmong(voters)[0];
+  }
+
+  private obstacleToLeading(id: string): string | undefined {
+    if (!this.isConnected(id)) return `node ${id} is not connected`;
+    return this.loop.successorsAmong([raftIdOf(id)]).length === 0 ? `node ${id} restores a snapshot` : undefined;
+  }
+
   private propose(change: Member): void {
     if (this.loop.leader !== 0n) this.cancels.push(this.loop.proposeConfChange(confChangeOf(change), ignoreOutcome));
   }
 
-  private transferTo({ id }: Member): void {
-    this.loop.withNode((node) => node.transferLeader(raftIdOf(id)));
+  private transferTo(raftId: bigint): void {
+    this.loop.withNode((node) => node.transferLeader(raftId));
   }
 }
 
