@@ -183,7 +183,7 @@ export class ReplicaNode implements Replica {
     if (stage === 'removed' || this.reason?.code === 'replica/removed') return 'removed';
     if (this.reason !== undefined) return 'stopped';
     if (guard.isRecovering) return 'recovering';
-    if (loop.isLeader && state.appliedTerm === loop.term) return 'leader';
+    if (loop.isEstablishedLeader) return 'leader';
     if (stage === undefined) return 'joining';
     return stage === 'voter' ? 'follower' : 'learner';
   }

@@ -116,6 +116,10 @@ export class Snapshotter {
     this.isForced = true;
   }
 
+  get isSaving(): boolean {
+    return this.running !== undefined;
+  }
+
   /** The index of the newest snapshot on disk. */
   get index(): number {
     return this.lastIndex;
