@@ -153,7 +153,12 @@ export type ReplicaEvent = 'role' | 'leader' | 'members' | 'version';
 
 /** A change of the state of this node: a command, or a snapshot from the leader that stands for all commands up to its position. */
 export type Applied<Command = unknown, Result = unknown> =
-  | { readonly kind: 'command'; readonly position: number; readonly command: Command; readonly result: Result | undefined }
+  | {
+      readonly kind: 'command';
+      readonly position: number;
+      readonly command: Command;
+      readonly result: Result | undefined;
+    }
   | { readonly kind: 'snapshot'; readonly position: number };
 
 /** A running node. Its calls work on every node, and reject with a {@link ReplicaError}. */

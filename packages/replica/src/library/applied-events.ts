@@ -25,7 +25,12 @@ export class AppliedEvents {
   applied({ tag, bytes }: Item, position: number, stored: StoredResult): void {
     if (this.subscriptions.size === 0) return;
     const item = { tag, bytes: copyBytes(bytes) };
-    this.emit(() => ({ kind: 'command', position, command: decodeValue(this.codec, item, 'command'), result: this.resultOf(stored) }));
+    this.emit(() => ({
+      kind: 'command',
+      position,
+      command: decodeValue(this.codec, item, 'command'),
+      result: this.resultOf(stored),
+    }));
   }
 
   restored(position: number): void {

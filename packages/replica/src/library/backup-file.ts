@@ -21,7 +21,8 @@ export async function writeBackup(
     try {
       await SequentialWriter.run(file, 0, async (writer) => {
         for await (const chunk of stream.chunks()) {
-          if (signal?.aborted) throw new ReplicaError('replica/aborted', 'the backup was aborted', { cause: signal.reason });
+          if (signal?.aborted)
+            throw new ReplicaError('replica/aborted', 'the backup was aborted', { cause: signal.reason });
           await writer.append(chunk);
         }
       });

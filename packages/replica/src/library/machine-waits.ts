@@ -41,5 +41,15 @@ export function userDepsOf(
   { machine, codec, version }: Settings,
   checkRunning: () => void,
 ): SnapshotDeps {
-  return { clock, disk, logger, machine, codec, version, checkRunning, slices: new SliceScheduler(clock), waits: new MachineWaits() };
+  return {
+    clock,
+    disk,
+    logger,
+    machine,
+    codec,
+    version,
+    checkRunning,
+    slices: new SliceScheduler(clock),
+    waits: new MachineWaits(),
+  };
 }

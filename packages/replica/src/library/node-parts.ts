@@ -105,7 +105,8 @@ export class NodeParts {
       isRestoring: () => state.isRestoring,
     });
     const upgrade = new VersionUpgrade(context, { loop, state, describe: () => this.describe() });
-    const each = (task: { check(): Promise<void> }) => new PeriodicTask(clock, settings.electionMs, () => task.check().catch(onFatal));
+    const each = (task: { check(): Promise<void> }) =>
+      new PeriodicTask(clock, settings.electionMs, () => task.check().catch(onFatal));
     this.tasks = [
       each(this.comparison),
       each(upgrade),

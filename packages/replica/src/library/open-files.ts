@@ -146,7 +146,11 @@ export const firstLogStatus = ({ id, firstPeers }: Identity): LogStatus => ({
 });
 
 /** Every start restores a snapshot, so that no command is applied to a machine that already has it. */
-export async function saveInitialState(user: SnapshotDeps, snapshots: StateFiles, cluster: ClusterState): Promise<void> {
+export async function saveInitialState(
+  user: SnapshotDeps,
+  snapshots: StateFiles,
+  cluster: ClusterState,
+): Promise<void> {
   await snapshots.removeDatabasesBefore(1);
   const initial = new SnapshotStream(user, cluster);
   await snapshots.saveDatabase(0, initial.chunks()).finally(() => initial.close());
@@ -154,8 +158,7 @@ export async function saveInitialState(user: SnapshotDeps, snapshots: StateFiles
 
 function checkIdentity({ format, id, url, cluster }: Identity, settings: Settings): void {
   const { dataDir } = settings;
-  if (format > 2)
-    throw new ReplicaError('replica/storage', `${dataDir} was written by a newer release of the library`);
+  if (format > 2) throw new ReplicaError('replica/storage', `${dataDir} was written by a newer release of the library`);
   if (cluster !== settings.cluster) {
     throw otherCluster(
       `${dataDir} belongs to the cluster ${JSON.stringify(cluster)}, not ${JSON.stringify(settings.cluster)}`,

@@ -26,10 +26,13 @@ export async function recoverDirectory(deps: RecoveryDeps, settings: Settings, f
   const [layout, opened] = [layoutOf(dataDir), new CleanupStack()];
   const user = userDepsOf(deps, settings, () => {});
   try {
-    if (await hasMemberData(deps, layout)) throw invalid(`${dataDir} has the files of a node; recover into a new directory`);
+    if (await hasMemberData(deps, layout))
+      throw invalid(`${dataDir} has the files of a node; recover into a new directory`);
     const isDirectory = await disk.exists(layoutOf(from).snap).catch(() => false);
     if (isDirectory && peers.length > 1) {
-      throw invalid('a recovery from a directory needs peers with this node alone; add the others with addMember afterwards');
+      throw invalid(
+        'a recovery from a directory needs peers with this node alone; add the others with addMember afterwards',
+      );
     }
     opened.add(await DataDirectory.open({ disk, logger: silentLogger }, layout));
     const old = isDirectory ? await loadDirectory(deps, user, from, opened) : await loadBackup(user, from);
@@ -51,13 +54,20 @@ export async function recoverDirectory(deps: RecoveryDeps, settings: Settings, f
 async function loadBackup(user: SnapshotDeps, path: string): Promise<ClusterState> {
   await verifySnapshot(user, path).catch((cause: unknown) => {
     const problem = hasCode(cause, 'replica/storage') ? 'it is damaged, incomplete or another file' : messageOf(cause);
-    throw new ReplicaError('replica/storage', `${path} is neither a backup nor the directory of a node: ${problem}`, { cause });
+    throw new ReplicaError('replica/storage', `${path} is neither a backup nor the directory of a node: ${problem}`, {
+      cause,
+    });
   });
   return (await restoreSnapshot(user, path, () => true)).cluster;
 }
 
 /** Applies the whole log, because the last entries may be acknowledged although this node does not know that they are committed. */
-async function loadDirectory(deps: RecoveryDeps, user: SnapshotDeps, root: string, opened: CleanupStack): Promise<ClusterState> {
+async function loadDirectory(
+  deps: RecoveryDeps,
+  user: SnapshotDeps,
+  root: string,
+  opened: CleanupStack,
+): Promise<ClusterState> {
   const layout = layoutOf(root);
   opened.add(await DataDirectory.open({ disk: deps.disk, logger: silentLogger }, layout, { use: 'read' }));
   const snapshots = new StateFiles(storeDepsOf(deps), layout.snap);
@@ -65,7 +75,8 @@ async function loadDirectory(deps: RecoveryDeps, user: SnapshotDeps, root: strin
   const index = Math.max(...(await snapshots.statesExcept(-1)).map((name) => Number.parseInt(name, 16)));
   if (index < 0) throw new ReplicaError('replica/storage', `${layout.snap} has no snapshot`);
   const { entries, damage } = await salvageEntries(storeDepsOf(deps), layout.wal, index);
-  if (damage !== undefined) deps.logger.warn('a part of the log cannot be read, so the last commands may be lost', { damage });
+  if (damage !== undefined)
+    deps.logger.warn('a part of the log cannot be read, so the last commands may be lost', { damage });
   const ignore = () => {};
   const state = new UserStateMachine({
     user,

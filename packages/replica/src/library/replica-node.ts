@@ -142,7 +142,8 @@ export class ReplicaNode implements Replica {
   }
 
   async backup(path: string, options: CallOptions = noOptions): Promise<SnapshotInfo> {
-    if (typeof path !== 'string' || path === '') throw invalid('the first argument of backup must be the path of a file');
+    if (typeof path !== 'string' || path === '')
+      throw invalid('the first argument of backup must be the path of a file');
     await this.read(() => {}, options);
     return writeBackup(this.context, this.parts, path, options.signal);
   }
@@ -195,7 +196,10 @@ export class ReplicaNode implements Replica {
 
   on(event: ReplicaEvent, listener: (status: ReplicaStatus) => void): () => void;
   on(event: 'applied', listener: (applied: Applied) => void): () => void;
-  on(event: ReplicaEvent | 'applied', listener: ((status: ReplicaStatus) => void) & ((applied: Applied) => void)): () => void {
+  on(
+    event: ReplicaEvent | 'applied',
+    listener: ((status: ReplicaStatus) => void) & ((applied: Applied) => void),
+  ): () => void {
     return event === 'applied' ? this.appliedEvents.on(listener) : this.events.on(event, listener);
   }
 

@@ -63,7 +63,10 @@ test('a founder with another initial state is refused at every start, and keeps 
   await first?.propose('a');
   const machine = new StoredList(['imported']);
   for (let i = 0; i < 2; i++) {
-    const error = await start(3, { machine }).then(({ failure }) => failure, (error: Error) => error);
+    const error = await start(3, { machine }).then(
+      ({ failure }) => failure,
+      (error: Error) => error,
+    );
     assert.match(error.message, /another initial state/);
     assert.deepEqual(machine.items, ['imported']);
   }
@@ -86,7 +89,10 @@ test('a cluster uses a new version when all members have it, and a node with an 
   assert.deepEqual(await Promise.all(nodes.map((node, i) => node.read(() => machines[i]?.count))), [2, 2, 2]);
   await nodes[2]?.propose('add');
   await nodes[2]?.stop();
-  const tooOld = { code: 'replica/version', message: /uses version 2 of the machine, but this node has only version 1/ };
+  const tooOld = {
+    code: 'replica/version',
+    message: /uses version 2 of the machine, but this node has only version 1/,
+  };
   const startOld = async () => {
     throw await (await start(3, { machine: counter(1) })).failure;
   };
@@ -116,7 +122,10 @@ test('two nodes that differ both keep serving, and log an error', async (t) => {
   const logged = new Promise<string>((resolve) => {
     report = resolve;
   });
-  const { start } = await listCluster(t, 2, { electionMs: 150, logger: { ...silentLogger, error: (text) => report(text) } });
+  const { start } = await listCluster(t, 2, {
+    electionMs: 150,
+    logger: { ...silentLogger, error: (text) => report(text) },
+  });
   const machine = new StoredList();
   const [first, second] = await Promise.all([start(1, { machine }), start(2, { machine: new StoredList() })]);
   await first.read(() => machine.items.push('stray'));
@@ -162,7 +171,10 @@ test('the only node with data is not told to move it aside for an empty cluster'
   const others = await Promise.all([start(2), start(3)]);
   await Promise.all(others.map((node) => node.list()));
   await Promise.race(others.map((node) => hasRole(node, 'leader')));
-  const { message } = await start(1).then(({ failure }) => failure, (error: Error) => error);
+  const { message } = await start(1).then(
+    ({ failure }) => failure,
+    (error: Error) => error,
+  );
   assert.match(message, /To keep the data of this node, stop the nodes 2, 3/);
   assert.doesNotMatch(message, /move the directory aside/);
 });

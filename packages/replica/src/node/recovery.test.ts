@@ -20,7 +20,10 @@ test('a new cluster continues a backup, with its positions and idempotency keys'
   await old.stopAll();
   const { peers, pathOf, startThree } = await listCluster(t, 3);
   for (const id of [1, 2, 3]) await recoverReplica({ ...common(), from, id, peers, dataDir: pathOf(id) });
-  await assert.rejects(recoverReplica({ ...common(), from, id: 1, peers, dataDir: pathOf(1) }), /has the files of a node/);
+  await assert.rejects(
+    recoverReplica({ ...common(), from, id: 1, peers, dataDir: pathOf(1) }),
+    /has the files of a node/,
+  );
   const [first, second] = await startThree();
   assert.equal(await first.propose('a', { clientId: 'key' }), 1);
   await first.propose('c');
@@ -29,7 +32,10 @@ test('a new cluster continues a backup, with its positions and idempotency keys'
 
   const options = { ...common(), id: 1, peers, dataDir: pathOf('other') };
   truncateSync(from, 40);
-  await assert.rejects(recoverReplica({ ...options, from }), /neither a backup nor the directory of a node: it is damaged/);
+  await assert.rejects(
+    recoverReplica({ ...options, from }),
+    /neither a backup nor the directory of a node: it is damaged/,
+  );
   await assert.rejects(recoverReplica({ ...options, from: pathOf('none') }), /neither a backup/);
 });
 
@@ -40,7 +46,10 @@ test('a surviving node begins a new cluster at another address, with all command
   const moved = { id: 'new', peers: { new: spareUrl }, dataDir: pathOf('new') };
   await assert.rejects(recoverReplica({ ...common(), ...moved, from: pathOf(1) }), { code: 'replica/storage' });
   await stopAll();
-  await assert.rejects(recoverReplica({ ...common(), id: 1, peers, dataDir: pathOf('new'), from: pathOf(1) }), /this node alone/);
+  await assert.rejects(
+    recoverReplica({ ...common(), id: 1, peers, dataDir: pathOf('new'), from: pathOf(1) }),
+    /this node alone/,
+  );
   assert.equal((await recoverReplica({ ...common(), ...moved, from: pathOf(1) })).position, 3);
   const node = await start('new', moved);
   await node.propose('d');
@@ -53,20 +62,35 @@ test('a surviving node begins a new cluster at another address, with all command
 test('the copy of a running node names the way out, and can be recovered whichever of its files are older', async (t) => {
   const { start, pathOf, peers } = await listCluster(t, 1, { snapshotEvery: 4 });
   const copy = (from: string | number, to: string, part = '') =>
-    cpSync(`${pathOf(from)}/replica/${part}`, `${pathOf(to)}/replica/${part}`, { recursive: true, filter: (path) => !path.includes('.lock') });
-  for (const [name, count] of [['early', 2], ['late', 3]] as const) {
+    cpSync(`${pathOf(from)}/replica/${part}`, `${pathOf(to)}/replica/${part}`, {
+      recursive: true,
+      filter: (path) => !path.includes('.lock'),
+    });
+  for (const [name, count] of [
+    ['early', 2],
+    ['late', 3],
+  ] as const) {
     const node = await start(1);
     for (let i = 0; i < count; i++) await node.propose(name);
     while (name === 'late' && node.status().snapshotIndex === 0) await nextTurn(new NodeClock());
     await node.stop();
     copy(1, name);
   }
-  for (const [older, position] of [['wal', 4], ['snap', 5]] as const) {
+  for (const [older, position] of [
+    ['wal', 4],
+    ['snap', 5],
+  ] as const) {
     copy('late', older);
     rmSync(`${pathOf(older)}/replica/${older}`, { recursive: true });
     copy('early', older, older);
     await assert.rejects(start(1, { dataDir: pathOf(older) }), /is damaged: .* recoverReplica saves what it can/);
-    const recovered = await recoverReplica({ ...common(), id: 1, peers, dataDir: pathOf(`${older}-new`), from: pathOf(older) });
+    const recovered = await recoverReplica({
+      ...common(),
+      id: 1,
+      peers,
+      dataDir: pathOf(`${older}-new`),
+      from: pathOf(older),
+    });
     assert.ok(recovered.position >= position, `${older}: ${recovered.position}`);
   }
 });
@@ -102,7 +126,10 @@ test('a machine that tells its position gets neither its snapshot nor its comman
   const restored = await start(1, { machine: empty });
   assert.deepEqual(await restored.read(() => empty.items), ['imported', 'a', 'b', 'c', 'd', 'e']);
   await restored.stop();
-  const error = await start(1, { machine, dataDir: pathOf('old') }).then(({ failure }) => failure, (error: Error) => error);
+  const error = await start(1, { machine, dataDir: pathOf('old') }).then(
+    ({ failure }) => failure,
+    (error: Error) => error,
+  );
   assert.match(error.message, /machine.position\(\) is 5, but the log ends at command 1/);
   assert.equal(machine.items.length, 6);
 });

@@ -32,25 +32,28 @@ async function clusterWithRestore(t: TestContext) {
   const { position } = leader.status();
   for (let i = 0; i < largeCommands; i++) await leader.propose(new Uint8Array(1_000_000));
   let finish = () => {};
+  // A second snapshot may follow the first one.
+  const finished = new Promise<void>((resolve) => {
+    finish = resolve;
+  });
   await new Promise<void>((began, failed) => {
     const machine = counter((saved) => {
       if (saved <= position) return undefined;
       began();
-      return new Promise((resolve) => {
-        finish = resolve;
-      });
+      return finished;
     });
     start(1, { machine }).catch(failed);
   });
-  return { leader, follower, finish: () => finish() };
+  return { leader, follower, finish };
 }
 
 const roleOf = (node: Replica) => node.status().role;
 
 test('a leader that stops hands over to the follower that does not restore', { timeout }, async (t) => {
   const { leader, follower, finish } = await clusterWithRestore(t);
+  const { term } = leader.status();
   await leader.stop({ timeoutMs: 5000 });
-  assert.equal(roleOf(follower), 'leader');
+  assert.deepEqual([follower.status().leader, follower.status().term], ['2', term + 1]);
   await follower.propose(0);
   finish();
 });

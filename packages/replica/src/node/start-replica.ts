@@ -55,7 +55,12 @@ export async function recoverReplica<Command, Result, Snapshot>(
   const { from, ...rest } = options ?? {};
   const settings = settingsOf(rest as ReplicaOptions);
   if (typeof from !== 'string' || from === '') throw invalid('from must be the path of a backup or of a directory');
-  const deps = { clock: new NodeClock(), disk: new NodeDisk(), random: new NodeRandom(), ...loggersOf(settings.id, options.logger) };
+  const deps = {
+    clock: new NodeClock(),
+    disk: new NodeDisk(),
+    random: new NodeRandom(),
+    ...loggersOf(settings.id, options.logger),
+  };
   takeMachine(settings.machine);
   try {
     return await recoverDirectory(deps, { ...settings, dataDir: resolve(settings.dataDir) }, resolve(from));

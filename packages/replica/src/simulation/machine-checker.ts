@@ -113,7 +113,9 @@ export class MachineChecker {
     const given = records === undefined ? this.copy(snapshot, 'snapshot') : await this.drain(records);
     const argument = records === undefined ? snapshot : this.copies(given as unknown[]);
     const position = [...this.first].find(([, { state }]) => this.deps.isEqual(state, given))?.[0] ?? 0;
-    await this.waitFor((async () => machine.restore(argument, infoOf(machine, position)))()).catch(this.failed(node, 'restore', position));
+    await this.waitFor((async () => machine.restore(argument, infoOf(machine, position)))()).catch(
+      this.failed(node, 'restore', position),
+    );
     const state = await this.stateOf(machine, position).catch(this.failed(node, 'snapshot', position));
     const text = 'the state after restore is not that of its snapshot; restore must replace all of the old state';
     this.expectEqual([given, state], { nodes: [node], position, text });

@@ -47,7 +47,11 @@ export interface SimulatedHost {
 const electionMs = 200;
 
 /** An operator repeats a recovery until it says that the directory has a node. */
-async function recover({ from, content }: NonNullable<SimulatedHost['recovery']>, deps: RecoveryDeps, settings: Settings) {
+async function recover(
+  { from, content }: NonNullable<SimulatedHost['recovery']>,
+  deps: RecoveryDeps,
+  settings: Settings,
+) {
   if (content !== undefined) {
     const file = await deps.disk.open(from, { write: true, create: true });
     await file.write([content], 0).finally(() => file.close());

@@ -25,7 +25,11 @@ async function simulate(
     return { ...machine, ...change(machine, clock, id) };
   };
   const onFailure = (_: SimulatedHost, error: unknown) => assert.ifError(error);
-  const cluster = new SimulatedReplicas({ runSteps, machineOf, onFailure, onTrace: (line) => lines.push(line) }, 1, size);
+  const cluster = new SimulatedReplicas(
+    { runSteps, machineOf, onFailure, onTrace: (line) => lines.push(line) },
+    1,
+    size,
+  );
   const started = async (host: SimulatedHost | undefined) => {
     while (host?.replica === undefined) await cluster.scheduler.delay(10);
     return host.replica;
@@ -73,20 +77,28 @@ test('a restoring node says so in its status and its timeouts', async () => {
     const second = await started(host);
     await first.addMember(host.id, host.url, { learner: true, timeoutMs: 3_000 }).catch(() => {});
     while (!second.status().isRestoring) await cluster.scheduler.delay(10);
-    await assert.rejects(second.read(() => {}, { timeoutMs: 1_000 }), /is restoring a snapshot/);
+    await assert.rejects(
+      second.read(() => {}, { timeoutMs: 1_000 }),
+      /is restoring a snapshot/,
+    );
   });
 });
 
 test('a node has applied all acknowledged commands when it reports the role leader', async () => {
-  await simulate(3, () => ({}), async (cluster, started) => {
-    const nodes = await Promise.all(cluster.hosts.map(started));
-    await nodes[0]?.propose('a');
-    const leader = nodes.findIndex((node) => node.status().role === 'leader');
-    const position = new Promise((resolve) => {
-      for (const node of nodes.toSpliced(leader, 1)) node.on('role', (status) => status.role === 'leader' && resolve(status.position));
-    });
-    await nodes[leader]?.propose('b');
-    cluster.removeHost(cluster.hosts[leader] as SimulatedHost);
-    assert.equal(await position, 2);
-  });
+  await simulate(
+    3,
+    () => ({}),
+    async (cluster, started) => {
+      const nodes = await Promise.all(cluster.hosts.map(started));
+      await nodes[0]?.propose('a');
+      const leader = nodes.findIndex((node) => node.status().role === 'leader');
+      const position = new Promise((resolve) => {
+        for (const node of nodes.toSpliced(leader, 1))
+          node.on('role', (status) => status.role === 'leader' && resolve(status.position));
+      });
+      await nodes[leader]?.propose('b');
+      cluster.removeHost(cluster.hosts[leader] as SimulatedHost);
+      assert.equal(await position, 2);
+    },
+  );
 });

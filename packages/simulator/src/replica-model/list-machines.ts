@@ -84,7 +84,11 @@ export class ListMachines {
         state.position = position;
         const isNext = state.list.push(command) === imported.length + position;
         check('agreement', isNext && log[position - 1] === command, `${id} differs at ${position}`);
-        check('version', version <= own && versions[position - 1] === version, `${id} uses version ${version} at ${position}`);
+        check(
+          'version',
+          version <= own && versions[position - 1] === version,
+          `${id} uses version ${version} at ${position}`,
+        );
         return { position };
       },
       snapshot: () => [state.list.slice(0, 10), state.list.slice(10)].values(),

@@ -97,7 +97,8 @@ class ReplicaModel {
     }
     if (this.machines.hasOneVersion(cluster.hosts)) {
       const version = this.machines.versionOf(cluster.hosts[0]?.id ?? '');
-      while (cluster.hosts.some(({ replica }) => replica?.status().version !== version)) await cluster.scheduler.delay(100);
+      while (cluster.hosts.some(({ replica }) => replica?.status().version !== version))
+        await cluster.scheduler.delay(100);
     }
     if (chance(cluster.random, 0.5)) await this.recover();
   }
@@ -121,14 +122,20 @@ class ReplicaModel {
         cluster.addHost(false).recovery = { from: '/state.backup', content: backup.content };
       }
     } else {
-      cluster.hosts.push(Object.assign(survivor, { dataDir: '/recovered', recovery: { from: survivor.dataDir }, join: false }));
+      cluster.hosts.push(
+        Object.assign(survivor, { dataDir: '/recovered', recovery: { from: survivor.dataDir }, join: false }),
+      );
     }
     cluster.startFaults();
     cluster.scheduler.after(recoveryFaultsMs, () => cluster.heal());
     await this.read();
     if (repeated !== undefined && isLast) await this.proposeNamed(repeated.sequence, repeated.command);
     await this.settle();
-    this.check(this.operation, before.every((command, i) => log[i] === command), 'the recovered cluster has other commands');
+    this.check(
+      this.operation,
+      before.every((command, i) => log[i] === command),
+      'the recovered cluster has other commands',
+    );
   }
 
   private async repeat(step: () => Promise<unknown>): Promise<void> {
@@ -188,7 +195,8 @@ class ReplicaModel {
     await cluster.scheduler.delay(between(random, 0, 1_000));
     const host = pick(random, hosts);
     const kinds = ['add', 'remove', 'wipe', 'transfer', 'stop', 'upgrade', 'backup'] as const;
-    const kind = hosts.length === 1 && chance(random, 0.7) ? 'add' : pick(random, hosts.length === 1 ? kinds.slice(-2) : kinds);
+    const kind =
+      hosts.length === 1 && chance(random, 0.7) ? 'add' : pick(random, hosts.length === 1 ? kinds.slice(-2) : kinds);
     const options = { timeoutMs: 1_000 };
     this.operation = `${kind} ${host.id}`;
     cluster.trace.add('operator', this.operation);

@@ -43,8 +43,13 @@ export class ClusterMonitor {
       );
     }
     const others = membership.current.filter(({ id }) => id !== settings.id);
-    if (!settings.join && others.length > 0 && !others.some(({ id }) => settings.peers.some((peer) => peer.id === id))) {
-      const message = 'peers has none of the other members: without its directory, this node may start a second cluster';
+    if (
+      !settings.join &&
+      others.length > 0 &&
+      !others.some(({ id }) => settings.peers.some((peer) => peer.id === id))
+    ) {
+      const message =
+        'peers has none of the other members: without its directory, this node may start a second cluster';
       deps.logger.warn(`${message}. Add them to peers, and set join: true`, { ids: others.map(({ id }) => id) });
     }
     const ids = this.strangers().map(({ id }) => id);
@@ -99,8 +104,12 @@ export class ClusterMonitor {
     const others = responses.filter(({ description }) => isOtherCluster(own, description));
     const mismatch = 'it belongs to another cluster, or was first started with other peers';
     this.problems = [...problems, ...others.map(({ id, url }) => `node ${id} at ${url}: ${mismatch}`)];
-    const founders = responses.filter(({ description }) => !isOtherCluster(own, description) && description.initial !== undefined);
-    const different = founders.filter(({ description }) => description.initial !== (own.initial ?? description.initial));
+    const founders = responses.filter(
+      ({ description }) => !isOtherCluster(own, description) && description.initial !== undefined,
+    );
+    const different = founders.filter(
+      ({ description }) => description.initial !== (own.initial ?? description.initial),
+    );
     if (different.length >= nodes.length / 2) throw otherInitialStateError(different.map(({ id }) => id));
     const running = others.filter(({ description }) => description.instance !== undefined);
     if (running.length > nodes.length / 2) throw this.twoClustersError(running);
@@ -110,7 +119,9 @@ export class ClusterMonitor {
   private async checkContacts(): Promise<void> {
     const contacts = await surveyContacts(this.context);
     const own = this.deps.describe();
-    const earlier = contacts.filter(({ description }) => description.clusterId === own.clusterId && isOtherCluster(own, description));
+    const earlier = contacts.filter(
+      ({ description }) => description.clusterId === own.clusterId && isOtherCluster(own, description),
+    );
     if (earlier.length > 0 && new Membership(own.members).current.length === 1) throw this.twoClustersError(earlier);
   }
 
@@ -121,7 +132,10 @@ export class ClusterMonitor {
     const theirs = Math.max(...others.map(({ description }) => description.position ?? Infinity));
     const counts = `This node has ${position} commands${theirs === Infinity ? '' : `, and they have ${theirs}`}.`;
     const keepOwn = `To keep the data of this node, stop the nodes ${ids}, move their directories aside, start them with join: true, and call addMember for those that are no members.`;
-    const advice = [...(position > 0 || theirs === 0 ? [keepOwn] : []), ...(theirs > 0 || position === 0 ? [emptyDirectoryAdvice] : [])];
+    const advice = [
+      ...(position > 0 || theirs === 0 ? [keepOwn] : []),
+      ...(theirs > 0 || position === 0 ? [emptyDirectoryAdvice] : []),
+    ];
     return otherCluster(
       `${this.context.settings.dataDir} belongs to another cluster than the nodes ${ids}. Check dataDir and peers. ${counts} ${advice.join(' ')}`,
     );

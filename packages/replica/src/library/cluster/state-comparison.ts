@@ -32,7 +32,11 @@ export class StateComparison {
     this.deps = deps;
     this.last = { atMs: context.deps.clock.nowMs(), position: -1, sessions: '' };
     const counter = (outcome: string) =>
-      context.metrics.counter('replica_state_comparisons_total', 'Comparisons of the state with those of the other nodes.', { outcome });
+      context.metrics.counter(
+        'replica_state_comparisons_total',
+        'Comparisons of the state with those of the other nodes.',
+        { outcome },
+      );
     this.outcomes = { equal: counter('equal'), undecided: counter('undecided') };
   }
 
@@ -68,9 +72,11 @@ export class StateComparison {
     const { deps, settings } = this.context;
     const { loop, state } = this.deps;
     const { atMs, position, sessions } = this.last;
-    if (!loop.isLeader || !settings.compareStates || this.isDigesting || state.cluster.membership.current.length < 2) return false;
+    if (!loop.isLeader || !settings.compareStates || this.isDigesting || state.cluster.membership.current.length < 2)
+      return false;
     const durationMs = this.durationMs ?? state.lastSnapshot.bytes / bytesPerMs;
-    if (deps.clock.nowMs() - atMs < Math.max(pauseElections * settings.electionMs, pauseFactor * durationMs)) return false;
+    if (deps.clock.nowMs() - atMs < Math.max(pauseElections * settings.electionMs, pauseFactor * durationMs))
+      return false;
     return position !== state.cluster.position || sessions !== this.sessions();
   }
 
@@ -88,7 +94,11 @@ export class StateComparison {
     if (this.digest !== own.digest) return;
     // The snapshots of two versions of a machine may differ.
     const comparable = [own, ...responses.map(({ description }) => description)].filter(
-      (one) => voters.some(({ id }) => id === one.id) && !isOtherCluster(own, one) && one.version === own.version && one.digest?.index === own.digest?.index,
+      (one) =>
+        voters.some(({ id }) => id === one.id) &&
+        !isOtherCluster(own, one) &&
+        one.version === own.version &&
+        one.digest?.index === own.digest?.index,
     );
     const groups = comparable.map(({ digest }) => comparable.filter((one) => one.digest?.value === digest?.value));
     const majority = groups.find(({ length }) => length > voters.length / 2);

@@ -37,6 +37,8 @@ export async function surveyContacts(context: NodeContext): Promise<Survey['resp
     context.contacts.take().map((contact) => ({ id: '', url: contact })),
   );
   return responses
-    .filter(({ description }) => description.members.some((one) => one.id === id && one.url === url && one.stage !== 'removed'))
+    .filter(({ description }) =>
+      description.members.some((one) => one.id === id && one.url === url && one.stage !== 'removed'),
+    )
     .map((response) => ({ ...response, id: response.description.id }));
 }

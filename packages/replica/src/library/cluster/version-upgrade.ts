@@ -39,7 +39,9 @@ export class VersionUpgrade {
     if (version > used) loop.proposeAsLeader(EntryKind.version, jsonBytes(version), ignoreOutcome);
     else if (++this.checks % warnEveryChecks === 0) {
       const ids = current.map(({ id }) => id).filter((id) => versionOf(id) <= used);
-      deps.logger.warn(`the cluster stays at version ${used} of the machine until these nodes run a newer one`, { ids });
+      deps.logger.warn(`the cluster stays at version ${used} of the machine until these nodes run a newer one`, {
+        ids,
+      });
     }
   }
 }

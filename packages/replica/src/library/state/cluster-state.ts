@@ -45,7 +45,15 @@ export class ClusterState {
       results: session.results.map(({ length }) => length),
     }));
     const clients = this.clients.list();
-    const header: Header = { position, instance, version, founding, members: membership.all, nodes, clients: clients.length };
+    const header: Header = {
+      position,
+      instance,
+      version,
+      founding,
+      members: membership.all,
+      nodes,
+      clients: clients.length,
+    };
     return (function* () {
       yield jsonItem(header);
       for (const batch of batches) yield* batch.map(resultToItem);

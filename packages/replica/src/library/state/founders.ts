@@ -15,7 +15,11 @@ export const otherInitialStateError = (ids: readonly string[]): ReplicaError =>
  * before is being repaired, and its machine may have any state.
  * @throws ReplicaError replica/other-cluster
  */
-export function checkFounder({ id, join }: Settings, initialDigest: number | undefined, { founding, nodes }: ClusterState): void {
+export function checkFounder(
+  { id, join }: Settings,
+  initialDigest: number | undefined,
+  { founding, nodes }: ClusterState,
+): void {
   if (join || founding === undefined || !founding.members.includes(id) || nodes.of(id) !== undefined) return;
   if (founding.initial === (initialDigest ?? founding.initial)) return;
   throw otherInitialStateError(nodes.all.map(({ member }) => member));

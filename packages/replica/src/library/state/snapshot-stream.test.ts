@@ -10,6 +10,8 @@ test('records that an iterator helper makes from a map do not show later changes
     map.set('b', 5);
     console.log(JSON.stringify(all.map((records) => [...records])));`;
   const flags = 'Iterator' in globalThis ? [] : ['--harmony-iterator-helpers'];
-  const output = execFileSync(process.execPath, [...flags, '--input-type=module', '--eval', program], { encoding: 'utf8' });
+  const output = execFileSync(process.execPath, [...flags, '--input-type=module', '--eval', program], {
+    encoding: 'utf8',
+  });
   assert.equal(output, '[[2],[1]]\n');
 });

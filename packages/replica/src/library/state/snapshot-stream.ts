@@ -49,7 +49,9 @@ export function recordsOf(snapshot: unknown): AnyIterator | undefined {
   if (Symbol.asyncIterator in snapshot) return (snapshot as AsyncIterable<unknown>)[Symbol.asyncIterator]();
   if (typeof (snapshot as AnyIterator).next !== 'function') return undefined;
   // The iterators of collections would show later changes, also through `map`, `filter` and `Iterator.from`.
-  const isLive = /^\[object ((Map|Set|Array) Iterator|Iterator Helper|Iterator)]$/.test(Object.prototype.toString.call(snapshot));
+  const isLive = /^\[object ((Map|Set|Array) Iterator|Iterator Helper|Iterator)]$/.test(
+    Object.prototype.toString.call(snapshot),
+  );
   return isLive ? [...(snapshot as Iterable<unknown>)].values() : (snapshot as AnyIterator);
 }
 
@@ -194,7 +196,8 @@ export async function restoreSnapshot(
     const next = async () => (await items.next()).value as Item;
     const cluster = await ClusterState.fromItems(next);
     checkVersion(deps, cluster.version);
-    if (wantsRestore(cluster)) await restoreMachine(deps, parseJson<Form>((await next()).bytes), items, { cluster, digest });
+    if (wantsRestore(cluster))
+      await restoreMachine(deps, parseJson<Form>((await next()).bytes), items, { cluster, digest });
     return { cluster, bytes: file.size() };
   } finally {
     await file.close();

@@ -23,7 +23,8 @@ function hashValue(value: unknown, known: Map<object, number>): number {
   if (typeof value !== 'object' || value === null) return hashText(3, String(value));
   if (value instanceof Date) return hashText(4, String(value.getTime()));
   if (value instanceof ArrayBuffer) return mix(5, crc32c(0, new Uint8Array(value)));
-  if (ArrayBuffer.isView(value)) return mix(5, crc32c(0, new Uint8Array(value.buffer, value.byteOffset, value.byteLength)));
+  if (ArrayBuffer.isView(value))
+    return mix(5, crc32c(0, new Uint8Array(value.buffer, value.byteOffset, value.byteLength)));
   let hash = known.get(value);
   if (hash !== undefined) return hash;
   hash = 6;

@@ -120,7 +120,8 @@ export class UserStateMachine implements StateMachine<true>, AppliedEntries {
     if (cluster.membership.current.some(({ id }) => id === request.member)) cluster.nodes.open(index, request);
     if (cluster.instance !== undefined) return;
     const { initial, version = 1 } = request;
-    if (initial !== undefined && initial !== (this.initialDigest ?? initial)) throw otherInitialStateError([request.member]);
+    if (initial !== undefined && initial !== (this.initialDigest ?? initial))
+      throw otherInitialStateError([request.member]);
     checkVersion(this.deps.user, version);
     cluster.version = version;
     if (initial !== undefined) cluster.founding = { initial, members: cluster.membership.current.map(({ id }) => id) };
@@ -217,7 +218,12 @@ export class UserStateMachine implements StateMachine<true>, AppliedEntries {
     const position = lastIndex === undefined ? 0 : storedPosition(user.machine);
     const wantsRestore = (cluster: ClusterState) => position === 0 || position < cluster.position;
     const digest = index === 0 ? new StateDigest() : undefined;
-    const { cluster, bytes } = await restoreSnapshot(user, await snapshots.requireDatabase(index), wantsRestore, digest);
+    const { cluster, bytes } = await restoreSnapshot(
+      user,
+      await snapshots.requireDatabase(index),
+      wantsRestore,
+      digest,
+    );
     this.stored = { position: wantsRestore(cluster) ? 0 : position, lastIndex: lastIndex ?? 0 };
     this.initialDigest = wantsRestore(cluster) ? digest?.value : undefined;
     this.cluster = cluster;
