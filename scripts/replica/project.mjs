@@ -1,5 +1,6 @@
 import { fork } from 'node:child_process';
 import { once } from 'node:events';
+import { join } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
 
 /** @typedef {import('node:child_process').ChildProcess} Child */
@@ -12,15 +13,25 @@ export class Project {
   #children = new Set();
   /** @type {(error: Error) => void} */
   #fail = () => {};
+  #isClosed = false;
 
-  /** @param {string} folder */
-  constructor(folder) {
+  /** @param {string} folder @param {string} execPath the Node.js that runs the programs */
+  constructor(folder, execPath = process.execPath) {
     this.folder = folder;
+    this.execPath = execPath;
   }
 
   /** Starts a program that must run until it is killed. @param {string} file @param {...unknown} args */
   start(file, ...args) {
-    const child = fork(file, args.map(String), { cwd: this.folder, silent: true });
+    return this.startIn(this.folder, file, ...args);
+  }
+
+  /** @param {string} cwd @param {string} file @param {...unknown} args */
+  startIn(cwd, file, ...args) {
+    if (this.#isClosed) throw new Error('the project is closed');
+    // The cache shortens the many restarts.
+    const env = { ...process.env, NODE_COMPILE_CACHE: join(this.folder, 'compile-cache') };
+    const child = fork(file, args.map(String), { cwd, env, execPath: this.execPath, silent: true });
     let errors = '';
     child.stderr?.on('data', (text) => {
       errors += text;
@@ -47,14 +58,24 @@ export class Project {
     try {
       console.log(`ok  ${await Promise.race([result, failure])}`);
     } finally {
-      await Promise.all([...this.#children].map((child) => this.kill(child)));
+      await this.#killAll();
     }
+  }
+
+  /** Ends the processes of a check that still runs because another check has failed. */
+  async close() {
+    this.#isClosed = true;
+    await this.#killAll();
+  }
+
+  #killAll() {
+    return Promise.all([...this.#children].map((child) => this.kill(child)));
   }
 }
 
 /** @param {() => unknown} condition */
-export async function until(condition) {
-  const endMs = Date.now() + 60_000;
+export async function until(condition, timeoutMs = 60_000) {
+  const endMs = Date.now() + timeoutMs;
   while (!(await condition())) {
     if (Date.now() > endMs) throw new Error(`no progress: ${condition}`);
     await setTimeout(10);
