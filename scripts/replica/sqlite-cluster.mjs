@@ -4,6 +4,7 @@ import { randomInt } from 'node:crypto';
 import { once } from 'node:events';
 import { cpSync, mkdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { setTimeout } from 'node:timers/promises';
 import { freePorts } from '../../packages/testing/dist/network/ports.js';
 import { until } from './project.mjs';
 
@@ -12,6 +13,7 @@ import { until } from './project.mjs';
 
 export const ids = [1, 2, 3];
 const clients = 4;
+const retryMs = 50;
 
 export class SqliteCluster {
   /** The ids of the acknowledged notes by their keys. The id is undefined if the node no longer had the result. @type {Map<number, number | undefined>} */
@@ -99,11 +101,12 @@ export class SqliteCluster {
   async add(key) {
     const body = ` ${key}.`.padEnd(this.#noteBytes, 'x');
     const init = { method: 'POST', headers: { 'idempotency-key': String(key) }, body };
-    await until(async () => {
+    for (;;) {
       const response = await this.request(randomInt(1, 4), '/', init);
-      if (response?.status !== 200 && response?.status !== 409) return false;
-      return this.acknowledged.set(key, response.status === 200 ? Number(response.text) : undefined);
-    }, Number.POSITIVE_INFINITY);
+      if (response?.status === 200) return void this.acknowledged.set(key, Number(response.text));
+      if (response?.status === 409) return void this.acknowledged.set(key, undefined);
+      await setTimeout(retryMs);
+    }
   }
 
   /** Adds notes while `work` runs, and then waits for the last responses. @template Value @param {() => Promise<Value>} work */

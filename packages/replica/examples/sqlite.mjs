@@ -9,10 +9,11 @@ const id = Number(process.argv[2]);
 const file = `notes-${id}.db`;
 const database = new DatabaseSync(file);
 // With these settings a reader does not block the writer, and a commit does not wait for the disk.
-// After a power loss the replica applies the lost commands again.
+// After a power loss the replica applies the lost commands again. The limit shrinks SQLite's log after a large restore.
 database.exec(`
   PRAGMA journal_mode = WAL;
   PRAGMA synchronous = NORMAL;
+  PRAGMA journal_size_limit = 67108864;
   CREATE TABLE IF NOT EXISTS notes (id INTEGER PRIMARY KEY, text TEXT NOT NULL);
   CREATE TABLE IF NOT EXISTS applied AS SELECT 0 AS position;
 `);
