@@ -1,8 +1,3 @@
-import { SliceScheduler } from '@quorate/base';
-import type { NodeDeps } from './node-context.ts';
-import type { Settings } from './settings.ts';
-import type { SnapshotDeps } from './state/snapshot-stream.ts';
-
 /** Waits for the promises of the user's machine until the node stops, because they may never settle. */
 export class MachineWaits {
   /** It is set while a `restore` runs. After a stop that call may still change the machine. */
@@ -33,23 +28,4 @@ export class MachineWaits {
     this.reason = reason;
     for (const reject of this.rejecters) reject(reason);
   }
-}
-
-/** Returns what the calls of the user's machine need. */
-export function userDepsOf(
-  { clock, disk, logger }: Pick<NodeDeps, 'clock' | 'disk' | 'logger'>,
-  { machine, codec, version }: Settings,
-  checkRunning: () => void,
-): SnapshotDeps {
-  return {
-    clock,
-    disk,
-    logger,
-    machine,
-    codec,
-    version,
-    checkRunning,
-    slices: new SliceScheduler(clock),
-    waits: new MachineWaits(),
-  };
 }

@@ -5,7 +5,6 @@ import { LogStatusFile } from '../lost-log/log-status.ts';
 import type { SnapshotInfo } from './api.ts';
 import type { Identity } from './cluster/first-start.ts';
 import { jsonBytes } from './format/items.ts';
-import { userDepsOf } from './machine-waits.ts';
 import type { NodeDeps } from './node-context.ts';
 import { firstLogStatus, layoutOf, StateFiles, saveInitialState } from './open-files.ts';
 import { invalid, ReplicaError, withCode } from './replica-error.ts';
@@ -14,6 +13,7 @@ import type { ClusterState } from './state/cluster-state.ts';
 import { hashOf } from './state/membership.ts';
 import { infoOf, restoreSnapshot, type SnapshotDeps, verifySnapshot } from './state/snapshot-stream.ts';
 import { UserStateMachine } from './state/user-state-machine.ts';
+import { userDepsOf } from './user-deps.ts';
 
 export type RecoveryDeps = Pick<NodeDeps, 'clock' | 'disk' | 'random' | 'logger' | 'detailLogger' | 'sizes'>;
 

@@ -16,7 +16,7 @@ export const replicaModel = [
   {
     name: 'snapshot lacks the clients',
     why: 'A node that has restored it applies a retried command again.',
-    edits: [edit('state/cluster-state.js', 'this.clients.list()', '[]')],
+    edits: [edit('state/cluster-state.js', 'clients = this.clients.list()', 'clients = []')],
   },
   {
     name: 'read has no barrier',

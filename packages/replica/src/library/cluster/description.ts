@@ -3,6 +3,7 @@ import { gatedHandler, type PeerHandler } from '@quorate/rafthttp';
 import { parseJson } from '../format/items.ts';
 import type { NodeDeps } from '../node-context.ts';
 import type { Address, Member } from '../state/membership.ts';
+import type { Contacts } from './contacts.ts';
 
 /** What a node tells others about itself and its cluster. */
 export interface Description extends Address {
@@ -59,24 +60,6 @@ export async function fetchDescription(
 
 const respond = (status: number, body: string) =>
   Promise.resolve({ kind: 'whole', status, headers: {}, body } as const);
-
-/** This many URLs of nodes that are no known peers are kept. */
-const contactsMax = 8;
-
-/** The URLs of nodes whose requests this node has not served. They may take it for a member of their cluster. */
-export class Contacts {
-  private readonly urls = new Set<string>();
-
-  add(sender: { readonly urls: readonly string[] } | undefined): void {
-    for (const url of sender?.urls ?? []) if (this.urls.size < contactsMax) this.urls.add(url);
-  }
-
-  take(): string[] {
-    const urls = [...this.urls];
-    this.urls.clear();
-    return urls;
-  }
-}
 
 /** Nodes that start together ask each other, so their requests must not wait. */
 export function startingHandler(contacts: Contacts): PeerHandler {
