@@ -186,6 +186,22 @@ test('a cluster that was rolled back is noticed, although it has repeated the la
   assert.deepEqual(await setup.keysAt(), ['common=1', 'done=1', 'new=1']);
 });
 
+test('a running job notices such a cluster after a new connection', async (t) => {
+  const [setup, first, second] = [new BackupSetup(t), await startClient(t), await startClient(t)];
+  let current = first;
+  const backup = await setup.start(
+    asEtcd({ call: (...args) => current.call(...args), stream: (...args) => current.stream(...args) }),
+  );
+  await putEach(first, backup, 'common', 'old', 'done');
+  for (const key of ['common', 'new', 'done']) await second.put(key, '1');
+  await lengthenLog(second);
+  current = second;
+  await first.close();
+  await until('the warning', () => setup.warnings.join().includes('the timeline ends'));
+  await backup.flush();
+  assert.deepEqual(await setup.keysAt(), ['common=1', 'done=1', 'new=1']);
+});
+
 test('a new timeline begins when a member does not confirm the last hash, at a start and after a new connection', async (t) => {
   const [setup, client] = [new BackupSetup(t), await startClient(t)];
   let [offset, breaks] = [0, false];
@@ -364,6 +380,15 @@ test('a job saves a snapshot at its start if the cluster has compacted the revis
   const second = await setup.start(client);
   await until('the snapshot', () => setup.names('snapshots').length === 2);
   assert.equal(second.status.timeline, first.status.timeline);
+});
+
+test('a job saves the users again at its start, because another history may have as many changes of them', async (t) => {
+  const [setup, client] = [new BackupSetup(t), await startClient(t)];
+  await client.auth.addRole('reader');
+  await client.put('a', '1');
+  for (let i = 0; i < 2; i++) await (await setup.start(client)).stop();
+  assert.equal(setup.names('snapshots').length, 2);
+  assert.equal((await loadCatalog(setup.openStore())).length, 1);
 });
 
 test('verify accepts a snapshot that the segments have not reached yet', async (t) => {

@@ -74,10 +74,14 @@ function followedBy({ succession, cluster, previous, verdicts }: Findings, own: 
 
 /** Returns the entries for the manifest of the timeline that a job writes next. */
 export function predecessorsFor(findings: Findings, successor: Successor): Predecessor[] {
-  const { succession, verdicts } = findings;
+  const { succession, verdicts, cluster } = findings;
+  // A cluster that has proven an earlier timeline has returned to another history.
+  const isNew = verdicts.get(successor.id) !== 'proven';
   const followed = followedBy(findings, successor.id).flatMap((timeline) => {
     const verdict = verdicts.get(timeline.id);
-    const isSameHistory = verdict === 'proven' || (verdict !== undefined && !isOtherHistory(verdict));
+    // Without its instance id, a timeline may be that of any cluster that this one has replaced.
+    const isPresumed = isNew && timeline.runMs > 0 && timeline.manifest.instance === cluster.instance;
+    const isSameHistory = verdict === 'proven' || (isPresumed && verdict !== undefined && !isOtherHistory(verdict));
     return lineageOf(succession, timeline, successor, isSameHistory);
   });
   const empty = succession.timelines.filter((timeline) => !hasData(timeline) && timeline.id !== successor.id);

@@ -109,12 +109,14 @@ export class ClusterReads {
   }
 
   /** Returns a checksum of the users and roles, and the number of calls for it. With etcd 3.4 it does not change with a password. */
-  async users(): Promise<{ readonly checksum: string; readonly calls: number }> {
+  async users(): Promise<{ readonly checksum: string; readonly calls: number; readonly areCounted: boolean }> {
     const responses = await this.call(AuthStatus, {}).then(
       ({ enabled, authRevision }) => [[enabled, authRevision]],
       (error: EtcdError) => (error.code === GrpcStatus.Unimplemented ? this.listUsers() : Promise.reject(error)),
     );
-    return { checksum: hex32(crc32c(0, utf8ToBytes(JSON.stringify(responses)))), calls: responses.length };
+    // The checksum has only the number of changes, which another history may reach too.
+    const areCounted = responses.length === 1 && (responses[0] as [boolean, number])[1] > 1;
+    return { areCounted, checksum: hex32(crc32c(0, utf8ToBytes(JSON.stringify(responses)))), calls: responses.length };
   }
 
   private async listUsers(): Promise<unknown[]> {

@@ -40,18 +40,21 @@ export class HashKeeper {
   }
 
   /** After a new connection, the job may see another member, or one whose data was repaired. It must confirm the last hash. */
-  async compareIfDue(session: Session): Promise<void> {
+  async compareIfDue(session: Session, onCompacted: () => void): Promise<void> {
     const { clock, report, manifest } = this.deps;
     const { last } = this;
     if (last === undefined || last.session === session || clock.nowMs() < this.restedMs) return;
     this.last = { ...last, session };
-    if (isSuspect(manifest.current, last.members, last.runMs)) return;
+    if (last.revision < 2 || isSuspect(manifest.current, last.members, last.runMs)) return;
     const startMs = clock.nowMs();
     await report.attempt('hash', session.scope, () =>
-      compareHash(session.reads, last).catch((error: unknown) => {
-        if (isTimelineEnd(error)) session.scope.end(error);
-        throw error;
-      }),
+      compareHash(session.reads, last).then(
+        (isEqual) => isEqual || onCompacted(),
+        (error: unknown) => {
+          if (isTimelineEnd(error)) session.scope.end(error);
+          throw error;
+        },
+      ),
     );
     this.restedMs = startMs + (clock.nowMs() - startMs) / comparisonShare;
   }

@@ -8,6 +8,7 @@ import type { ClusterIdentity } from './choose-timeline.ts';
 import { RunClock } from './clocks.ts';
 import { ClusterCheck, isEmptyHistory } from './cluster-check.ts';
 import { ClusterReads, type MemberStatus } from './cluster-reads.ts';
+import { compareReceived } from './compare-changes.ts';
 import type { JobContext, JobOptions } from './contract.ts';
 import type { Progress } from './health.ts';
 import { ManifestKeeper, manifestWaitMs } from './manifest-keeper.ts';
@@ -175,12 +176,13 @@ export class OpenTimeline {
       deps.report.succeeded('member');
       const watch = new RevisionWatch({ ...deps, reads, check, scope, losesDeletes });
       const follower = new ChangeFollower(deps.clock, watch, writer, isNew || isEmptyHistory(known(), instance));
+      const follow = () => compareReceived(watch, reads, writer).then(() => follower.run(() => scope.wake()));
       const keep = async () => {
         await scope.until(() => follower.isProven);
         this.session = session;
         await this.snapshots.run(session);
       };
-      const tasks = [follower.run(() => scope.wake()), this.probe(session, follower), keep()];
+      const tasks = [follow(), this.probe(session, follower), keep()];
       return Promise.all(tasks.map((task) => task.catch(end)));
     };
     await check.checkAll().then(start, end);

@@ -2,19 +2,15 @@ import { hasCode } from '@quorate/base';
 import { lastSegmentOf, type Timeline } from '../catalog/timeline.ts';
 import { isTrustedHash } from '../format/hash.ts';
 import type { SegmentFile } from '../format/names.ts';
-import { addChecksum } from '../format/records.ts';
 import { loadSegment, type Position, type SegmentHeader } from '../format/segment.ts';
 import { ClusterCheck, isEmptyHistory } from './cluster-check.ts';
 import { ClusterReads } from './cluster-reads.ts';
+import { compareChanges, countUncompacted, provenBytesMax, provenRevisionsMax } from './compare-changes.ts';
 import { compareHash } from './compare-hash.ts';
 import type { JobContext, JobTiming } from './contract.ts';
-import { checksumOf, RevisionWatch } from './revision-watch.ts';
+import { RevisionWatch } from './revision-watch.ts';
 import type { Scope } from './scope.ts';
 import { isTimelineEnd, type TimelineEnd, timelineEnd } from './timeline-end.ts';
-
-/** A cluster that was rolled back may repeat the last change, so the proof also reads this much of the changes before it. */
-const revisionsMax = 1_000;
-const bytesMax = 1024 * 1024;
 
 /** The last segment of a timeline that the cluster continues, or the reason why it does not. */
 export type Proof =
@@ -73,36 +69,11 @@ async function earlierPosition(
   let bytes = 0;
   for (const segment of segments.filter(({ after, last }) => last > after).reverse()) {
     bytes += segment.bytes;
-    if (end.revision - segment.after > revisionsMax || bytes > bytesMax) break;
+    if (end.revision - segment.after > provenRevisionsMax || bytes > provenBytesMax) break;
     recent.push(segment);
   }
-  // The compacted ones are at the end of the list.
-  let count = 0;
-  for (let limit = recent.length; count < limit; ) {
-    const middle = (count + limit) >>> 1;
-    if (await reads.isCompacted((recent[middle] as SegmentFile).after)) limit = middle;
-    else count = middle + 1;
-  }
+  const count = await countUncompacted(reads, recent.length, (i) => (recent[i] as SegmentFile).after);
   const first = recent[count - 1];
   if (first === undefined) return end;
   return { revision: first.after, sum: (await loadSegment(store, first)).header.sumBefore, raftTerm: end.raftTerm };
-}
-
-/** @throws CodedError backup/timeline-end unless the changes from the start on add up to the sum at the end */
-async function compareChanges(watch: RevisionWatch, start: Position, end: Position): Promise<void> {
-  for (let position = start; ; ) {
-    let sum = 0;
-    for await (const { first, parts } of watch.open(position)) {
-      for (const { events, isComplete } of parts) {
-        if (position.revision === end.revision) break;
-        sum = addChecksum(sum, checksumOf(events));
-        if (!isComplete) continue;
-        position = { ...position, revision: position.revision + 1, sum: addChecksum(position.sum, sum), lastSum: sum };
-        sum = 0;
-      }
-      if (first === undefined || position.revision < end.revision) continue;
-      if (position.sum !== end.sum) throw timelineEnd('restored');
-      return;
-    }
-  }
 }

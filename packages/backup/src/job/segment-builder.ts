@@ -33,6 +33,7 @@ export class SegmentBuilder {
   position: Position;
   /** All times of a segment are those of this id. */
   job: string;
+  readonly firstRevision: number;
   private readonly compress: Encoding['compress'];
   private readonly leases: LeaseLookups;
   private start: Position;
@@ -44,7 +45,6 @@ export class SegmentBuilder {
   private probes = new Fifo<QueuedProbe>();
   private lastProbe: QueuedProbe | undefined;
   private readonly sums = new Uint32Array(sumsMax);
-  private readonly firstRevision: number;
   private seenMs = -Infinity;
   private arrivalMs = 0;
   private writtenByMs = 0;

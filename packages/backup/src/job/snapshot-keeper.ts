@@ -11,7 +11,7 @@ import { type SnapshotProgress, saveSnapshot } from './save-snapshot.ts';
 import { backoffMs } from './scope.ts';
 import type { Session } from './session.ts';
 import type { TimelineWriter } from './timeline-writer.ts';
-import { UserPoller } from './user-poller.ts';
+import { UserPoller, type UsersPoll } from './user-poller.ts';
 
 /** Changes of the size of the last snapshot cause the next one, which limits the work of a restore. Less than this never does. */
 const changeBytesMin = 256 * 1024 * 1024;
@@ -41,6 +41,8 @@ export class SnapshotKeeper {
   /** The count of the writer at the last snapshot. */
   private changeBytes = 0;
   private unconfirmed: Snapshot | undefined;
+  /** The last snapshot from before the present connection. A cluster that was rolled back since may have other users. */
+  private beforeConnection: Snapshot | undefined;
   private durationMs = 0;
   private failures = 0;
   private retryMs = -Infinity;
@@ -79,12 +81,17 @@ export class SnapshotKeeper {
 
   /** Runs until the session ends. */
   async run(session: Session): Promise<never> {
+    this.beforeConnection = this.last;
     return Promise.race([this.users.run(session, () => this.compareUsers()), this.saveWhenDue(session)]);
   }
 
   private compareUsers(): void {
     const { last } = this.users;
-    if (last !== undefined && last.checksum === this.last?.users) this.usersMs = Math.max(this.usersMs, last.startMs);
+    if (last !== undefined && this.hasUsersOf(last)) this.usersMs = Math.max(this.usersMs, last.startMs);
+  }
+
+  private hasUsersOf({ checksum, areCounted }: UsersPoll): boolean {
+    return checksum === this.last?.users && !(areCounted && this.last.name === this.beforeConnection?.name);
   }
 
   private isLastSuspect(): boolean {
@@ -98,7 +105,7 @@ export class SnapshotKeeper {
     const { clock, report } = this.deps;
     const { timing } = this.options;
     for (; ; await session.scope.for(timing.probeMs)) {
-      await this.hashes.compareIfDue(session);
+      await this.hashes.compareIfDue(session, () => this.distrustLast());
       const reason = this.reasonForSnapshot();
       if (reason === undefined) {
         report.succeeded('snapshot');
@@ -123,9 +130,9 @@ export class SnapshotKeeper {
     if (deps.writer.changeBytes - this.changeBytes > Math.max(changeBytesMin, last.bytes)) return 'much has changed';
     const poll = this.users.last;
     // Only a snapshot has the hashes of the passwords.
-    const hasNewUsers = poll !== undefined && poll.startMs > this.usersMs && poll.checksum !== last.users;
+    const hasNewUsers = poll !== undefined && poll.startMs > this.usersMs && !this.hasUsersOf(poll);
     const isAllowed = ageMs >= this.durationMs / usersShare || deps.flushMs() !== undefined;
-    return hasNewUsers && isAllowed ? 'users or roles have changed' : undefined;
+    return hasNewUsers && isAllowed ? 'users or roles may have changed' : undefined;
   }
 
   private async save(session: Session, reason: string): Promise<void> {

@@ -5,6 +5,8 @@ import type { Session } from './session.ts';
 export interface UsersPoll {
   readonly checksum: string;
   readonly startMs: number;
+  /** Users or roles were changed at some time, and the checksum only counts these changes. */
+  readonly areCounted: boolean;
 }
 
 /** Finds changes of users and roles, which no watch reports. Its reads of the status also find alarms. */
@@ -23,7 +25,7 @@ export class UserPoller {
   async run(session: Session, onPoll: () => void): Promise<never> {
     const { clock, report, flushMs } = this.deps;
     const { usersMs, probeMs } = this.options.timing;
-    this.raftIndex = undefined;
+    [this.raftIndex, this.last] = [undefined, undefined];
     for (let startMs = -Infinity; ; await session.scope.for(probeMs)) {
       const isAwaited = (flushMs() ?? -Infinity) >= startMs;
       if (!isAwaited && clock.nowMs() < startMs + usersMs) continue;
@@ -39,9 +41,9 @@ export class UserPoller {
     // etcd passes the reads of users through its log, so an idle cluster is not asked.
     if (this.last !== undefined && before === this.raftIndex) this.last = { ...this.last, startMs };
     else {
-      const { checksum, calls } = await reads.users();
+      const { checksum, calls, areCounted } = await reads.users();
       this.raftIndex = Math.min(before + calls, (await checkStatus()).raftIndex);
-      this.last = { checksum, startMs };
+      this.last = { checksum, startMs, areCounted };
     }
   }
 }
