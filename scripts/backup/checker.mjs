@@ -44,9 +44,9 @@ export class Checker {
     const { store } = this.scenario.deps;
     const { programs, flags } = this.options;
     const attempt = this.counts.attempts++;
-    const bump = attempt % 5 === 0 ? defaultBump : 0;
+    const isBumped = attempt % 5 === 0;
     const member = await Member.create(join(this.scenario.options.folder, `restored-${attempt}`));
-    const moment = [`--timeline=${timeline}`, `--revision=${revision}`, ...(bump === 0 ? ['--bump-revision=0'] : [])];
+    const moment = [`--timeline=${timeline}`, `--revision=${revision}`, ...(isBumped ? [] : ['--bump-revision=0'])];
     const what = `restore ${moment.join(' ')} into ${member.dataDir}`;
     const args = ['restore', ...moment, ...member.directoryFlags, ...flags, '-w', 'json'];
     const { code, stdout, stderr } = await tryBackup(store.target, args);
@@ -66,6 +66,9 @@ export class Checker {
     }
     const printed = JSON.parse(stdout);
     assert.deepEqual([printed.timeline, printed.revision], [timeline, revision]);
+    // Each restore goes above the earlier ones.
+    const { bump } = printed;
+    assert.ok(isBumped ? bump >= defaultBump : bump === 0, `${what} has the bump ${bump}`);
     const history = this.scenario.histories.find(({ timelines }) => timelines.has(timeline));
     const expected = history?.stateAt(revision) ?? assert.fail(`the timeline ${timeline} belongs to no cluster`);
     const startMs = performance.now();
