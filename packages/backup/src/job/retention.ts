@@ -16,7 +16,7 @@ const replacedMs = 60_000;
 const marginMs = 10_000;
 /**
  * Only the wall clock measures a pause of the job. Each pause counts for at most this share of the retention, and pauses make a file expire
- * only at twice the retention. So a wrong clock cannot do that, and a job that runs for seconds every hour still prunes its target.
+ * only at twice the retention. So a few jumps cannot do that, and a job that runs for seconds every hour still prunes its target.
  */
 const pauseShare = 1 / 4;
 
