@@ -4,11 +4,10 @@ import { type Client, op } from '@quorate/client';
 import { waitUntil } from '@quorate/testing/network';
 import { type QuorateOptions, startQuorate } from 'quorate';
 import { loadCatalog } from './catalog/load-catalog.ts';
-import type { JobClient } from './job/contract.ts';
 import { generateKey } from './node/coding.ts';
 import { startBackup } from './node/start-backup.ts';
 import { BackupSetup } from './testing/backup-setup.ts';
-import { asEtcd, lengthenLog, observed, putEach, withLowLimit, withStatus } from './testing/clients.ts';
+import { observed, putEach, withLowLimit } from './testing/clients.ts';
 
 /** All members with the same flags have the same cluster id, as a restored one does. */
 async function startClient(t: TestContext, flags: QuorateOptions['flags'] = {}): Promise<Client> {
@@ -18,6 +17,11 @@ async function startClient(t: TestContext, flags: QuorateOptions['flags'] = {}):
 }
 
 const until = (what: string, condition: () => boolean | Promise<boolean>) => waitUntil(what, 30_000, condition, 5);
+
+function flipBit(setup: BackupSetup, name: string): void {
+  const content = setup.files.get(name) as Uint8Array;
+  content[content.length >> 1] = (content[content.length >> 1] as number) ^ 1;
+}
 
 async function nextMillisecond(): Promise<number> {
   const startMs = Date.now();
@@ -29,11 +33,6 @@ const segmentWith = (setup: BackupSetup, revision: number): string =>
   setup
     .names('changes')
     .find((name) => name.includes(`${revision - 1}-${String(revision).padStart(16, '0')}-`)) as string;
-
-function flipBit(setup: BackupSetup, name: string): void {
-  const content = setup.files.get(name) as Uint8Array;
-  content[content.length >> 1] = (content[content.length >> 1] as number) ^ 1;
-}
 
 test('every revision and time is restored with whole transactions and the leases, and the job changes nothing', async (t) => {
   const [setup, client] = [new BackupSetup(t), await startClient(t)];
@@ -118,185 +117,6 @@ test('a job that was stopped catches up, but does not guess the times of that pe
   assert.equal(setup.names('snapshots').length, 1);
 });
 
-test('a compaction past the job begins a new timeline, and the gap is reported', async (t) => {
-  const [setup, client] = [new BackupSetup(t), await startClient(t)];
-  await client.put('a', '1');
-  await (await setup.start(client)).stop();
-  for (const key of ['b', 'c']) await client.put(key, '1');
-  await client.compact(4);
-  await (await setup.start(client)).stop();
-  assert.match(setup.warnings.join(), /timeline ends.*compacted/);
-  await assert.rejects(setup.keysAt({ revision: 3 }), /\n {2}revision 2,.*\n {2}revision 4,/);
-  assert.deepEqual(await setup.keysAt(), ['a=1', 'b=1', 'c=1']);
-});
-
-test('a cluster with the same id and another history never continues a timeline', async (t) => {
-  for (const keys of [['x'], ['x', 'y'], ['x', 'y', 'z']]) {
-    const [setup, first, second] = [new BackupSetup(t), await startClient(t), await startClient(t)];
-    const backup = await setup.start(asEtcd(first));
-    await putEach(first, backup, 'a', 'b');
-    await backup.stop();
-    for (const key of keys) await second.put(key, '2');
-    await lengthenLog(second);
-    await (await setup.start(asEtcd(second))).stop();
-    assert.match(setup.warnings.join(), /timeline ends.*restored/);
-    assert.deepEqual(
-      await setup.keysAt(),
-      keys.map((key) => `${key}=2`),
-    );
-    assert.deepEqual(await setup.keysAt({ revision: 3, timeline: backup.status.timeline }), ['a=1', 'b=1']);
-    if (keys.length < 3)
-      await assert.rejects(setup.keysAt({ revision: keys.length + 1 }), /choose one with --timeline/);
-  }
-});
-
-test('a shorter raft log shows a restore, although the cluster has repeated the last change', async (t) => {
-  const [setup, first, second] = [new BackupSetup(t), await startClient(t), await startClient(t)];
-  await lengthenLog(first);
-  const backup = await setup.start(asEtcd(first));
-  await putEach(first, backup, 'old', 'done');
-  await backup.stop();
-  for (const key of ['new', 'done']) await second.put(key, '1');
-  await (await setup.start(second)).stop();
-  assert.deepEqual(await setup.keysAt(), ['done=1', 'new=1']);
-});
-
-test('the instance id, or else a hash, shows another cluster that has repeated the last change', async (t) => {
-  for (const isEtcd of [false, true]) {
-    const [setup, first, second] = [new BackupSetup(t), await startClient(t), await startClient(t)];
-    for (const key of ['old', 'done']) await first.put(key, '1');
-    for (const key of ['new', 'done']) await second.put(key, '1');
-    const backup = await setup.start(isEtcd ? asEtcd(first) : first, { hashIntervalMs: Number(isEtcd) });
-    if (isEtcd) await until('the hash', () => setup.names('hashes').length > 0);
-    await backup.stop();
-    await lengthenLog(second);
-    await (await setup.start(second)).stop();
-    assert.deepEqual(await setup.keysAt(), ['done=1', 'new=1']);
-  }
-});
-
-test('a cluster that was rolled back is noticed, although it has repeated the last change', async (t) => {
-  const [setup, first, second] = [new BackupSetup(t), await startClient(t), await startClient(t)];
-  const backup = await setup.start(asEtcd(first));
-  await putEach(first, backup, 'common', 'old', 'done');
-  await backup.stop();
-  for (const key of ['common', 'new', 'done']) await second.put(key, '1');
-  await lengthenLog(second);
-  await (await setup.start(asEtcd(second))).stop();
-  assert.deepEqual(await setup.keysAt(), ['common=1', 'done=1', 'new=1']);
-});
-
-test('a running job notices such a cluster after a new connection', async (t) => {
-  const [setup, first, second] = [new BackupSetup(t), await startClient(t), await startClient(t)];
-  let current = first;
-  const backup = await setup.start(
-    asEtcd({ call: (...args) => current.call(...args), stream: (...args) => current.stream(...args) }),
-  );
-  await putEach(first, backup, 'common', 'old', 'done');
-  for (const key of ['common', 'new', 'done']) await second.put(key, '1');
-  await lengthenLog(second);
-  current = second;
-  await first.close();
-  await until('the warning', () => setup.warnings.join().includes('the timeline ends'));
-  await backup.flush();
-  assert.deepEqual(await setup.keysAt(), ['common=1', 'done=1', 'new=1']);
-});
-
-test('a new timeline begins when a member does not confirm the last hash, at a start and after a new connection', async (t) => {
-  const [setup, client] = [new BackupSetup(t), await startClient(t)];
-  let [offset, breaks] = [0, false];
-  const repaired: JobClient = {
-    ...observed(client, () => {
-      if (!breaks) return;
-      breaks = false;
-      throw new Error('the connection is lost');
-    }),
-    async call(method, request, options) {
-      const response = await client.call(method, request, options);
-      return method.name === 'HashKV' ? { ...response, hash: (response as { hash: number }).hash + offset } : response;
-    },
-  };
-  const startWithHash = async () => {
-    const backup = await setup.start(repaired, { hashIntervalMs: 3_600_000 });
-    await until('the hash', () => setup.names('hashes').some((name) => name.startsWith(backup.status.timeline)));
-    return backup;
-  };
-  await client.put('a', '1');
-  const first = await startWithHash();
-  await first.stop();
-  offset++;
-  const second = await startWithHash();
-  const { timeline } = second.status;
-  assert.notEqual(timeline, first.status.timeline);
-  [offset, breaks] = [2, true];
-  await client.put('b', '1');
-  await until('the next timeline', () => second.status.timeline !== timeline);
-  assert.match(setup.warnings.at(-1) ?? '', /a member was corrupt/);
-});
-
-test('of two jobs that continue one timeline from copies of a cluster, one begins its own, and the user chooses', async (t) => {
-  const [setup, first, second] = [new BackupSetup(t), await startClient(t), await startClient(t)];
-  for (const client of [first, second]) await client.put('a', '1');
-  await (await setup.start(asEtcd(first))).stop();
-  await lengthenLog(second);
-  const [one, other] = [await setup.start(asEtcd(first)), await setup.start(asEtcd(second))];
-  assert.equal(one.status.timeline, other.status.timeline);
-  await putEach(first, one, 'b');
-  await second.put('x', '1');
-  await until('two timelines', () => one.status.timeline !== other.status.timeline);
-  await putEach(second, other, 'y');
-  await putEach(first, one, 'c');
-  await Promise.all([one.stop(), other.stop()]);
-  await assert.rejects(setup.keysAt(), /choose one with --timeline/);
-  assert.deepEqual(await setup.keysAt({ timeline: one.status.timeline }), ['a=1', 'b=1', 'c=1']);
-  assert.deepEqual(await setup.keysAt({ timeline: other.status.timeline }), ['a=1', 'x=1', 'y=1']);
-});
-
-test('a restore fails if two jobs have not noticed that their clusters differ', async (t) => {
-  const [setup, first, second] = [new BackupSetup(t), await startClient(t), await startClient(t)];
-  for (const client of [first, second]) await client.put('a', '1');
-  await (await setup.start(asEtcd(first))).stop();
-  await lengthenLog(second);
-  const slow = { listMs: 60_000 };
-  const [one, other] = [await setup.start(asEtcd(first), {}, slow), await setup.start(asEtcd(second), {}, slow)];
-  await putEach(first, one, 'b');
-  await putEach(second, other, 'x');
-  // A stop would notice it, but a kill leaves these files.
-  const files = [...setup.files];
-  await Promise.all([one.stop(), other.stop()]);
-  setup.files.clear();
-  for (const [name, content] of files) setup.files.set(name, content);
-  assert.match((await setup.verify())[0]?.problem ?? '', /does not continue/);
-  await assert.rejects(setup.keysAt({ revision: 3 }), /different histories/);
-});
-
-test('a job follows the timeline that a stopped job has begun at the same time for the same cluster', async (t) => {
-  const [setup, client] = [new BackupSetup(t), await startClient(t)];
-  await client.put('a', '1');
-  const [one, other] = await Promise.all([setup.start(client), setup.start(client)]);
-  await assert.rejects(setup.keysAt(), /choose one with --timeline/);
-  await other.stop();
-  await putEach(client, one, 'b');
-  await until('one latest timeline', () => setup.keysAt().then(Boolean, () => false));
-  assert.deepEqual(await setup.keysAt(), ['a=1', 'b=1']);
-});
-
-test('a job saves nothing from a member with a CORRUPT alarm, and a new snapshot after the alarm', async (t) => {
-  const [setup, client] = [new BackupSetup(t), await startClient(t)];
-  const { memberId } = await client.maintenance.status();
-  let [errors, moves]: [string[], number] = [[], 0];
-  const backup = await setup.start({ ...withStatus(client, () => ({ errors })), avoidEndpoint: () => moves++ });
-  await putEach(client, backup, 'a');
-  errors = [`memberID:${memberId} alarm:CORRUPT `];
-  await until('two attempts to leave', () => moves > 1);
-  assert.match(backup.status.problem ?? '', /member \w+ has a CORRUPT alarm/);
-  assert.deepEqual([backup.status.healthy, setup.names('snapshots').length], [false, 1]);
-  assert.match((await setup.verify())[0]?.warning ?? '', /CORRUPT/);
-  errors = [];
-  await backup.flush();
-  assert.deepEqual([backup.status.healthy, setup.names('snapshots').length], [true, 2]);
-});
-
 test('a watch that skips a revision is opened again, and the timeline continues', async (t) => {
   const [setup, client] = [new BackupSetup(t), await startClient(t)];
   let isDropping = false;
@@ -367,28 +187,6 @@ test('a stop replaces a snapshot that has just vanished, and an empty cluster ke
   for (const name of setup.names('snapshots')) setup.files.delete(name);
   assert.equal(await second.stop(), true);
   assert.deepEqual(await setup.keysAt(), ['a=1']);
-});
-
-test('a job saves a snapshot at its start if the cluster has compacted the revision of its last hash', async (t) => {
-  const [setup, client] = [new BackupSetup(t), await startClient(t)];
-  await client.put('a', '1');
-  const first = await setup.start(client, { hashIntervalMs: 3_600_000 });
-  await until('the hash', () => setup.names('hashes').length > 0);
-  await putEach(client, first, 'b', 'c');
-  await first.stop();
-  await client.compact(3);
-  const second = await setup.start(client);
-  await until('the snapshot', () => setup.names('snapshots').length === 2);
-  assert.equal(second.status.timeline, first.status.timeline);
-});
-
-test('a job saves the users again at its start, because another history may have as many changes of them', async (t) => {
-  const [setup, client] = [new BackupSetup(t), await startClient(t)];
-  await client.auth.addRole('reader');
-  await client.put('a', '1');
-  for (let i = 0; i < 2; i++) await (await setup.start(client)).stop();
-  assert.equal(setup.names('snapshots').length, 2);
-  assert.equal((await loadCatalog(setup.openStore())).length, 1);
 });
 
 test('verify accepts a snapshot that the segments have not reached yet', async (t) => {

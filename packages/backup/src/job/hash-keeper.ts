@@ -39,8 +39,11 @@ export class HashKeeper {
     this.hashedRevision = 0;
   }
 
-  /** After a new connection, the job may see another member, or one whose data was repaired. It must confirm the last hash. */
-  async compareIfDue(session: Session, onCompacted: () => void): Promise<void> {
+  /**
+   * After a new connection, the job may see another member, or a member whose data was repaired. That member must confirm the last hash.
+   * @param onUnconfirmed is called if the member cannot give the hash
+   */
+  async compareIfDue(session: Session, onUnconfirmed: () => void): Promise<void> {
     const { clock, report, manifest } = this.deps;
     const { last } = this;
     if (last === undefined || last.session === session || clock.nowMs() < this.restedMs) return;
@@ -49,9 +52,10 @@ export class HashKeeper {
     const startMs = clock.nowMs();
     await report.attempt('hash', session.scope, () =>
       compareHash(session.reads, last).then(
-        (isEqual) => isEqual || onCompacted(),
+        (isEqual) => isEqual || onUnconfirmed(),
         (error: unknown) => {
           if (isTimelineEnd(error)) session.scope.end(error);
+          else if (!session.scope.signal.aborted) onUnconfirmed();
           throw error;
         },
       ),
@@ -63,6 +67,8 @@ export class HashKeeper {
     const { clock, report, store, wall, run, writer } = this.deps;
     const { hashIntervalMs, timing } = this.options;
     if (hashIntervalMs === 0 || clock.nowMs() < this.dueMs || writer.savedRevision <= this.hashedRevision) return;
+    // A new hash must not replace a hash that still waits for its comparison.
+    if (this.last !== undefined && this.last.session !== session) return;
     let durationMs = 0;
     await report.attempt('hash', session.scope, async () => {
       const { members } = await readMembers(session);
