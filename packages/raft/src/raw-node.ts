@@ -369,6 +369,11 @@ export class RawNode {
     return basicStatusOf(this.raft);
   }
 
+  /** Returns the index of the last entry, which may not be stored yet. */
+  lastIndex(): number {
+    return this.raft.log.lastIndex();
+  }
+
   /** Returns the complete status, with a copy of the progress that a leader has recorded for each node. */
   status(): Status {
     return statusOf(this.raft);

@@ -296,6 +296,7 @@ export class NodeParts {
         peerUrls: settings.peers.filter(({ id }) => id !== settings.id).map(({ url }) => url),
         advice:
           'Start the missing nodes. If one is lost for good and the others have a leader, call removeMember for it.',
+        conflictAdvice: 'Stop all nodes, and call recoverReplica with the directory that has the right data.',
         staleLogError: () => staleLogError(settings),
       },
     );

@@ -159,6 +159,10 @@ export class Replica<Result, Failure, Author = never> {
     return this.role.leader;
   }
 
+  get lastIndex(): number {
+    return this.deps.node.lastIndex();
+  }
+
   get isLeader(): boolean {
     return this.role.isLeader;
   }

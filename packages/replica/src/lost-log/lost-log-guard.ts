@@ -17,7 +17,16 @@ export interface LostLogGuardDeps extends Pick<MemberListsDeps, 'memberId' | 'fe
   readonly logStatusFile: LogStatusFile;
   readonly replica: Pick<
     Replica<unknown, unknown>,
-    'leader' | 'term' | 'configuration' | 'network' | 'mayCampaign' | 'receive' | 'withNode' | 'linearizableRead'
+    | 'leader'
+    | 'term'
+    | 'isLeader'
+    | 'lastIndex'
+    | 'configuration'
+    | 'network'
+    | 'mayCampaign'
+    | 'receive'
+    | 'withNode'
+    | 'linearizableRead'
   >;
   /** The log has become complete. */
   readonly onComplete: () => void;
@@ -31,6 +40,8 @@ export interface LostLogGuardOptions {
   readonly peerUrls: readonly string[];
   /** Tells the operator what to do if the member waits for ever. */
   readonly advice: string;
+  /** Tells the operator how to choose between two histories with the same identity. */
+  readonly conflictAdvice: string;
   /** Returns the error for a log that lacks acknowledged entries. */
   readonly staleLogError: (finding: string) => Error;
   /** Returns the error for a restored log that meets the cluster from before the restore. Only an application with restores has it. */
@@ -137,7 +148,7 @@ export class LostLogGuard {
     const { status } = this;
     switch (status.kind) {
       case 'complete':
-        return !this.rejectStranger(message) && !this.detectShortLog(message);
+        return !this.rejectStranger(message) && !this.rejectUnknownEntries(message) && !this.detectShortLog(message);
       case 'unverified':
       case 'restored':
         return !this.detectShortLog(message) && this.admitsUnverified(message);
@@ -161,6 +172,22 @@ export class LostLogGuard {
     this.warn(
       'ignored a member of another cluster with the same id; this member may have lost its data and started a new cluster',
       [from],
+    );
+    return true;
+  }
+
+  /**
+   * A follower acknowledges only entries of its leader, unless it has committed them in another history. That happens after a majority has
+   * gone back to old disks. Raft would crash, and neither side is known to be right.
+   */
+  private rejectUnknownEntries({ type, reject, index, term, from }: Message): boolean {
+    const { replica } = this.deps;
+    if (type !== MsgAppResp || reject || index <= replica.lastIndex) return false;
+    if (!replica.isLeader || term !== replica.term) return false;
+    this.warn(
+      'a member has committed entries that this leader lacks, so the leader changes nothing on it; disks may have gone back to old images',
+      [from],
+      this.options.conflictAdvice,
     );
     return true;
   }
@@ -335,10 +362,10 @@ export class LostLogGuard {
     }
   }
 
-  private warn(text: string, ids: readonly bigint[]): void {
+  private warn(text: string, ids: readonly bigint[], advice = this.options.advice): void {
     const { clock, logger } = this.deps;
     if (clock.nowMs() - this.warnedMs < warningIntervalMs) return;
     this.warnedMs = clock.nowMs();
-    logger.warn(text, { 'remote-member-ids': ids.map((id) => id.toString(16)), advice: this.options.advice });
+    logger.warn(text, { 'remote-member-ids': ids.map((id) => id.toString(16)), advice });
   }
 }

@@ -40,6 +40,8 @@ export function makeLostLogGuard(
       dataDir: config.dataDir,
       peerUrls: otherPeerUrls(config),
       advice: `${replaceAdvice(config, memberId)} ${alone}`,
+      conflictAdvice:
+        'Stop all members, and copy their directories. Start the member with the right data once with --force-new-cluster, and add the others again.',
       staleLogError: (finding) => staleLogError(finding, config, memberId, logStatusFile.path),
       oldClusterError: () => oldClusterError(config),
     },

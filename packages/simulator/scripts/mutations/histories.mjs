@@ -137,4 +137,10 @@ export const histories = [
     test: 'autopilot/dist/start/own-urls.test.js',
     edits: [edit('start/own-urls.js', 'reached !== undefined', 'false')],
   },
+  {
+    name: 'leader accepts entries that it lacks',
+    why: 'It crashes after a majority has gone back to old disks.',
+    test: 'replica/dist/lost-log/lost-log-guard.test.js',
+    edits: [edit('lost-log/lost-log-guard.js', '!this.rejectUnknownEntries(message)', 'true')],
+  },
 ].map((mutation) => ({ ...mutation, name: `histories: ${mutation.name}`, seeds: 200, model: 'autopilot' }));
