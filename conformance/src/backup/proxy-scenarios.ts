@@ -1,6 +1,8 @@
 import assert from 'node:assert/strict';
+import { cpSync, renameSync } from 'node:fs';
 import type { BackupJob } from '@quorate/bench/backup-job';
 import { waitUntil } from '@quorate/testing/network';
+import { killAll, startAll } from '../autopilot/site.ts';
 import type { BackupSite } from './backup-site.ts';
 import { reactionTimeoutMs } from './progress.ts';
 import { write } from './requests.ts';
@@ -35,6 +37,36 @@ async function saveThroughProxy(site: BackupSite): Promise<void> {
   assert.deepEqual(await target.export(), { key: 'last' });
 }
 
+/** The proxy keeps the watch of the job open, and continues it in the other history. */
+async function rollBackBehindProxy(site: BackupSite): Promise<void> {
+  const machine = await site.startSingle();
+  const copy = `${machine.dataDir}.copy`;
+  await machine.stop();
+  cpSync(machine.dataDir, copy, { recursive: true });
+  await startAll([machine]);
+  for (const key of ['new', 'new', 'later', 'later']) await machine.put(key, '1');
+  await machine.stop();
+  const swap = () => {
+    renameSync(machine.dataDir, `${copy}.next`);
+    renameSync(copy, machine.dataDir);
+    renameSync(`${copy}.next`, copy);
+  };
+  swap();
+  await startAll([machine]);
+  const job = await site.startJob(await site.startProxy(machine));
+  const save = async (value: string) => {
+    const revision = await write(machine, value);
+    await job.waitFor(`saving "${value}"`, ({ savedRevision }) => savedRevision >= revision, reactionTimeoutMs);
+  };
+  await machine.put('lost', '1');
+  await save('before');
+  await killAll([machine]);
+  swap();
+  await startAll([machine]);
+  await save('after');
+  assert.deepEqual(await site.target.export(), { key: 'after', later: '1', new: '1' });
+}
+
 async function refuseNamespace(site: BackupSite): Promise<void> {
   const job = await site.startJob(await site.startProxy(await site.startSingle(), ['--namespace=app/']));
   await waitUntil('the end of the job', reactionTimeoutMs, () => job.exit !== undefined);
@@ -44,5 +76,6 @@ async function refuseNamespace(site: BackupSite): Promise<void> {
 
 export const proxyScenarios: readonly BackupScenario[] = [
   { name: 'stalls: the job saves one timeline through the gRPC proxy', quickWith: 'etcd35', run: saveThroughProxy },
+  { name: 'gaps: the job notices a rollback behind the gRPC proxy', run: rollBackBehindProxy },
   { name: 'stalls: the job refuses a gRPC proxy with a namespace', run: refuseNamespace },
 ];

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
-import type { Client } from '@quorate/client';
+import { type Client, connect } from '@quorate/client';
 import { waitUntil } from '@quorate/testing/network';
 import { type QuorateOptions, startQuorate } from 'quorate';
 import { loadCatalog } from './catalog/load-catalog.ts';
@@ -238,4 +238,21 @@ test('a job saves a snapshot if the member fails to give the last hash after a n
   [breaks, refuses] = [true, true];
   await client.put('b', '1');
   await until('the snapshot', () => setup.names('snapshots').length === 2);
+});
+
+test('a job is unhealthy while its endpoints belong to several clusters', async (t) => {
+  const start = async (token: string) => {
+    const member = await startQuorate({ inMemory: true, flags: { 'initial-cluster-token': token } });
+    t.after(() => member.stop());
+    return member.clientUrls[0] as string;
+  };
+  const [own, other] = [await start('production'), await start('staging')];
+  const client = await connect(own);
+  t.after(() => client.close());
+  const backup = await new BackupSetup(t).start(client);
+  client.setEndpoints([own, other]);
+  await until('the problem', () => /has the cluster id .* has the cluster id/.test(backup.status.problem ?? ''));
+  assert.equal(backup.status.healthy, false);
+  client.setEndpoints([own]);
+  await until('the health', () => backup.status.healthy);
 });

@@ -5,6 +5,7 @@ import { loadCatalog } from '../catalog/load-catalog.ts';
 import { Succession } from '../catalog/succession.ts';
 import { WallClock } from './clocks.ts';
 import { ClusterReads } from './cluster-reads.ts';
+import { compareEndpoints } from './compare-endpoints.ts';
 import type { JobContext, JobDeps, JobOptions } from './contract.ts';
 import { findStart, logTimelineEnd, type Previous } from './find-start.ts';
 import { type BackupStatus, type Progress, statusOf, unsavedUsers } from './health.ts';
@@ -209,6 +210,7 @@ export class BackupJob {
   }
 
   private async run(first: OpenTimeline): Promise<never> {
+    this.monitorEndpoints().catch(() => {});
     for (let timeline = first, failures = 0; ; ) {
       const end = await timeline.follow();
       this.requireRunning();
@@ -219,6 +221,13 @@ export class BackupJob {
       failures = revision > 0 ? 1 : failures + 1;
       await this.scope.for(backoffMs(this.options.timing.retryMs, failures, timelineRetryMsMax));
       timeline = await this.openTimeline({ id: timeline.id, end, savedUntilMs: keysMs });
+    }
+  }
+
+  private async monitorEndpoints(): Promise<never> {
+    const { deps, scope } = this;
+    for (; ; await scope.for(this.options.timing.listMs)) {
+      await deps.report.attempt('endpoints', scope, () => compareEndpoints(deps.client, scope.signal));
     }
   }
 

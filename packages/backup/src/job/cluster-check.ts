@@ -28,9 +28,13 @@ export function requireSoundMember(member: string, corrupt: readonly string[]): 
   if (corrupt.includes(member)) throw new CodedError('backup/corrupt', `member ${member} has a CORRUPT alarm`);
 }
 
-/** Snapshots would have the whole keys, and the changes only their ends. @throws CodedError backup/target */
-export async function requireWholeCluster(reads: ClusterReads): Promise<void> {
-  if (!(await reads.hasNamespace())) return;
+/**
+ * Rejects a proxy with a namespace, because snapshots would have the whole keys, and the changes only their ends.
+ * @returns whether the endpoint is a proxy @throws CodedError backup/target
+ */
+export async function checkEndpoint(reads: ClusterReads): Promise<boolean> {
+  const kind = await reads.endpointKind();
+  if (kind !== 'namespace') return kind === 'proxy';
   const remedy = 'give the members, or a proxy without --namespace, as --endpoints';
   throw new CodedError('backup/target', `the endpoint is a proxy that shows only a namespace; ${remedy}`);
 }
@@ -50,6 +54,7 @@ interface CheckDeps {
 export class ClusterCheck {
   /** The revision of the cluster at the last check. */
   headRevision = 0;
+  isProxy = false;
   private readonly deps: CheckDeps;
   private member: string | undefined;
   private status: MemberStatus | undefined;
@@ -72,7 +77,10 @@ export class ClusterCheck {
   async checkStatus(): Promise<MemberStatus> {
     const status = await this.deps.reads.status();
     const { instance = status.instance } = this.deps.known();
-    if ((status.instance ?? instance) !== instance) throw timelineEnd('restored');
+    if ((status.instance ?? instance) !== instance) {
+      const { clusterId } = await this.deps.reads.head();
+      throw timelineEnd(clusterId === this.deps.known().clusterId ? 'restored' : 'other');
+    }
     this.status = status;
     this.checkMember();
     return status;
@@ -80,7 +88,7 @@ export class ClusterCheck {
 
   /** Makes all checks. A restore begins a new raft log, which shows it even if the cluster has repeated the last saved change. */
   async checkAll(): Promise<MemberStatus> {
-    await requireWholeCluster(this.deps.reads);
+    this.isProxy = await checkEndpoint(this.deps.reads);
     // The alarms come first, because a corrupt member may look restored.
     await this.checkStatus();
     const { revision } = await this.checkHead();

@@ -71,13 +71,20 @@ export class ClusterReads {
   }
 
   /** A member rejects an empty key. A proxy with a namespace adds its prefix to the key first. */
-  async hasNamespace(): Promise<boolean> {
+  async endpointKind(): Promise<'member' | 'proxy' | 'namespace'> {
     const requestRange = etcdserverpb.RangeRequest.create({ countOnly: true });
-    return this.call(Txn, { success: [etcdserverpb.RequestOp.create({ requestRange })] }).then(
-      () => true,
+    try {
+      await this.call(Txn, { success: [etcdserverpb.RequestOp.create({ requestRange })] });
+      return 'namespace';
+    } catch (error) {
+      const { message, code } = error as EtcdError;
+      if (!message.includes('key is not provided')) throw error;
       // etcd's proxy passes the message on, but not its status.
-      (error: EtcdError) => (error.message.includes('key is not provided') ? false : Promise.reject(error)),
-    );
+      if (code !== GrpcStatus.InvalidArgument) return 'proxy';
+    }
+    // A proxy lists itself, without an id.
+    const { members } = await this.call(services.Cluster.methods.MemberList, {});
+    return members.some(({ id }) => id === 0n) ? 'proxy' : 'member';
   }
 
   /** Scans the index of the member. */

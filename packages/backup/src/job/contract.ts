@@ -5,8 +5,9 @@ import type { Encoding } from '../coding.ts';
 import type { WallClock } from './clocks.ts';
 import type { JobReport } from './job-report.ts';
 
-/** Without `avoidEndpoint` the job cannot leave a member with a CORRUPT alarm. */
-export type JobClient = Pick<Client, 'call' | 'stream'> & Partial<Pick<Client, 'avoidEndpoint'>>;
+/** Without `avoidEndpoint` the job cannot leave a member with a CORRUPT alarm. The other optional parts let it compare the endpoints. */
+export type JobClient = Pick<Client, 'call' | 'stream'> &
+  Partial<Pick<Client, 'avoidEndpoint' | 'endpoints' | 'maintenance'>>;
 
 export interface JobDeps {
   readonly client: JobClient;
@@ -53,6 +54,8 @@ export const jobTiming = {
   listMs: 30_000,
   /** It repeats a failed step after this time, and then ever more slowly. */
   retryMs: 200,
+  /** Behind a proxy, it proves the history again when a probe takes this long. */
+  proxySilenceMs: 500,
   /** It waits this long for changes that the cluster has. */
   stallMs: 15_000,
 };

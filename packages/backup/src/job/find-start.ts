@@ -4,7 +4,7 @@ import type { Succession } from '../catalog/succession.ts';
 import type { Timeline } from '../catalog/timeline.ts';
 import { timelineName } from '../format/names.ts';
 import { candidatesOf, isTargetEncrypted, predecessorsFor } from './choose-timeline.ts';
-import { requireSoundMember, requireWholeCluster } from './cluster-check.ts';
+import { checkEndpoint, requireSoundMember } from './cluster-check.ts';
 import { ClusterReads } from './cluster-reads.ts';
 import type { JobContext, JobOptions } from './contract.ts';
 import type { TimelineStart } from './open-timeline.ts';
@@ -29,7 +29,7 @@ export async function findStart(
   const { clock, encoding, logger, random, store, wall } = deps;
   const reads = new ClusterReads(deps, scope.signal);
   const [{ clusterId, member }, { instance, corrupt }] = [await reads.head(), await reads.status()];
-  await requireWholeCluster(reads);
+  await checkEndpoint(reads);
   const cluster = { clusterId, instance };
   if (
     previous === undefined &&

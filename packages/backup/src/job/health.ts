@@ -33,7 +33,7 @@ interface Conditions {
 const lagMsMax = 10_000;
 const usersLagMsMax = 45_000;
 /** A failure of these steps makes the backup unhealthy at once. */
-const vitalSteps: readonly Step[] = ['member', 'changes', 'snapshot', 'manifest', 'users'];
+const vitalSteps: readonly Step[] = ['member', 'endpoints', 'changes', 'snapshot', 'manifest', 'users'];
 
 export const unsavedUsers = 'a change of users or roles is not saved yet';
 

@@ -4,6 +4,7 @@ import { backoffMs, type Scope } from './scope.ts';
 const steps = {
   cluster: 'cannot follow the cluster',
   member: 'cannot trust the data of its member',
+  endpoints: 'cannot tell which cluster to save',
   changes: 'cannot save the changes',
   snapshot: 'cannot save a snapshot',
   manifest: 'cannot save the manifest',

@@ -12,6 +12,7 @@ import { compareReceived } from './compare-changes.ts';
 import type { JobContext, JobOptions } from './contract.ts';
 import type { Progress } from './health.ts';
 import { ManifestKeeper, manifestWaitMs } from './manifest-keeper.ts';
+import { ProxyGuard } from './proxy-guard.ts';
 import { RevisionWatch } from './revision-watch.ts';
 import type { SnapshotProgress } from './save-snapshot.ts';
 import { backoffMs, type Scope } from './scope.ts';
@@ -59,6 +60,7 @@ export class OpenTimeline {
   private readonly writer: TimelineWriter;
   private readonly manifest: ManifestKeeper;
   private readonly snapshots: SnapshotKeeper;
+  private readonly proxy: ProxyGuard;
   private target: TargetKeeper | undefined;
   private session: Session | undefined;
   private alarms: readonly string[] = [];
@@ -78,6 +80,7 @@ export class OpenTimeline {
     const manifest = new ManifestKeeper({ ...deps, run }, id, this.scope);
     [this.run, this.writer, this.manifest] = [run, writer, manifest];
     this.snapshots = new SnapshotKeeper({ ...deps, run, writer, manifest }, options);
+    this.proxy = new ProxyGuard(deps.clock, options.timing.probeMs + options.timing.proxySilenceMs);
     manifest.takeListing(listed, undefined);
     manifest.add({ instance: cluster.instance, isEncrypted: deps.encoding.keys !== '', predecessors });
     const files = [...listed.stored.snapshots, ...listed.stored.segments];
@@ -182,11 +185,12 @@ export class OpenTimeline {
         this.session = session;
         await this.snapshots.run(session);
       };
-      const tasks = [follow(), this.probe(session, follower), keep()];
+      const tasks = [follow(), this.probe(session, follower, check.isProxy), keep()];
       return Promise.all(tasks.map((task) => task.catch(end)));
     };
     await check.checkAll().then(start, end);
     this.session = undefined;
+    this.proxy.release();
     return scope.signal.reason;
   }
 
@@ -201,22 +205,26 @@ export class OpenTimeline {
   }
 
   /** Gives the changes their times, and finds a watch that delivers nothing. */
-  private async probe(session: Session, follower: ChangeFollower): Promise<never> {
+  private async probe(session: Session, follower: ChangeFollower, isProxy: boolean): Promise<never> {
     const { writer } = this;
     const { clock, report } = this.deps;
     const { scope } = session;
     const { probeMs, stallMs } = this.options.timing;
     await scope.until(() => follower.isProven, stallMs);
+    if (isProxy) this.proxy.guard(scope);
     for (let currentMs = clock.nowMs(), round = 0; ; await scope.for(probeMs)) {
       const read = round++ % indexRounds === 0 ? this.noteIndex(session) : session.checkHead();
       const head = await read.catch((error: unknown) => {
         scope.signal.throwIfAborted();
         report.failed('cluster', error);
+        this.proxy.probeFailed(error);
       });
       const isBehind = head !== undefined && head.revision > this.revision;
       if (!isBehind) currentMs = clock.nowMs();
       if (clock.nowMs() - Math.max(currentMs, follower.activeMs) > 4 * stallMs) throw new Error('the watch is silent');
       if (head === undefined) continue;
+      this.proxy.probed(head, !isBehind && this.snapshotProgress === undefined);
+      scope.signal.throwIfAborted();
       // Older releases of etcd send nothing for a compacted delete.
       if (!follower.isProven && !isBehind) throw timelineEnd('unproven');
       if (!follower.isProven) continue;

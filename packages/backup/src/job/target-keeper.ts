@@ -151,8 +151,8 @@ export class TargetKeeper {
 
   private async prune(succession: Succession, own: Timeline): Promise<void> {
     const { store, logger, report, run } = this.deps;
-    // The snapshots from before the corruption may be the only good ones.
-    if (report.problems.has('member')) return;
+    // The snapshots from before the corruption may be the only good ones, and the job may have moved to a wrong cluster.
+    if (report.problems.has('member') || report.problems.has('endpoints')) return;
     const { retentionMs } = this.options;
     for (const pruning of planRetention(succession, { own, runMs: run.next(), retentionMs })) {
       const { timeline, base, expired, needless, reason } = pruning;

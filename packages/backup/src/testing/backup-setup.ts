@@ -18,6 +18,7 @@ const timing: JobTiming = {
   usersMs: 20,
   listMs: 30,
   retryMs: 5,
+  proxySilenceMs: 500,
   stallMs: 5_000,
 };
 

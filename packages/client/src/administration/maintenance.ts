@@ -20,6 +20,7 @@ export interface MemberCallOptions extends CallOptions {
 
 /** The state of a member, as it sees itself. */
 export interface MemberStatus {
+  readonly clusterId: bigint;
   readonly memberId: bigint;
   readonly version: string;
   /** The size of the database file. */
@@ -67,6 +68,7 @@ export class MaintenanceCalls {
   async status(options: MemberCallOptions = {}): Promise<MemberStatus> {
     const response = await this.callMember(methods.Status, {}, callPolicies.localRead, options);
     return withJson({
+      clusterId: response.header?.clusterId ?? 0n,
       memberId: response.header?.memberId ?? 0n,
       version: response.version,
       databaseBytes: response.dbSize,

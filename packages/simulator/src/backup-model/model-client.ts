@@ -64,6 +64,8 @@ function respond(cluster: ModelCluster, name: string, revision: number): object 
   switch (name) {
     case 'Range':
       return { header };
+    case 'MemberList':
+      return { members: [] };
     case 'Txn':
       throw new EtcdError('key is not provided', { code: GrpcStatus.InvalidArgument });
     case 'Status':
