@@ -15,21 +15,24 @@ database.exec(`
   PRAGMA synchronous = NORMAL;
   PRAGMA journal_size_limit = 67108864;
   CREATE TABLE IF NOT EXISTS notes (id INTEGER PRIMARY KEY, text TEXT NOT NULL);
-  CREATE TABLE IF NOT EXISTS applied AS SELECT 0 AS position;
+  CREATE TABLE IF NOT EXISTS applied AS SELECT 0 AS position, '' AS instance;
 `);
 const insertNote = database.prepare('INSERT INTO notes VALUES (?, ?)');
 const selectNote = database.prepare('SELECT text FROM notes WHERE id = ?');
-const updatePosition = database.prepare('UPDATE applied SET position = ?');
+const updatePosition = database.prepare('UPDATE applied SET position = ?, instance = ?');
 
 // If `apply` or `restore` throws, the process ends, and SQLite rolls the open transaction back.
 const machine = {
   version: 2,
-  position: () => Number(database.prepare('SELECT position FROM applied').get()?.position),
-  apply(text, position, version) {
+  storedPosition() {
+    const row = database.prepare('SELECT position, instance FROM applied').get();
+    return { position: Number(row?.position), instance: String(row?.instance) };
+  },
+  apply(text, position, version, instance) {
     database.exec('BEGIN');
     // Version 2 trims the text. The cluster uses version 1 until all nodes have this program.
     insertNote.run(position, version >= 2 ? text.trim() : text);
-    updatePosition.run(position);
+    updatePosition.run(position, instance);
     database.exec('COMMIT');
     return position;
   },
@@ -45,11 +48,11 @@ const machine = {
       reader.close();
     }
   },
-  async restore(notes, { position }) {
+  async restore(notes, { position, instance }) {
     // One transaction replaces everything, so a crash leaves either the old state or the new state.
     database.exec('BEGIN; DELETE FROM notes');
     for await (const note of notes) insertNote.run(note.id, note.text);
-    updatePosition.run(position);
+    updatePosition.run(position, instance);
     database.exec('COMMIT');
   },
 };

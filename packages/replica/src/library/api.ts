@@ -20,6 +20,14 @@ export interface SnapshotInfo {
   readonly version: number;
 }
 
+/** Names a state in the history of one cluster. */
+export interface StoredPosition {
+  /** The position of its last command. */
+  readonly position: number;
+  /** The random id of the cluster. It is empty for a state that belongs to no cluster yet. */
+  readonly instance: string;
+}
+
 /** The state that is replicated. Only the replica calls these methods. */
 export interface Machine<Command = unknown, Result = unknown, Snapshot = unknown> {
   /** Raise it with every change of what `apply` does, or of the form of the snapshot. The default is 1. */
@@ -28,17 +36,18 @@ export interface Machine<Command = unknown, Result = unknown, Snapshot = unknown
    * Changes the state, synchronously and in the same way on every node. If it throws, the node stops.
    * @param position counts the commands of the cluster from 1
    * @param version is the one that the cluster uses. The machine must behave as that version does
+   * @param instance is the id of the cluster, for {@link storedPosition}
    */
-  apply(command: Command, position: number, version: number): Result;
+  apply(command: Command, position: number, version: number, instance: string): Result;
   /** Returns the state as one value, or as {@link Records}. Records are read while later commands are applied, and must not show those. */
   snapshot(info: SnapshotInfo): Snapshot;
   /** Replaces the whole state. */
-  restore(snapshot: Restored<Snapshot>, info: SnapshotInfo): unknown;
+  restore(snapshot: Restored<Snapshot>, info: SnapshotInfo & StoredPosition): unknown;
   /**
-   * A machine that stores its state returns the position of the last command in it, so that a start need not restore and replay that
-   * state. It stores the position together with each change by `apply` and `restore`.
+   * A machine that stores its state returns the position and the instance that its last `apply` or `restore` has got, so that a start need
+   * not restore and replay that state. It stores both together with each change.
    */
-  position?(): number;
+  storedPosition?(): StoredPosition;
 }
 
 /** The kind of a value that a codec converts. */

@@ -121,7 +121,7 @@ export class NodeParts {
   async start(): Promise<void> {
     const { deps, user } = this.context;
     const { start, isEmpty, raftStorage } = this.files;
-    await this.state.load(start, isEmpty ? undefined : raftStorage.lastIndex());
+    await this.state.load(start, isEmpty ? undefined : raftStorage);
     user.checkRunning();
     this.loop.start();
     if (this.state.appliedIndex < this.loop.committedIndex) {

@@ -5,17 +5,21 @@ import {
   type DataDirectoryLayout,
   databaseName,
   hasMemberData,
+  type OpenedWal,
   purgeFiles,
   removeFiles,
   SnapshotStore,
   type SnapshotStoreDeps,
   Wal,
+  type WalDeps,
+  type WalOptions,
   type WalSnapshot,
 } from '@quorate/storage';
 import { PackedStorage } from '../log/packed-storage.ts';
 import { findSnapshots, raftStorageOf } from '../log/recovery.ts';
 import { type LogStatus, LogStatusFile } from '../lost-log/log-status.ts';
 import { AppliedIndexFile } from './applied-index-file.ts';
+import { checkDivergedMark } from './cluster/diverged-mark.ts';
 import { findIdentity, type Identity, otherCluster } from './cluster/first-start.ts';
 import { jsonBytes, parseJson } from './format/items.ts';
 import type { NodeContext } from './node-context.ts';
@@ -112,12 +116,19 @@ async function openOrCreate(context: NodeContext, opened: CleanupStack): Promise
     const identity = await prepareFirstStart(context, logStatusFile);
     await (await Wal.create(deps, walOptions, jsonBytes(identity))).close();
   }
-  const { record: start } = await findSnapshots(deps, layout.wal, snapshots);
-  const { wal, content } = await Wal.open(deps, { ...walOptions, checkEnd }, start);
+  // The removal of a large file takes as long as reading the log.
+  const [log, removal] = await Promise.allSettled([
+    openLog(deps, { ...walOptions, checkEnd }, snapshots),
+    snapshots.removeLeftovers(),
+  ]);
+  if (log.status === 'rejected') throw log.reason;
+  const { wal, content, start } = log.value;
   opened.add(wal);
+  if (removal.status === 'rejected') throw removal.reason;
   if (wal.metadata.length === 0) throw new CodedError('wal/corrupt', 'the beginning of the log is missing');
   const identity = parseJson<Identity>(wal.metadata);
   checkIdentity(identity, settings);
+  await checkDivergedMark(disk, settings);
   const logStatus = await logStatusFile.load();
   if (logStatus.kind === 'stale') throw staleLogError(settings);
   // Without a hard state the node has sent nothing, and a crash may have left only some of the first entries.
@@ -126,12 +137,32 @@ async function openOrCreate(context: NodeContext, opened: CleanupStack): Promise
     await saveInitialState(context.user, snapshots, Object.assign(new ClusterState(), { version: settings.version }));
   }
   await snapshots.requireDatabase(start.index);
-  await snapshots.removeLeftovers();
   await removeFiles(deps, layout.snap, await snapshots.statesExcept(start.index), 'removed an unused snapshot');
   const raftStorage = isEmpty
     ? new PackedStorage()
     : raftStorageOf({ ...start, confState: start.confState ?? emptyConfState }, content);
   return { identity, directory, wal, snapshots, raftStorage, start, logStatus, logStatusFile, applied, isEmpty };
+}
+
+/** Opens the log after its newest snapshot. The search for that snapshot reads the log once more, so the only state on disk is tried first. */
+async function openLog(
+  deps: WalDeps & SnapshotStoreDeps,
+  options: WalOptions,
+  snapshots: StateFiles,
+): Promise<OpenedWal & { readonly start: WalSnapshot }> {
+  const newest = (await snapshots.loadNewest())?.metadata;
+  if (newest !== undefined && String(await snapshots.statesExcept(-1)) === databaseName(newest.index)) {
+    // The search repeats the error of a log that is damaged.
+    const opened = await Wal.open(deps, options, newest).catch(() => undefined);
+    if (opened !== undefined) {
+      const { snapshotFound, hardState, entries } = opened.content;
+      const committed = hardState.commit - newest.index;
+      if (snapshotFound && committed >= 0 && committed <= entries.length) return { ...opened, start: newest };
+      await opened.wal.close();
+    }
+  }
+  const { record: start } = await findSnapshots(deps, options.directory, snapshots);
+  return { ...(await Wal.open(deps, options, start)), start };
 }
 
 /** Writes everything that must be durable before the log exists. */

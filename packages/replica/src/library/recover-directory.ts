@@ -81,6 +81,7 @@ async function loadDirectory(
   const state = new UserStateMachine({
     user,
     snapshots,
+    isRecovery: true,
     node: { applyConfChange: () => emptyConfState },
     onApplied: ignore,
     onRestored: ignore,

@@ -115,6 +115,7 @@ test('a node whose state differs from that of the majority stops, and says why',
   assert.equal(code, 'replica/diverged');
   assert.match(message, /state of node 3 differs from that of the nodes 1, 2/);
   assert.equal(await first?.propose('c'), 3);
+  await assert.rejects(start(3, { machine: machines[2] as StoredList }), { code: 'replica/diverged' });
 });
 
 test('two nodes that differ both keep serving, and log an error', async (t) => {

@@ -130,6 +130,36 @@ test('a machine that tells its position gets neither its snapshot nor its comman
     ({ failure }) => failure,
     (error: Error) => error,
   );
-  assert.match(error.message, /machine.position\(\) is 5, but the log ends at command 1/);
+  assert.match(error.message, /has stored command 5, but the log ends at command 1/);
   assert.equal(machine.items.length, 6);
+});
+
+test('a machine that has run in another cluster meanwhile gets the state of its directory again', async (t) => {
+  for (const snapshotEvery of [2, 100]) {
+    for (const isRecovered of [false, true]) {
+      const { start, pathOf, peers } = await listCluster(t, 1, { snapshotEvery });
+      const machine = new DurableList();
+      const real = await start(1, { machine });
+      await real.propose('a');
+      await real.backup(pathOf('backup'));
+      for (const command of ['b', 'c']) await real.propose(command);
+      await real.stop();
+      const options = { machine, dataDir: pathOf('other') };
+      if (isRecovered) await recoverReplica({ ...options, id: 1, peers, from: pathOf('backup') });
+      const other = await start(1, options);
+      await other.propose('x');
+      await other.stop();
+      const returned = await start(1, { machine });
+      assert.deepEqual(await returned.read(() => machine.items), ['a', 'b', 'c']);
+    }
+  }
+});
+
+test("a method `position` of a machine is the machine's own business", async (t) => {
+  const { start } = await listCluster(t, 1);
+  const first = await start(1);
+  await first.propose('a');
+  await first.stop();
+  const machine = Object.assign(new ListMachine(), { position: () => 1 });
+  assert.deepEqual(await (await start(1, { machine })).read(() => machine.items), ['a']);
 });

@@ -34,7 +34,7 @@ const recordDelayMs = 80;
 const checkedRestoresMax = 10;
 
 /** All machines of a simulation have one version. */
-const infoOf = ({ version = 1 }: Machine, position: number) => ({ position, version });
+const infoOf = ({ version = 1 }: Machine, position: number) => ({ position, version, instance: '' });
 
 const impure = 'apply may use the time, random numbers, or data outside of its machine';
 
@@ -65,12 +65,12 @@ export class MachineChecker {
     const failed = (method: string) => this.failed(node, method, applied ?? 0);
     return {
       version: machine.version,
-      apply: (command, position, version) => {
+      apply: (command, position, version, cluster) => {
         isRestored ||= applied === undefined && position > 1;
         applied = position;
         if (!this.commands.has(position)) this.commands.set(position, this.copy(command, 'command'));
         try {
-          const result = this.deps.withSkew(instance, () => machine.apply(command, position, version));
+          const result = this.deps.withSkew(instance, () => machine.apply(command, position, version, cluster));
           if (isThenable(result)) throw new TypeError('it must not return a promise');
           const seen = {
             node,

@@ -8,6 +8,7 @@ type Check = (checker: string, holds: boolean, text: string) => void;
 interface Stored {
   list: number[];
   position: number;
+  instance: string;
 }
 
 /** Creates machines that list their commands, and checks that all of them agree. */
@@ -74,14 +75,14 @@ export class ListMachines {
     const state = this.stateAtStart(id);
     return {
       version: own,
-      ...(this.hasPositions && { position: () => state.position }),
-      apply: (command: number, position, version) => {
+      ...(this.hasPositions && { storedPosition: () => state }),
+      apply: (command: number, position, version, instance) => {
         if (position > log.length) {
           check('once', !log.includes(command), `${command} is applied twice`);
           log.push(command);
           versions.push(version);
         }
-        state.position = position;
+        Object.assign(state, { position, instance });
         const isNext = state.list.push(command) === imported.length + position;
         check('agreement', isNext && log[position - 1] === command, `${id} differs at ${position}`);
         check(
@@ -92,11 +93,11 @@ export class ListMachines {
         return { position };
       },
       snapshot: () => [state.list.slice(0, 10), state.list.slice(10)].values(),
-      restore: async (records, { position }) => {
+      restore: async (records, { position, instance }) => {
         const list: number[] = [];
         for await (const part of records as AsyncIterable<number[]>) list.push(...part);
         if (this.restoreMsMax > 0 && position > 0) await delay(clock, between(random, 0, this.restoreMsMax));
-        Object.assign(state, { list, position });
+        Object.assign(state, { list, position, instance });
         // An empty node first restores what its own machine had.
         const isRight = position === 0 || String(list) === String([...imported, ...log.slice(0, position)]);
         check('restore', isRight, `${id} has restored other commands`);
@@ -110,8 +111,8 @@ export class ListMachines {
     const lost = earlier === undefined ? 0 : Math.min(earlier.position, pick(this.random, [0, 0, 3]));
     const state =
       earlier === undefined
-        ? { list: id === '1' ? [...this.imported] : [], position: 0 }
-        : { list: earlier.list.slice(0, earlier.list.length - lost), position: earlier.position - lost };
+        ? { list: id === '1' ? [...this.imported] : [], position: 0, instance: '' }
+        : { ...earlier, list: earlier.list.slice(0, earlier.list.length - lost), position: earlier.position - lost };
     this.stored.set(id, state);
     return state;
   }

@@ -4,6 +4,7 @@ import { ignoreOutcome, type NodeContext } from '../node-context.ts';
 import { emptyDirectoryAdvice, ReplicaError } from '../replica-error.ts';
 import { SnapshotStream } from '../state/snapshot-stream.ts';
 import { type Description, isOtherCluster } from './description.ts';
+import { markDiverged } from './diverged-mark.ts';
 import { survey } from './survey.ts';
 import type { ClusterTaskDeps } from './version-upgrade.ts';
 
@@ -105,11 +106,14 @@ export class StateComparison {
     if (majority === undefined && comparable.length < voters.length) return;
     this.surveysLeft = 0;
     if (majority !== undefined && majority[0]?.digest?.value !== own.digest?.value) {
-      throw new ReplicaError(
+      const error = new ReplicaError(
         'replica/diverged',
         `after command ${position} the state of node ${settings.id} differs from that of the nodes ${majority.map(({ id }) => id).join(', ')}, so it stops. ` +
-          `The machine may have changed without a new version, or apply may depend on more than its arguments. ${emptyDirectoryAdvice}`,
+          `The machine may have changed without a new version, or apply may depend on more than its arguments. ${emptyDirectoryAdvice} ` +
+          'Keep the moved directory: a snapshot can spread a wrong state to the majority.',
       );
+      await markDiverged(deps.disk, settings, error).catch(() => {});
+      throw error;
     }
     this.outcomes[majority === undefined ? 'undecided' : 'equal'].add(1);
     if (majority === undefined && !this.hasWarned) {

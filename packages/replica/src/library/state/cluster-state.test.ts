@@ -46,3 +46,13 @@ test('old large results are dropped, and their commands are still not repeated',
   assert.throws(() => load(clients.applyOnce('0', 1, never)), { code: 'replica/invalid-result' });
   assert.equal(clients.applyOnce('40', 1, never), large);
 });
+
+test('only a snapshot of version 1 has the field without which a release without versions fails', async () => {
+  for (const version of [1, 2]) {
+    const state = Object.assign(new ClusterState(), { version });
+    state.nodes.open(7, { member: '1', nonce: 'n', replaces: 0 });
+    const [header] = state.toItems();
+    assert.equal('nodes' in JSON.parse(String(Buffer.from(header?.bytes ?? []))), version === 1);
+    assert.equal((await copyOf(state)).nodes.of('1')?.id, 7);
+  }
+});

@@ -11,6 +11,9 @@ export interface Founding {
   readonly members: readonly string[];
 }
 
+/** `results` has the number of results in each batch. */
+type SavedSession = Omit<NodeSession, 'results'> & { readonly results: readonly number[] };
+
 /** In a snapshot the results of the nodes follow it, and then for each client `[clientId, sequence]` and its result. */
 interface Header {
   readonly position: number;
@@ -18,8 +21,9 @@ interface Header {
   readonly version?: number;
   readonly founding?: Founding | undefined;
   readonly members: readonly Member[];
-  /** `results` has the number of results in each batch. */
-  readonly nodes: readonly (Omit<NodeSession, 'results'> & { readonly results: readonly number[] })[];
+  /** With a version above 1 the name is `sessions`. A release without versions then fails, instead of applying commands as version 1. */
+  readonly nodes?: readonly SavedSession[];
+  readonly sessions?: readonly SavedSession[];
   readonly clients: number;
 }
 
@@ -51,7 +55,7 @@ export class ClusterState {
       version,
       founding,
       members: membership.all,
-      nodes,
+      ...(version > 1 ? { sessions: nodes } : { nodes }),
       clients: clients.length,
     };
     return (function* () {
@@ -79,7 +83,7 @@ export class ClusterState {
     state.version = header.version ?? 1;
     state.founding = header.founding;
     state.membership = new Membership(header.members);
-    for (const node of header.nodes) {
+    for (const node of header.sessions ?? header.nodes ?? []) {
       const results: StoredResult[][] = [];
       for (const count of node.results) {
         const batch: StoredResult[] = [];

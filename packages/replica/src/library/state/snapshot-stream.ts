@@ -235,6 +235,7 @@ async function restoreMachine(
   items: AsyncIterable<Item>,
   { cluster, digest }: { readonly cluster: ClusterState; readonly digest: StateDigest | undefined },
 ): Promise<void> {
+  const info = { ...infoOf(cluster), instance: cluster.instance ?? '' };
   let isComplete = false;
   async function* records(): AsyncGenerator<unknown> {
     for await (const item of items) {
@@ -245,8 +246,8 @@ async function restoreMachine(
     isComplete = true;
   }
   try {
-    if (form === 'records') await waits.waitForRestore(machine.restore(records(), infoOf(cluster)));
-    else for await (const value of records()) await waits.waitForRestore(machine.restore(value, infoOf(cluster)));
+    if (form === 'records') await waits.waitForRestore(machine.restore(records(), info));
+    else for await (const value of records()) await waits.waitForRestore(machine.restore(value, info));
     if (!isComplete) throw new Error('it has ended before the last record; read all of them with `for await`');
   } catch (error) {
     throw machineError('restore', error);

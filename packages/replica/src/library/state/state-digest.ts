@@ -1,5 +1,8 @@
 import { crc32c } from '@quorate/base';
 
+/** The content of these objects is not in their properties. */
+const textTypes = [RegExp, Error, Number, String, Boolean, BigInt];
+
 /** Spreads each bit of two numbers over the result. The order of the two matters. */
 function mix(a: number, b: number): number {
   let hash = Math.imul(a ^ (a >>> 15), 0x85eb_ca6b) + b;
@@ -22,6 +25,7 @@ function hashValue(value: unknown, known: Map<object, number>): number {
   if (typeof value === 'number' && (value | 0) === value) return mix(2, value);
   if (typeof value !== 'object' || value === null) return hashText(3, String(value));
   if (value instanceof Date) return hashText(4, String(value.getTime()));
+  if (textTypes.some((type) => value instanceof type)) return hashText(10, String(value));
   if (value instanceof ArrayBuffer) return mix(5, crc32c(0, new Uint8Array(value)));
   if (ArrayBuffer.isView(value))
     return mix(5, crc32c(0, new Uint8Array(value.buffer, value.byteOffset, value.byteLength)));

@@ -1,8 +1,8 @@
 import { messageOf, readUint32BE, type Slice } from '@quorate/base';
-import { decodeConfChange, type Entry, type RawNode, type Snapshot } from '@quorate/raft';
+import { decodeConfChange, type Entry, type RawNode, type Snapshot, type Storage } from '@quorate/raft';
 import type { SnapshotStore } from '@quorate/storage';
 import type { AppliedConfChange, AppliedEntries, StateMachine } from '../../loop/contract.ts';
-import type { Codec, Machine } from '../api.ts';
+import type { Codec } from '../api.ts';
 import {
   type BatchHeader,
   batchHeaderBytes,
@@ -13,7 +13,7 @@ import {
 } from '../format/entries.ts';
 import { type Item, ItemTag, itemHeaderBytes, parseJson, readItem } from '../format/items.ts';
 import { decodeValue, type StoredResult, storeResult } from '../format/values.ts';
-import { ReplicaError } from '../replica-error.ts';
+import { emptyDirectoryAdvice, ReplicaError } from '../replica-error.ts';
 import { droppedResult } from './client-sessions.ts';
 import { ClusterState } from './cluster-state.ts';
 import { otherInitialStateError } from './founders.ts';
@@ -21,11 +21,14 @@ import type { Member } from './membership.ts';
 import { type NodeSession, recordBatch } from './node-sessions.ts';
 import { checkVersion, isThenable, restoreSnapshot, type SnapshotDeps } from './snapshot-stream.ts';
 import { StateDigest } from './state-digest.ts';
+import { usablePosition } from './stored-position.ts';
 
 export interface UserStateMachineDeps {
   readonly user: SnapshotDeps;
   readonly node: Pick<RawNode, 'applyConfChange'>;
   readonly snapshots: SnapshotStore;
+  /** A recovery also applies entries that may not be committed, so its state belongs to no cluster. */
+  readonly isRecovery?: boolean;
   /** The state machine calls it after each batch of entries, and after a long entry. */
   readonly onApplied: () => void;
   /** A snapshot from the leader has replaced the state. */
@@ -160,8 +163,9 @@ export class UserStateMachine implements StateMachine<true>, AppliedEntries {
       return droppedResult;
     }
     const value = decodeCommand(codec, command, position);
+    const instance = this.deps.isRecovery ? '' : (this.cluster.instance ?? '');
     try {
-      const result = machine.apply(value, position, this.cluster.version);
+      const result = machine.apply(value, position, this.cluster.version, instance);
       if (isThenable(result)) throw new TypeError('it must not return a promise');
       this.cluster.position = position;
       const stored = storeResult(codec, result);
@@ -190,8 +194,8 @@ export class UserStateMachine implements StateMachine<true>, AppliedEntries {
     if (cluster.position >= stored.position || this.appliedIndex < stored.lastIndex) return;
     throw new ReplicaError(
       'replica/stale-log',
-      `machine.position() is ${stored.position}, but the log ends at command ${cluster.position}. ` +
-        'The directory is an old copy, or the state of the machine belongs to another cluster.',
+      `the machine has stored command ${stored.position}, but the log ends at command ${cluster.position}, so the directory is an old copy. ` +
+        `${emptyDirectoryAdvice} If only this machine has the data, start its node alone with a new directory.`,
     );
   }
 
@@ -210,13 +214,16 @@ export class UserStateMachine implements StateMachine<true>, AppliedEntries {
 
   /**
    * Replaces the state with a snapshot on disk.
-   * @param lastIndex the end of the log, if the machine may already have the snapshot and the commands after it
+   * @param log the log after the snapshot, if the machine may already have the snapshot and the commands after it
    */
-  async load({ index, term }: { readonly index: number; readonly term: number }, lastIndex?: number): Promise<void> {
+  async load({ index, term }: { readonly index: number; readonly term: number }, log?: Storage): Promise<void> {
     const { user, snapshots } = this.deps;
     this.isRestoring = true;
-    const position = lastIndex === undefined ? 0 : storedPosition(user.machine);
-    const wantsRestore = (cluster: ClusterState) => position === 0 || position < cluster.position;
+    let position = 0;
+    const wantsRestore = (cluster: ClusterState) => {
+      position = log === undefined ? 0 : usablePosition(user, cluster, log);
+      return position === 0;
+    };
     const digest = index === 0 ? new StateDigest() : undefined;
     const { cluster, bytes } = await restoreSnapshot(
       user,
@@ -224,8 +231,8 @@ export class UserStateMachine implements StateMachine<true>, AppliedEntries {
       wantsRestore,
       digest,
     );
-    this.stored = { position: wantsRestore(cluster) ? 0 : position, lastIndex: lastIndex ?? 0 };
-    this.initialDigest = wantsRestore(cluster) ? digest?.value : undefined;
+    this.stored = { position, lastIndex: log?.lastIndex() ?? 0 };
+    this.initialDigest = position === 0 ? digest?.value : undefined;
     this.cluster = cluster;
     this.lastSnapshot = { bytes, position: cluster.position };
     this.appliedIndex = index;
@@ -247,16 +254,6 @@ export class UserStateMachine implements StateMachine<true>, AppliedEntries {
 
   whenDiskCaughtUp(): undefined {
     return undefined;
-  }
-}
-
-function storedPosition(machine: Machine): number {
-  try {
-    const position = typeof machine.position === 'function' ? machine.position() : 0;
-    if (Number.isSafeInteger(position) && position >= 0) return position;
-    throw new TypeError(`it must return an integer from 0 on, not ${String(position)}`);
-  } catch (cause) {
-    throw new ReplicaError('replica/machine', `machine.position has failed: ${messageOf(cause)}`, { cause });
   }
 }
 

@@ -1,18 +1,18 @@
-import type { SnapshotInfo } from '../../index.ts';
+import type { StoredPosition } from '../../index.ts';
 
 /** A list that outlives its replica, as a file does. */
 export class StoredList {
   items: unknown[];
   readonly calls = { apply: 0, restore: 0 };
-  protected lastPosition = 0;
+  protected last: StoredPosition = { position: 0, instance: '' };
 
   constructor(items: unknown[] = []) {
     this.items = items;
   }
 
-  apply(command: unknown, position: number): number {
+  apply(command: unknown, position: number, _version: number, instance: string): number {
     this.calls.apply++;
-    this.lastPosition = position;
+    this.last = { position, instance };
     return this.items.push(command);
   }
 
@@ -20,16 +20,16 @@ export class StoredList {
     return this.items;
   }
 
-  restore(items: unknown, { position }: SnapshotInfo): void {
+  restore(items: unknown, { position, instance }: StoredPosition): void {
     this.calls.restore++;
     this.items = items as unknown[];
-    this.lastPosition = position;
+    this.last = { position, instance };
   }
 }
 
 /** The same list, which also tells its position. */
 export class DurableList extends StoredList {
-  position(): number {
-    return this.lastPosition;
+  storedPosition(): StoredPosition {
+    return this.last;
   }
 }
