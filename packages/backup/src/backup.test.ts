@@ -155,6 +155,24 @@ test('a time that the clock has shown twice is refused, and other times keep the
   await assert.rejects(setup.keysAt({ timeMs }), /twice, at revision 2 and at revision 4/);
 });
 
+test('a pause that only a wrong clock has made long does not count as idle', async (t) => {
+  const [setup, client] = [new BackupSetup(t), await startClient(t)];
+  let offsetMs = 0;
+  setup.clock.wallMs = () => Date.now() + offsetMs;
+  await client.put('a', '1');
+  const first = await setup.start(client);
+  await putEach(client, first, 'b');
+  await first.stop();
+  const timeMs = Date.now() + 60_000;
+  offsetMs = 3_600_000;
+  const second = await setup.start(client);
+  await putEach(client, second, 'c');
+  offsetMs = 120_000;
+  await putEach(client, second, 'd');
+  await second.stop();
+  await assert.rejects(setup.keysAt({ timeMs }), /nearest.*\n {2}revision 3,.*\n {2}revision 4,/);
+});
+
 test('a missing or archived snapshot is reported, and the job warns once', async (t) => {
   const [setup, client] = [new BackupSetup(t), await startClient(t)];
   const backup = await setup.start(client);

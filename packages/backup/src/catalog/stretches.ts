@@ -74,7 +74,9 @@ export function stretchesAt(period: Period, timeMs: number): Stretch[] {
     .slice(0, Math.max(0, next))
     .toSorted((a, b) => a.untilMs - b.untilMs)
     .at(-1);
-  const isInOrder = all.slice(next).every(({ fromMs }) => fromMs > timeMs);
+  // If a later stretch begins earlier, the clock was ahead after the pause, and the pause was shorter than it looks.
+  const earliestMs = Math.max(timeMs, (after?.fromMs ?? 0) - precisionMs);
+  const isInOrder = all.slice(next).every(({ fromMs }) => fromMs > earliestMs);
   const isJump = before !== undefined && before.job !== after?.job && isSameProcess(before.job, after?.job ?? '');
   if (before === undefined || after === undefined || !isInOrder || isJump) {
     return all.filter(({ fromMs, untilMs }) => fromMs <= timeMs && timeMs <= untilMs + precisionMs);

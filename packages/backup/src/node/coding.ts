@@ -93,7 +93,10 @@ export async function createDecoding(identities: readonly string[]): Promise<Dec
       } catch (error) {
         if (error instanceof CodedError) throw error;
         if (!messageOf(error).startsWith('no identity matched')) throw damaged(name, 'it cannot be decrypted');
-        throw new CodedError('backup/key', `${name} is encrypted for another key`);
+        throw new CodedError(
+          'backup/key',
+          `${name} is encrypted for another key; give that key too, or choose another --timeline`,
+        );
       }
     };
   return { sha256, decrypt, decompress: (block) => promisify(inflateRaw)(block, { chunkSize }) };

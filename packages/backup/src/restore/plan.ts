@@ -1,7 +1,7 @@
 import { CodedError, hasCode, messageOf } from '@quorate/base';
 import { loadCatalog } from '../catalog/load-catalog.ts';
 import { type Period, periodsOf } from '../catalog/periods.ts';
-import { isSavedBy, precisionMs, type Stretch, stretchesAt } from '../catalog/stretches.ts';
+import { isSavedBy, precisionMs, type Stretch, stretchesAt, stretchesOf } from '../catalog/stretches.ts';
 import { Succession } from '../catalog/succession.ts';
 import { compareSnapshots, hasData, type Snapshot, type Timeline, withArchivedFiles } from '../catalog/timeline.ts';
 import { clusterIdOf } from '../format/names.ts';
@@ -109,8 +109,8 @@ async function findTarget(deps: ReadDeps, timelines: readonly Timeline[], moment
   const problem = `${timeMs === undefined ? `revision ${revision}` : deps.showTime(timeMs)} cannot be restored`;
   const nearest =
     timeMs === undefined
-      ? nearestEnds(own.length > 0 ? own : all, (end) => end.revision - revision)
-      : nearestEnds(all, (end) => end.timeMs - timeMs);
+      ? nearestEnds((own.length > 0 ? own : all).flatMap(endsOf), (end) => end.revision - revision)
+      : nearestEnds(all.flatMap(stretchEndsOf), (end) => end.timeMs - timeMs);
   throw missing(
     deps,
     isArchived ? `${problem} until its archived files are brought back in the bucket` : problem,
@@ -156,12 +156,23 @@ async function revisionJustBefore(deps: ReadDeps, stretch: Stretch, timeMs: numb
   return (await findTime(deps, stretch, Math.max(stretch.fromMs, timeMs - precisionMs))).revision;
 }
 
-/** Returns the closest end of a period on each side. */
-function nearestEnds(periods: readonly Period[], distanceOf: (end: Nearest) => number): Nearest[] {
-  const ends = periods.flatMap(({ timeline, firstRevision, lastRevision, fromMs, untilMs }) => [
-    { timeline, revision: firstRevision, timeMs: fromMs },
-    { timeline, revision: lastRevision, timeMs: untilMs },
+const endsOf = ({ timeline, firstRevision, lastRevision, fromMs, untilMs }: Period): Nearest[] => [
+  { timeline, revision: firstRevision, timeMs: fromMs },
+  { timeline, revision: lastRevision, timeMs: untilMs },
+];
+
+/** After a wrong clock, a time may lie between two stretches of one period. */
+function stretchEndsOf(period: Period): Nearest[] {
+  const { timeline, firstRevision, lastRevision } = period;
+  const ends = stretchesOf(period).flatMap(({ revision, fromMs, untilMs, segments }) => [
+    { timeline, revision, timeMs: fromMs },
+    { timeline, revision: segments.at(-1)?.last ?? revision, timeMs: untilMs },
   ]);
+  return [...endsOf(period), ...ends.filter(({ revision }) => firstRevision < revision && revision < lastRevision)];
+}
+
+/** Returns the closest end on each side. */
+function nearestEnds(ends: Nearest[], distanceOf: (end: Nearest) => number): Nearest[] {
   ends.sort((a, b) => distanceOf(a) - distanceOf(b) || a.timeMs - b.timeMs);
   const sides = [ends.findLast((end) => distanceOf(end) <= 0), ends.find((end) => distanceOf(end) > 0)];
   return sides.filter((end) => end !== undefined);
