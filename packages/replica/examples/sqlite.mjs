@@ -31,10 +31,10 @@ const machine = {
   apply(text, position, version, instance) {
     database.exec('BEGIN');
     // Version 2 trims the text. The cluster uses version 1 until all nodes have this program.
-    insertNote.run(position, version >= 2 ? text.trim() : text);
+    const { lastInsertRowid } = insertNote.run(null, version >= 2 ? text.trim() : text);
     updatePosition.run(position, instance);
     database.exec('COMMIT');
-    return position;
+    return Number(lastInsertRowid);
   },
   *snapshot() {
     // The replica runs this up to the first `yield` at once. From its first read on, the transaction sees no later commands.

@@ -120,8 +120,7 @@ export class NodeParts {
   /** Restores the machine and replays the log. Only then the node knows its cluster, and connects to the others. */
   async start(): Promise<void> {
     const { deps, user } = this.context;
-    const { start, isEmpty, raftStorage } = this.files;
-    await this.state.load(start, isEmpty ? undefined : raftStorage);
+    await this.loadState();
     user.checkRunning();
     this.loop.start();
     if (this.state.appliedIndex < this.loop.committedIndex) {
@@ -137,6 +136,16 @@ export class NodeParts {
     for (const task of this.tasks) task.start();
     this.commands.update();
     await this.monitor.start();
+  }
+
+  /** A program without `storedPosition` changes the state of the machine, but leaves the position that another program has stored. */
+  private async loadState(): Promise<void> {
+    const { start, isEmpty, raftStorage, snapshots } = this.files;
+    const storesPosition = typeof this.context.user.machine.storedPosition === 'function';
+    const isMarked = await snapshots.hasPositionMark();
+    if (isMarked && !storesPosition) await snapshots.setPositionMark(false);
+    await this.state.load(start, isMarked && !isEmpty ? raftStorage : undefined);
+    if (storesPosition && !isMarked) await snapshots.setPositionMark(true);
   }
 
   /** Stops all work at once. Resolves when no snapshot is being written. */

@@ -32,7 +32,7 @@ export interface NodeFiles {
   readonly identity: Identity;
   readonly directory: DataDirectory;
   readonly wal: Wal;
-  readonly snapshots: SnapshotStore;
+  readonly snapshots: StateFiles;
   readonly raftStorage: PackedStorage;
   /** The snapshot at the start of the log. */
   readonly start: WalSnapshot;
@@ -42,6 +42,9 @@ export interface NodeFiles {
   /** The node has taken no part in a cluster yet, so what the machine stores says nothing about this log. */
   readonly isEmpty: boolean;
 }
+
+/** Earlier releases remove a file with this name at their start, and their machines store no position. */
+const positionMark = 'tmp-stored-position';
 
 /** `INDEX.snap.db` is the state itself here, so it is removed only when a newer one is in force, and never by its age. */
 export class StateFiles extends SnapshotStore {
@@ -54,6 +57,26 @@ export class StateFiles extends SnapshotStore {
 
   override purge(countMax: number): Promise<string[]> {
     return purgeFiles(this.fileDeps, this.directory, '.snap', countMax);
+  }
+
+  override async removeLeftovers(): Promise<string[]> {
+    const names = (await this.fileDeps.disk.list(this.directory)).filter(
+      (name) => /^(tmp|db\.tmp)/.test(name) && name !== positionMark,
+    );
+    return removeFiles(this.fileDeps, this.directory, names, 'removed a leftover file');
+  }
+
+  /** Tells whether the machine has stored its position in every run since its last restore. */
+  hasPositionMark(): Promise<boolean> {
+    return this.fileDeps.disk.exists(`${this.directory}/${positionMark}`);
+  }
+
+  async setPositionMark(isSet: boolean): Promise<void> {
+    const { disk } = this.fileDeps;
+    const path = `${this.directory}/${positionMark}`;
+    if (isSet) await (await disk.open(path, { write: true, create: true, mode: 0o600 })).close();
+    else await disk.remove(path);
+    await disk.syncDirectory(this.directory);
   }
 
   async statesExcept(index: number): Promise<string[]> {

@@ -48,3 +48,7 @@ export const damagedDirectoryAdvice = `${emptyDirectoryAdvice} If no node has th
 
 export const changedUrlAdvice =
   'Check dataDir and peers. A URL stays with its node: add a node with a new id at the new address, or use recoverReplica if the cluster does not run.';
+
+export const onlyMachineAdvice =
+  "If only this machine has the data, stop all nodes, reset its stored position to 0 and its instance to '', and start this node " +
+  'alone with a new directory. Positions and idempotency keys then begin anew.';

@@ -146,6 +146,7 @@ test('a machine that has run in another cluster meanwhile gets the state of its 
       await real.stop();
       const options = { machine, dataDir: pathOf('other') };
       if (isRecovered) await recoverReplica({ ...options, id: 1, peers, from: pathOf('backup') });
+      else machine.restore(machine.items, { position: 0, instance: '' });
       const other = await start(1, options);
       await other.propose('x');
       await other.stop();
@@ -162,4 +163,33 @@ test("a method `position` of a machine is the machine's own business", async (t)
   await first.stop();
   const machine = Object.assign(new ListMachine(), { position: () => 1 });
   assert.deepEqual(await (await start(1, { machine })).read(() => machine.items), ['a']);
+});
+
+test('a machine that has run in a cluster does not found a second one, and says why', async (t) => {
+  const { start, pathOf } = await listCluster(t, 1);
+  const machine = new DurableList();
+  const first = await start(1, { machine });
+  await first.propose('a');
+  await first.stop();
+  const waiting = new AbortController();
+  const logger = { ...silentLogger, warn: (text: string) => /waits for that cluster/.test(text) && waiting.abort() };
+  const options = { machine, logger, dataDir: pathOf('empty'), signal: waiting.signal };
+  await assert.rejects(start(1, options), { code: 'replica/aborted' });
+  assert.equal(machine.storedPosition().position, 1);
+});
+
+test('a stored position does not count after a program without positions has run', async (t) => {
+  const { start } = await listCluster(t, 1);
+  const machine = new DurableList();
+  const withoutPositions = {
+    apply: (command: unknown) => machine.items.push(command),
+    snapshot: () => machine.items,
+    restore: (items: unknown) => Object.assign(machine, { items }),
+  };
+  for (const [command, program] of Object.entries({ a: machine, b: withoutPositions, c: machine })) {
+    const node = await start(1, { machine: program });
+    await node.propose(command);
+    await node.stop();
+  }
+  assert.deepEqual(machine.items, ['a', 'b', 'c']);
 });

@@ -1,7 +1,8 @@
 import { delay } from '@quorate/base';
 import type { NodeContext } from '../node-context.ts';
-import { ReplicaError } from '../replica-error.ts';
+import { onlyMachineAdvice, ReplicaError } from '../replica-error.ts';
 import { type Address, hashOf, Membership } from '../state/membership.ts';
+import { storedPositionOf } from '../state/stored-position.ts';
 import { survey, surveyContacts } from './survey.ts';
 
 /** The metadata of the log, as JSON. */
@@ -25,6 +26,8 @@ export async function findIdentity(context: NodeContext): Promise<Identity> {
   const { deps, settings, user } = context;
   const { id, url, peers, cluster } = settings;
   const own = { format: 1, id, url, cluster } as const;
+  // The directory of a machine that has run in a cluster is lost, or only not mounted.
+  const hasRun = !settings.join && storedPositionOf(user.machine).instance !== '';
   for (let attempt = 1; ; attempt++) {
     const { responses, problems } = await survey(context, peers);
     // The first node of a cluster that has grown may still have only itself in its options.
@@ -46,13 +49,17 @@ export async function findIdentity(context: NodeContext): Promise<Identity> {
       checkOwnAddress(membership, own, `the cluster of ${first.url}`);
       return { ...own, clusterId: description.clusterId, firstPeers: membership.current, isFounder: false };
     }
-    if (!settings.join) {
+    if (!settings.join && !hasRun) {
       return {
         ...own,
         clusterId: String(hashOf(JSON.stringify([cluster, peers]))),
         firstPeers: peers,
         isFounder: true,
       };
+    }
+    if (hasRun && attempt % warnEveryAttempts === 1) {
+      const text = `the machine has the state of a cluster, but ${settings.dataDir} is empty, so this node waits for that cluster`;
+      deps.logger.warn(`${text}. Check dataDir and its volume. ${onlyMachineAdvice}`);
     }
     if (attempt % warnEveryAttempts === 0) deps.logger.warn('waiting for a running cluster to join', { problems });
     await delay(deps.clock, 2 * settings.heartbeatMs);

@@ -6,7 +6,7 @@ export const otherInitialStateError = (ids: readonly string[]): ReplicaError =>
   new ReplicaError(
     'replica/other-cluster',
     `the machine of this node has another initial state than that of node ${ids.join(', ')}. ` +
-      'To begin with existing data, start its node alone with a new directory, and add the others with addMember. ' +
+      'To begin with existing data, stop the other nodes, start its node alone with a new directory, and add the others with addMember. ' +
       'To give up the state of this machine, move the directory aside and start with join: true.',
   );
 

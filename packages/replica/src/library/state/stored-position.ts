@@ -26,7 +26,7 @@ function firstNonce(log: Storage): string | undefined {
   return undefined;
 }
 
-function storedPositionOf(machine: Machine): StoredPosition {
+export function storedPositionOf(machine: Machine): StoredPosition {
   try {
     if (typeof machine.storedPosition !== 'function') return { position: 0, instance: '' };
     const { position, instance } = machine.storedPosition();

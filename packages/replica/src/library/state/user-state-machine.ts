@@ -13,7 +13,7 @@ import {
 } from '../format/entries.ts';
 import { type Item, ItemTag, itemHeaderBytes, parseJson, readItem } from '../format/items.ts';
 import { decodeValue, type StoredResult, storeResult } from '../format/values.ts';
-import { emptyDirectoryAdvice, ReplicaError } from '../replica-error.ts';
+import { emptyDirectoryAdvice, onlyMachineAdvice, ReplicaError } from '../replica-error.ts';
 import { droppedResult } from './client-sessions.ts';
 import { ClusterState } from './cluster-state.ts';
 import { otherInitialStateError } from './founders.ts';
@@ -195,7 +195,7 @@ export class UserStateMachine implements StateMachine<true>, AppliedEntries {
     throw new ReplicaError(
       'replica/stale-log',
       `the machine has stored command ${stored.position}, but the log ends at command ${cluster.position}, so the directory is an old copy. ` +
-        `${emptyDirectoryAdvice} If only this machine has the data, start its node alone with a new directory.`,
+        `${emptyDirectoryAdvice} ${onlyMachineAdvice}`,
     );
   }
 
