@@ -226,8 +226,9 @@ export class BackupJob {
 
   private async monitorEndpoints(): Promise<never> {
     const { deps, scope } = this;
-    for (; ; await scope.for(this.options.timing.listMs)) {
-      await deps.report.attempt('endpoints', scope, () => compareEndpoints(deps.client, scope.signal));
+    const { listMs, usersMs } = this.options.timing;
+    for (; ; await scope.for(listMs)) {
+      await deps.report.attempt('endpoints', scope, () => compareEndpoints(deps.client, scope, usersMs));
     }
   }
 
