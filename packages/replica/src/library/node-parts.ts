@@ -24,6 +24,7 @@ import { EntryKind, entryEncoder } from './format/entries.ts';
 import type { NodeContext, NodeLoop } from './node-context.ts';
 import { loopMetrics } from './node-metrics.ts';
 import { type NodeFiles, staleLogError } from './open-files.ts';
+import { lostMajorityAdvice } from './replica-error.ts';
 import { confChangeOf, Membership, raftIdOf } from './state/membership.ts';
 import { UserStateMachine } from './state/user-state-machine.ts';
 import { StreamSnapshots } from './stream-snapshots.ts';
@@ -304,8 +305,9 @@ export class NodeParts {
         dataDir: settings.dataDir,
         peerUrls: settings.peers.filter(({ id }) => id !== settings.id).map(({ url }) => url),
         advice:
-          'Start the missing nodes. If one is lost for good and the others have a leader, call removeMember for it.',
-        conflictAdvice: 'Stop all nodes, and call recoverReplica with the directory that has the right data.',
+          'Start the missing nodes. If one is lost for good and the others have a leader, call removeMember for it. ' +
+          `If a majority has lost its directories, stop all nodes. ${lostMajorityAdvice}`,
+        conflictAdvice: `Stop all nodes, and find the directory with the right data. ${lostMajorityAdvice}`,
         staleLogError: () => staleLogError(settings),
       },
     );

@@ -52,3 +52,7 @@ export const changedUrlAdvice =
 export const onlyMachineAdvice =
   "If only this machine has the data, stop all nodes, reset its stored position to 0 and its instance to '', and start this node " +
   'alone with a new directory. Positions and idempotency keys then begin anew.';
+
+export const lostMajorityAdvice =
+  'Call recoverReplica with the directory that has the data as from, a new dataDir, and only that node in peers. Start the node, ' +
+  'start the others with empty directories and join: true, and call addMember for them.';

@@ -2,8 +2,8 @@ import assert from 'node:assert/strict';
 import { rmSync } from 'node:fs';
 import { test } from 'node:test';
 import { silentLogger } from '@quorate/base';
-import type { Machine, Replica } from '../index.ts';
-import { hasRole, listCluster } from './testing/list-cluster.ts';
+import { type Machine, type Replica, recoverReplica } from '../index.ts';
+import { hasRole, ListMachine, listCluster } from './testing/list-cluster.ts';
 import { StoredList } from './testing/stored-list.ts';
 
 const itemsOf = (node: Replica, machine: StoredList) => node.read(() => [...machine.items]);
@@ -178,4 +178,24 @@ test('the only node with data is not told to move it aside for an empty cluster'
   );
   assert.match(message, /To keep the data of this node, stop the nodes 2, 3/);
   assert.doesNotMatch(message, /move the directory aside/);
+});
+
+test('the advice for a node whose majority has founded a second cluster keeps its data', async (t) => {
+  const { start, startThree, stopAll, pathOf, peers } = await listCluster(t, 3);
+  const [, , third] = await startThree();
+  await third.propose('real');
+  await stopAll();
+  const wipe = () => [1, 2].map((id) => rmSync(pathOf(id), { recursive: true }));
+  wipe();
+  const [first] = await Promise.all([start(1), start(2)]);
+  await first.propose('other');
+  await assert.rejects(start(3), /To keep the data of this node, stop all nodes. Call recoverReplica/);
+  await stopAll();
+  const alone = { peers: { 3: peers[3] as string }, dataDir: pathOf('recovered') };
+  await recoverReplica({ ...alone, id: 3, machine: new ListMachine(), from: pathOf(3) });
+  const recovered = await start(3, alone);
+  wipe();
+  const joined = await start(1, { join: true });
+  await recovered.addMember(1, peers[1] as string);
+  assert.deepEqual(await joined.list(), ['real']);
 });

@@ -1,6 +1,6 @@
 import { PeriodicTask } from '@quorate/infrastructure';
 import type { NodeContext } from '../node-context.ts';
-import { changedUrlAdvice, emptyDirectoryAdvice } from '../replica-error.ts';
+import { changedUrlAdvice, emptyDirectoryAdvice, lostMajorityAdvice } from '../replica-error.ts';
 import { otherInitialStateError } from '../state/founders.ts';
 import { type Address, Membership } from '../state/membership.ts';
 import { type Description, isOtherCluster } from './description.ts';
@@ -128,10 +128,13 @@ export class ClusterMonitor {
   /** Either side may have the only data, so the advice discards none. */
   private twoClustersError(others: Survey['responses']): Error {
     const ids = others.map(({ id }) => id).join(', ');
-    const { position = 0 } = this.deps.describe();
+    const { position = 0, members } = this.deps.describe();
     const theirs = Math.max(...others.map(({ description }) => description.position ?? Infinity));
     const counts = `This node has ${position} commands${theirs === Infinity ? '' : `, and they have ${theirs}`}.`;
-    const keepOwn = `To keep the data of this node, stop the nodes ${ids}, move their directories aside, start them with join: true, and call addMember for those that are no members.`;
+    // Members that have lost their logs do not vote, so this node would find no majority with them.
+    const keepOwn = others.some(({ id }) => members.some((member) => member.id === id))
+      ? `To keep the data of this node, stop all nodes. ${lostMajorityAdvice}`
+      : `To keep the data of this node, stop the nodes ${ids}, move their directories aside, start them with join: true, and call addMember for them.`;
     const advice = [
       ...(position > 0 || theirs === 0 ? [keepOwn] : []),
       ...(theirs > 0 || position === 0 ? [emptyDirectoryAdvice] : []),
