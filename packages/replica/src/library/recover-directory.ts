@@ -1,17 +1,18 @@
 import { CleanupStack, hasCode, messageOf, noMetrics, Slice, silentLogger } from '@quorate/base';
-import { EntryType, emptyConfState } from '@quorate/raft';
+import { type Entry, EntryType, emptyConfState } from '@quorate/raft';
 import { DataDirectory, hasMemberData, salvageEntries, Wal } from '@quorate/storage';
 import { LogStatusFile } from '../lost-log/log-status.ts';
-import type { SnapshotInfo } from './api.ts';
+import type { Machine, SnapshotInfo } from './api.ts';
 import type { Identity } from './cluster/first-start.ts';
 import { jsonBytes } from './format/items.ts';
 import type { NodeDeps } from './node-context.ts';
 import { firstLogStatus, layoutOf, StateFiles, saveInitialState } from './open-files.ts';
-import { invalid, ReplicaError, withCode } from './replica-error.ts';
+import { invalid, onlyMachineAdvice, ReplicaError, withCode } from './replica-error.ts';
 import type { Settings } from './settings.ts';
 import type { ClusterState } from './state/cluster-state.ts';
 import { hashOf } from './state/membership.ts';
 import { infoOf, restoreSnapshot, type SnapshotDeps, verifySnapshot } from './state/snapshot-stream.ts';
+import { storedPositionOf } from './state/stored-position.ts';
 import { UserStateMachine } from './state/user-state-machine.ts';
 import { userDepsOf } from './user-deps.ts';
 
@@ -77,7 +78,37 @@ async function loadDirectory(
   const { entries, damage } = await salvageEntries(storeDepsOf(deps), layout.wal, index);
   if (damage !== undefined)
     deps.logger.warn('a part of the log cannot be read, so the last commands may be lost', { damage });
-  const ignore = () => {};
+  await verifySnapshot(user, await snapshots.requireDatabase(index));
+  const source = { snapshots, index, entries };
+  // The first run leaves the machine as it is, because the machine may have the only complete copy.
+  const end = await replay({ ...user, machine: noMachine }, source);
+  if (end.instance === undefined && end.position === 0)
+    throw new ReplicaError('replica/storage', `${root} has no data of a cluster; recover from another node`);
+  const stored = storedPositionOf(user.machine);
+  if (stored.instance === end.instance && stored.position > end.position) {
+    throw new ReplicaError(
+      'replica/stale-log',
+      `the machine has stored command ${stored.position}, but ${root} ends at command ${end.position}. ` +
+        `${onlyMachineAdvice} To give up the later commands instead, reset the position and recover again.`,
+    );
+  }
+  return replay(user, source);
+}
+
+const ignore = () => {};
+
+const noMachine: Machine = {
+  apply: ignore,
+  snapshot: ignore,
+  async restore(snapshot) {
+    if (Symbol.asyncIterator in Object(snapshot)) for await (const _ of snapshot as AsyncIterable<unknown>);
+  },
+};
+
+async function replay(
+  user: SnapshotDeps,
+  { snapshots, index, entries }: { snapshots: StateFiles; index: number; entries: readonly Entry[] },
+): Promise<ClusterState> {
   const state = new UserStateMachine({
     user,
     snapshots,
@@ -88,9 +119,8 @@ async function loadDirectory(
     onCommand: ignore,
     onComparison: ignore,
   });
-  await verifySnapshot(user, await snapshots.requireDatabase(index));
   await state.load({ index, term: 0 });
-  let slice = new Slice(deps.clock, 0);
+  let slice = new Slice(user.clock, 0);
   for (const entry of entries) {
     if (slice.isOver()) slice = await user.slices.next();
     if (entry.type === EntryType.Normal) state.apply(entry, slice);

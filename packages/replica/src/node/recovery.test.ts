@@ -193,3 +193,21 @@ test('a stored position does not count after a program without positions has run
   }
   assert.deepEqual(machine.items, ['a', 'b', 'c']);
 });
+
+test('a recovery from a directory that is older than the machine, or has no data, changes nothing', async (t) => {
+  const { start, pathOf, peers } = await listCluster(t, 1);
+  const machine = new DurableList();
+  for (const command of ['a', 'b']) {
+    const node = await start(1, { machine });
+    await node.propose(command);
+    await node.stop();
+    cpSync(pathOf(1), pathOf(command), { recursive: true });
+  }
+  const three = await listCluster(t, 3);
+  await (await three.start(1)).stop();
+  const recover = (from: string) => recoverReplica({ id: 1, peers, machine, dataDir: pathOf('new'), from });
+  await assert.rejects(recover(pathOf('a')), { code: 'replica/stale-log', message: /command 2, but .* command 1/ });
+  await assert.rejects(recover(three.pathOf(1)), /has no data of a cluster/);
+  assert.deepEqual([machine.items, machine.storedPosition().position], [['a', 'b'], 2]);
+  assert.equal((await recover(pathOf('b'))).position, 2);
+});
