@@ -4,7 +4,7 @@ declare module 'node:sqlite' {
   type Row = Record<string, Value>;
 
   interface StatementSync {
-    run(...parameters: Value[]): unknown;
+    run(...parameters: Value[]): { lastInsertRowid: number | bigint };
     get(...parameters: Value[]): Row | undefined;
     all(...parameters: Value[]): Row[];
     iterate(...parameters: Value[]): IterableIterator<Row>;
