@@ -1,10 +1,11 @@
 /// <reference lib="esnext.disposable" preserve="true" />
 import { type Clock, type Logger, silentLogger } from '@quorate/base';
 import { NodeClock, NodeRandom } from '@quorate/base/node';
+import type { Client } from '@quorate/client';
 import { MetricsRegistry } from '@quorate/infrastructure';
 import type { BackupStore } from '../backup-store.ts';
 import { BackupJob } from '../job/backup-job.ts';
-import { type JobClient, type JobTiming, jobTiming } from '../job/contract.ts';
+import { type JobTiming, jobTiming } from '../job/contract.ts';
 import type { BackupStatus } from '../job/health.ts';
 import { createEncoding } from './coding.ts';
 import { openStore } from './stores/open-store.ts';
@@ -12,7 +13,8 @@ import { openStore } from './stores/open-store.ts';
 /** The options of {@link startBackup}. */
 export interface BackupOptions {
   /** A client of the cluster, as the user `root` if there are users. It stays open when the backup stops. */
-  readonly client: JobClient;
+  readonly client: Pick<Client, 'call' | 'stream'> &
+    Partial<Pick<Client, 'avoidEndpoint' | 'endpoints' | 'maintenance'>>;
   /** A directory, or `s3://bucket/prefix`. */
   readonly to: string;
   /** Public keys of age. With any, the backup is encrypted. */
