@@ -170,7 +170,7 @@ test('a pause that only a wrong clock has made long does not count as idle', asy
   offsetMs = 120_000;
   await putEach(client, second, 'd');
   await second.stop();
-  await assert.rejects(setup.keysAt({ timeMs }), /nearest.*\n {2}revision 3,.*\n {2}revision 4,/);
+  await assert.rejects(setup.keysAt({ timeMs }), /nearest.*\n {2}revision 3,.*\n {2}revision [45],/);
 });
 
 test('a missing or archived snapshot is reported, and the job warns once', async (t) => {

@@ -169,6 +169,20 @@ test('a restore fails if two jobs have not noticed that their clusters differ', 
   await assert.rejects(setup.keysAt({ revision: 3 }), /different histories/);
 });
 
+test('a restore does not apply the changes of one copy of a cluster to the snapshot of the other copy', async (t) => {
+  const [setup, first, second] = [new BackupSetup(t), await startClient(t), await startClient(t)];
+  for (const client of [first, second]) await client.put('a', '1');
+  await (await setup.start(asEtcd(first))).stop();
+  await lengthenLog(second);
+  const slow = { listMs: 60_000 };
+  const [one, other] = [await setup.start(asEtcd(first), {}, slow), await setup.start(asEtcd(second), {}, slow)];
+  await putEach(first, one, 'b');
+  await first.auth.addRole('reader');
+  await one.flush();
+  await putEach(second, other, 'x', 'y');
+  await assert.rejects(setup.keysAt({ revision: 4 }), /different histories/);
+});
+
 test('a job follows the timeline that a stopped job has begun at the same time for the same cluster', async (t) => {
   const [setup, client] = [new BackupSetup(t), await startClient(t)];
   await client.put('a', '1');

@@ -3,7 +3,7 @@ import { Database, type WriteBucket, type WriteTransaction } from '@quorate/bbol
 import { KeyValueEncoder } from '@quorate/state-machine';
 import { BucketId, bucketNameBytes, encodeRevisionKey, MetaKey } from '@quorate/storage';
 import { damaged, withMissingFile } from '../errors.ts';
-import type { SnapshotFile } from '../format/names.ts';
+import { isSameProcess, type SegmentFile, type SnapshotFile } from '../format/names.ts';
 import { readRecords } from '../format/records.ts';
 import { databaseOf } from '../format/snapshot-digest.ts';
 import type { Plan, RestoreDeps } from './contract.ts';
@@ -94,12 +94,10 @@ async function applyChanges(deps: RestoreDeps, plan: Plan, database: Database): 
       await transaction.commit();
       [transaction, keys, bytes] = [database.beginWrite(), undefined, 0];
     };
-    const segments =
-      first === revision ? [] : period.segments.filter(({ after, last }) => last > first && after < revision);
     const lease = (record: Parameters<RestoredLeases['addRecord']>[0]) => {
       if (record.revision <= revision) leases.addRecord(record);
     };
-    await replay(deps, segments, { change, afterBlock, lease });
+    await replay(deps, segmentsAfter(first, plan), { change, afterBlock, lease });
     if (leases.lacksRecords) {
       const later = period.segments.filter(({ after }) => after >= revision).slice(0, lookAheadSegments);
       for await (const { blocks } of readSegments(deps, later))
@@ -115,6 +113,19 @@ async function applyChanges(deps: RestoreDeps, plan: Plan, database: Database): 
   } finally {
     transaction.rollback();
   }
+}
+
+/**
+ * Returns the segments that lead from the revision of the snapshot to that of the plan. Another job may have saved a copy of the cluster.
+ * If its segment comes first, a segment of the snapshot's job goes before it, so that the replay compares the two histories.
+ */
+function segmentsAfter(first: number, { period, snapshot, revision }: Plan): SegmentFile[] {
+  const from = (start: number) => period.segments.filter(({ after, last }) => last > start && after < revision);
+  const isOwn = ({ job }: SegmentFile) => isSameProcess(job, snapshot.job) || isSameProcess(snapshot.job, job);
+  if (first === revision) return [];
+  if (from(first).every((one) => one.after > first || isOwn(one))) return from(first);
+  const anchor = period.segments.findLast((one) => isOwn(one) && one.after < one.last && one.last <= first);
+  return anchor === undefined ? from(first) : [anchor, ...from(anchor.last)];
 }
 
 /** A compaction may have removed the record of the last revision. */
