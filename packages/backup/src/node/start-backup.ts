@@ -13,8 +13,7 @@ import { openStore } from './stores/open-store.ts';
 /** The options of {@link startBackup}. */
 export interface BackupOptions {
   /** A client of the cluster, as the user `root` if there are users. It stays open when the backup stops. */
-  readonly client: Pick<Client, 'call' | 'stream'> &
-    Partial<Pick<Client, 'avoidEndpoint' | 'endpoints' | 'maintenance'>>;
+  readonly client: Pick<Client, 'call' | 'stream'> & Partial<Pick<Client, 'avoidEndpoint'>>;
   /** A directory, or `s3://bucket/prefix`. */
   readonly to: string;
   /** Public keys of age. With any, the backup is encrypted. */
