@@ -17,6 +17,17 @@ async function startClient(t: TestContext, flags: QuorateOptions['flags'] = {}):
 
 const until = (what: string, condition: () => boolean | Promise<boolean>) => waitUntil(what, 30_000, condition, 5);
 
+/** Starts two jobs that continue one timeline from two copies of a cluster. */
+async function startJobsOnCopies(t: TestContext, times: { listMs?: number } = {}) {
+  const [setup, first, second] = [new BackupSetup(t), await startClient(t), await startClient(t)];
+  for (const client of [first, second]) await client.put('a', '1');
+  await (await setup.start(asEtcd(first))).stop();
+  await lengthenLog(second);
+  const one = await setup.start(asEtcd(first), {}, times);
+  const other = await setup.start(asEtcd(second), {}, times);
+  return { setup, first, second, one, other };
+}
+
 test('a compaction past the job begins a new timeline, and the gap is reported', async (t) => {
   const [setup, client] = [new BackupSetup(t), await startClient(t)];
   await client.put('a', '1');
@@ -134,11 +145,7 @@ test('a new timeline begins when a member does not confirm the last hash, at a s
 });
 
 test('of two jobs that continue one timeline from copies of a cluster, one begins its own, and the user chooses', async (t) => {
-  const [setup, first, second] = [new BackupSetup(t), await startClient(t), await startClient(t)];
-  for (const client of [first, second]) await client.put('a', '1');
-  await (await setup.start(asEtcd(first))).stop();
-  await lengthenLog(second);
-  const [one, other] = [await setup.start(asEtcd(first)), await setup.start(asEtcd(second))];
+  const { setup, first, second, one, other } = await startJobsOnCopies(t);
   assert.equal(one.status.timeline, other.status.timeline);
   await putEach(first, one, 'b');
   await second.put('x', '1');
@@ -152,12 +159,7 @@ test('of two jobs that continue one timeline from copies of a cluster, one begin
 });
 
 test('a restore fails if two jobs have not noticed that their clusters differ', async (t) => {
-  const [setup, first, second] = [new BackupSetup(t), await startClient(t), await startClient(t)];
-  for (const client of [first, second]) await client.put('a', '1');
-  await (await setup.start(asEtcd(first))).stop();
-  await lengthenLog(second);
-  const slow = { listMs: 60_000 };
-  const [one, other] = [await setup.start(asEtcd(first), {}, slow), await setup.start(asEtcd(second), {}, slow)];
+  const { setup, first, second, one, other } = await startJobsOnCopies(t, { listMs: 60_000 });
   await putEach(first, one, 'b');
   await putEach(second, other, 'x');
   // A stop would notice it, but a kill leaves these files.
@@ -170,12 +172,7 @@ test('a restore fails if two jobs have not noticed that their clusters differ', 
 });
 
 test('a restore does not apply the changes of one copy of a cluster to the snapshot of the other copy', async (t) => {
-  const [setup, first, second] = [new BackupSetup(t), await startClient(t), await startClient(t)];
-  for (const client of [first, second]) await client.put('a', '1');
-  await (await setup.start(asEtcd(first))).stop();
-  await lengthenLog(second);
-  const slow = { listMs: 60_000 };
-  const [one, other] = [await setup.start(asEtcd(first), {}, slow), await setup.start(asEtcd(second), {}, slow)];
+  const { setup, first, second, one, other } = await startJobsOnCopies(t, { listMs: 60_000 });
   await putEach(first, one, 'b');
   await first.auth.addRole('reader');
   await one.flush();

@@ -29,7 +29,7 @@ export function requireSoundMember(member: string, corrupt: readonly string[]): 
 }
 
 /**
- * Rejects a proxy with a namespace, because snapshots would have the whole keys, and the changes only their ends.
+ * Rejects a proxy with a namespace, because snapshots would have the whole keys, and the changes would lack the prefix.
  * @returns whether the endpoint is a proxy @throws CodedError backup/target
  */
 export async function checkEndpoint(reads: ClusterReads): Promise<boolean> {

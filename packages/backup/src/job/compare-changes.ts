@@ -9,7 +9,7 @@ import type { TimelineWriter } from './timeline-writer.ts';
 export const provenRevisionsMax = 1_000;
 export const provenBytesMax = 1024 * 1024;
 
-/** Returns how many of these revisions, which fall with their numbers, the cluster has not compacted. */
+/** Returns how many of the revisions the cluster has not compacted. `revisionAt` returns them in descending order. */
 export async function countUncompacted(
   reads: ClusterReads,
   length: number,

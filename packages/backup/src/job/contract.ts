@@ -54,7 +54,7 @@ export const jobTiming = {
   listMs: 30_000,
   /** It repeats a failed step after this time, and then ever more slowly. */
   retryMs: 200,
-  /** Behind a proxy, it proves the history again when a probe takes this long. */
+  /** Behind a proxy, the job proves the history again when a probe takes this long. */
   proxySilenceMs: 500,
   /** It waits this long for changes that the cluster has. */
   stallMs: 15_000,

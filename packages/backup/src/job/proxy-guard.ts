@@ -34,7 +34,7 @@ export class ProxyGuard {
     this.session = undefined;
   }
 
-  /** @param isIdle the job is neither behind nor saving a snapshot */
+  /** Checks the response to a probe. @param isIdle is true if the job is neither behind nor saving a snapshot */
   probed({ raftTerm }: ClusterHead, isIdle: boolean): void {
     const { session } = this;
     if (session === undefined) return;

@@ -167,7 +167,10 @@ async function openOrCreate(context: NodeContext, opened: CleanupStack): Promise
   return { identity, directory, wal, snapshots, raftStorage, start, logStatus, logStatusFile, applied, isEmpty };
 }
 
-/** Opens the log after its newest snapshot. The search for that snapshot reads the log once more, so the only state on disk is tried first. */
+/**
+ * Opens the log after its newest snapshot. If the directory has only one snapshot, this function tries that snapshot first, because a
+ * search would read the whole log a second time.
+ */
 async function openLog(
   deps: WalDeps & SnapshotStoreDeps,
   options: WalOptions,
@@ -175,7 +178,7 @@ async function openLog(
 ): Promise<OpenedWal & { readonly start: WalSnapshot }> {
   const newest = (await snapshots.loadNewest())?.metadata;
   if (newest !== undefined && String(await snapshots.statesExcept(-1)) === databaseName(newest.index)) {
-    // The search repeats the error of a log that is damaged.
+    // If the log is damaged, the second attempt below throws the error.
     const opened = await Wal.open(deps, options, newest).catch(() => undefined);
     if (opened !== undefined) {
       const { snapshotFound, hardState, entries } = opened.content;
