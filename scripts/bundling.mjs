@@ -83,7 +83,7 @@ const embeddedWorker = {
 const withoutNativeModules = { 'process.env.WS_NO_BUFFER_UTIL': 'true', 'process.env.WS_NO_UTF_8_VALIDATE': 'true' };
 
 /**
- * Converts a source map to the table that packages/infrastructure/src/node/logging/source-positions.ts reads: a line with the names of the
+ * Converts a source map to the table that packages/telemetry/src/node/source-positions.ts reads: a line with the names of the
  * sources in JSON, then two numbers of 16 bits for each line of the bundled file.
  * @param {string} sourceMap
  * @param {string} bundled

@@ -1,10 +1,17 @@
 import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
+import {
+  conformanceDir,
+  launchFresh,
+  onPath,
+  type RunResult,
+  removeScratchDir,
+  run,
+  type ServerKind,
+  scratchDir,
+} from '@quorate/harness';
 import type { Options } from './options.ts';
-import { type RunResult, run } from './support/process.ts';
-import { conformanceDir, onPath, type ServerKind } from './support/programs.ts';
 import type { Report } from './support/report.ts';
-import { launchFresh, removeScratchDir, scratchDir } from './support/server.ts';
 
 // Runs client libraries of other languages. A small program in each language prints `ok NAME` or `fail NAME: why` for each of its checks.
 // Each check must pass with the real etcd first, and then with the server under test. Two more programs put a high load on one connection:

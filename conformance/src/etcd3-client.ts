@@ -1,8 +1,8 @@
+import { launchFresh, scratchDir, sleep } from '@quorate/harness';
 import { Etcd3, type Lease, STMConflictError, type Watcher } from 'etcd3';
 import type { Options } from './options.ts';
 import type { Report } from './support/report.ts';
-import { launchFresh, scratchDir } from './support/server.ts';
-import { errorText, sleep } from './support/text.ts';
+import { errorText } from './support/text.ts';
 
 // Checks that the npm client "etcd3", which was written for the real etcd, works unchanged.
 

@@ -1,3 +1,4 @@
+import { cleanUp, serverProgram } from '@quorate/harness';
 import { runAutopilotSuite } from './autopilot/suite.ts';
 import { runBackupSuite } from './backup/suite.ts';
 import { runClientSuite } from './client/suite.ts';
@@ -22,9 +23,7 @@ import { runRobustnessSuite } from './robustness/suite.ts';
 import { runStartSuite } from './start/suite.ts';
 import { runEtcdctlSuite, runToolsSuite } from './steps/suite.ts';
 import { buildMissingPrograms } from './support/build-go.ts';
-import { serverProgram } from './support/programs.ts';
 import { Report } from './support/report.ts';
-import { cleanUp } from './support/server.ts';
 import { errorText } from './support/text.ts';
 import { runTlsSuite } from './tls/suite.ts';
 import { runTracingSuite } from './tracing/suite.ts';

@@ -1,5 +1,5 @@
 import { parseArgs } from 'node:util';
-import { type ClientVersion, type ServerKind, serverKinds, type ToolVersion } from './support/programs.ts';
+import { type ClientVersion, type ServerKind, serverKinds, type ToolVersion } from '@quorate/harness';
 
 const suiteNames = [
   'etcdctl',

@@ -15,7 +15,7 @@ import { connect } from '@quorate/client';
 import { reusablePorts, waitUntil } from '@quorate/testing/network';
 import { BackupJob, quorateCommand } from '../../bench/dist/backup-job.js';
 import { directoryTarget } from '../../bench/dist/backup-target.js';
-import { onPath } from '../../conformance/dist/support/programs.js';
+import { onPath } from '@quorate/harness';
 import { HttpsClient } from '../kubernetes/https-client.mjs';
 import { runBackup } from './command.mjs';
 import { readState } from './history.mjs';

@@ -11,7 +11,7 @@ import { parseArgs } from 'node:util';
 import { SeededRandom } from '@quorate/base';
 import { encryptionFlag, quorateCommand } from '../../bench/dist/backup-job.js';
 import { openFiles } from '../../bench/dist/backup-target.js';
-import { serverProgram } from '../../conformance/dist/support/programs.js';
+import { serverProgram } from '@quorate/harness';
 import { Checker } from './checker.mjs';
 import { listPeriods, runBackup, tryBackup } from './command.mjs';
 import { damageSegment, deleteSegment, firstRevisionAfter, writeVerifiedSegment } from './damage.mjs';

@@ -9,7 +9,7 @@ import { tmpdir } from 'node:os';
 import { dirname, join, resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { parseArgs } from 'node:util';
-import { onPath, serverProgram, toolProgram } from '../../conformance/dist/support/programs.js';
+import { onPath, serverProgram, toolProgram } from '@quorate/harness';
 
 const { values } = parseArgs({
   options: { only: { type: 'string' }, 'dns-seconds': { type: 'string', default: '6' }, keep: { type: 'boolean' } },

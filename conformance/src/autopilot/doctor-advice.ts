@@ -1,8 +1,6 @@
 import assert from 'node:assert/strict';
 import { renameSync } from 'node:fs';
-import { run } from '../support/process.ts';
-import { serverProgram } from '../support/programs.ts';
-import { waitUntil } from '../support/text.ts';
+import { run, serverProgram, waitUntil } from '@quorate/harness';
 import { type Machine, TIMEOUT_MS } from './machine.ts';
 import { type Site, tryTool } from './site.ts';
 

@@ -1,8 +1,7 @@
 import assert from 'node:assert/strict';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { type ServerKind, serverKinds } from '../support/programs.ts';
-import { waitUntil } from '../support/text.ts';
+import { type ServerKind, serverKinds, waitUntil } from '@quorate/harness';
 import {
   codesOf,
   examine,

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { execFileSync, execSync } from 'node:child_process';
-import { waitUntil } from '../support/text.ts';
+import { waitUntil } from '@quorate/harness';
 import { copyCount, followAdvice, mount, unmount } from './files.ts';
 import { type Machine, TIMEOUT_MS } from './machine.ts';
 import type { Scenario } from './scenario.ts';

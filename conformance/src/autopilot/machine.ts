@@ -1,7 +1,6 @@
 import assert from 'node:assert/strict';
+import { spawnServer, waitUntil } from '@quorate/harness';
 import { ClusterMember } from '../support/cluster-member.ts';
-import { spawnServer } from '../support/server.ts';
-import { waitUntil } from '../support/text.ts';
 
 export const TIMEOUT_MS = 60_000;
 

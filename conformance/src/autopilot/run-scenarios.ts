@@ -1,7 +1,6 @@
+import { removeScratchDir, serverProgram } from '@quorate/harness';
 import type { Options } from '../options.ts';
-import { serverProgram } from '../support/programs.ts';
 import type { Report } from '../support/report.ts';
-import { removeScratchDir } from '../support/server.ts';
 import { errorText } from '../support/text.ts';
 import type { Scenario } from './scenario.ts';
 import type { Site } from './site.ts';

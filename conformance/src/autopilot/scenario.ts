@@ -1,5 +1,5 @@
+import type { ServerKind } from '@quorate/harness';
 import type { Options } from '../options.ts';
-import type { ServerKind } from '../support/programs.ts';
 import type { Site } from './site.ts';
 
 export interface Scenario<Place extends Site = Site> {

@@ -2,11 +2,9 @@ import assert from 'node:assert/strict';
 import { randomUUID } from 'node:crypto';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { type RunResult, run, type ToolName, toolProgram, waitUntil } from '@quorate/harness';
 import { reusablePorts } from '@quorate/testing/network';
 import type { Message } from '../grpc/services.ts';
-import { type RunResult, run } from '../support/process.ts';
-import { type ToolName, toolProgram } from '../support/programs.ts';
-import { waitUntil } from '../support/text.ts';
 import { Machine, TIMEOUT_MS } from './machine.ts';
 
 export type Three = [Machine, Machine, Machine];

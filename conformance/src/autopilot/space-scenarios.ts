@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { setTimeout } from 'node:timers/promises';
+import { waitUntil } from '@quorate/harness';
 import type { Message } from '../grpc/services.ts';
-import { waitUntil } from '../support/text.ts';
 import { type Machine, TIMEOUT_MS } from './machine.ts';
 import type { Scenario } from './scenario.ts';
 import { ctl, idOf, type Site, startAll, type Three, tryTool } from './site.ts';

@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import type { ServerKind } from '../support/programs.ts';
+import type { ServerKind } from '@quorate/harness';
 import { followAdvice } from './files.ts';
 import type { Machine } from './machine.ts';
 import type { Scenario } from './scenario.ts';

@@ -1,6 +1,6 @@
+import { scratchDir } from '@quorate/harness';
 import type { Options } from '../options.ts';
 import type { Report } from '../support/report.ts';
-import { scratchDir } from '../support/server.ts';
 import { doctorScenarios } from './doctor-scenarios.ts';
 import { historyScenarios } from './history-scenarios.ts';
 import { repairScenarios } from './repair-scenarios.ts';

@@ -1,11 +1,10 @@
 import { join } from 'node:path';
 import { BackupJob, killAtExit } from '@quorate/bench/backup-job';
+import type { Child, ServerKind } from '@quorate/harness';
 import { ClientProxy } from '@quorate/testing/network';
 import type { Machine } from '../autopilot/machine.ts';
 import { initialCluster, Site, startAll, type Three, timingFlags } from '../autopilot/site.ts';
 import { startProxy } from '../proxy/proxy-suite.ts';
-import type { Child } from '../support/process.ts';
-import type { ServerKind } from '../support/programs.ts';
 import { quorateProgram, Target } from './target.ts';
 import { WallClock } from './wall-clock.ts';
 

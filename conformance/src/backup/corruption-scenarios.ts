@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import type { BackupJob } from '@quorate/bench/backup-job';
+import { waitUntil } from '@quorate/harness';
 import { rotValue } from '../autopilot/files.ts';
 import { type Machine, TIMEOUT_MS } from '../autopilot/machine.ts';
 import { startAll, type Three } from '../autopilot/site.ts';
-import { waitUntil } from '../support/text.ts';
 import type { BackupSite } from './backup-site.ts';
 import { frequentSnapshots, logEntries, moreSnapshots, reactionTimeoutMs } from './progress.ts';
 import { request, revisionOf } from './requests.ts';

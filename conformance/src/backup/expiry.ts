@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { existsSync } from 'node:fs';
-import { waitUntil } from '../support/text.ts';
+import { waitUntil } from '@quorate/harness';
 import type { Target } from './target.ts';
 
 /** This time also suffices for a job that lists its target only once a minute. */

@@ -1,9 +1,8 @@
 import assert from 'node:assert/strict';
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
+import { run, waitUntil } from '@quorate/harness';
 import { TIMEOUT_MS } from '../autopilot/machine.ts';
-import { run } from '../support/process.ts';
-import { waitUntil } from '../support/text.ts';
 import type { BackupSite } from './backup-site.ts';
 import { restoreCluster } from './new-history.ts';
 import { frequentSnapshots, logEntries, nextTimeline, reactionTimeoutMs, save, saveThree } from './progress.ts';

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
+import { waitUntil } from '@quorate/harness';
 import { type Machine, TIMEOUT_MS } from '../autopilot/machine.ts';
 import { initialCluster, startAll } from '../autopilot/site.ts';
-import { waitUntil } from '../support/text.ts';
 import type { BackupSite } from './backup-site.ts';
 
 /** Replaces the directory of a member by a restore, and returns the output of the command. */

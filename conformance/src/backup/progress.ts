@@ -1,6 +1,6 @@
 import type { BackupJob } from '@quorate/bench/backup-job';
+import { waitUntil } from '@quorate/harness';
 import { type Machine, TIMEOUT_MS } from '../autopilot/machine.ts';
-import { waitUntil } from '../support/text.ts';
 import { write } from './requests.ts';
 import type { Target } from './target.ts';
 

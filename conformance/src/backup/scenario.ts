@@ -1,6 +1,6 @@
+import type { ServerKind } from '@quorate/harness';
 import type { Scenario } from '../autopilot/scenario.ts';
 import type { Options } from '../options.ts';
-import type { ServerKind } from '../support/programs.ts';
 import type { BackupSite } from './backup-site.ts';
 
 const allKinds: readonly ServerKind[] = ['quorate', 'etcd34', 'etcd35', 'etcd37'];

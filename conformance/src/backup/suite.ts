@@ -1,7 +1,7 @@
+import { scratchDir } from '@quorate/harness';
 import { runScenarios } from '../autopilot/run-scenarios.ts';
 import type { Options } from '../options.ts';
 import type { Report } from '../support/report.ts';
-import { scratchDir } from '../support/server.ts';
 import { BackupSite } from './backup-site.ts';
 import { catchUpScenarios } from './catch-up-scenarios.ts';
 import { clockScenarios } from './clock-scenarios.ts';

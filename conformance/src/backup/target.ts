@@ -1,9 +1,8 @@
 import assert from 'node:assert/strict';
 import { existsSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
+import { type RunResult, run, serverProgram } from '@quorate/harness';
 import { TIMEOUT_MS } from '../autopilot/machine.ts';
-import { type RunResult, run } from '../support/process.ts';
-import { serverProgram } from '../support/programs.ts';
 
 export function quorateProgram(): { readonly command: string; readonly args: readonly string[] } {
   const program = serverProgram('quorate');

@@ -1,9 +1,8 @@
 import { type Client, type ConnectOptions, connect } from '@quorate/client';
+import { type ServerKind, waitUntil } from '@quorate/harness';
 import { ClientProxy, PeerNetwork } from '@quorate/testing/network';
 import { Cluster } from '../support/cluster.ts';
 import type { ClusterMember } from '../support/cluster-member.ts';
-import type { ServerKind } from '../support/programs.ts';
-import { waitUntil } from '../support/text.ts';
 import type { Scenario, ScenarioCluster, ScenarioMember } from './scenario.ts';
 
 const startMs = 60_000;

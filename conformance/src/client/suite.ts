@@ -1,7 +1,6 @@
+import { removeScratchDir, type ServerKind, scratchDir, serverProgram } from '@quorate/harness';
 import { type Options, referencesOf } from '../options.ts';
-import { type ServerKind, serverProgram } from '../support/programs.ts';
 import type { Report } from '../support/report.ts';
-import { removeScratchDir, scratchDir } from '../support/server.ts';
 import { errorText } from '../support/text.ts';
 import { keyValueScenarios } from './key-value-scenarios.ts';
 import { lockScenarios } from './lock-scenarios.ts';

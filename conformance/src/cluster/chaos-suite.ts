@@ -1,9 +1,9 @@
 import { nextBelow, SeededRandom } from '@quorate/base';
+import { removeScratchDir, scratchDir, waitUntil } from '@quorate/harness';
 import type { Options } from '../options.ts';
 import { Cluster, snapshotArgs } from '../support/cluster.ts';
 import type { Report } from '../support/report.ts';
-import { removeScratchDir, scratchDir } from '../support/server.ts';
-import { errorText, waitUntil } from '../support/text.ts';
+import { errorText } from '../support/text.ts';
 import { checkData, checkMembers, verdict } from './checks.ts';
 import { Faults } from './faults.ts';
 import { WriteRecorder } from './write-recorder.ts';

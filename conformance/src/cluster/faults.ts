@@ -1,7 +1,7 @@
 import { nextBelow, type Random } from '@quorate/base';
+import { sleep } from '@quorate/harness';
 import type { Cluster } from '../support/cluster.ts';
 import type { ClusterMember } from '../support/cluster-member.ts';
-import { sleep } from '../support/text.ts';
 
 const QUIET_MS_MAX = 2500;
 const DOWN_MS_MAX = 2500;

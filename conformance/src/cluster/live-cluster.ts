@@ -1,11 +1,9 @@
 import { SeededRandom } from '@quorate/base';
+import { removeScratchDir, type ServerKind, scratchDir, sleep, waitUntil } from '@quorate/harness';
 import type { Message } from '../grpc/services.ts';
 import { Cluster } from '../support/cluster.ts';
 import type { ClusterMember } from '../support/cluster-member.ts';
-import type { ServerKind } from '../support/programs.ts';
 import type { Report } from '../support/report.ts';
-import { removeScratchDir, scratchDir } from '../support/server.ts';
-import { sleep, waitUntil } from '../support/text.ts';
 import { checkData, checkMembers, verdict } from './checks.ts';
 import { WatchLog } from './watch-log.ts';
 import { WriteRecorder } from './write-recorder.ts';

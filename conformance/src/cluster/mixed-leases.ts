@@ -1,7 +1,8 @@
+import { sleep, waitUntil } from '@quorate/harness';
 import type { Message } from '../grpc/services.ts';
 import { ELECTION_TIMEOUT_MS } from '../support/cluster.ts';
 import type { ClusterMember } from '../support/cluster-member.ts';
-import { errorText, sleep, waitUntil } from '../support/text.ts';
+import { errorText } from '../support/text.ts';
 import { verdict } from './checks.ts';
 import type { LiveCluster } from './live-cluster.ts';
 import type { MixedPart } from './mixed-part.ts';

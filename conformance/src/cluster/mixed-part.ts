@@ -1,4 +1,4 @@
-import type { ServerKind } from '../support/programs.ts';
+import type { ServerKind } from '@quorate/harness';
 import type { LiveCluster } from './live-cluster.ts';
 
 /** The context of one part. */

@@ -1,6 +1,6 @@
+import { type ServerKind, waitUntil } from '@quorate/harness';
 import type { ClusterMember } from '../support/cluster-member.ts';
-import type { ServerKind } from '../support/programs.ts';
-import { errorText, waitUntil } from '../support/text.ts';
+import { errorText } from '../support/text.ts';
 import { verdict } from './checks.ts';
 import type { LiveCluster } from './live-cluster.ts';
 import type { MixedPart, MixedRun } from './mixed-part.ts';

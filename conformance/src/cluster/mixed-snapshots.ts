@@ -1,7 +1,6 @@
+import { type ServerKind, waitUntil } from '@quorate/harness';
 import { snapshotArgs } from '../support/cluster.ts';
 import type { ClusterMember } from '../support/cluster-member.ts';
-import type { ServerKind } from '../support/programs.ts';
-import { waitUntil } from '../support/text.ts';
 import { verdict } from './checks.ts';
 import type { LiveCluster } from './live-cluster.ts';
 import type { MixedPart } from './mixed-part.ts';

@@ -1,5 +1,5 @@
+import { type ServerKind, serverProgram } from '@quorate/harness';
 import type { Options } from '../options.ts';
-import { type ServerKind, serverProgram } from '../support/programs.ts';
 import type { Report } from '../support/report.ts';
 import { errorText } from '../support/text.ts';
 import { LiveCluster } from './live-cluster.ts';

@@ -1,12 +1,12 @@
 import { type Random, SeededRandom } from '@quorate/base';
+import { removeScratchDir, scratchDir, sleep, waitUntil } from '@quorate/harness';
 import { PeerNetwork } from '@quorate/testing/network';
 import type { Message } from '../grpc/services.ts';
 import type { Options } from '../options.ts';
 import { Cluster, ELECTION_TIMEOUT_MS } from '../support/cluster.ts';
 import type { ClusterMember } from '../support/cluster-member.ts';
 import type { Report } from '../support/report.ts';
-import { removeScratchDir, scratchDir } from '../support/server.ts';
-import { errorText, sleep, waitUntil } from '../support/text.ts';
+import { errorText } from '../support/text.ts';
 import { checkData, checkMembers, verdict } from './checks.ts';
 import {
   apply,

@@ -1,8 +1,8 @@
+import { waitUntil } from '@quorate/harness';
 import type { PeerNetwork } from '@quorate/testing/network';
 import type { CallResult } from '../grpc/connection.ts';
 import type { Cluster } from '../support/cluster.ts';
 import type { ClusterMember } from '../support/cluster-member.ts';
-import { waitUntil } from '../support/text.ts';
 import { failureText } from './write-recorder.ts';
 
 /** A network partition of the test. */

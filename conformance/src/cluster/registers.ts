@@ -1,7 +1,7 @@
 import { nextBelow, type Random } from '@quorate/base';
+import { sleep } from '@quorate/harness';
 import type { Message } from '../grpc/services.ts';
 import type { ClusterMember } from '../support/cluster-member.ts';
-import { sleep } from '../support/text.ts';
 import type { WriteRecorder } from './write-recorder.ts';
 
 /**

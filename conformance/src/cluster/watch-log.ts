@@ -1,6 +1,6 @@
+import { sleep, waitUntil } from '@quorate/harness';
 import type { Message } from '../grpc/services.ts';
 import type { ClusterMember } from '../support/cluster-member.ts';
-import { sleep, waitUntil } from '../support/text.ts';
 import { compareHistories, type KeyEvent, toKeyEvent } from './history.ts';
 
 const STREAM_SLICE_MS = 200;

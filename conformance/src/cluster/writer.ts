@@ -1,6 +1,6 @@
 import { nextBelow, type Random } from '@quorate/base';
+import { sleep } from '@quorate/harness';
 import type { Connection } from '../grpc/connection.ts';
-import { sleep } from '../support/text.ts';
 import type { Change } from './history.ts';
 import type { WriteRecorder } from './write-recorder.ts';
 

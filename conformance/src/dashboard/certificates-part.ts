@@ -1,9 +1,8 @@
 import { findChromium, launchChromium } from '@quorate/dashboard/browser';
 import { startDashboardCommand } from '@quorate/dashboard/processes';
+import { removeScratchDir, type ServerKind, scratchDir, serverProgram } from '@quorate/harness';
 import type { Browser, BrowserContextOptions } from 'playwright-core';
-import { type ServerKind, serverProgram } from '../support/programs.ts';
 import type { Report } from '../support/report.ts';
-import { removeScratchDir, scratchDir } from '../support/server.ts';
 import { errorText } from '../support/text.ts';
 import { CertificateAuthority, type LeafFiles } from '../tls/certificates.ts';
 import { launchSecure } from '../tls/secure-server.ts';

@@ -1,6 +1,5 @@
+import { repositoryDir, run, type ServerKind, serverProgram } from '@quorate/harness';
 import type { Options } from '../options.ts';
-import { run } from '../support/process.ts';
-import { repositoryDir, type ServerKind, serverProgram } from '../support/programs.ts';
 import type { Report } from '../support/report.ts';
 import { runCertificatesPart } from './certificates-part.ts';
 

@@ -1,9 +1,16 @@
+import {
+  launchFresh,
+  type RunningServer,
+  removeScratchDir,
+  type ServerKind,
+  scratchDir,
+  spawnServer,
+  waitUntil,
+} from '@quorate/harness';
 import { freePorts } from '@quorate/testing/network';
 import type { Options } from '../options.ts';
-import type { ServerKind } from '../support/programs.ts';
 import type { Report } from '../support/report.ts';
-import { launchFresh, type RunningServer, removeScratchDir, scratchDir, spawnServer } from '../support/server.ts';
-import { errorText, waitUntil } from '../support/text.ts';
+import { errorText } from '../support/text.ts';
 import type { FlagCase } from './cases.ts';
 
 const prefix = '/_etcd/registry';

@@ -1,12 +1,10 @@
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { Child, type Program, type RunningServer, type RunResult, scratchDir, serverProgram } from '@quorate/harness';
 import { freePorts } from '@quorate/testing/network';
 import type { Options } from '../options.ts';
 import { unifiedDiff } from '../support/diff.ts';
-import { Child, type RunResult } from '../support/process.ts';
-import { type Program, serverProgram } from '../support/programs.ts';
 import type { Report } from '../support/report.ts';
-import { type RunningServer, scratchDir } from '../support/server.ts';
 import { type FlagCase, flagCases } from './cases.ts';
 import { checkDiscovery, registryCases, singleMemberTokens, startRegistry } from './registry.ts';
 import { transcriptOf } from './transcript.ts';

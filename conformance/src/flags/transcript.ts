@@ -1,4 +1,4 @@
-import type { RunResult } from '../support/process.ts';
+import type { RunResult } from '@quorate/harness';
 
 /** Log lines of a start that show the source of the configuration and the result. */
 const relevantMessages: ReadonlySet<string> = new Set([

@@ -1,7 +1,7 @@
+import type { ServerKind } from '@quorate/harness';
 import type { Options } from '../options.ts';
 import { unifiedDiff } from '../support/diff.ts';
 import { shouldRun } from '../support/parts.ts';
-import type { ServerKind } from '../support/programs.ts';
 import type { Report } from '../support/report.ts';
 import { errorText } from '../support/text.ts';
 

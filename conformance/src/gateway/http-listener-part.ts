@@ -1,11 +1,9 @@
 import { mkdirSync, mkdtempSync } from 'node:fs';
 import { join } from 'node:path';
+import { type ServerKind, spawnServer, waitUntil } from '@quorate/harness';
 import { freePorts } from '@quorate/testing/network';
 import type { Options } from '../options.ts';
-import type { ServerKind } from '../support/programs.ts';
 import type { Report } from '../support/report.ts';
-import { spawnServer } from '../support/server.ts';
-import { waitUntil } from '../support/text.ts';
 import { compareResponses, type NamedResponses } from './compare-responses.ts';
 import { formatResponse } from './format-response.ts';
 import { sendHttpRequest } from './http-client.ts';

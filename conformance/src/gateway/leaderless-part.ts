@@ -1,10 +1,9 @@
 import { mkdtempSync } from 'node:fs';
 import { join } from 'node:path';
+import { type ServerKind, waitUntil } from '@quorate/harness';
 import type { Options } from '../options.ts';
 import { Cluster } from '../support/cluster.ts';
-import type { ServerKind } from '../support/programs.ts';
 import type { Report } from '../support/report.ts';
-import { waitUntil } from '../support/text.ts';
 import { compareResponses, type NamedResponses } from './compare-responses.ts';
 import { formatResponse, sortedLines } from './format-response.ts';
 import { sendHttpRequest } from './http-client.ts';

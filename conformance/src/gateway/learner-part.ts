@@ -1,11 +1,11 @@
 import { mkdtempSync } from 'node:fs';
 import { join } from 'node:path';
+import type { ServerKind } from '@quorate/harness';
 import { canonicalResult } from '../grpc/canonical.ts';
 import type { Connection } from '../grpc/connection.ts';
 import { loadMethods, type Message } from '../grpc/services.ts';
 import type { Options } from '../options.ts';
 import { Cluster } from '../support/cluster.ts';
-import type { ServerKind } from '../support/programs.ts';
 import type { Report } from '../support/report.ts';
 import { compareResponses, type NamedResponses } from './compare-responses.ts';
 import { formatResponse, sortedLines } from './format-response.ts';

@@ -1,10 +1,9 @@
 import { mkdtempSync, readFileSync } from 'node:fs';
 import { type ClientHttp2Session, type ClientHttp2Stream, connect, type IncomingHttpHeaders } from 'node:http2';
 import { join } from 'node:path';
+import { type ServerKind, waitUntil } from '@quorate/harness';
 import type { Options } from '../options.ts';
-import type { ServerKind } from '../support/programs.ts';
 import type { Report } from '../support/report.ts';
-import { waitUntil } from '../support/text.ts';
 import { CertificateAuthority } from '../tls/certificates.ts';
 import { launchSecure } from '../tls/secure-server.ts';
 import { compareResponses, type NamedResponses } from './compare-responses.ts';

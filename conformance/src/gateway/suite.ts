@@ -1,8 +1,8 @@
 import { allMethods } from '@quorate/api';
+import { scratchDir } from '@quorate/harness';
 import { runPart } from '../grpc/pair.ts';
 import { type Options, referencesOf } from '../options.ts';
 import type { Report } from '../support/report.ts';
-import { scratchDir } from '../support/server.ts';
 import { runAccess, runListeners, runWithoutGateway } from './flags-part.ts';
 import { runHttpListener } from './http-listener-part.ts';
 import { HttpPair } from './http-pair.ts';

@@ -1,6 +1,6 @@
+import { waitUntil } from '@quorate/harness';
 import { WebSocket } from 'ws';
 import type { ServerRole } from '../grpc/pair.ts';
-import { waitUntil } from '../support/text.ts';
 import { showBody } from './format-response.ts';
 import type { HttpPair } from './http-pair.ts';
 

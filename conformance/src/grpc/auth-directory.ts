@@ -1,8 +1,7 @@
 import { join } from 'node:path';
+import { launch, launchFresh, type RunningServer, type ServerKind, serverProgram } from '@quorate/harness';
 import type { Options } from '../options.ts';
-import { type ServerKind, serverProgram } from '../support/programs.ts';
 import type { Report } from '../support/report.ts';
-import { launch, launchFresh, type RunningServer } from '../support/server.ts';
 import { setupCases } from './auth-cases.ts';
 import { canonicalResult } from './canonical.ts';
 import { Connection } from './connection.ts';

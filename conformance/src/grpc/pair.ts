@@ -1,8 +1,8 @@
+import { launch, launchFresh, type RunningServer } from '@quorate/harness';
 import type { Options } from '../options.ts';
 import { unifiedDiff } from '../support/diff.ts';
 import { shouldRun } from '../support/parts.ts';
 import type { Report } from '../support/report.ts';
-import { launch, launchFresh, type RunningServer } from '../support/server.ts';
 import { errorText } from '../support/text.ts';
 import { canonicalMessage, canonicalResult } from './canonical.ts';
 import { type CallOptions, type CallResult, Connection } from './connection.ts';

@@ -1,8 +1,8 @@
 import { createHash } from 'node:crypto';
 import { SeededRandom } from '@quorate/base';
+import { sleep } from '@quorate/harness';
 import type { Options } from '../options.ts';
 import type { Report } from '../support/report.ts';
-import { sleep } from '../support/text.ts';
 import { canonicalMessage, canonicalResult } from './canonical.ts';
 import type { Connection } from './connection.ts';
 import { Generator, type StoreView } from './generator.ts';

@@ -1,6 +1,6 @@
+import { scratchDir } from '@quorate/harness';
 import type { Options } from '../options.ts';
 import type { Report } from '../support/report.ts';
-import { scratchDir } from '../support/server.ts';
 import { runEdgePart } from './edge-suite.ts';
 import { runRandomPart } from './random-suite.ts';
 import { runStreamParts } from './stream-suite.ts';

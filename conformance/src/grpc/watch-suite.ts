@@ -1,8 +1,7 @@
 import { SeededRandom } from '@quorate/base';
+import { scratchDir, sleep } from '@quorate/harness';
 import type { Options } from '../options.ts';
 import type { Report } from '../support/report.ts';
-import { scratchDir } from '../support/server.ts';
-import { sleep } from '../support/text.ts';
 import { canonicalMessage } from './canonical.ts';
 import type { Connection, DuplexCall } from './connection.ts';
 import { Generator, type StoreView } from './generator.ts';

@@ -1,7 +1,7 @@
+import type { RunningServer } from '@quorate/harness';
 import { canonicalMessage } from '../grpc/canonical.ts';
 import { Connection } from '../grpc/connection.ts';
 import { loadMethods, type Message } from '../grpc/services.ts';
-import type { RunningServer } from '../support/server.ts';
 import type { Entry, State } from './model.ts';
 
 export interface Dump {

@@ -3,11 +3,12 @@ import { createHash } from 'node:crypto';
 import { join } from 'node:path';
 import { mvccpb } from '@quorate/api';
 import { crc32c, latin1FromBytes, noMetrics, readUint64BE, silentLogger } from '@quorate/base';
-import { NodeClock, NodeDisk, NodeRandom } from '@quorate/base/node';
+import { NodeClock, NodeRandom } from '@quorate/base/node';
 import { Database, type ReadableBucket } from '@quorate/bbolt';
+import { NodeDisk } from '@quorate/file-system';
+import { bboltProgram, fileCheckProgram, type Program, toolProgram } from '@quorate/harness';
 import { readWal, SnapshotStore, validSnapshotEntries, zeroSnapshot } from '@quorate/storage';
 import type { Connection } from '../grpc/connection.ts';
-import { bboltProgram, fileCheckProgram, type Program, toolProgram } from '../support/programs.ts';
 import type { Report } from '../support/report.ts';
 
 /*

@@ -1,22 +1,24 @@
 import { spawnSync } from 'node:child_process';
 import { join } from 'node:path';
 import { nextBelow, type Random, SeededRandom } from '@quorate/base';
-import { freePorts } from '@quorate/testing/network';
-import type { Connection } from '../grpc/connection.ts';
-import type { Message } from '../grpc/services.ts';
-import type { Options } from '../options.ts';
-import { unifiedDiff } from '../support/diff.ts';
-import { type ServerKind, serverProgram } from '../support/programs.ts';
-import type { Report } from '../support/report.ts';
 import {
   launch,
   launchFresh,
   type RunningServer,
   removeScratchDir,
+  type ServerKind,
   scratchDir,
+  serverProgram,
+  sleep,
   startAndKill,
-} from '../support/server.ts';
-import { errorText, sleep } from '../support/text.ts';
+} from '@quorate/harness';
+import { freePorts } from '@quorate/testing/network';
+import type { Connection } from '../grpc/connection.ts';
+import type { Message } from '../grpc/services.ts';
+import type { Options } from '../options.ts';
+import { unifiedDiff } from '../support/diff.ts';
+import type { Report } from '../support/report.ts';
+import { errorText } from '../support/text.ts';
 import { compareDumps, connect, type Dump, dump } from './inspect.ts';
 import { type Acknowledged, Worker } from './load.ts';
 import { applyChanges, formatState, hasEffect, type State, sameState } from './model.ts';

@@ -1,10 +1,9 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { type ServerKind, waitUntil } from '@quorate/harness';
 import type { Message } from '../grpc/services.ts';
 import type { Cluster } from '../support/cluster.ts';
 import type { ClusterMember } from '../support/cluster-member.ts';
-import type { ServerKind } from '../support/programs.ts';
-import { waitUntil } from '../support/text.ts';
 import { call, hasLogged, put, type Scenario, withCluster } from './scenario.ts';
 
 const ORIGINAL_VALUE = 'value as it was put';

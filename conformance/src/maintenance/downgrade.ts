@@ -1,8 +1,7 @@
+import { type ServerKind, sleep, waitUntil } from '@quorate/harness';
 import type { Message } from '../grpc/services.ts';
 import type { Cluster } from '../support/cluster.ts';
 import type { ClusterMember } from '../support/cluster-member.ts';
-import type { ServerKind } from '../support/programs.ts';
-import { sleep, waitUntil } from '../support/text.ts';
 import { call, hasLogged, put, type Scenario, withCluster } from './scenario.ts';
 
 const VALIDATE = 0;

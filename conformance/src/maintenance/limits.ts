@@ -1,6 +1,6 @@
+import { waitUntil } from '@quorate/harness';
 import type { Cluster } from '../support/cluster.ts';
 import type { ClusterMember } from '../support/cluster-member.ts';
-import { waitUntil } from '../support/text.ts';
 import { MEBIBYTE } from './memory.ts';
 import { call, hasLogged, put, type Scenario, withCluster } from './scenario.ts';
 

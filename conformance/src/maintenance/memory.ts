@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs';
+import { sleep, waitUntil } from '@quorate/harness';
 import type { ClusterMember } from '../support/cluster-member.ts';
-import { sleep, waitUntil } from '../support/text.ts';
 
 export const MEBIBYTE = 1024 * 1024;
 const SETTLED_BYTES = MEBIBYTE;

@@ -1,6 +1,6 @@
+import { waitUntil } from '@quorate/harness';
 import type { Cluster } from '../support/cluster.ts';
 import type { ClusterMember } from '../support/cluster-member.ts';
-import { waitUntil } from '../support/text.ts';
 import { MEBIBYTE, residentBytes, settledBytes } from './memory.ts';
 import { call, put, type Scenario, withCluster } from './scenario.ts';
 import { SlowReaders } from './slow-readers.ts';

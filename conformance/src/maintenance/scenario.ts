@@ -1,7 +1,7 @@
+import type { ServerKind } from '@quorate/harness';
 import type { Message } from '../grpc/services.ts';
 import { Cluster } from '../support/cluster.ts';
 import type { ClusterMember } from '../support/cluster-member.ts';
-import type { ServerKind } from '../support/programs.ts';
 import { errorText } from '../support/text.ts';
 
 /** A scenario for servers of one kind. Its result lines are the same for every kind. */

@@ -1,7 +1,7 @@
 import { join } from 'node:path';
 import type { MethodDefinition } from '@grpc/grpc-js';
 import { loadSync, type ServiceDefinition } from '@grpc/proto-loader';
-import { conformanceDir } from '../support/programs.ts';
+import { conformanceDir } from '@quorate/harness';
 
 interface Value {
   readonly value: number;

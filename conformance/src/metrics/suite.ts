@@ -1,9 +1,8 @@
+import { type ServerKind, scratchDir } from '@quorate/harness';
 import { sendHttpRequest } from '../gateway/http-client.ts';
 import { runPart, type ServerPair, type ServerRole } from '../grpc/pair.ts';
 import { type Options, referencesOf } from '../options.ts';
-import type { ServerKind } from '../support/programs.ts';
 import type { Report } from '../support/report.ts';
-import { scratchDir } from '../support/server.ts';
 import { explained, explainedSeries, explainedSeriesSince34, explainedSince34 } from './explained.ts';
 import { type Exposition, readExposition } from './exposition.ts';
 import { textOfPage } from './protobuf-page.ts';

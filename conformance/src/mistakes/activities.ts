@@ -1,8 +1,6 @@
 import { readdirSync, readlinkSync } from 'node:fs';
+import { type Child, type ServerKind, sleep, waitUntil } from '@quorate/harness';
 import type { ClusterMember } from '../support/cluster-member.ts';
-import type { Child } from '../support/process.ts';
-import type { ServerKind } from '../support/programs.ts';
-import { sleep, waitUntil } from '../support/text.ts';
 import { startTool, TIMEOUT_MS } from './support.ts';
 
 /** The data directory on which two activities meet. */

@@ -1,10 +1,9 @@
 import assert from 'node:assert/strict';
 import { existsSync } from 'node:fs';
 import { nextBelow, type Random } from '@quorate/base';
+import { type ServerKind, sleep } from '@quorate/harness';
 import type { Cluster } from '../support/cluster.ts';
 import { ClusterMember } from '../support/cluster-member.ts';
-import type { ServerKind } from '../support/programs.ts';
-import { sleep } from '../support/text.ts';
 import { type Activity, installation, type RunningActivity, restore, type Site, untilAtWork } from './activities.ts';
 import { countKeys, flagsOf, putKeys, runTool } from './support.ts';
 

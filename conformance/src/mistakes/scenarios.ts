@@ -1,12 +1,9 @@
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import { existsSync, readdirSync, renameSync, rmSync, truncateSync } from 'node:fs';
+import { type Child, type RunningServer, type ServerKind, waitUntil } from '@quorate/harness';
 import type { Cluster } from '../support/cluster.ts';
 import type { ClusterMember } from '../support/cluster-member.ts';
-import type { Child } from '../support/process.ts';
-import type { ServerKind } from '../support/programs.ts';
-import type { RunningServer } from '../support/server.ts';
-import { waitUntil } from '../support/text.ts';
 import { countKeys, flagsOf, putKeys, runTool, startTool, TIMEOUT_MS } from './support.ts';
 
 /** One mistake of an operator. It concerns the first member, which is the server under test. */

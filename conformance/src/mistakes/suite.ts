@@ -1,6 +1,6 @@
 import { SeededRandom } from '@quorate/base';
+import { type ServerKind, serverProgram } from '@quorate/harness';
 import type { Options } from '../options.ts';
-import { type ServerKind, serverProgram } from '../support/programs.ts';
 import type { Report } from '../support/report.ts';
 import { errorText } from '../support/text.ts';
 import { activities } from './activities.ts';

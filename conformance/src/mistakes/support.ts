@@ -1,10 +1,16 @@
 import assert from 'node:assert/strict';
+import {
+  Child,
+  removeScratchDir,
+  type ServerKind,
+  scratchDir,
+  type ToolName,
+  toolProgram,
+  waitUntil,
+} from '@quorate/harness';
 import { Cluster, snapshotArgs } from '../support/cluster.ts';
 import type { ClusterMember } from '../support/cluster-member.ts';
-import { Child } from '../support/process.ts';
-import { type ServerKind, type ToolName, toolProgram } from '../support/programs.ts';
-import { removeScratchDir, scratchDir } from '../support/server.ts';
-import { errorText, waitUntil } from '../support/text.ts';
+import { errorText } from '../support/text.ts';
 
 export const TIMEOUT_MS = 30_000;
 

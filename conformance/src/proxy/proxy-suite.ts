@@ -3,13 +3,22 @@ import { get as httpGet } from 'node:http';
 import { get as httpsGet } from 'node:https';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
+import {
+  Child,
+  launchFresh,
+  type RunningServer,
+  removeScratchDir,
+  run,
+  type ServerKind,
+  scratchDir,
+  serverProgram,
+  toolProgram,
+  waitUntil,
+} from '@quorate/harness';
 import { freePorts } from '@quorate/testing/network';
 import type { Options } from '../options.ts';
-import { Child, run } from '../support/process.ts';
-import { type ServerKind, serverProgram, toolProgram } from '../support/programs.ts';
 import type { Report } from '../support/report.ts';
-import { launchFresh, type RunningServer, removeScratchDir, scratchDir } from '../support/server.ts';
-import { errorText, waitUntil } from '../support/text.ts';
+import { errorText } from '../support/text.ts';
 
 // Runs `grpc-proxy start` of one kind in front of a server of the same kind. Clients and operators must see the same behavior for all
 // kinds.

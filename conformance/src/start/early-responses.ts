@@ -1,13 +1,11 @@
 import { join } from 'node:path';
+import { type ServerKind, spawnServer, waitUntil } from '@quorate/harness';
 import { freePorts } from '@quorate/testing/network';
 import type { NamedResponses } from '../gateway/compare-responses.ts';
 import { formatResponse } from '../gateway/format-response.ts';
 import { sendHttpRequest } from '../gateway/http-client.ts';
 import { Connection } from '../grpc/connection.ts';
 import { loadMethods } from '../grpc/services.ts';
-import type { ServerKind } from '../support/programs.ts';
-import { spawnServer } from '../support/server.ts';
-import { waitUntil } from '../support/text.ts';
 
 const WAIT_MS = 30_000;
 const DEADLINE_MS = 500;

@@ -1,10 +1,8 @@
 import { join } from 'node:path';
+import { launch, type RunningServer, type ServerKind, waitUntil } from '@quorate/harness';
 import { freePorts } from '@quorate/testing/network';
 import { Cluster } from '../support/cluster.ts';
 import type { ClusterMember } from '../support/cluster-member.ts';
-import type { ServerKind } from '../support/programs.ts';
-import { launch, type RunningServer } from '../support/server.ts';
-import { waitUntil } from '../support/text.ts';
 import { addLines, type LogSummary } from './log-summary.ts';
 
 const WAIT_MS = 60_000;

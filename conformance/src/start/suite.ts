@@ -1,10 +1,9 @@
 import { mkdtempSync } from 'node:fs';
 import { join } from 'node:path';
+import { type ServerKind, scratchDir, serverProgram } from '@quorate/harness';
 import { compareResponses } from '../gateway/compare-responses.ts';
 import type { Options } from '../options.ts';
-import { type ServerKind, serverProgram } from '../support/programs.ts';
 import type { Report } from '../support/report.ts';
-import { scratchDir } from '../support/server.ts';
 import { errorText } from '../support/text.ts';
 import { collectEarlyResponses } from './early-responses.ts';
 import { explainedIn } from './explained.ts';

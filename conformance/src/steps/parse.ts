@@ -1,4 +1,4 @@
-import type { ClientVersion } from '../support/programs.ts';
+import type { ClientVersion } from '@quorate/harness';
 
 // The format of the step files (conformance/steps/*.txt). Each line is one step or one setting:
 //

@@ -1,18 +1,22 @@
 import { mkdirSync, mkdtempSync } from 'node:fs';
 import { join } from 'node:path';
+import {
+  bboltProgram,
+  Child,
+  type Program,
+  type RunResult,
+  run,
+  type ServerKind,
+  serverProgram,
+  sleep,
+  type ToolVersion,
+  toolProgram,
+  waitUntil,
+} from '@quorate/harness';
 import type { Message } from '../grpc/services.ts';
 import { Cluster } from '../support/cluster.ts';
 import type { ClusterMember } from '../support/cluster-member.ts';
-import { Child, type RunResult, run } from '../support/process.ts';
-import {
-  bboltProgram,
-  type Program,
-  type ServerKind,
-  serverProgram,
-  type ToolVersion,
-  toolProgram,
-} from '../support/programs.ts';
-import { errorText, sleep, waitUntil } from '../support/text.ts';
+import { errorText } from '../support/text.ts';
 import { type Identity, maskText, sortLines } from './mask.ts';
 import type {
   EndStep,

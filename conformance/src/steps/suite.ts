@@ -1,10 +1,16 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
+import {
+  type ClientVersion,
+  conformanceDir,
+  referenceOf,
+  scratchDir,
+  serverProgram,
+  toolProgram,
+} from '@quorate/harness';
 import type { Options } from '../options.ts';
 import { unifiedDiff } from '../support/diff.ts';
-import { type ClientVersion, conformanceDir, referenceOf, serverProgram, toolProgram } from '../support/programs.ts';
 import type { Report } from '../support/report.ts';
-import { scratchDir } from '../support/server.ts';
 import { errorText } from '../support/text.ts';
 import type { Mask } from './parse.ts';
 import { parseSteps, type Setup, type Step, type StepFile } from './parse.ts';

@@ -1,6 +1,6 @@
 import { spawnSync } from 'node:child_process';
 import { join } from 'node:path';
-import { conformanceDir, missingPrograms, onPath } from './programs.ts';
+import { conformanceDir, missingPrograms, onPath } from '@quorate/harness';
 import type { Report } from './report.ts';
 
 /** Builds the missing Go programs when Go is installed, and reports it. Suites that need a missing program are skipped. */

@@ -1,8 +1,7 @@
 import { rmSync } from 'node:fs';
+import { type Membership, type RunningServer, type ServerKind, spawnServer } from '@quorate/harness';
 import { type CallResult, Connection } from '../grpc/connection.ts';
 import { loadMethods, type Message } from '../grpc/services.ts';
-import type { ServerKind } from './programs.ts';
-import { type Membership, type RunningServer, spawnServer } from './server.ts';
 
 /** The status that a member reports, which may be outdated. */
 export interface MemberStatus {

@@ -1,12 +1,12 @@
 import { createHash } from 'node:crypto';
 import { join } from 'node:path';
+import { type ServerKind, sleep, waitUntil } from '@quorate/harness';
 import type { PeerNetwork } from '@quorate/testing/network';
 import { reusablePorts } from '@quorate/testing/network';
 import type { CallResult } from '../grpc/connection.ts';
 import type { Message } from '../grpc/services.ts';
 import { ClusterMember } from './cluster-member.ts';
-import type { ServerKind } from './programs.ts';
-import { errorText, sleep, waitUntil } from './text.ts';
+import { errorText } from './text.ts';
 
 export interface ClusterOptions {
   readonly kinds: readonly ServerKind[];

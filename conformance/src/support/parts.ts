@@ -1,5 +1,5 @@
+import { serverProgram } from '@quorate/harness';
 import type { Options } from '../options.ts';
-import { serverProgram } from './programs.ts';
 import type { Report } from './report.ts';
 
 /** Returns whether the filter selects a part and its reference is installed. */

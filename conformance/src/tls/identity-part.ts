@@ -1,8 +1,6 @@
+import type { ClientVersion, RunningServer, RunResult, ServerKind } from '@quorate/harness';
 import type { Options } from '../options.ts';
-import type { RunResult } from '../support/process.ts';
-import type { ClientVersion, ServerKind } from '../support/programs.ts';
 import type { Report } from '../support/report.ts';
-import type { RunningServer } from '../support/server.ts';
 import { errorText } from '../support/text.ts';
 import type { LeafFiles } from './certificates.ts';
 import type { TlsFixture } from './client-parts.ts';

@@ -1,11 +1,10 @@
 import { mkdtempSync } from 'node:fs';
 import { join } from 'node:path';
+import { type RunningServer, type ServerKind, serverProgram, spawnServer, waitUntil } from '@quorate/harness';
 import { freePorts } from '@quorate/testing/network';
 import type { Options } from '../options.ts';
-import { type ServerKind, serverProgram } from '../support/programs.ts';
 import type { Report } from '../support/report.ts';
-import { type RunningServer, spawnServer } from '../support/server.ts';
-import { errorText, waitUntil } from '../support/text.ts';
+import { errorText } from '../support/text.ts';
 import type { LeafFiles } from './certificates.ts';
 import type { TlsFixture } from './client-parts.ts';
 import { etcdctl, isHealthy, rejections, waitHealthy } from './secure-server.ts';

@@ -1,8 +1,7 @@
 import { copyFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { Child, type ClientVersion, type ServerKind, toolProgram } from '@quorate/harness';
 import type { Options } from '../options.ts';
-import { Child } from '../support/process.ts';
-import { type ClientVersion, type ServerKind, toolProgram } from '../support/programs.ts';
 import type { Report } from '../support/report.ts';
 import { errorText } from '../support/text.ts';
 import type { LeafFiles } from './certificates.ts';

@@ -1,11 +1,17 @@
 import { mkdtempSync } from 'node:fs';
 import { join } from 'node:path';
 import { connect } from 'node:tls';
+import {
+  type ClientVersion,
+  type RunningServer,
+  type RunResult,
+  run,
+  type ServerKind,
+  spawnServer,
+  toolProgram,
+  waitUntil,
+} from '@quorate/harness';
 import { freePorts } from '@quorate/testing/network';
-import { type RunResult, run } from '../support/process.ts';
-import { type ClientVersion, type ServerKind, toolProgram } from '../support/programs.ts';
-import { type RunningServer, spawnServer } from '../support/server.ts';
-import { waitUntil } from '../support/text.ts';
 
 const READY_TIMEOUT_MS = 30_000;
 const COMMAND_TIMEOUT = '2s';

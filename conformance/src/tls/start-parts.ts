@@ -1,11 +1,10 @@
 import { mkdtempSync } from 'node:fs';
 import { join } from 'node:path';
+import { type ServerKind, serverProgram, sleep, spawnServer } from '@quorate/harness';
 import { freePorts } from '@quorate/testing/network';
 import type { Options } from '../options.ts';
-import { type ServerKind, serverProgram } from '../support/programs.ts';
 import type { Report } from '../support/report.ts';
-import { spawnServer } from '../support/server.ts';
-import { errorText, sleep } from '../support/text.ts';
+import { errorText } from '../support/text.ts';
 import type { TlsFixture } from './client-parts.ts';
 import { logLines } from './secure-server.ts';
 

@@ -1,7 +1,15 @@
+import {
+  type ClientVersion,
+  type RunningServer,
+  referenceOf,
+  removeScratchDir,
+  type ServerKind,
+  scratchDir,
+  serverProgram,
+  toolProgram,
+} from '@quorate/harness';
 import type { Options } from '../options.ts';
-import { type ClientVersion, referenceOf, type ServerKind, serverProgram, toolProgram } from '../support/programs.ts';
 import type { Report } from '../support/report.ts';
-import { type RunningServer, removeScratchDir, scratchDir } from '../support/server.ts';
 import { errorText } from '../support/text.ts';
 import { CertificateAuthority } from './certificates.ts';
 import { type ClientCase, type ClientPart, makeClientParts, type TlsFixture } from './client-parts.ts';

@@ -1,7 +1,7 @@
+import { waitUntil } from '@quorate/harness';
 import { sendHttpRequest } from '../gateway/http-client.ts';
 import type { Connection } from '../grpc/connection.ts';
 import type { Message } from '../grpc/services.ts';
-import { waitUntil } from '../support/text.ts';
 
 /** A server, and the metadata with the trace of the calls. */
 interface CallTarget {

@@ -1,7 +1,7 @@
 import { join } from 'node:path';
 import { Server, ServerCredentials, type ServiceDefinition, type UntypedHandleCall } from '@grpc/grpc-js';
 import { loadSync } from '@grpc/proto-loader';
-import { conformanceDir } from '../support/programs.ts';
+import { conformanceDir } from '@quorate/harness';
 
 /** A span of OTLP. IDs are hexadecimal, and times are in nanoseconds. */
 export interface Span {

@@ -1,8 +1,7 @@
+import { scratchDir, waitUntil } from '@quorate/harness';
 import { runPart, type ServerPair, type ServerRole } from '../grpc/pair.ts';
 import type { Options } from '../options.ts';
 import type { Report } from '../support/report.ts';
-import { scratchDir } from '../support/server.ts';
-import { waitUntil } from '../support/text.ts';
 import { type TracedCall, tracedCalls } from './calls.ts';
 import { Collector, type Span } from './collector.ts';
 import { formatTrace } from './span-tree.ts';

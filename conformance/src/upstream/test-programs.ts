@@ -1,17 +1,19 @@
 import { spawnSync } from 'node:child_process';
 import { existsSync, mkdirSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { type RunResult, run } from '../support/process.ts';
 import {
   conformanceDir,
   onPath,
   type Program,
+  type RunResult,
+  removeScratchDir,
+  run,
   type ServerKind,
+  scratchDir,
   serverProgram,
   type ToolVersion,
   toolProgram,
-} from '../support/programs.ts';
-import { removeScratchDir, scratchDir } from '../support/server.ts';
+} from '@quorate/harness';
 
 /** The packages of etcd's tests that the suite `upstream` runs. */
 export const packages = ['e2e', 'common'] as const;

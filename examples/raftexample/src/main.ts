@@ -1,9 +1,10 @@
 import { once } from 'node:events';
 import { parseArgs } from 'node:util';
 import { noMetrics, utf8ToBytes } from '@quorate/base';
-import { NodeClock, NodeDisk, NodeRandom } from '@quorate/base/node';
-import { createLogger } from '@quorate/infrastructure/node';
+import { NodeClock, NodeRandom } from '@quorate/base/node';
+import { NodeDisk } from '@quorate/file-system';
 import { RaftNode, RawNode } from '@quorate/raft';
+import { createLogger } from '@quorate/telemetry/node';
 import { DurableLog, type NodeDeps } from './durable-log.ts';
 import { createApi } from './http-api.ts';
 import { KeyValueStore } from './key-value-store.ts';

@@ -1,5 +1,4 @@
-import { delay } from '@quorate/base';
-import { PeriodicTask } from '@quorate/infrastructure';
+import { delay, PeriodicTask } from '@quorate/base';
 import type { Quota } from '@quorate/state-machine';
 import { ActionLog } from './actions.ts';
 import { CorruptAlarms } from './alarms/corrupt-alarms.ts';

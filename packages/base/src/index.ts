@@ -16,6 +16,7 @@ export * from './memory-disk.ts';
 export * from './metrics.ts';
 export { type Buckets, bucketsOf, parseMetrics, quantileBetween, type Sample } from './metrics-text.ts';
 export { parentOf } from './parent-of.ts';
+export { PeriodicTask } from './periodic-task.ts';
 export * from './random.ts';
 export { SequentialWriter } from './sequential-writer.ts';
 export { Slice, SliceScheduler, type SliceSchedulerOptions, type SliceShare } from './slices.ts';

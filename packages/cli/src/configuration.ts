@@ -1,5 +1,5 @@
 import { existsSync } from 'node:fs';
-import { createLogger, type ProgramLogger } from '@quorate/infrastructure/node';
+import { createLogger, type ProgramLogger } from '@quorate/telemetry/node';
 import {
   addEnvironment,
   advertiseMissing,

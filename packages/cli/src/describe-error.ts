@@ -1,4 +1,4 @@
-import { withSourcePositions } from '@quorate/infrastructure/node';
+import { withSourcePositions } from '@quorate/telemetry/node';
 import { systemErrorText } from './system-error.ts';
 
 /** Returns the message of an error and those of its causes. */

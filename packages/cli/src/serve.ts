@@ -1,5 +1,5 @@
 import { CodedError, hasCode } from '@quorate/base';
-import type { ProgramLogger } from '@quorate/infrastructure/node';
+import type { ProgramLogger } from '@quorate/telemetry/node';
 import type { Environment } from 'quorate/config';
 import { saveCompileCache } from './compile-cache.ts';
 import { type Configuration, logNotes, readConfiguration } from './configuration.ts';

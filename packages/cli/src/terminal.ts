@@ -1,4 +1,5 @@
-import { type LoggerOptions, type ProgramLogger, printable } from '@quorate/infrastructure/node';
+import type { LoggerOptions, ProgramLogger } from '@quorate/telemetry/node';
+import { printable } from '@quorate/text-formats';
 import type { MemberConfig, RawSettings } from 'quorate/config';
 import { describeError, isListenError, stackOf } from './describe-error.ts';
 import { portOwner } from './port-owner.ts';

@@ -1,7 +1,7 @@
 /// <reference lib="esnext.disposable" preserve="true" />
 
 import { type Method, services } from '@quorate/api';
-import { PeriodicTask } from '@quorate/infrastructure';
+import { PeriodicTask } from '@quorate/base';
 import { AuthCalls } from './administration/auth.ts';
 import { ClusterCalls } from './administration/cluster.ts';
 import { MaintenanceCalls } from './administration/maintenance.ts';

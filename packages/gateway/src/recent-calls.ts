@@ -1,6 +1,6 @@
 import { GrpcStatus } from '@quorate/api';
 import type { Clock } from '@quorate/base';
-import { formatTime } from '@quorate/infrastructure';
+import { formatTime } from '@quorate/text-formats';
 import {
   type Call,
   type CallEnd,

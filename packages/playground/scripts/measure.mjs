@@ -1,5 +1,5 @@
 // Measures the time between two animation frames with seven nodes and a write each 100 ms, and the replay of the longest run.
-import { runSteps } from '@quorate/simulation/node';
+import { runSteps } from '@quorate/simulated-io/node';
 import { Run } from '../dist/cluster/run.js';
 import { encodeReplay, replayOf } from '../dist/link.js';
 import { defaultSettings } from '../dist/model/actions.js';

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { crc32c, utf8ToBytes } from '@quorate/base';
-import { runSteps } from '@quorate/simulation/node';
+import { runSteps } from '@quorate/simulated-io/node';
 import { limits, Run, traceOf } from './cluster/run.ts';
 import {
   cleanLink,

@@ -1,27 +1,4 @@
 export { type Disk, MemoryDisk } from '@quorate/base';
-export {
-  canonicalAddress,
-  durationProblem,
-  endpointAddress,
-  endpointProblem,
-  formatDuration,
-  goBooleans,
-  MetricsRegistry,
-  noTls,
-  parseDurationMs,
-  readGoInteger,
-  type TlsSettings,
-} from '@quorate/infrastructure';
-export {
-  createLogger,
-  guardServer,
-  type LoggerOptions,
-  type ProgramLogger,
-  problemOfPair,
-  readSystemAuthorities,
-  TlsMaterial,
-  withSelfSigned,
-} from '@quorate/infrastructure/node';
 export type {
   MemberPeerSource,
   OutgoingSnapshot,
@@ -46,6 +23,20 @@ export {
   type PeerListener,
   type PeerListenOptions,
 } from '@quorate/rafthttp/node';
+export { MetricsRegistry } from '@quorate/telemetry';
+export { createLogger, type LoggerOptions, type ProgramLogger } from '@quorate/telemetry/node';
+export {
+  canonicalAddress,
+  durationProblem,
+  endpointAddress,
+  endpointProblem,
+  formatDuration,
+  goBooleans,
+  parseDurationMs,
+  readGoInteger,
+} from '@quorate/text-formats';
+export { noTls, type TlsSettings } from '@quorate/tls';
+export { guardServer, problemOfPair, readSystemAuthorities, TlsMaterial, withSelfSigned } from '@quorate/tls/node';
 export {
   addEnvironment,
   advertiseMissing,

@@ -4,7 +4,6 @@
  */
 
 export { type Dashboard, dashboardRedirect, isDashboardPath } from '@quorate/gateway';
-export { MetricsRegistry } from '@quorate/infrastructure';
 export type {
   PeerClient,
   PeerHash,
@@ -16,6 +15,7 @@ export type {
   PeerVersion,
 } from '@quorate/rafthttp';
 export { decodeMessage, encodeMessage, isMisdirected, type OutgoingSnapshot, type PeerSource } from '@quorate/rafthttp';
+export { MetricsRegistry } from '@quorate/telemetry';
 export { type PasswordHashing, Passwords } from './auth/passwords.ts';
 export { SimpleTokens } from './auth/simple-tokens.ts';
 export { type MemberConfig, makeConfig, parseInitialCluster } from './config/config.ts';

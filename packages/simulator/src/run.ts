@@ -1,6 +1,6 @@
 import { type etcdserverpb, services } from '@quorate/api';
 import type { Lock } from '@quorate/client';
-import { sourceOf } from '@quorate/simulation';
+import { sourceOf } from '@quorate/simulated-io';
 import { checkAlarms } from './checkers/alarms.ts';
 import { checkHistory, type HistoryStatistics } from './checkers/check-history.ts';
 import { checkExclusion } from './checkers/exclusion.ts';

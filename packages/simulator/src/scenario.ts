@@ -1,5 +1,5 @@
 import type { CrashMode } from '@quorate/base';
-import type { CutKind, DiskSpeed, NetworkQuality } from '@quorate/simulation';
+import type { CutKind, DiskSpeed, NetworkQuality } from '@quorate/simulated-io';
 
 /** A message that starts a waiting fault: a granted vote, or a snapshot that a leader sends to a running member. */
 export type Trigger = 'vote' | 'snapshot';

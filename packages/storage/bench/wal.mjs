@@ -4,7 +4,8 @@ import fs from 'node:fs';
 import os from 'node:os';
 import path from 'node:path';
 import { noMetrics, silentLogger } from '@quorate/base';
-import { NodeClock, NodeDisk } from '@quorate/base/node';
+import { NodeClock } from '@quorate/base/node';
+import { NodeDisk } from '@quorate/file-system';
 import { Wal, zeroSnapshot } from '../dist/wal/index.js';
 import { RecordEncoder } from '../dist/wal/record-encoder.js';
 

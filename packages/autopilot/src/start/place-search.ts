@@ -1,7 +1,7 @@
 import { CodedError, delay, nextUint64, type Random } from '@quorate/base';
-import { formatDuration } from '@quorate/infrastructure';
 import type { WaitingPeerSource } from '@quorate/rafthttp';
 import { checkRestoreFinished, hasMemberData, readInstanceRecord } from '@quorate/storage';
+import { formatDuration } from '@quorate/text-formats';
 import type { ActionLog } from '../actions.ts';
 import { missingCredentials } from '../members/credentials.ts';
 import type { AutopilotClient } from '../protocol.ts';

@@ -9,7 +9,7 @@
  *                                    /manifests/RUN-JOB.json
  *     restores/REVISION-BUMP-RESTORE-MEMBER.json
  */
-import { formatTime } from '@quorate/infrastructure';
+import { formatTime } from '@quorate/text-formats';
 import type { StoredFile } from '../backup-store.ts';
 
 export const dataFolders = ['snapshots', 'changes', 'hashes'] as const;

@@ -1,6 +1,6 @@
 import { assert, hasCode, unreachable } from '@quorate/base';
 import { AuthenticationError, PermissionDeniedError } from '@quorate/client';
-import { formatDuration } from '@quorate/infrastructure';
+import { formatDuration } from '@quorate/text-formats';
 import { loadCatalog } from '../catalog/load-catalog.ts';
 import { Succession } from '../catalog/succession.ts';
 import { WallClock } from './clocks.ts';

@@ -1,5 +1,5 @@
 import { humanBytes } from '@quorate/base';
-import { formatDuration } from '@quorate/infrastructure';
+import { formatDuration } from '@quorate/text-formats';
 import type { Period } from '../catalog/periods.ts';
 import type { Snapshot } from '../catalog/timeline.ts';
 import { isSuspect } from '../format/manifest.ts';

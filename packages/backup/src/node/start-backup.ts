@@ -2,7 +2,7 @@
 import { type Clock, type Logger, silentLogger } from '@quorate/base';
 import { NodeClock, NodeRandom } from '@quorate/base/node';
 import type { Client } from '@quorate/client';
-import { MetricsRegistry } from '@quorate/infrastructure';
+import { MetricsRegistry } from '@quorate/telemetry';
 import type { BackupStore } from '../backup-store.ts';
 import { BackupJob } from '../job/backup-job.ts';
 import { type JobTiming, jobTiming } from '../job/contract.ts';

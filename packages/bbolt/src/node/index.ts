@@ -1,5 +1,6 @@
-import { NodeClock, NodeDisk } from '@quorate/base/node';
+import { NodeClock } from '@quorate/base/node';
 import { Database, type DatabaseOptions } from '@quorate/bbolt';
+import { NodeDisk } from '@quorate/file-system';
 
 /**
  * Opens the database in this file, or creates it.

@@ -4,7 +4,7 @@ import type { Backup } from '@quorate/backup';
 import { openBackup } from '@quorate/backup/parts';
 import { humanBytes, type Logger, messageOf } from '@quorate/base';
 import { type Client, connect, EtcdError } from '@quorate/client';
-import { createLogger } from '@quorate/infrastructure/node';
+import { createLogger } from '@quorate/telemetry/node';
 import { ExitError, exitCodes, type Invocation, type Program } from '../command-line/command.ts';
 import type { FlagValues } from '../command-line/flag.ts';
 import { Progress } from '../command-line/progress.ts';

@@ -1,4 +1,4 @@
-import { parseDurationMs } from '@quorate/infrastructure';
+import { parseDurationMs } from '@quorate/text-formats';
 import { badArguments } from '../ctl/arguments.ts';
 import { localTime, offsetMs } from '../local-time.ts';
 import { examples, readWrittenTime, type WrittenTime, weekdays } from './written-time.ts';

@@ -1,4 +1,4 @@
-import { durationProblem, formatDuration, goBooleans, parseDurationMs, readGoInteger } from '@quorate/infrastructure';
+import { durationProblem, formatDuration, goBooleans, parseDurationMs, readGoInteger } from '@quorate/text-formats';
 
 /** A flag of a command. Its kinds have the names that etcd's help texts show. */
 export interface Flag {

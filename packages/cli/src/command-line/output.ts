@@ -1,4 +1,4 @@
-import { printable } from '@quorate/infrastructure';
+import { printable } from '@quorate/text-formats';
 import { ExitError, exitCodes, type Program } from './command.ts';
 import type { Flag, FlagValues } from './flag.ts';
 import { drawTable, type Table } from './table.ts';

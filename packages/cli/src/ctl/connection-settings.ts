@@ -63,7 +63,7 @@ async function tlsOptions(flags: FlagValues, endpoints: readonly string[]): Prom
 }
 
 async function systemAuthorities(): Promise<Uint8Array | undefined> {
-  const { readSystemAuthorities } = await import('@quorate/infrastructure/node');
+  const { readSystemAuthorities } = await import('@quorate/tls/node');
   return readSystemAuthorities();
 }
 

@@ -1,4 +1,4 @@
-import { formatTime } from '@quorate/infrastructure';
+import { formatTime } from '@quorate/text-formats';
 import type { Program } from '../command-line/command.ts';
 
 /** Writes a line of etcd's log format to stderr. On a terminal it would hide the message for the person. */

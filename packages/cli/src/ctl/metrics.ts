@@ -3,7 +3,7 @@ import { readFileSync } from 'node:fs';
 import { get as getHttp, type IncomingMessage } from 'node:http';
 import { get as getHttps } from 'node:https';
 import type { TlsOptions } from '@quorate/client';
-import { endpointAddress } from '@quorate/infrastructure';
+import { endpointAddress } from '@quorate/text-formats';
 
 const metricsCharactersMax = 16 * 1024 * 1024;
 

@@ -1,6 +1,6 @@
 import { prefixRangeEnd, services } from '@quorate/api';
 import type { Client, ConnectOptions } from '@quorate/client';
-import { printable } from '@quorate/infrastructure';
+import { printable } from '@quorate/text-formats';
 import { shellWord } from '../command-line/shell-word.ts';
 
 const { Range, Put, DeleteRange } = services.KV.methods;

@@ -1,5 +1,5 @@
 import { readFileSync } from 'node:fs';
-import { problemOfPair } from '@quorate/infrastructure/node';
+import { problemOfPair } from '@quorate/tls/node';
 import { systemErrorText } from '../system-error.ts';
 import { badArguments } from './arguments.ts';
 

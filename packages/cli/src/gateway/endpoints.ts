@@ -1,6 +1,6 @@
 import { lookup } from 'node:dns/promises';
 import type { Logger } from '@quorate/base';
-import { canonicalAddress, endpointAddress, endpointProblem } from '@quorate/infrastructure';
+import { canonicalAddress, endpointAddress, endpointProblem } from '@quorate/text-formats';
 import { discoverServers } from '../discover-servers.ts';
 import type { Endpoint } from './endpoint-picker.ts';
 import type { GatewayConfig } from './gateway-flags.ts';

@@ -1,4 +1,4 @@
-import { parseDurationMs } from '@quorate/infrastructure';
+import { parseDurationMs } from '@quorate/text-formats';
 import { readCommandLine, treeOf } from '../command-flags.ts';
 import type { DiscoveryOptions } from '../discover-servers.ts';
 

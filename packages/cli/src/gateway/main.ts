@@ -1,5 +1,5 @@
 import { NodeRandom } from '@quorate/base/node';
-import { createLogger } from '@quorate/infrastructure/node';
+import { createLogger } from '@quorate/telemetry/node';
 import { CommandUsageError } from '../command-flags.ts';
 import { describeError } from '../describe-error.ts';
 import { DiscoveryError } from '../discover-servers.ts';

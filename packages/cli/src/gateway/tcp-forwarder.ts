@@ -1,7 +1,7 @@
 import { connect, createServer, type Socket } from 'node:net';
-import type { Logger } from '@quorate/base';
+import { type Logger, PeriodicTask } from '@quorate/base';
 import { NodeClock } from '@quorate/base/node';
-import { formatDuration, PeriodicTask } from '@quorate/infrastructure';
+import { formatDuration } from '@quorate/text-formats';
 import { bindServer, tcpKeepAlive } from '@quorate/transport/node';
 import type { Endpoint, EndpointPicker } from './endpoint-picker.ts';
 

@@ -1,7 +1,7 @@
 import { etcdserverpb, services } from '@quorate/api';
-import type { Clock, Logger } from '@quorate/base';
-import { endpointAddress, PeriodicTask } from '@quorate/infrastructure';
+import { type Clock, type Logger, PeriodicTask } from '@quorate/base';
 import type { EndpointPool } from '@quorate/proxy';
+import { endpointAddress } from '@quorate/text-formats';
 import { discoverServers } from '../discover-servers.ts';
 import type { ProxyConfig } from './proxy-flags.ts';
 

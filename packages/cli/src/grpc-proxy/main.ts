@@ -1,5 +1,5 @@
 import { messageOf } from '@quorate/base';
-import { createLogger } from '@quorate/infrastructure/node';
+import { createLogger } from '@quorate/telemetry/node';
 import { notifyServiceManager } from '../service-manager.ts';
 import { stopOnSignals } from '../signals.ts';
 import { type ProxyConfig, readProxyFlags } from './proxy-flags.ts';

@@ -1,5 +1,6 @@
 import { hostname } from 'node:os';
-import { endpointAddress, endpointProblem, noTls, parseDurationMs, type TlsSettings } from '@quorate/infrastructure';
+import { endpointAddress, endpointProblem, parseDurationMs } from '@quorate/text-formats';
+import { noTls, type TlsSettings } from '@quorate/tls';
 import { readCommandLine, treeOf } from '../command-flags.ts';
 import type { Flag } from '../command-line/flag.ts';
 

@@ -8,15 +8,9 @@ import { etcdserverpb, services } from '@quorate/api';
 import { type Logger, utf8ToBytes } from '@quorate/base';
 import { NodeClock, NodeRandom } from '@quorate/base/node';
 import { Client } from '@quorate/client';
-import { MetricsRegistry } from '@quorate/infrastructure';
-import {
-  guardServer,
-  problemOfPair,
-  readSystemAuthorities,
-  TlsMaterial,
-  withSelfSigned,
-} from '@quorate/infrastructure/node';
 import { EndpointPool, OrderedUpstream, registerProxy } from '@quorate/proxy';
+import { MetricsRegistry } from '@quorate/telemetry';
+import { guardServer, problemOfPair, readSystemAuthorities, TlsMaterial, withSelfSigned } from '@quorate/tls/node';
 import { type ConnectionObserver, createGrpcServer, type GrpcServer } from '@quorate/transport';
 import { bindServer, createGrpcClient, gunzip, gzip, type Listener, listen } from '@quorate/transport/node';
 import { makeProfilePages, type ProfilePages } from 'quorate';

@@ -1,7 +1,7 @@
 import { mkdir, readFile, writeFile } from 'node:fs/promises';
 import { createServer } from 'node:http';
 import { join } from 'node:path';
-import { printable } from '@quorate/infrastructure';
+import { printable } from '@quorate/text-formats';
 import { type PageFiles, readPageFiles, staticFilesOf } from 'quorate/parts';
 import { type CommandTree, ExitError, exitCodes, type Invocation, type Program } from '../command-line/command.ts';
 import { listen } from '../command-line/listen.ts';

@@ -2,8 +2,9 @@ import assert from 'node:assert/strict';
 import { chownSync, mkdirSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { NodeClock, NodeDisk } from '@quorate/base/node';
+import { NodeClock } from '@quorate/base/node';
 import { Database } from '@quorate/bbolt';
+import { NodeDisk } from '@quorate/file-system';
 import { utl } from './testing/run-utl.ts';
 import { createStore, temporaryDirectory } from './testing/sample-store.ts';
 

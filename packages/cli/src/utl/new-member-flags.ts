@@ -2,8 +2,8 @@ import { createHash } from 'node:crypto';
 import { lookup } from 'node:dns/promises';
 import { isAbsolute, relative, sep } from 'node:path';
 import type { Clock, Logger } from '@quorate/base';
-import { parseMemberUrl } from '@quorate/infrastructure';
 import { type DataDirectoryLayout, layoutOf } from '@quorate/storage';
+import { parseMemberUrl } from '@quorate/text-formats';
 import { describeNewCluster, type NewMember, parseInitialCluster } from 'quorate/parts';
 import type { FlagValues } from '../command-line/flag.ts';
 

@@ -1,6 +1,5 @@
 import { errorSymbolOf } from '@quorate/api';
-import type { Clock, Random, Timer } from '@quorate/base';
-import { nextBelow } from '@quorate/base';
+import { type Clock, nextBelow, type Random, type Timer } from '@quorate/base';
 import type { ClientDeps } from './channel.ts';
 import { type Endpoint, EndpointConnection } from './endpoint-connection.ts';
 import { SilenceMonitor, type SilenceOptions } from './silence-monitor.ts';

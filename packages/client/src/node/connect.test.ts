@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { Authority, CertificateFolder } from '@quorate/infrastructure/testing';
+import { Authority, CertificateFolder } from '@quorate/tls/testing';
 import { startQuorate } from 'quorate';
 import { connect, type TlsOptions } from './connect.ts';
 

@@ -4,7 +4,7 @@ import type { LookupFunction } from 'node:net';
 import { type ConnectionOptions, checkServerIdentity, type PeerCertificate } from 'node:tls';
 import { silentLogger } from '@quorate/base';
 import { NodeClock, NodeRandom } from '@quorate/base/node';
-import { endpointAddress, endpointProblem } from '@quorate/infrastructure';
+import { endpointAddress, endpointProblem } from '@quorate/text-formats';
 import { createGrpcClient } from '@quorate/transport/node';
 import { requireOptions } from '../arguments.ts';
 import { Client, type ClientOptions } from '../client.ts';

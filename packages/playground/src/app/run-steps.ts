@@ -1,4 +1,4 @@
-import type { RunSteps } from '@quorate/simulation';
+import type { RunSteps } from '@quorate/simulated-io';
 
 /** The browser draws the page and handles input between two batches at the latest. */
 const stepsPerBatchMax = 64;

@@ -8,7 +8,7 @@ import {
   MessageType,
   RawNode,
 } from '@quorate/raft';
-import type { Scheduler } from '@quorate/simulation';
+import type { Scheduler } from '@quorate/simulated-io';
 import { messageOf, nameOf, namesOf } from '../explain/words.ts';
 import {
   type Action,

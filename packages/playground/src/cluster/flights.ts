@@ -1,6 +1,6 @@
 import type { Timer } from '@quorate/base';
 import type { Message } from '@quorate/raft';
-import { Network, type Scheduler, sourceOf, Trace } from '@quorate/simulation';
+import { Network, type Scheduler, sourceOf, Trace } from '@quorate/simulated-io';
 import { nameOf } from '../explain/words.ts';
 import { coveredAt } from '../model/queries.ts';
 import type { Flight } from '../model/views.ts';

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { runSteps } from '@quorate/simulation/node';
+import { runSteps } from '@quorate/simulated-io/node';
 import { at } from '../lessons/lesson.ts';
 import { perform } from '../lessons/perform.ts';
 import { unstable } from '../lessons/writes.ts';

@@ -1,4 +1,4 @@
-import { type RunSteps, Scheduler } from '@quorate/simulation';
+import { type RunSteps, Scheduler } from '@quorate/simulated-io';
 import type { Action, Settings } from '../model/actions.ts';
 import type { Frame } from '../model/views.ts';
 import { Cluster } from './cluster.ts';

@@ -1,5 +1,5 @@
 import type { Random, Timer } from '@quorate/base';
-import { type Scheduler, SimulatedClock, SimulatedDisk, sourceOf } from '@quorate/simulation';
+import { type Scheduler, SimulatedClock, SimulatedDisk, sourceOf } from '@quorate/simulated-io';
 import type { Settings } from '../model/actions.ts';
 import type { NodeView } from '../model/views.ts';
 import { NodeProcess, openFiles, type ProcessDeps } from './node-process.ts';

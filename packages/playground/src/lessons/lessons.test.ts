@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { runSteps } from '@quorate/simulation/node';
+import { runSteps } from '@quorate/simulated-io/node';
 import { traceOf } from '../cluster/run.ts';
 import type { Frame } from '../model/views.ts';
 import { type Claim, factsOf, holds } from './claims.ts';

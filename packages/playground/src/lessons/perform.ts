@@ -1,4 +1,4 @@
-import type { RunSteps } from '@quorate/simulation';
+import type { RunSteps } from '@quorate/simulated-io';
 import { Run } from '../cluster/run.ts';
 import { defaultSettings } from '../model/actions.ts';
 import type { Frame } from '../model/views.ts';

@@ -8,7 +8,7 @@ session.connect();
 session.post('Profiler.enable');
 session.post('Profiler.startPreciseCoverage', { callCount: true, detailed: false });
 const { functionFiles } = await import('./functions.ts');
-const { runSteps } = await import('@quorate/simulation/node');
+const { runSteps } = await import('@quorate/simulated-io/node');
 const { Run } = await import('../cluster/run.ts');
 const { randomRun } = await import('../testing/random-run.ts');
 

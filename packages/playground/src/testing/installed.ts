@@ -8,7 +8,7 @@ import { after, test } from 'node:test';
 import { pathToFileURL } from 'node:url';
 import { gzipSync } from 'node:zlib';
 import { assertAccessible, assertFits } from '@quorate/dashboard/testing';
-import { runSteps } from '@quorate/simulation/node';
+import { runSteps } from '@quorate/simulated-io/node';
 import type { Page } from 'playwright-core';
 import { Run, traceOf } from '../cluster/run.ts';
 import { lessons } from '../lessons/index.ts';

@@ -1,6 +1,6 @@
 import { nextBelow, type Random, SeededRandom } from '@quorate/base';
-import { chance, pick } from '@quorate/simulation';
-import { runSteps } from '@quorate/simulation/node';
+import { chance, pick } from '@quorate/simulated-io';
+import { runSteps } from '@quorate/simulated-io/node';
 import { Run } from '../cluster/run.ts';
 import { type Action, nodeActionKinds, nodesMax, refusalOf } from '../model/actions.ts';
 import type { Frame } from '../model/views.ts';

@@ -5,7 +5,7 @@ import type { Socket } from 'node:net';
 import { clearTimeout, setTimeout } from 'node:timers';
 import type { TLSSocket } from 'node:tls';
 import { CodedError, type Logger } from '@quorate/base';
-import { guardServer, type Resolver, type TlsMaterial } from '@quorate/infrastructure/node';
+import { guardServer, type Resolver, type TlsMaterial } from '@quorate/tls/node';
 import { bindServer, createHttpServer, type HttpServerSettings } from '@quorate/transport/node';
 import type { HandlerResponse, IncomingPeerRequest, PeerHandler } from '../peer-http.ts';
 import { withoutWaiting } from '../protocol/headers.ts';

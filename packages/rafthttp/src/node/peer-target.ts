@@ -1,7 +1,7 @@
 import { connect, isIP, type OnReadOpts, type Socket } from 'node:net';
 import { clearTimeout, setTimeout } from 'node:timers';
 import { connect as connectSecurely } from 'node:tls';
-import { handshakeTimeoutMs, type TlsMaterial } from '@quorate/infrastructure/node';
+import { handshakeTimeoutMs, type TlsMaterial } from '@quorate/tls/node';
 import { tcpKeepAlive } from '@quorate/transport/node';
 import type { PeerRequest } from '../peer-http.ts';
 

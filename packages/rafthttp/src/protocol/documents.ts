@@ -1,5 +1,5 @@
 import { CodedError, utf8FromBytes } from '@quorate/base';
-import { formatTime, parseTime } from '@quorate/infrastructure';
+import { formatTime, parseTime } from '@quorate/text-formats';
 import type { PeerHash, PeerVersion } from '../peer-client.ts';
 
 /*

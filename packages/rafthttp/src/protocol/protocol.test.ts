@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import { hexFromBytes, nextBelow, nextUint64, SeededRandom, utf8ToBytes } from '@quorate/base';
-import { formatTime, parseTime } from '@quorate/infrastructure';
+import { formatTime, parseTime } from '@quorate/text-formats';
 import {
   hashJson,
   hashRequestJson,

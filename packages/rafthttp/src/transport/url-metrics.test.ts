@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { silentLogger } from '@quorate/base';
 import { ManualClock } from '@quorate/base/testing';
-import { MetricsRegistry } from '@quorate/infrastructure';
+import { MetricsRegistry } from '@quorate/telemetry';
 import { defaultPeerLimits } from '../peer-limits.ts';
 import { FakeNetwork } from '../testing/fake-network.ts';
 import { RecordingSource } from '../testing/recording-source.ts';

@@ -1,5 +1,4 @@
-import { emptyBytes } from '@quorate/base';
-import { PeriodicTask } from '@quorate/infrastructure';
+import { emptyBytes, PeriodicTask } from '@quorate/base';
 import type { RawNode } from '@quorate/raft';
 import { entryBytesMax, identifyingDialer, type ListeningPeerTransport, makePeerTransport } from '@quorate/rafthttp';
 import { DirectoryMonitor } from '../log/directory-monitor.ts';

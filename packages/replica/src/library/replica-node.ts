@@ -1,5 +1,5 @@
 import { CleanupStack, messageOf } from '@quorate/base';
-import { MetricsRegistry } from '@quorate/infrastructure';
+import { MetricsRegistry } from '@quorate/telemetry';
 import { GuardedDisk } from '../log/guarded-disk.ts';
 import type {
   AddMemberOptions,

@@ -1,5 +1,5 @@
 import { messageOf } from '@quorate/base';
-import { parseMemberUrl } from '@quorate/infrastructure';
+import { parseMemberUrl } from '@quorate/text-formats';
 import type { CallOptions, Codec, Machine, ReplicaOptions } from './api.ts';
 import { jsonCodec } from './format/json-codec.ts';
 import { invalid } from './replica-error.ts';

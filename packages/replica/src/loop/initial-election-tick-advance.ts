@@ -1,5 +1,5 @@
 import type { Clock, Logger, Timer } from '@quorate/base';
-import { formatDuration } from '@quorate/infrastructure';
+import { formatDuration } from '@quorate/text-formats';
 
 export interface InitialElectionTickAdvanceDeps {
   readonly clock: Clock;

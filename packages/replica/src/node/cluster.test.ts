@@ -3,7 +3,7 @@ import { readFileSync, renameSync, rmSync } from 'node:fs';
 import { get } from 'node:https';
 import { test } from 'node:test';
 import { freePorts } from '@quorate/base/testing';
-import { Authority, CertificateFolder } from '@quorate/infrastructure/testing';
+import { Authority, CertificateFolder } from '@quorate/tls/testing';
 import { hasRole, listCluster } from './testing/list-cluster.ts';
 
 test('a named command is applied once, through any node and after a restart', async (t) => {

@@ -1,5 +1,5 @@
 import { type LogFields, type Logger, type LogLevel, silentLogger } from '@quorate/base';
-import { printable } from '@quorate/infrastructure';
+import { printable } from '@quorate/text-formats';
 import type { NodeDeps } from '../library/node-context.ts';
 
 /** Without the user's logger, problems go to standard error and details are dropped. */

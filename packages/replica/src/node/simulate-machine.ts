@@ -1,8 +1,8 @@
 import { performance } from 'node:perf_hooks';
 import { inspect, isDeepStrictEqual } from 'node:util';
 import { messageOf } from '@quorate/base';
-import { between, type RunSteps, sourceOf } from '@quorate/simulation';
-import { runSteps } from '@quorate/simulation/node';
+import { between, type RunSteps, sourceOf } from '@quorate/simulated-io';
+import { runSteps } from '@quorate/simulated-io/node';
 import type { Codec, Machine } from '../library/api.ts';
 import { jsonCodec } from '../library/format/json-codec.ts';
 import { invalid } from '../library/replica-error.ts';

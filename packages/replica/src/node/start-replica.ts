@@ -1,9 +1,10 @@
 import { resolve } from 'node:path';
 import type { Logger } from '@quorate/base';
-import { NodeClock, NodeDisk, NodeRandom } from '@quorate/base/node';
-import { noTls } from '@quorate/infrastructure';
-import { TlsMaterial } from '@quorate/infrastructure/node';
+import { NodeClock, NodeRandom } from '@quorate/base/node';
+import { NodeDisk } from '@quorate/file-system';
 import { listenPeers, NodePeerDialer } from '@quorate/rafthttp/node';
+import { noTls } from '@quorate/tls';
+import { TlsMaterial } from '@quorate/tls/node';
 import type { RecoveryOptions, Replica, ReplicaOptions, SnapshotInfo, TlsOptions } from '../library/api.ts';
 import type { NodeSockets } from '../library/node-context.ts';
 import { recoverDirectory } from '../library/recover-directory.ts';

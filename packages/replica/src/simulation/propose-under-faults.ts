@@ -1,4 +1,4 @@
-import { between, pick } from '@quorate/simulation';
+import { between, pick } from '@quorate/simulated-io';
 import { ReplicaError } from '../library/replica-error.ts';
 import type { SimulatedReplicas } from './simulated-replicas.ts';
 

@@ -11,7 +11,7 @@ import {
   sourceOf,
   Trace,
   type TraceListener,
-} from '@quorate/simulation';
+} from '@quorate/simulated-io';
 import type { Codec, Machine, Replica } from '../library/api.ts';
 import { type RecoveryDeps, recoverDirectory } from '../library/recover-directory.ts';
 import { ReplicaNode } from '../library/replica-node.ts';

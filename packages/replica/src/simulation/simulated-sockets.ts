@@ -8,7 +8,7 @@ import type {
   PeerResponse,
   PeerStreamEvents,
 } from '@quorate/rafthttp';
-import type { Network } from '@quorate/simulation';
+import type { Network } from '@quorate/simulated-io';
 import type { NodeSockets } from '../library/node-context.ts';
 
 /** One end of a connection. */

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { type Clock, delay } from '@quorate/base';
-import { runSteps } from '@quorate/simulation/node';
+import { runSteps } from '@quorate/simulated-io/node';
 import type { Machine, Replica } from '../library/api.ts';
 import { type SimulatedHost, SimulatedReplicas } from './simulated-replicas.ts';
 

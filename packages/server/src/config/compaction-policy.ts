@@ -1,4 +1,4 @@
-import { durationProblem, parseDurationMs } from '@quorate/infrastructure';
+import { durationProblem, parseDurationMs } from '@quorate/text-formats';
 
 /** The policy by which the leader compacts automatically. */
 export type CompactionPolicy =

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { formatDuration, parseDurationMs } from '@quorate/infrastructure';
+import { formatDuration, parseDurationMs } from '@quorate/text-formats';
 import { type MemberConfig, makeConfig } from './config.ts';
 import { settingsFromFile } from './config-file.ts';
 import { addEnvironment } from './environment.ts';

@@ -1,11 +1,5 @@
-import {
-  formatDuration,
-  isBindable,
-  type MemberUrl,
-  parseMemberUrl,
-  problemWithVersions,
-  type TlsSettings,
-} from '@quorate/infrastructure';
+import { formatDuration, isBindable, type MemberUrl, parseMemberUrl } from '@quorate/text-formats';
+import { problemWithVersions, type TlsSettings } from '@quorate/tls';
 import { type AutopilotConfig, problemWithAutopilot, readAutopilot } from './autopilot-config.ts';
 import { type CompactionPolicy, parseCompactionPolicy } from './compaction-policy.ts';
 import { type DiscoveryConfig, readDiscovery } from './discovery-config.ts';

@@ -1,4 +1,4 @@
-import { formatDuration, parseDurationMs } from '@quorate/infrastructure';
+import { formatDuration, parseDurationMs } from '@quorate/text-formats';
 import type { RawSettings, SettingNote } from './parse.ts';
 
 const texts: ReadonlyMap<string, string> = new Map([

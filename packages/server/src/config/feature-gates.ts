@@ -1,4 +1,4 @@
-import { goBooleans } from '@quorate/infrastructure';
+import { goBooleans } from '@quorate/text-formats';
 import { featureGates } from './flag-table.ts';
 
 /** The state of each feature gate, or the reason why the text is invalid, in etcd's words. */

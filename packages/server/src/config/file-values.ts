@@ -1,4 +1,4 @@
-import { isIntegerOf, parseDurationMs, readGoInteger } from '@quorate/infrastructure';
+import { isIntegerOf, parseDurationMs, readGoInteger } from '@quorate/text-formats';
 import type { Flag } from './flag-table.ts';
 
 /** A parsed configuration file has these values. */

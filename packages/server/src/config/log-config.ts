@@ -1,4 +1,4 @@
-import type { LoggerOptions, LogRotation } from '@quorate/infrastructure/node';
+import type { LoggerOptions, LogRotation } from '@quorate/telemetry/node';
 import { type RawSettings, UsageError } from './parse.ts';
 import { SettingReader } from './setting-reader.ts';
 import { translateLegacySettings } from './translate-legacy.ts';

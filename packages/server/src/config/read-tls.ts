@@ -1,4 +1,4 @@
-import type { TlsSettings, TlsVersion } from '@quorate/infrastructure';
+import type { TlsSettings, TlsVersion } from '@quorate/tls';
 
 interface Reader {
   text(name: string): string;

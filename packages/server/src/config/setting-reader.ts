@@ -1,4 +1,4 @@
-import { type MemberUrl, parseDurationMs, parseMemberUrls } from '@quorate/infrastructure';
+import { type MemberUrl, parseDurationMs, parseMemberUrls } from '@quorate/text-formats';
 import { flags } from './flag-table.ts';
 import type { RawSettings } from './parse.ts';
 

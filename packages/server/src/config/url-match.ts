@@ -1,6 +1,6 @@
 import { isIP } from 'node:net';
 import { type Clock, delay, type Logger, messageOf } from '@quorate/base';
-import { canonicalAddress, parseMemberUrl } from '@quorate/infrastructure';
+import { canonicalAddress, parseMemberUrl } from '@quorate/text-formats';
 
 /** Resolves host names. */
 export interface HostResolver {

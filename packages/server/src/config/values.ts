@@ -1,4 +1,4 @@
-import { goBooleans, type IntegerKind, parseDurationMs, parseMemberUrls, readGoInteger } from '@quorate/infrastructure';
+import { goBooleans, type IntegerKind, parseDurationMs, parseMemberUrls, readGoInteger } from '@quorate/text-formats';
 import { readFeatureGates } from './feature-gates.ts';
 import type { Flag } from './flag-table.ts';
 

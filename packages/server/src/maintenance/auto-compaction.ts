@@ -1,6 +1,6 @@
 import { errors, etcdserverpb } from '@quorate/api';
-import type { Clock, Logger } from '@quorate/base';
-import { formatDuration, PeriodicTask } from '@quorate/infrastructure';
+import { type Clock, type Logger, PeriodicTask } from '@quorate/base';
+import { formatDuration } from '@quorate/text-formats';
 import type { CompactionPolicy } from '../config/compaction-policy.ts';
 import { type Proposals, proposeCompaction } from '../replica/proposals.ts';
 import { compactAttributes, type RequestSpans } from '../services/request-spans.ts';

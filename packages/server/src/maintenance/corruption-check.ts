@@ -1,8 +1,8 @@
 import type { ErrorSymbol } from '@quorate/api';
 import { CodedError, type Logger } from '@quorate/base';
-import { formatDuration } from '@quorate/infrastructure';
 import type { PeerHash } from '@quorate/rafthttp';
 import { type CompactionHash, type KeyHashResult, memberIdText } from '@quorate/state-machine';
+import { formatDuration } from '@quorate/text-formats';
 import type { PeerHashResult } from './peer-hashes.ts';
 
 export interface CorruptionCheckDeps {

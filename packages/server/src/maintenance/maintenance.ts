@@ -1,6 +1,5 @@
 import { errors, etcdserverpb } from '@quorate/api';
-import { type Clock, CodedError, type Logger, messageOf } from '@quorate/base';
-import { formatDuration, PeriodicTask } from '@quorate/infrastructure';
+import { type Clock, CodedError, type Logger, messageOf, PeriodicTask } from '@quorate/base';
 import type { PeerClient } from '@quorate/rafthttp';
 import { readBarrier } from '@quorate/replica/core';
 import {
@@ -11,6 +10,7 @@ import {
   memberIdText,
   type Quota,
 } from '@quorate/state-machine';
+import { formatDuration } from '@quorate/text-formats';
 import type { MemberConfig } from '../config/config.ts';
 import type { LinearizableReads } from '../replica/member-replica.ts';
 import { type Proposals, proposeRequest, RequestField } from '../replica/proposals.ts';

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { MetricsRegistry } from '@quorate/infrastructure';
 import type { Backend } from '@quorate/storage';
+import { MetricsRegistry } from '@quorate/telemetry';
 import type { MemberConfig } from '../config/config.ts';
 import { makeQuota, makeQuotas } from './make-quota.ts';
 import { MaintenanceSetup } from './testing/maintenance-setup.ts';

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { etcdserverpb } from '@quorate/api';
 import { utf8ToBytes } from '@quorate/base';
-import { MetricsRegistry } from '@quorate/infrastructure';
+import { MetricsRegistry } from '@quorate/telemetry';
 import { SlowRequests } from './slow-requests.ts';
 import { MaintenanceSetup } from './testing/maintenance-setup.ts';
 

@@ -1,6 +1,6 @@
 import { etcdserverpb } from '@quorate/api';
 import { type Counter, type Logger, latin1FromBytes, type Metrics } from '@quorate/base';
-import { formatDuration, formatTime } from '@quorate/infrastructure';
+import { formatDuration, formatTime } from '@quorate/text-formats';
 import type { UnaryStats } from '@quorate/transport';
 
 export interface SlowRequestsOptions {

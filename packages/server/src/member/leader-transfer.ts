@@ -1,7 +1,7 @@
 import { errors } from '@quorate/api';
 import type { Clock, Logger, Timer } from '@quorate/base';
-import { formatDuration } from '@quorate/infrastructure';
 import type { RawNode } from '@quorate/raft';
+import { formatDuration } from '@quorate/text-formats';
 
 export interface LeaderTransferDeps {
   readonly clock: Clock;

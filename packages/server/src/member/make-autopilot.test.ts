@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { noTls, parseMemberUrl, type TlsSettings } from '@quorate/infrastructure';
+import { parseMemberUrl } from '@quorate/text-formats';
+import { noTls, type TlsSettings } from '@quorate/tls';
 import type { MemberConfig } from '../config/config.ts';
 import { autopilotOptions } from './make-autopilot.ts';
 

@@ -1,8 +1,8 @@
 import { etcdserverpb } from '@quorate/api';
 import { Autopilot, type AutopilotOptions, type HistorySize, type PilotedMember } from '@quorate/autopilot';
-import { isSecure } from '@quorate/infrastructure';
 import { readBarrier } from '@quorate/replica/core';
 import { autopilotIdentity, makeMemberId, memberIdText, type Quota } from '@quorate/state-machine';
+import { isSecure } from '@quorate/text-formats';
 import type { MemberConfig } from '../config/config.ts';
 import { encodeAlarm } from '../maintenance/alarm-request.ts';
 import { makeHistoryAdvice } from '../membership/instance/history-advice.ts';

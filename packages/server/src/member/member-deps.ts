@@ -1,9 +1,9 @@
 import type { JoinToken } from '@quorate/autopilot';
 import type { Clock, Disk, Logger, Random, SliceScheduler } from '@quorate/base';
-import type { MetricsRegistry } from '@quorate/infrastructure';
 import type { PeerClient, PeerSource } from '@quorate/rafthttp';
 import type { GuardedDisk } from '@quorate/replica/core';
 import type { WalOptions } from '@quorate/storage';
+import type { MetricsRegistry } from '@quorate/telemetry';
 import type { Passwords } from '../auth/passwords.ts';
 import type { TokenProvider } from '../auth/token-provider.ts';
 import type { HostResolver } from '../config/url-match.ts';

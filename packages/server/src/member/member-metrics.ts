@@ -1,8 +1,8 @@
 import type { etcdserverpb } from '@quorate/api';
 import type { Gauge } from '@quorate/base';
-import type { MetricsRegistry } from '@quorate/infrastructure';
 import type { MvccStore } from '@quorate/state-machine';
 import type { Backend } from '@quorate/storage';
+import type { MetricsRegistry } from '@quorate/telemetry';
 import { featureGates } from '../config/flag-table.ts';
 import type { MemberReplica } from '../replica/member-replica.ts';
 import { alarmName } from '../services/maintenance.ts';

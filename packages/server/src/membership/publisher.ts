@@ -1,8 +1,8 @@
 import { etcdserverpb, membershippb } from '@quorate/api';
 import type { Clock, Logger, Timer } from '@quorate/base';
-import { formatDuration } from '@quorate/infrastructure';
 import type { PeerClient } from '@quorate/rafthttp';
 import { type Cluster, encodeV2Attributes } from '@quorate/state-machine';
+import { formatDuration } from '@quorate/text-formats';
 import type { EntryProposals } from '../replica/proposals.ts';
 import { type Candidate, withCandidate } from './instance/candidate.ts';
 import { chooseForm, type EntryForm } from './versions/entry-form.ts';

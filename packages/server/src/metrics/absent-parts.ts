@@ -1,4 +1,4 @@
-import type { MetricsRegistry } from '@quorate/infrastructure';
+import type { MetricsRegistry } from '@quorate/telemetry';
 
 const counters: readonly (readonly [name: string, help: string])[] = [
   ['etcd_debugging_store_expires_total', 'Total number of expired keys.'],

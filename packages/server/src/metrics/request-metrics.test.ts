@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { etcdserverpb } from '@quorate/api';
-import { MetricsRegistry } from '@quorate/infrastructure';
+import { MetricsRegistry } from '@quorate/telemetry';
 import { Metadata } from '@quorate/transport';
 import { RequestField } from '../replica/proposals.ts';
 import { callObserver, clientRequests } from './call-metrics.ts';

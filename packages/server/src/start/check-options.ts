@@ -1,6 +1,6 @@
 import { fileURLToPath } from 'node:url';
 import { CodedError } from '@quorate/base';
-import { noTls } from '@quorate/infrastructure';
+import { noTls } from '@quorate/tls';
 import { flags } from '../config/flag-table.ts';
 import { nearestName } from '../config/name-hints.ts';
 import type { QuorateOptions } from './quorate-options.ts';

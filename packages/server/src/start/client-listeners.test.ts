@@ -6,7 +6,7 @@ import { etcdserverpb, services } from '@quorate/api';
 import { silentLogger, utf8ToBytes } from '@quorate/base';
 import { NodeClock, NodeRandom } from '@quorate/base/node';
 import { freePorts } from '@quorate/base/testing';
-import { Authority, CertificateFolder } from '@quorate/infrastructure/testing';
+import { Authority, CertificateFolder } from '@quorate/tls/testing';
 import { createGrpcClient } from '@quorate/transport/node';
 import { startQuorate } from './start-quorate.ts';
 

@@ -3,8 +3,8 @@ import type { Server } from 'node:net';
 import type { Server as TlsServer } from 'node:tls';
 import { type Clock, CodedError, type Logger } from '@quorate/base';
 import type { HttpHandler } from '@quorate/gateway';
-import { isSecure, type MemberUrl } from '@quorate/infrastructure';
-import { guardServer, type TlsMaterial } from '@quorate/infrastructure/node';
+import { isSecure, type MemberUrl } from '@quorate/text-formats';
+import { guardServer, type TlsMaterial } from '@quorate/tls/node';
 import { createGrpcServer, type GrpcServer } from '@quorate/transport';
 import {
   feedingServer,

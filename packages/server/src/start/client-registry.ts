@@ -1,8 +1,8 @@
 import { readFileSync } from 'node:fs';
 import { CodedError } from '@quorate/base';
 import { type Client, connect, type TlsOptions } from '@quorate/client';
-import { endpointAddress, endpointProblem } from '@quorate/infrastructure';
-import { problemOfPair } from '@quorate/infrastructure/node';
+import { endpointAddress, endpointProblem } from '@quorate/text-formats';
+import { problemOfPair } from '@quorate/tls/node';
 import type { V3DiscoveryConfig } from '../config/discovery-config.ts';
 import type { Registry } from '../membership/discovery/registry-cluster.ts';
 

@@ -12,7 +12,7 @@ import {
   makeMetricsHandler,
   type RecentCalls,
 } from '@quorate/gateway';
-import { encodeFamilies, type MetricsRegistry } from '@quorate/infrastructure';
+import { encodeFamilies, type MetricsRegistry } from '@quorate/telemetry';
 import type { GrpcServer } from '@quorate/transport';
 import type { MemberConfig } from '../config/config.ts';
 import type { Member } from '../member/member.ts';

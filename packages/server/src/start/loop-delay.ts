@@ -1,5 +1,5 @@
 import { monitorEventLoopDelay } from 'node:perf_hooks';
-import type { MetricsRegistry } from '@quorate/infrastructure';
+import type { MetricsRegistry } from '@quorate/telemetry';
 
 const resolutionMs = 10;
 const secondsPerNanosecond = 1e-9;

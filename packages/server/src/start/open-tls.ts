@@ -1,7 +1,8 @@
 import { join } from 'node:path';
 import { CodedError, type Logger } from '@quorate/base';
-import { isSecure, type MemberUrl, type TlsSettings } from '@quorate/infrastructure';
-import { checkCipherSuites, TlsMaterial, tlsConfigError, withSelfSigned } from '@quorate/infrastructure/node';
+import { isSecure, type MemberUrl } from '@quorate/text-formats';
+import type { TlsSettings } from '@quorate/tls';
+import { checkCipherSuites, TlsMaterial, tlsConfigError, withSelfSigned } from '@quorate/tls/node';
 import type { MemberConfig } from '../config/config.ts';
 
 /**

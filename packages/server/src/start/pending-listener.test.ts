@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import { connect, createServer, type Socket } from 'node:net';
 import { test } from 'node:test';
 import { connect as connectTls, createServer as createTlsServer } from 'node:tls';
-import { Authority } from '@quorate/infrastructure/testing';
+import { Authority } from '@quorate/tls/testing';
 import { PendingListener } from './pending-listener.ts';
 
 const local = { host: '127.0.0.1' };

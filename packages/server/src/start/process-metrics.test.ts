@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { MetricsRegistry } from '@quorate/infrastructure';
+import { MetricsRegistry } from '@quorate/telemetry';
 import { registerProcessMetrics } from './process-metrics.ts';
 
 function valuesOf(registry: MetricsRegistry): Map<string, number> {

@@ -1,5 +1,5 @@
 import { readdirSync, readFileSync } from 'node:fs';
-import type { MetricsRegistry } from '@quorate/infrastructure';
+import type { MetricsRegistry } from '@quorate/telemetry';
 
 const kibibyte = 1024;
 /** Prometheus' Go client reports this value if there is no limit. */

@@ -1,5 +1,5 @@
 import type { Disk, Logger } from '@quorate/base';
-import type { TlsSettings } from '@quorate/infrastructure';
+import type { TlsSettings } from '@quorate/tls';
 
 /** Configures an embedded member. */
 export interface QuorateOptions {

@@ -1,6 +1,6 @@
 import { join } from 'node:path';
 import type { Logger } from '@quorate/base';
-import { formatDuration, type MemberUrl } from '@quorate/infrastructure';
+import { formatDuration, type MemberUrl } from '@quorate/text-formats';
 import type { CompactionPolicy } from '../config/compaction-policy.ts';
 import type { MemberConfig } from '../config/config.ts';
 import { etcdVersion, quorateVersion } from '../version.ts';

@@ -1,8 +1,10 @@
 import { createHash } from 'node:crypto';
 import { CleanupStack, type Clock, CodedError, type Disk, type Logger, MemoryDisk } from '@quorate/base';
-import { NodeClock, NodeDisk, NodeRandom } from '@quorate/base/node';
+import { NodeClock, NodeRandom } from '@quorate/base/node';
+import { NodeDisk } from '@quorate/file-system';
 import { RecentCalls } from '@quorate/gateway';
-import { type MemberUrl, MetricsRegistry } from '@quorate/infrastructure';
+import { MetricsRegistry } from '@quorate/telemetry';
+import type { MemberUrl } from '@quorate/text-formats';
 import { createGrpcServer, defaultHttp2Limits, type GrpcServer, type HandlerWrapper } from '@quorate/transport';
 import { gunzip, gzip } from '@quorate/transport/node';
 import { makeBcryptHashing } from '../auth/node/bcrypt-hashing.ts';

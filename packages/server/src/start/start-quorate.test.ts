@@ -6,7 +6,7 @@ import { test } from 'node:test';
 import { etcdserverpb, type MessageCodec, services } from '@quorate/api';
 import { silentLogger, utf8FromBytes, utf8ToBytes } from '@quorate/base';
 import { NodeClock, NodeRandom } from '@quorate/base/node';
-import { Authority, CertificateFolder } from '@quorate/infrastructure/testing';
+import { Authority, CertificateFolder } from '@quorate/tls/testing';
 import type { GrpcClient } from '@quorate/transport';
 import { createGrpcClient } from '@quorate/transport/node';
 import { startQuorate } from './start-quorate.ts';

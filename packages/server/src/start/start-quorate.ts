@@ -1,5 +1,6 @@
 import { CodedError, silentLogger } from '@quorate/base';
-import { isSecure, type TlsSettings } from '@quorate/infrastructure';
+import { isSecure } from '@quorate/text-formats';
+import type { TlsSettings } from '@quorate/tls';
 import { type MemberConfig, makeConfig } from '../config/config.ts';
 import { flags } from '../config/flag-table.ts';
 import { flagHint } from '../config/name-hints.ts';

@@ -1,6 +1,6 @@
 import { restartCode } from '@quorate/autopilot';
 import { hasCode } from '@quorate/base';
-import { parseMemberUrl } from '@quorate/infrastructure';
+import { parseMemberUrl } from '@quorate/text-formats';
 import type { MemberConfig } from '../config/config.ts';
 import type { RunningMember, StartOptions, StopOptions } from './running-member.ts';
 

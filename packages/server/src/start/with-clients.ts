@@ -1,6 +1,6 @@
 /// <reference lib="esnext.disposable" preserve="true" />
 import { type Client, type ConnectOptions, connect, type TlsOptions } from '@quorate/client';
-import type { TlsSettings } from '@quorate/infrastructure';
+import type { TlsSettings } from '@quorate/tls';
 import type { RunningMember, StopOptions } from './start-member.ts';
 
 /** A member inside a program, in the program's thread or in another one. */

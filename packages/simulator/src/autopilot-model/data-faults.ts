@@ -1,5 +1,5 @@
 import { latin1FromBytes, latin1ToBytes, type MemoryDisk, nextBelow } from '@quorate/base';
-import { between, chance, pick } from '@quorate/simulation';
+import { between, chance, pick } from '@quorate/simulated-io';
 import type { SimulatedNode } from '../cluster/simulated-node.ts';
 import { databaseOf } from '../faults/corrupt-files.ts';
 import type { PilotedCluster } from './piloted-cluster.ts';

@@ -1,7 +1,7 @@
 import { errors, etcdserverpb, services } from '@quorate/api';
 import { latin1FromBytes, latin1ToBytes } from '@quorate/base';
 import { EntryType, MessageType } from '@quorate/raft';
-import { between, chance, pick } from '@quorate/simulation';
+import { between, chance, pick } from '@quorate/simulated-io';
 import type { ModelResult } from '../client-model/run-client-model.ts';
 import { RpcClient } from '../clients/rpc-client.ts';
 import type { SimulationDeps } from '../cluster/simulated-cluster.ts';

@@ -1,5 +1,5 @@
 import { concatBytes, nextBelow } from '@quorate/base';
-import { between, chance, pick, SimulatedClock, type SimulatedDisk, sourceOf } from '@quorate/simulation';
+import { between, chance, pick, SimulatedClock, type SimulatedDisk, sourceOf } from '@quorate/simulated-io';
 import { instancePath, layoutOf, readInstanceRecord, writeInstanceRecord } from '@quorate/storage';
 import type { SimulatedNode } from '../cluster/simulated-node.ts';
 import { restoreNode } from '../restore/restore-node.ts';

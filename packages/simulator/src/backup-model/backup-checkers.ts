@@ -1,6 +1,6 @@
 import type { Period } from '@quorate/backup/core';
 import { CodedError, hasCode, nextBelow } from '@quorate/base';
-import { chance, pick } from '@quorate/simulation';
+import { chance, pick } from '@quorate/simulated-io';
 import { type BackupWorld, type Machine, retentionMs } from './backup-world.ts';
 import { keysText, type ModelCluster } from './model-cluster.ts';
 import { type Outcome, TargetView } from './target-view.ts';

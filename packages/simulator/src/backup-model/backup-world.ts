@@ -1,6 +1,6 @@
 import { BackupJob, jobTiming } from '@quorate/backup/core';
 import { type Clock, CodedError, delay, type Logger, noMetrics, type Random } from '@quorate/base';
-import { between, type ClockSkew, chance, Scheduler, SimulatedClock, sourceOf } from '@quorate/simulation';
+import { between, type ClockSkew, chance, Scheduler, SimulatedClock, sourceOf } from '@quorate/simulated-io';
 import type { SimulationDeps } from '../cluster/simulated-cluster.ts';
 import type { Violation } from '../history/history.ts';
 import { Endpoint, modelClient } from './model-client.ts';

@@ -1,5 +1,5 @@
 import { nextBelow } from '@quorate/base';
-import { between, chance, exponential, pick } from '@quorate/simulation';
+import { between, chance, exponential, pick } from '@quorate/simulated-io';
 import type { ModelResult } from '../client-model/run-client-model.ts';
 import type { SimulationDeps } from '../cluster/simulated-cluster.ts';
 import { BackupCheckers } from './backup-checkers.ts';

@@ -1,6 +1,6 @@
 import { nextBelow } from '@quorate/base';
 import { type KeyValue, op, UnknownOutcomeError } from '@quorate/client';
-import { chance } from '@quorate/simulation';
+import { chance } from '@quorate/simulated-io';
 import { dataPrefix, describeEntries } from './change-log.ts';
 import type { Program } from './program.ts';
 

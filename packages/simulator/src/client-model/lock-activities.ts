@@ -1,5 +1,5 @@
 import { type KeyValue, op } from '@quorate/client';
-import { chance, pick } from '@quorate/simulation';
+import { chance, pick } from '@quorate/simulated-io';
 import { abortReason, createController, type Program } from './program.ts';
 
 export const queueNames = ['lock', 'election'] as const;

@@ -1,6 +1,6 @@
 import { etcdserverpb, GrpcStatus, type Method, mvccpb, services } from '@quorate/api';
 import { concatBytes, latin1FromBytes, type Random, utf8ToBytes } from '@quorate/base';
-import { between, chance, pick, SimulatedClock, sourceOf } from '@quorate/simulation';
+import { between, chance, pick, SimulatedClock, sourceOf } from '@quorate/simulated-io';
 import { ClientProcess } from '../clients/client-process.ts';
 import { ClientStream } from '../clients/client-stream.ts';
 import { RpcClient } from '../clients/rpc-client.ts';

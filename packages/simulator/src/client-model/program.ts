@@ -1,6 +1,6 @@
 import type { Random, Timer } from '@quorate/base';
 import { type CancelSignal, Client, EtcdError } from '@quorate/client';
-import { chance, exponential, pick, SimulatedClock } from '@quorate/simulation';
+import { chance, exponential, pick, SimulatedClock } from '@quorate/simulated-io';
 import { ClientProcess } from '../clients/client-process.ts';
 import { SimulatedChannel } from '../clients/simulated-channel.ts';
 import type { SimulatedNode } from '../cluster/simulated-node.ts';

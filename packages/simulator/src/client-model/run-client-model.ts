@@ -1,4 +1,4 @@
-import { chance, pick, sourceOf } from '@quorate/simulation';
+import { chance, pick, sourceOf } from '@quorate/simulated-io';
 import { SimulatedCluster, type SimulationDeps } from '../cluster/simulated-cluster.ts';
 import type { Violation } from '../history/history.ts';
 import type { Scenario } from '../scenario.ts';

@@ -1,6 +1,6 @@
 import { nextBelow } from '@quorate/base';
 import { ClusterReplacedError, CompactedError, type KeyEvent, type KeyValue, type Watch } from '@quorate/client';
-import { chance, pick } from '@quorate/simulation';
+import { chance, pick } from '@quorate/simulated-io';
 import { type Change, type ChangeLog, changeOf, dataPrefix, describeChanges, describeEntries } from './change-log.ts';
 import { put } from './key-activities.ts';
 import type { Model } from './model.ts';

@@ -1,6 +1,6 @@
 import { latin1FromBytes, nextBelow, utf8ToBytes } from '@quorate/base';
 import { bytes, Client, EtcdError, type Lock, type Mirror, op } from '@quorate/client';
-import { chance, exponential, SimulatedClock } from '@quorate/simulation';
+import { chance, exponential, SimulatedClock } from '@quorate/simulated-io';
 import type { SimulatedNode } from '../cluster/simulated-node.ts';
 import type { GuardedWrite, MirrorView } from '../history/history.ts';
 import type { ClientDeps } from './client-deps.ts';

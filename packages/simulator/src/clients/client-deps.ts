@@ -1,5 +1,5 @@
 import type { Random } from '@quorate/base';
-import type { Network } from '@quorate/simulation';
+import type { Network } from '@quorate/simulated-io';
 import type { SimulatedNode } from '../cluster/simulated-node.ts';
 import type { RpcClient } from './rpc-client.ts';
 

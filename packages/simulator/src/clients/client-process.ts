@@ -1,5 +1,5 @@
 import type { Timer } from '@quorate/base';
-import type { ProcessScheduler, Scheduler } from '@quorate/simulation';
+import type { ProcessScheduler, Scheduler } from '@quorate/simulated-io';
 
 /** The process of a client. While it is suspended, nothing runs in it, and everything that is due runs afterwards. */
 export class ClientProcess implements ProcessScheduler {

@@ -1,5 +1,5 @@
 import type { Method } from '@quorate/api';
-import type { Network } from '@quorate/simulation';
+import type { Network } from '@quorate/simulated-io';
 import { GrpcStatus, type LocalStream, type RequestMetadata } from '@quorate/transport';
 import type { SimulatedNode } from '../cluster/simulated-node.ts';
 

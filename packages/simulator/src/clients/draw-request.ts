@@ -1,6 +1,6 @@
 import { etcdserverpb } from '@quorate/api';
 import { nextBelow, type Random, utf8ToBytes } from '@quorate/base';
-import { chance, pick } from '@quorate/simulation';
+import { chance, pick } from '@quorate/simulated-io';
 import type { KeyValueRequest } from '../history/history.ts';
 import type { WriteProfile } from '../scenario.ts';
 import { allKeys, keyPrefix, keyPrefixEnd } from './key-space.ts';

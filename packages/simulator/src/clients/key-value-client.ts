@@ -1,6 +1,6 @@
 import { type AnyMethod, type etcdserverpb, type Method, services } from '@quorate/api';
 import { nextBelow, utf8FromBytes } from '@quorate/base';
-import { chance, exponential, pick } from '@quorate/simulation';
+import { chance, exponential, pick } from '@quorate/simulated-io';
 import { GrpcStatus } from '@quorate/transport';
 import type { SimulatedNode } from '../cluster/simulated-node.ts';
 import type { KeyValueRequest, KeyValueResponse, Operation } from '../history/history.ts';

@@ -1,6 +1,6 @@
 import { etcdserverpb, services } from '@quorate/api';
 import { nextBelow, utf8ToBytes } from '@quorate/base';
-import { between, chance, exponential, pick } from '@quorate/simulation';
+import { between, chance, exponential, pick } from '@quorate/simulated-io';
 import type { SimulatedNode } from '../cluster/simulated-node.ts';
 import type { LeaseRecord } from '../history/history.ts';
 import type { ClientDeps } from './client-deps.ts';

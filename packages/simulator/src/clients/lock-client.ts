@@ -1,6 +1,6 @@
 import { etcdserverpb, type Method, services } from '@quorate/api';
 import { nextBelow, utf8ToBytes } from '@quorate/base';
-import { chance, exponential, pick } from '@quorate/simulation';
+import { chance, exponential, pick } from '@quorate/simulated-io';
 import type { GuardedWrite } from '../history/history.ts';
 import type { ClientDeps } from './client-deps.ts';
 

@@ -1,6 +1,6 @@
 import { etcdserverpb, mvccpb, services } from '@quorate/api';
 import { latin1FromBytes } from '@quorate/base';
-import { chance, exponential, pick } from '@quorate/simulation';
+import { chance, exponential, pick } from '@quorate/simulated-io';
 import type { MirrorView } from '../history/history.ts';
 import type { ClientDeps } from './client-deps.ts';
 import { ClientStream } from './client-stream.ts';

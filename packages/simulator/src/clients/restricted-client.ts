@@ -1,6 +1,6 @@
 import { etcdserverpb, services } from '@quorate/api';
 import { utf8ToBytes } from '@quorate/base';
-import { chance, exponential, pick } from '@quorate/simulation';
+import { chance, exponential, pick } from '@quorate/simulated-io';
 import { GrpcStatus } from '@quorate/transport';
 import type { RestrictedOperation } from '../history/history.ts';
 import type { ClientDeps } from './client-deps.ts';

@@ -1,6 +1,6 @@
 import { errors, type Method, services } from '@quorate/api';
 import type { Timer } from '@quorate/base';
-import type { Network } from '@quorate/simulation';
+import type { Network } from '@quorate/simulated-io';
 import { GrpcStatus, GrpcStatusError } from '@quorate/transport';
 import type { SimulatedNode } from '../cluster/simulated-node.ts';
 

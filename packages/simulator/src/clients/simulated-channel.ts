@@ -1,7 +1,7 @@
 import type { Method } from '@quorate/api';
 import type { Timer } from '@quorate/base';
 import type { Channel } from '@quorate/client';
-import type { Network } from '@quorate/simulation';
+import type { Network } from '@quorate/simulated-io';
 import {
   type ClientStream as ClientEnd,
   type ConnectionObserver,

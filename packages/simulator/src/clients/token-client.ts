@@ -1,5 +1,5 @@
 import { etcdserverpb, services } from '@quorate/api';
-import { exponential, pick } from '@quorate/simulation';
+import { exponential, pick } from '@quorate/simulated-io';
 import type { TokenUse } from '../history/history.ts';
 import type { ClientDeps } from './client-deps.ts';
 import type { Login } from './rpc-client.ts';

@@ -8,7 +8,7 @@ import {
   Trace,
   type TraceDigest,
   type TraceListener,
-} from '@quorate/simulation';
+} from '@quorate/simulated-io';
 import { type PasswordHashing, Passwords, SimpleTokens } from 'quorate/parts';
 import { Agreement, type MemberState } from '../checkers/agreement.ts';
 import { Elections } from '../checkers/elections.ts';

@@ -1,7 +1,6 @@
 import { CodedError, type CrashMode, type Logger, type SeededRandom, type Timer } from '@quorate/base';
-import { MetricsRegistry } from '@quorate/infrastructure';
 import type { WaitingPeerSource } from '@quorate/rafthttp';
-import type { Scheduler, Trace } from '@quorate/simulation';
+import type { Scheduler, Trace } from '@quorate/simulated-io';
 import {
   type ClockSkew,
   type DiskSpeed,
@@ -9,7 +8,8 @@ import {
   SimulatedClock,
   SimulatedDisk,
   sourceOf,
-} from '@quorate/simulation';
+} from '@quorate/simulated-io';
+import { MetricsRegistry } from '@quorate/telemetry';
 import { createGrpcServer, type GrpcServer } from '@quorate/transport';
 import {
   type Member,

@@ -1,5 +1,5 @@
 import { nextBelow, type Random } from '@quorate/base';
-import { sourceOf } from '@quorate/simulation';
+import { sourceOf } from '@quorate/simulated-io';
 import type { SimulatedCluster } from '../cluster/simulated-cluster.ts';
 import type { SimulatedNode } from '../cluster/simulated-node.ts';
 

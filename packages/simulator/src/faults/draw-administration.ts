@@ -1,5 +1,5 @@
 import { nextBelow, type Random } from '@quorate/base';
-import { between, chance, pick, sourceOf } from '@quorate/simulation';
+import { between, chance, pick, sourceOf } from '@quorate/simulated-io';
 import type { Fault, LeaderChange, RestorePlan, Scenario } from '../scenario.ts';
 
 /** The flag that limits the size of databases. */

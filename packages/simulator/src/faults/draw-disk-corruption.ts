@@ -1,5 +1,5 @@
 import { nextBelow, type Random } from '@quorate/base';
-import { between, chance, pick } from '@quorate/simulation';
+import { between, chance, pick } from '@quorate/simulated-io';
 import type { Fault, Scenario } from '../scenario.ts';
 
 /** The share of scenarios with a disk that corrupts data. */

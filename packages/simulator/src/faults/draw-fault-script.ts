@@ -1,5 +1,5 @@
 import { nextBelow, type Random } from '@quorate/base';
-import { between, chance, pick } from '@quorate/simulation';
+import { between, chance, pick } from '@quorate/simulated-io';
 import type { Fault, Scenario } from '../scenario.ts';
 import { staleLeader } from './draw-leader-script.ts';
 import { drawNode, type FaultScript, frequentSnapshots, type ScriptContext, withScripts } from './fault-script.ts';

@@ -1,6 +1,6 @@
 import { type CrashMode, nextBelow, type Random } from '@quorate/base';
-import type { CutKind } from '@quorate/simulation';
-import { between, chance, exponential, pick, sourceOf } from '@quorate/simulation';
+import type { CutKind } from '@quorate/simulated-io';
+import { between, chance, exponential, pick, sourceOf } from '@quorate/simulated-io';
 import type { Fault, Scenario } from '../scenario.ts';
 import { withAdministration } from './draw-administration.ts';
 import { withDiskCorruption } from './draw-disk-corruption.ts';

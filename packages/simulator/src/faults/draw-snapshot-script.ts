@@ -1,5 +1,5 @@
 import { nextBelow } from '@quorate/base';
-import { between, chance, pick, sourceOf } from '@quorate/simulation';
+import { between, chance, pick, sourceOf } from '@quorate/simulated-io';
 import type { Fault, Scenario } from '../scenario.ts';
 import {
   busyClients,

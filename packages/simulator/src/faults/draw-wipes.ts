@@ -1,5 +1,5 @@
 import { nextBelow, type Random } from '@quorate/base';
-import { between, chance, sourceOf } from '@quorate/simulation';
+import { between, chance, sourceOf } from '@quorate/simulated-io';
 import type { Fault, Scenario } from '../scenario.ts';
 import {
   busyClients,

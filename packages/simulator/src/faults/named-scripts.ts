@@ -1,4 +1,4 @@
-import { between, sourceOf } from '@quorate/simulation';
+import { between, sourceOf } from '@quorate/simulated-io';
 import type { Scenario } from '../scenario.ts';
 import { lagAndSnapshot, replaceWithDelayedMessages } from './draw-fault-script.ts';
 import { isolatedLeader, staleLeader, stalledLeaderDisk } from './draw-leader-script.ts';

@@ -1,5 +1,5 @@
 import { type Message, MessageType } from '@quorate/raft';
-import type { CutKind } from '@quorate/simulation';
+import type { CutKind } from '@quorate/simulated-io';
 import { rootLogin, type Users } from '../clients/users.ts';
 import type { SimulatedCluster } from '../cluster/simulated-cluster.ts';
 import type { SimulatedNode } from '../cluster/simulated-node.ts';

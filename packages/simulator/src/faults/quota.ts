@@ -1,6 +1,6 @@
 import { etcdserverpb, services } from '@quorate/api';
 import { type Random, utf8ToBytes } from '@quorate/base';
-import { between, chance } from '@quorate/simulation';
+import { between, chance } from '@quorate/simulated-io';
 import { describeOutcome, type Login, RpcClient } from '../clients/rpc-client.ts';
 import type { SimulatedCluster } from '../cluster/simulated-cluster.ts';
 import type { Scenario } from '../scenario.ts';

@@ -8,7 +8,7 @@ import {
   type PeerLeaseResult,
   type PeerSource,
 } from '@quorate/rafthttp';
-import type { Network, SimulatedDisk } from '@quorate/simulation';
+import type { Network, SimulatedDisk } from '@quorate/simulated-io';
 import { etcdVersion, type Member, type PeerNetwork } from 'quorate/parts';
 import type { SimulatedNode } from '../cluster/simulated-node.ts';
 import { admits } from './admits.ts';

@@ -1,7 +1,7 @@
 import { CodedError } from '@quorate/base';
 import type { Message } from '@quorate/raft';
 import { decodeMessage, encodeMessage, type PeerSource } from '@quorate/rafthttp';
-import type { Network } from '@quorate/simulation';
+import type { Network } from '@quorate/simulated-io';
 import type { SimulatedNode } from '../cluster/simulated-node.ts';
 import { admits } from './admits.ts';
 

@@ -1,6 +1,6 @@
 import { createHash } from 'node:crypto';
-import type { TraceListener } from '@quorate/simulation';
-import { runSteps } from '@quorate/simulation/node';
+import type { TraceListener } from '@quorate/simulated-io';
+import { runSteps } from '@quorate/simulated-io/node';
 import type { SimulationDeps } from '../cluster/simulated-cluster.ts';
 
 /** Returns the Node.js functions that a simulation needs. */

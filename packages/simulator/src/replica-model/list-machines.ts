@@ -1,6 +1,6 @@
 import { type Clock, delay, type Random } from '@quorate/base';
 import type { Machine } from '@quorate/replica';
-import { between, chance, pick } from '@quorate/simulation';
+import { between, chance, pick } from '@quorate/simulated-io';
 
 type Check = (checker: string, holds: boolean, text: string) => void;
 

@@ -1,7 +1,7 @@
 import { nextBelow } from '@quorate/base';
 import type { Replica, ReplicaError } from '@quorate/replica';
 import { type SimulatedHost, SimulatedReplicas } from '@quorate/replica/simulation';
-import { between, chance, pick, sourceOf } from '@quorate/simulation';
+import { between, chance, pick, sourceOf } from '@quorate/simulated-io';
 import type { ModelResult } from '../client-model/run-client-model.ts';
 import type { SimulationDeps } from '../cluster/simulated-cluster.ts';
 import type { Violation } from '../history/history.ts';

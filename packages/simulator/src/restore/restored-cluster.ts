@@ -1,6 +1,6 @@
 import type { Method } from '@quorate/api';
 import { nextBelow } from '@quorate/base';
-import { SimulatedClock, sourceOf } from '@quorate/simulation';
+import { SimulatedClock, sourceOf } from '@quorate/simulated-io';
 import { makeBootstrap } from '@quorate/state-machine';
 import { describeOutcome, RpcClient } from '../clients/rpc-client.ts';
 import { rootLogin } from '../clients/users.ts';

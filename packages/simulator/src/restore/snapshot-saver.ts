@@ -1,6 +1,6 @@
 import { services } from '@quorate/api';
 import { equalBytes } from '@quorate/base';
-import { SimulatedClock } from '@quorate/simulation';
+import { SimulatedClock } from '@quorate/simulated-io';
 import { GrpcStatus } from '@quorate/transport';
 import { ClientStream } from '../clients/client-stream.ts';
 import { type Login, RpcClient } from '../clients/rpc-client.ts';

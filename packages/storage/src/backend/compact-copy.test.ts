@@ -3,7 +3,8 @@ import fs from 'node:fs';
 import os from 'node:os';
 import { test } from 'node:test';
 import { type Disk, MemoryDisk } from '@quorate/base';
-import { NodeClock, NodeDisk } from '@quorate/base/node';
+import { NodeClock } from '@quorate/base/node';
+import { NodeDisk } from '@quorate/file-system';
 import { openBackend } from './bbolt-backend.ts';
 
 const clock = new NodeClock();

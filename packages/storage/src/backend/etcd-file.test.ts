@@ -5,9 +5,10 @@ import { existsSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { NodeClock, NodeDisk } from '@quorate/base/node';
+import { NodeClock } from '@quorate/base/node';
 import { freePort } from '@quorate/base/testing';
 import { Database } from '@quorate/bbolt';
+import { NodeDisk } from '@quorate/file-system';
 import { openBackend } from './bbolt-backend.ts';
 import { BucketId } from './bucket-id.ts';
 

@@ -4,7 +4,8 @@ import os from 'node:os';
 import path from 'node:path';
 import { test } from 'node:test';
 import { hasCode, type LogFields, MemoryDisk, SeededRandom, silentLogger } from '@quorate/base';
-import { NodeClock, NodeDisk } from '@quorate/base/node';
+import { NodeClock } from '@quorate/base/node';
+import { NodeDisk } from '@quorate/file-system';
 import { DataDirectory, hasMemberData } from './data-directory.ts';
 import { layoutOf } from './layout.ts';
 

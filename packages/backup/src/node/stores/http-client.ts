@@ -2,7 +2,7 @@ import http from 'node:http';
 import https from 'node:https';
 import type { Socket } from 'node:net';
 import { CodedError } from '@quorate/base';
-import { printable } from '@quorate/infrastructure';
+import { printable } from '@quorate/text-formats';
 import type { Env } from './aws-profile.ts';
 import { type HttpProxy, proxyFor } from './proxy-settings.ts';
 import { readSendQueue } from './send-queue.ts';

@@ -1,7 +1,7 @@
 import { homedir } from 'node:os';
 import { fileURLToPath } from 'node:url';
 import { messageOf } from '@quorate/base';
-import { printable } from '@quorate/infrastructure';
+import { printable } from '@quorate/text-formats';
 import { parseEncryption } from './s3-encryption.ts';
 import { targetError } from './store-error.ts';
 

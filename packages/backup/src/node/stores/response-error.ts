@@ -1,5 +1,5 @@
 import { CodedError } from '@quorate/base';
-import { printable } from '@quorate/infrastructure';
+import { printable } from '@quorate/text-formats';
 import type { StoreErrorCode } from '../../backup-store.ts';
 import type { HttpResponse } from './http-client.ts';
 import type { StoreError } from './store-error.ts';

@@ -4,7 +4,7 @@ import path from 'node:path';
 import { describe, it, type TestContext } from 'node:test';
 import { setImmediate } from 'node:timers/promises';
 import { silentLogger } from '@quorate/base';
-import { Authority } from '@quorate/infrastructure/testing';
+import { Authority } from '@quorate/tls/testing';
 import { readProfile } from './aws-profile.ts';
 import { CredentialsCache } from './credentials-cache.ts';
 import { bucketUrl, readS3Config } from './s3-config.ts';

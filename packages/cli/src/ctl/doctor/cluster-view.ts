@@ -1,4 +1,4 @@
-import { endpointAddress } from '@quorate/infrastructure';
+import { endpointAddress } from '@quorate/text-formats';
 import { shownName } from '../../command-line/go-text.ts';
 import { groupsOf, listed } from './finding.ts';
 import {

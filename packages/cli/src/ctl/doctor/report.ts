@@ -1,5 +1,5 @@
 import { humanBytes } from '@quorate/base';
-import { printable } from '@quorate/infrastructure';
+import { printable } from '@quorate/text-formats';
 import { textField } from '@quorate/transfer';
 import { shownName } from '../../command-line/go-text.ts';
 import { jsonLine, type Rendering } from '../../command-line/output.ts';

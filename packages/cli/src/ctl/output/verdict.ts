@@ -1,6 +1,6 @@
 import type { etcdserverpb } from '@quorate/api';
 import { humanBytes } from '@quorate/base';
-import { printable } from '@quorate/infrastructure';
+import { printable } from '@quorate/text-formats';
 import type { Answer } from './endpoints.ts';
 
 type Status = Answer<etcdserverpb.StatusResponse>;

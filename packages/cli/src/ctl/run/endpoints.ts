@@ -1,7 +1,7 @@
 import { etcdserverpb, services } from '@quorate/api';
 import { humanBytes } from '@quorate/base';
 import type { Client } from '@quorate/client';
-import { formatDuration, printable } from '@quorate/infrastructure';
+import { formatDuration, printable } from '@quorate/text-formats';
 import { ExitError, exitCodes, type Invocation, SilentExit } from '../../command-line/command.ts';
 import { Progress } from '../../command-line/progress.ts';
 import { describeFailure } from '../call-failure.ts';

@@ -1,5 +1,5 @@
 import { services } from '@quorate/api';
-import { parseMemberUrls } from '@quorate/infrastructure';
+import { parseMemberUrls } from '@quorate/text-formats';
 import { ExitError, exitCodes, type Invocation } from '../../command-line/command.ts';
 import { goQuote } from '../../command-line/go-text.ts';
 import { badArguments, parseInteger } from '../arguments.ts';

@@ -1,4 +1,4 @@
-import { printable } from '@quorate/infrastructure';
+import { printable } from '@quorate/text-formats';
 import { FileError, type FileKind, fileKinds, readRecords, Warnings } from '@quorate/transfer';
 import { ExitError, exitCodes, type Invocation } from '../../command-line/command.ts';
 import { keyCount, Progress } from '../../command-line/progress.ts';

@@ -1,5 +1,5 @@
 import { type Client, UnknownOutcomeError } from '@quorate/client';
-import { printable } from '@quorate/infrastructure';
+import { printable } from '@quorate/text-formats';
 import { Importer, type KeyRecord, type OriginalLeasePolicy, type Warnings } from '@quorate/transfer';
 import type { Program } from '../../command-line/command.ts';
 import { keyCount, Progress } from '../../command-line/progress.ts';

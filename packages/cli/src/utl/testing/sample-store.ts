@@ -5,7 +5,8 @@ import { join } from 'node:path';
 import type { TestContext } from 'node:test';
 import { authpb } from '@quorate/api';
 import { latin1ToBytes, utf8ToBytes } from '@quorate/base';
-import { NodeClock, NodeDisk } from '@quorate/base/node';
+import { NodeClock } from '@quorate/base/node';
+import { NodeDisk } from '@quorate/file-system';
 import { KeyValueEncoder } from '@quorate/state-machine';
 import { type Backend, BucketId, encodeRevisionKey, MetaKey, openBackend } from '@quorate/storage';
 

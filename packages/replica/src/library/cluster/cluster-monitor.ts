@@ -1,4 +1,4 @@
-import { PeriodicTask } from '@quorate/infrastructure';
+import { PeriodicTask } from '@quorate/base';
 import type { NodeContext } from '../node-context.ts';
 import { changedUrlAdvice, emptyDirectoryAdvice, lostMajorityAdvice } from '../replica-error.ts';
 import { otherInitialStateError } from '../state/founders.ts';

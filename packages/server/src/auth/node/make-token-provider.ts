@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { type Clock, CodedError, emptyBytes, type Logger, messageOf, type Random } from '@quorate/base';
-import { parseDurationMs } from '@quorate/infrastructure';
+import { parseDurationMs } from '@quorate/text-formats';
 import { JwtTokens } from '../jwt-tokens.ts';
 import { SimpleTokens } from '../simple-tokens.ts';
 import { noTokenProvider, type TokenProvider } from '../token-provider.ts';

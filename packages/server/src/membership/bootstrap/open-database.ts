@@ -1,5 +1,5 @@
-import { formatDuration } from '@quorate/infrastructure';
 import { type Backend, type BackendOptions, openBackend } from '@quorate/storage';
+import { formatDuration } from '@quorate/text-formats';
 import type { MemberConfig } from '../../config/config.ts';
 import type { MemberDeps } from '../../member/member-deps.ts';
 

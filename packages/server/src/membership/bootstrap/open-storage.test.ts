@@ -12,9 +12,9 @@ import {
   utf8ToBytes,
 } from '@quorate/base';
 import { NodeClock } from '@quorate/base/node';
-import { MetricsRegistry } from '@quorate/infrastructure';
 import { noPeers } from '@quorate/replica/core';
 import { BucketId, openBackend } from '@quorate/storage';
+import { MetricsRegistry } from '@quorate/telemetry';
 import { type MemberConfig, makeConfig } from '../../config/config.ts';
 import { parseArguments } from '../../config/parse.ts';
 import { Member } from '../../member/member.ts';

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { CodedError, silentLogger } from '@quorate/base';
-import { parseMemberUrls } from '@quorate/infrastructure';
+import { parseMemberUrls } from '@quorate/text-formats';
 import { findSrvCluster, type SrvRecord } from './srv-cluster.ts';
 
 function find(

@@ -1,5 +1,5 @@
 import { CodedError, type Logger } from '@quorate/base';
-import { canonicalAddress, type MemberUrl } from '@quorate/infrastructure';
+import { canonicalAddress, type MemberUrl } from '@quorate/text-formats';
 
 export interface SrvRecord {
   /** The host name. It may end with the dot of the DNS root. */

@@ -1,7 +1,7 @@
 import type { Attributes, AttributeValue, HrTime } from '@opentelemetry/api';
 import type { Resource } from '@opentelemetry/resources';
 import type { ReadableSpan } from '@opentelemetry/sdk-trace';
-import { FieldWriter } from '@quorate/infrastructure';
+import { FieldWriter } from '@quorate/telemetry';
 import { int64Names } from './attributes.ts';
 
 /**

@@ -5,7 +5,7 @@ import path from 'node:path';
 import { buffer } from 'node:stream/consumers';
 import type { TestContext } from 'node:test';
 import { type Logger, silentLogger } from '@quorate/base';
-import { Authority } from '@quorate/infrastructure/testing';
+import { Authority } from '@quorate/tls/testing';
 import type { BackupStore } from '../../../backup-store.ts';
 import type { Env } from '../aws-profile.ts';
 import { parseTarget, type S3Target } from '../parse-target.ts';

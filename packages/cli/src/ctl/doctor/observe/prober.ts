@@ -1,6 +1,6 @@
 import { type Method, services } from '@quorate/api';
 import { type CallPolicy, type Client, type Credentials, callPolicies, EtcdError } from '@quorate/client';
-import { formatDuration } from '@quorate/infrastructure';
+import { formatDuration } from '@quorate/text-formats';
 import { describeFailure } from '../../call-failure.ts';
 import { readMetrics, usesTls } from '../../metrics.ts';
 import type { Session } from '../../session.ts';

@@ -1,0 +1,31 @@
+import type { Clock, Timer } from './clock.ts';
+
+/** Runs an action repeatedly. Each run starts `pauseMs` after the end of the previous one. */
+export class PeriodicTask {
+  private readonly clock: Clock;
+  private readonly pauseMs: number;
+  private readonly action: () => Promise<void> | void;
+  private timer: Timer | undefined;
+  private isStopped = false;
+
+  /** @param action must handle its own errors */
+  constructor(clock: Clock, pauseMs: number, action: () => Promise<void> | void) {
+    this.clock = clock;
+    this.pauseMs = pauseMs;
+    this.action = action;
+  }
+
+  /** Starts the first run after one pause. */
+  start(): void {
+    if (this.isStopped) return;
+    this.timer = this.clock.setTimer(this.pauseMs, () => {
+      Promise.resolve(this.action()).then(() => this.start());
+    });
+  }
+
+  /** Stops the task. An active run continues to its end. */
+  stop(): void {
+    this.isStopped = true;
+    this.timer?.cancel();
+  }
+}

@@ -1,0 +1,323 @@
+import fs from 'node:fs';
+import fsPromises from 'node:fs/promises';
+import path from 'node:path';
+import { type Disk, type DiskFile, hasCode, type LockScope, type OpenOptions } from '@quorate/base';
+import type { LockTarget } from './lock/lock-target.ts';
+import { acquireLock, isLockedElsewhere, type NodeLock, type NodeLockOptions } from './lock/node-lock.ts';
+import { diskError } from './node-disk-error.ts';
+
+export type NodeDiskOptions = Partial<NodeLockOptions> & {
+  /** Disables all syncs: a crash of the machine may lose acknowledged data. */
+  readonly unsafeNoSync?: boolean;
+};
+
+/** Elsewhere, O_DSYNC may leave the data in the disk's own cache. */
+const canSyncWrites = process.platform === 'linux';
+
+interface Locks extends NodeLockOptions {
+  /** The locks of all files of one disk. */
+  readonly held: Set<NodeLock>;
+}
+
+/** Every change of a file begins with this, because the files may belong to another program once a lock is lost. */
+function confirmLocks({ held }: Locks): void {
+  for (const lock of held) lock.confirm?.();
+}
+
+/** Gives access to the files of the machine. */
+export class NodeDisk implements Disk {
+  readonly isWindows = process.platform === 'win32';
+  private readonly locks: Locks;
+  private readonly syncs: boolean;
+
+  constructor(options: NodeDiskOptions = {}) {
+    this.syncs = options.unsafeNoSync !== true;
+    this.locks = {
+      flockProgram: options.flockProgram ?? 'flock',
+      procLocks: options.procLocks ?? '/proc/locks',
+      held: new Set(),
+    };
+  }
+
+  async open(name: string, options: OpenOptions = {}): Promise<DiskFile> {
+    let flags = options.write === true ? fs.constants.O_RDWR : fs.constants.O_RDONLY;
+    if (options.create === true) {
+      flags |= fs.constants.O_CREAT;
+      if (options.exclusive === true) flags |= fs.constants.O_EXCL;
+    }
+    const syncsWrites = options.syncsWrites === true && this.syncs && canSyncWrites;
+    if (syncsWrites) flags |= fs.constants.O_DSYNC;
+    const fd = await promiseOf<number>((done) => fs.open(name, flags, options.mode ?? 0o600, done));
+    return new NodeFile(name, fd, this.locks, {
+      syncs: this.syncs,
+      syncsWrites,
+      isLockFile: options.isLockFile === true,
+    });
+  }
+
+  async readFile(name: string): Promise<Uint8Array> {
+    const bytes = await withDiskErrors(fsPromises.readFile(name));
+    return new Uint8Array(bytes.buffer, bytes.byteOffset, bytes.length);
+  }
+
+  async list(name: string): Promise<string[]> {
+    return (await withDiskErrors(fsPromises.readdir(name))).sort();
+  }
+
+  async exists(name: string): Promise<boolean> {
+    return (await statIfExists(name)) !== undefined;
+  }
+
+  /**
+   * Creates one level after the other. Node's own recursive mkdir never returns when a parent directory reports ENOENT for a new child, as
+   * /proc does.
+   */
+  async makeDirectory(name: string, mode = 0o700): Promise<void> {
+    const parent = path.dirname(name);
+    if (parent !== name && !(await this.exists(parent))) await this.makeDirectory(parent, mode);
+    try {
+      await fsPromises.mkdir(name, { mode });
+    } catch (error) {
+      const hasName = (error as NodeJS.ErrnoException).code === 'EEXIST';
+      if (!hasName || !(await withDiskErrors(fsPromises.stat(name))).isDirectory()) throw diskError(error);
+    }
+  }
+
+  async rename(from: string, to: string): Promise<void> {
+    confirmLocks(this.locks);
+    return withDiskErrors(fsPromises.rename(from, to));
+  }
+
+  async remove(name: string): Promise<void> {
+    confirmLocks(this.locks);
+    return withDiskErrors(fsPromises.unlink(name));
+  }
+
+  async removeAll(name: string): Promise<void> {
+    confirmLocks(this.locks);
+    return withDiskErrors(fsPromises.rm(name, { recursive: true, force: true }));
+  }
+
+  async syncDirectory(name: string): Promise<void> {
+    if (!this.syncs) return;
+    try {
+      // Windows syncs only what is open for writing.
+      const directory = await this.open(name === '' ? '.' : name, { write: this.isWindows });
+      await directory.sync().finally(() => directory.close());
+    } catch (error) {
+      // There a user may create a directory in one that cannot be opened so, such as the root of a drive.
+      if (!this.isWindows || !hasCode(error, 'io/EPERM')) throw error;
+    }
+  }
+}
+
+interface FileOptions {
+  readonly isLockFile: boolean;
+  /** False disables all syncs. */
+  readonly syncs: boolean;
+  /** The system makes each write durable before the call returns (O_DSYNC). */
+  readonly syncsWrites: boolean;
+}
+
+class NodeFile implements DiskFile {
+  readonly path: string;
+  private readonly fd: number;
+  private readonly locks: Locks;
+  private readonly options: FileOptions;
+  /** The working directory when the file was opened. A program that embeds a member may change it later. */
+  private readonly base: string;
+  private lock: NodeLock | undefined;
+  private closed = false;
+
+  constructor(name: string, fd: number, locks: Locks, options: FileOptions) {
+    this.path = name;
+    this.base = path.isAbsolute(name) ? '' : process.cwd();
+    this.fd = fd;
+    this.locks = locks;
+    this.options = options;
+  }
+
+  size(): number {
+    try {
+      return fs.fstatSync(this.fd).size;
+    } catch (error) {
+      throw diskError(error);
+    }
+  }
+
+  readSync(target: Uint8Array, position: number): number {
+    try {
+      let filled = 0;
+      while (filled < target.length) {
+        const count = fs.readSync(this.fd, target, filled, target.length - filled, position + filled);
+        if (count === 0) break;
+        filled += count;
+      }
+      return filled;
+    } catch (error) {
+      throw diskError(error);
+    }
+  }
+
+  async read(target: Uint8Array, position: number): Promise<number> {
+    let filled = 0;
+    while (filled < target.length) {
+      const count = await promiseOf<number>((callback) =>
+        fs.read(this.fd, target, filled, target.length - filled, position + filled, callback),
+      );
+      if (count === 0) break;
+      filled += count;
+    }
+    return filled;
+  }
+
+  async write(chunks: readonly Uint8Array[], position: number): Promise<void> {
+    confirmLocks(this.locks);
+    let remaining = chunks;
+    let size = totalBytes(remaining);
+    for (let at = position; size > 0; ) {
+      const current = remaining;
+      const start = at;
+      const only = current[0];
+      const count = await promiseOf<number>((done) =>
+        current.length === 1 && only !== undefined
+          ? fs.write(this.fd, only, 0, only.length, start, done)
+          : fs.writev(this.fd, current, start, done),
+      );
+      at += count;
+      size -= count;
+      if (size > 0) remaining = afterBytes(remaining, count);
+    }
+  }
+
+  /** With `syncsWrites` this is one call to the thread pool instead of two, between which the event loop may be busy. */
+  async writeAndDatasync(chunks: readonly Uint8Array[], position: number): Promise<void> {
+    await this.write(chunks, position);
+    if (!this.options.syncsWrites) await this.datasync();
+  }
+
+  datasync(): Promise<void> {
+    if (!this.options.syncs) return Promise.resolve();
+    return promiseOf<void>((done) => fs.fdatasync(this.fd, done));
+  }
+
+  sync(): Promise<void> {
+    if (!this.options.syncs) return Promise.resolve();
+    return promiseOf<void>((done) => fs.fsync(this.fd, done));
+  }
+
+  async truncate(size: number): Promise<void> {
+    confirmLocks(this.locks);
+    return promiseOf<void>((done) => fs.ftruncate(this.fd, size, done));
+  }
+
+  async tryLock(kind: 'exclusive' | 'shared'): Promise<boolean> {
+    const exclusive = kind === 'exclusive';
+    if (this.lock?.exclusive === exclusive) return true;
+    const held = this.lock;
+    if (await this.replaceLock(exclusive)) return true;
+    // As with flock(2), a change of the kind releases the previous lock first.
+    if (held !== undefined) await this.replaceLock(held.exclusive);
+    return false;
+  }
+
+  private async replaceLock(exclusive: boolean): Promise<boolean> {
+    this.releaseLock();
+    this.lock = await acquireLock(await this.lockTarget(), exclusive, { ...this.locks, ...this.options });
+    if (this.lock !== undefined) this.locks.held.add(this.lock);
+    return this.lock !== undefined;
+  }
+
+  private releaseLock(): void {
+    if (this.lock === undefined) return;
+    this.locks.held.delete(this.lock);
+    this.lock.release();
+    this.lock = undefined;
+  }
+
+  private async lockTarget(): Promise<LockTarget> {
+    const { dev, ino } = fs.fstatSync(this.fd, { bigint: true });
+    const absolute = path.resolve(this.base, this.path);
+    return { fd: this.fd, dev, ino, path: await fsPromises.realpath(absolute).catch(() => absolute) };
+  }
+
+  get lockScope(): LockScope | undefined {
+    return this.lock?.scope;
+  }
+
+  async isLockedElsewhere({ quick = false } = {}): Promise<boolean> {
+    return isLockedElsewhere(await this.lockTarget(), this.lock, { ...this.locks, quick });
+  }
+
+  async isAt(name: string): Promise<boolean> {
+    this.lock?.confirm?.();
+    const own = fs.fstatSync(this.fd, { bigint: true });
+    // path.resolve() would cancel a symbolic link against a following `..`.
+    const named = await statIfExists(this.base === '' || path.isAbsolute(name) ? name : `${this.base}/${name}`);
+    // On Windows the two calls do not always report the same device.
+    return named?.ino === own.ino && (named.dev === own.dev || process.platform === 'win32');
+  }
+
+  isUnlinked(): boolean {
+    return fs.fstatSync(this.fd).nlink === 0;
+  }
+
+  async close(): Promise<void> {
+    if (this.closed) return;
+    this.closed = true;
+    // This comes first: once the file is closed, a new one may get its inode.
+    this.releaseLock();
+    await promiseOf<void>((done) => fs.close(this.fd, done));
+  }
+}
+
+async function statIfExists(name: string): Promise<fs.BigIntStats | undefined> {
+  try {
+    return await fsPromises.stat(name, { bigint: true });
+  } catch (error) {
+    const { code } = error as NodeJS.ErrnoException;
+    if (code === 'ENOENT' || code === 'ENOTDIR') return undefined;
+    throw diskError(error);
+  }
+}
+
+/** Calls a function with a Node.js callback. @returns its result as a promise, which rejects with the codes of the `Disk` interface */
+function promiseOf<T>(call: (done: (error: NodeJS.ErrnoException | null, value?: T) => void) => void): Promise<T> {
+  return new Promise((resolve, reject) => {
+    const done = (error: NodeJS.ErrnoException | null, value?: T): void => {
+      if (error === null) resolve(value as T);
+      else reject(diskError(error));
+    };
+    try {
+      call(done);
+    } catch (error) {
+      reject(diskError(error));
+    }
+  });
+}
+
+function withDiskErrors<T>(promise: Promise<T>): Promise<T> {
+  return promise.catch((error: unknown) => {
+    throw diskError(error);
+  });
+}
+
+function totalBytes(chunks: readonly Uint8Array[]): number {
+  let size = 0;
+  for (let i = 0; i < chunks.length; i++) size += (chunks[i] as Uint8Array).length;
+  return size;
+}
+
+/** Returns the chunks without their first `count` bytes, to continue after a short write. */
+function afterBytes(chunks: readonly Uint8Array[], count: number): Uint8Array[] {
+  const remaining: Uint8Array[] = [];
+  let skip = count;
+  for (const chunk of chunks) {
+    if (skip >= chunk.length) skip -= chunk.length;
+    else {
+      remaining.push(skip === 0 ? chunk : chunk.subarray(skip));
+      skip = 0;
+    }
+  }
+  return remaining;
+}

@@ -1,0 +1,104 @@
+import { existsSync } from 'node:fs';
+import { delimiter, join } from 'node:path';
+import { fileURLToPath } from 'node:url';
+
+export const repositoryDir = fileURLToPath(new URL('../../..', import.meta.url));
+export const conformanceDir = join(repositoryDir, 'conformance');
+const binDir = join(conformanceDir, '.bin');
+
+export type ServerKind = 'quorate' | 'etcd34' | 'etcd35' | 'etcd37';
+export type ClientVersion = '3.4' | '3.7';
+
+/** The servers of the comparing suites. Only the suite `backup` uses etcd 3.5. */
+export const serverKinds: readonly ServerKind[] = ['quorate', 'etcd34', 'etcd37'];
+
+/** A command with its fixed first arguments, or the reason why it is missing. */
+export type Program =
+  | { readonly found: true; readonly command: string; readonly args: readonly string[] }
+  | { readonly found: false; readonly reason: string };
+
+export function onPath(name: string): string | undefined {
+  for (const directory of (process.env.PATH ?? '').split(delimiter)) {
+    const candidate = join(directory, name);
+    if (directory !== '' && existsSync(candidate)) return candidate;
+  }
+  return undefined;
+}
+
+/** The programs that scripts/build-go.mjs builds by default. */
+const builtPrograms = ['etcd37', 'etcdctl37', 'etcdutl37', 'bbolt', 'filecheck'] as const;
+
+export function missingPrograms(): string[] {
+  return builtPrograms.filter((name) => !existsSync(join(binDir, name)));
+}
+
+function built(name: (typeof builtPrograms)[number] | 'etcd35'): Program {
+  const command = join(binDir, name);
+  if (existsSync(command)) return { found: true, command, args: [] };
+  return { found: false, reason: `${name} is not built (npm run build-go -w @quorate/conformance -- ${name})` };
+}
+
+function installed(name: string, variable: string): Program {
+  const command = process.env[variable] ?? onPath(name);
+  if (command !== undefined && existsSync(command)) return { found: true, command, args: [] };
+  return { found: false, reason: `${name} 3.4 is not installed (set ${variable} to its path)` };
+}
+
+function quorate(): Program {
+  const configured = process.env.QUORATE_COMMAND;
+  if (configured !== undefined && configured !== '') {
+    const [command, ...args] = configured.split(' ');
+    return { found: true, command: command ?? configured, args };
+  }
+  const direct = join(repositoryDir, 'bin', 'quorate');
+  if (existsSync(direct)) return { found: true, command: direct, args: [] };
+  const script = join(repositoryDir, 'bin', 'quorate.mjs');
+  if (existsSync(script)) return { found: true, command: process.execPath, args: [script] };
+  return {
+    found: false,
+    reason: 'bin/quorate and bin/quorate.mjs are missing (QUORATE_COMMAND names another command)',
+  };
+}
+
+export function serverProgram(kind: ServerKind): Program {
+  switch (kind) {
+    case 'quorate':
+      return quorate();
+    case 'etcd34':
+      return installed('etcd', 'ETCD34');
+    case 'etcd35':
+    case 'etcd37':
+      return built(kind);
+    default:
+      return kind satisfies never;
+  }
+}
+
+export type ToolName = 'etcdctl' | 'etcdutl';
+
+/** Whose tools run: those of an etcd release, or ours. */
+export type ToolVersion = ClientVersion | 'quorate';
+
+/** Returns the tool of a version. Version 3.4 has no etcdutl; its etcdctl has the offline commands. */
+export function toolProgram(tool: ToolName, version: ToolVersion): Program {
+  if (version === 'quorate') {
+    const program = quorate();
+    return program.found ? { ...program, args: [...program.args, tool] } : program;
+  }
+  if (version === '3.7') return built(`${tool}37`);
+  if (tool === 'etcdutl') return { found: false, reason: 'there is no etcdutl 3.4' };
+  return installed('etcdctl', 'ETCDCTL34');
+}
+
+export function bboltProgram(): Program {
+  return built('bbolt');
+}
+
+/** Reads WAL and snapshot files with the packages of etcd; see conformance/go/filecheck. */
+export function fileCheckProgram(): Program {
+  return built('filecheck');
+}
+
+export function referenceOf(version: ClientVersion): ServerKind {
+  return version === '3.4' ? 'etcd34' : 'etcd37';
+}

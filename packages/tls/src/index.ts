@@ -1,0 +1,1 @@
+export { noTls, problemWithVersions, type TlsSettings, type TlsVersion } from './tls-settings.ts';

@@ -1,0 +1,119 @@
+import type { X509Certificate } from 'node:crypto';
+import { isIP } from 'node:net';
+import type { TLSSocket } from 'node:tls';
+import { canonicalAddress } from '@quorate/text-formats';
+import type { TlsSettings } from '../tls-settings.ts';
+import { serialText } from './revocation-list.ts';
+
+/** Resolves names and addresses. In production this is `systemResolver`. */
+export interface Resolver {
+  /** Returns the addresses of a name. */
+  forward(name: string): Promise<readonly string[]>;
+  /** Returns the names of an address. */
+  reverse(address: string): Promise<readonly string[]>;
+}
+
+export const notAllowedText = 'client certificate authentication failed';
+
+type Allowed = Pick<TlsSettings, 'allowedCommonNames' | 'allowedHostnames'>;
+
+/** Returns true if the certificate is valid for this host name or address. The common name does not count, as in Go. */
+export function isValidFor(certificate: X509Certificate, host: string): boolean {
+  if (isIP(host) !== 0) return certificate.checkIP(host) !== undefined;
+  return alternativeNames(certificate).names.some((name) => isNameOf(name, host));
+}
+
+/**
+ * Returns true if the name in a certificate matches the host, by Go's rules: `*` stands for exactly the first label. OpenSSL refuses a name
+ * such as `*.etcd`, which certificates for the short names of Kubernetes have.
+ */
+function isNameOf(name: string, host: string): boolean {
+  const labels = name.toLowerCase().split('.');
+  const parts = host.toLowerCase().replace(/\.$/, '').split('.');
+  if (labels.length !== parts.length || parts.includes('')) return false;
+  return labels.every((label, i) => label === parts[i] || (i === 0 && label === '*'));
+}
+
+/** Returns true if the lists of allowed names are empty or contain a name of the certificate. */
+export function isAllowed({ allowedCommonNames, allowedHostnames }: Allowed, certificate: X509Certificate): boolean {
+  if (allowedCommonNames.length > 0) return allowedCommonNames.includes(commonNameOf(certificate));
+  return allowedHostnames.length === 0 || allowedHostnames.some((host) => isValidFor(certificate, host));
+}
+
+/** Returns the common name of the subject, or the last one if there are several. */
+function commonNameOf(certificate: X509Certificate): string {
+  // The text form of the subject escapes special characters.
+  const { subject } = certificate.toLegacyObject();
+  return [subject?.CN].flat().at(-1) ?? '';
+}
+
+/** Returns the certificate of the client and the intermediate certificates up to a trusted authority. */
+export function peerCertificateChain(socket: TLSSocket): X509Certificate[] {
+  const chain: X509Certificate[] = [];
+  let certificate = socket.getPeerX509Certificate();
+  while (certificate !== undefined && (chain.length === 0 || certificate.subject !== certificate.issuer)) {
+    chain.push(certificate);
+    certificate = certificate.issuerCertificate;
+  }
+  return chain;
+}
+
+/** Returns the error text if a certificate of the chain is revoked. */
+export function revocationProblem(chain: readonly X509Certificate[], revoked: ReadonlySet<string>): string | undefined {
+  const serial = chain.map(({ serialNumber }) => serialText(serialNumber)).find((number) => revoked.has(number));
+  if (serial === undefined) return undefined;
+  const bytes = serial.padStart(serial.length + (serial.length % 2), '0');
+  return `transport: certificate serial ${bytes.toLowerCase()} revoked`;
+}
+
+/** The DNS names and the addresses for which a certificate is valid. */
+export interface AlternativeNames {
+  readonly addresses: readonly string[];
+  readonly names: readonly string[];
+}
+
+/** Node quotes names with special characters, so that one name cannot look like two. */
+export function alternativeNames(certificate: X509Certificate): AlternativeNames {
+  // The value is undefined without the extension, although the types do not say so.
+  const text: string = certificate.subjectAltName ?? '';
+  const [addresses, names]: [string[], string[]] = [[], []];
+  for (const [, kind, raw = ''] of text.matchAll(/(DNS|IP Address|[^:,]+):("(?:[^"\\]|\\.)*"|[^,]*)(?:, |$)/g)) {
+    const value = raw.startsWith('"') ? String(JSON.parse(raw)) : raw;
+    if (kind === 'DNS') names.push(value);
+    else if (kind === 'IP Address') addresses.push(canonicalAddress(value));
+  }
+  return { addresses, names };
+}
+
+/**
+ * Checks that a client certificate matches the address of the client. One of the addresses in the certificate must be equal, or one of its
+ * names must belong to the address by reverse or forward lookup. A certificate without addresses and names passes.
+ * @returns the error text if it does not match
+ */
+export async function addressProblem(
+  certificate: X509Certificate,
+  remoteAddress: string,
+  resolver: Resolver,
+): Promise<string | undefined> {
+  const { addresses, names } = alternativeNames(certificate);
+  if (addresses.length === 0 && names.length === 0) return undefined;
+  const remote = canonicalAddress(remoteAddress);
+  if (addresses.length > 0 && isValidFor(certificate, remote)) return undefined;
+  if (names.length === 0) return `x509: certificate is valid for ${addresses.join(', ')}, not ${remote}`;
+  const remoteNames: readonly string[] = await resolver.reverse(remote).catch(() => []);
+  if (
+    remoteNames.some((name) => names.some((certificateName) => matchesName(name.replace(/\.$/, ''), certificateName)))
+  )
+    return undefined;
+  for (const name of names) {
+    if (name.startsWith('*.')) continue;
+    const resolved: readonly string[] = await resolver.forward(name).catch(() => []);
+    if (resolved.includes(remote)) return undefined;
+  }
+  return `tls: "${remote}" does not match any of DNSNames [${names.map((name) => JSON.stringify(name)).join(' ')}]`;
+}
+
+/** Here a wildcard matches any number of labels, as in etcd. */
+function matchesName(name: string, certificateName: string): boolean {
+  return certificateName.startsWith('*.') ? name.endsWith(certificateName.slice(1)) : name === certificateName;
+}

@@ -1,0 +1,58 @@
+import assert from 'node:assert/strict';
+import { spawnSync } from 'node:child_process';
+import { test } from 'node:test';
+import { Authority, CertificateFolder } from '../testing/authority.ts';
+import { namesOfAddress } from './system-resolver.ts';
+
+const hosts = [
+  '# 10.0.0.1 comment.example',
+  '10.0.0.1\tm1.peers.example  m1 # first.example\r',
+  '',
+  '  10.0.0.11 m11.others.example',
+  '::ffff:10.0.0.1 again.example',
+  'FD00:0:0:0:0:0:0:2 m2.peers.example',
+  '10.0.0.3',
+  'not-an-address 10.0.0.3',
+].join('\n');
+const sources = { readHosts: async () => hosts, reverse: async () => ['dns.example'] };
+
+test('an address has all names of all its lines in the hosts file', async () => {
+  assert.deepEqual(await namesOfAddress(sources, '10.0.0.1'), ['m1.peers.example', 'm1', 'again.example']);
+  assert.deepEqual(await namesOfAddress(sources, 'fd00::2'), ['m2.peers.example']);
+});
+
+test('the names come from DNS when the hosts file has none or cannot be read', async () => {
+  assert.deepEqual(await namesOfAddress(sources, '10.0.0.3'), ['dns.example']);
+  const readHosts = () => Promise.reject(new Error('no such file'));
+  assert.deepEqual(await namesOfAddress({ ...sources, readHosts }, '10.0.0.1'), ['dns.example']);
+});
+
+test('a wildcard certificate matches the first name of an address in /etc/hosts', (context) => {
+  const files = new CertificateFolder();
+  context.after(() => files.remove());
+  // Only the child sees the mounted file, and it has no network.
+  const isolation = [
+    '--map-root-user',
+    '--mount',
+    '--net',
+    'sh',
+    '-c',
+    'mount --bind "$0" /etc/hosts && exec "$@"',
+    files.write(hosts),
+  ];
+  if (spawnSync('unshare', [...isolation, 'true']).status !== 0) return context.skip('needs a mount namespace');
+  const { cert } = new Authority().issue({ hosts: ['*.peers.example'] });
+  const moduleUrl = (name: string) => JSON.stringify(new URL(`${name}.js`, import.meta.url));
+  const program = `
+    import { X509Certificate } from 'node:crypto';
+    import { addressProblem } from ${moduleUrl('client-certificate')};
+    import { systemResolver } from ${moduleUrl('system-resolver')};
+    const certificate = new X509Certificate(${JSON.stringify(cert)});
+    for (const address of ['10.0.0.1', 'fd00::2', '10.0.0.11'])
+      console.log((await addressProblem(certificate, address, systemResolver)) ? 'rejected' : 'accepted');`;
+  const { stdout, stderr } = spawnSync('unshare', [...isolation, process.execPath, '--input-type=module'], {
+    input: program,
+    encoding: 'utf8',
+  });
+  assert.deepEqual(stdout.trim().split('\n'), ['accepted', 'accepted', 'rejected'], stderr);
+});

@@ -1,0 +1,243 @@
+import { X509Certificate } from 'node:crypto';
+import type { ConnectionOptions, SecureContext, SecureContextOptions, SecureVersion, TlsOptions } from 'node:tls';
+import type { Logger } from '@quorate/base';
+import type { TlsSettings, TlsVersion } from '../tls-settings.ts';
+import { chooseCiphers, unknownSuite } from './cipher-suites.ts';
+import { isAllowed, isValidFor, notAllowedText, revocationProblem } from './client-certificate.ts';
+import { expiryProblem } from './pem-problems.ts';
+import { problemText, tlsConfigError } from './problems.ts';
+import { readRevokedSerials, readTlsContents, type TlsContents, type TlsPaths, versionOfFiles } from './tls-files.ts';
+import { weakSignature } from './weak-signature.ts';
+
+/** etcd's time limit for handshakes. */
+export const handshakeTimeoutMs = 10_000;
+
+/**
+ * The TLS certificates and trusted authorities of a member, for its clients or for its peers. It reads the files again when they change.
+ */
+export class TlsMaterial {
+  readonly settings: TlsSettings;
+  private readonly logger: Logger;
+  private readonly common: SecureContextOptions;
+  private readonly paths: readonly string[];
+  private readonly verifies: boolean;
+  private contents: TlsContents;
+  private filesVersion: string;
+  private activeRefresh: Promise<void> | undefined;
+  private readonly listeners = new Set<() => void>();
+  private readonly crl: RevocationFile | undefined;
+
+  private constructor(logger: Logger, settings: TlsSettings, common: SecureContextOptions, initial: InitialState) {
+    this.logger = logger;
+    this.settings = settings;
+    this.common = common;
+    this.paths = initial.paths;
+    this.verifies = initial.verifies;
+    this.contents = initial.contents;
+    this.filesVersion = initial.filesVersion;
+    this.crl = settings.crlFile === '' ? undefined : new RevocationFile(logger, settings.crlFile);
+  }
+
+  /**
+   * Reads the files for the first time.
+   * @param use whether the member also opens connections with it (`dials`)
+   * @throws CodedError tls/config with etcd's text
+   */
+  static async open(
+    logger: Logger,
+    settings: TlsSettings,
+    use: { readonly dials: boolean } = { dials: false },
+  ): Promise<TlsMaterial> {
+    checkConflicts(settings);
+    const common = commonOptions(logger, settings);
+    const paths = pathsOf(settings);
+    // This comes before the reading, so that files that change meanwhile are read again.
+    const filesVersion = await versionOfFiles(paths);
+    // A system trusts a hundred authorities or more, which take a while to read. They are read only if they are needed.
+    const verifies = demandsCertificate(settings) || (use.dials && !settings.autoTls);
+    const contents = await readTlsContents(settings, common, verifies);
+    warnOfExpiry(logger, contents);
+    return new TlsMaterial(logger, settings, common, { paths, verifies, filesVersion, contents });
+  }
+
+  /** True if clients must send a certificate. */
+  get demandsCertificate(): boolean {
+    return demandsCertificate(this.settings);
+  }
+
+  /** The options of a server; undefined without a certificate. */
+  get serverContext(): SecureContextOptions | undefined {
+    return this.contents.server;
+  }
+
+  get serverOptions(): TlsOptions {
+    return {
+      ...this.contents.server,
+      requestCert: this.demandsCertificate,
+      rejectUnauthorized: this.demandsCertificate,
+      handshakeTimeout: handshakeTimeoutMs,
+    };
+  }
+
+  /** The options for connections to other members. */
+  get clientOptions(): ConnectionOptions & { readonly secureContext: SecureContext } {
+    const { autoTls, serverName } = this.settings;
+    return {
+      secureContext: this.contents.client,
+      rejectUnauthorized: !autoTls,
+      ...(serverName === '' ? {} : { servername: serverName }),
+      checkServerIdentity: (host, certificate) => this.problemOfServer(host, new X509Certificate(certificate.raw)),
+    };
+  }
+
+  /** Returns the reason to reject a chain of certificates: one of them is revoked, or the revocation list could never be read. */
+  revocationProblem(chain: readonly X509Certificate[]): string | undefined {
+    return this.crl?.problemOf(chain);
+  }
+
+  /**
+   * Calls the listener when files have changed and were read.
+   * @returns a function that removes the listener
+   */
+  onChange(listener: () => void): () => void {
+    this.listeners.add(listener);
+    return () => this.listeners.delete(listener);
+  }
+
+  /** Reads the files again if they have changed. Calls during a refresh get the same promise, which never rejects. */
+  refresh(): Promise<void> {
+    this.activeRefresh ??= this.reloadIfChanged().finally(() => {
+      this.activeRefresh = undefined;
+    });
+    return this.activeRefresh;
+  }
+
+  private async reloadIfChanged(): Promise<void> {
+    await this.crl?.refresh();
+    const filesVersion = await versionOfFiles(this.paths);
+    if (filesVersion === this.filesVersion) return;
+    this.filesVersion = filesVersion;
+    try {
+      this.contents = await readTlsContents(this.settings, this.common, this.verifies);
+    } catch (error) {
+      // The previous contents stay in use, since files are often replaced one after the other.
+      this.logger.warn('failed to reload TLS files; those before stay in use', {
+        ...filesOf(this.settings),
+        error: problemText(error),
+      });
+      return;
+    }
+    this.logger.info('reloaded TLS files', filesOf(this.settings));
+    warnOfExpiry(this.logger, this.contents);
+    for (const listener of this.listeners) listener();
+  }
+
+  /** Checks a server like Go: only its alternative names count, never its common name. The lists of allowed names apply, too. */
+  private problemOfServer(host: string, certificate: X509Certificate): Error | undefined {
+    const weak = weakSignature([certificate]);
+    if (weak !== undefined) return new Error(weak);
+    if (!isValidFor(certificate, host)) return new Error(`x509: certificate is not valid for ${host}`);
+    return isAllowed(this.settings, certificate) ? undefined : new Error(notAllowedText);
+  }
+}
+
+function warnOfExpiry(logger: Logger, { certificates }: TlsContents): void {
+  for (const file of certificates) {
+    const problem = expiryProblem(file, Date.now());
+    if (problem !== undefined) logger.warn('others will refuse a TLS certificate', { error: problem });
+  }
+}
+
+interface InitialState {
+  readonly paths: readonly string[];
+  readonly verifies: boolean;
+  readonly contents: TlsContents;
+  readonly filesVersion: string;
+}
+
+/** A revocation list that is read again when its file changes. */
+class RevocationFile {
+  private readonly logger: Logger;
+  private readonly path: string;
+  private fileVersion = '';
+  private state: { readonly serials: ReadonlySet<string> } | { readonly problem: string } = { problem: 'not read' };
+
+  constructor(logger: Logger, path: string) {
+    this.logger = logger;
+    this.path = path;
+  }
+
+  problemOf(chain: readonly X509Certificate[]): string | undefined {
+    return 'problem' in this.state ? this.state.problem : revocationProblem(chain, this.state.serials);
+  }
+
+  async refresh(): Promise<void> {
+    const fileVersion = await versionOfFiles([this.path]);
+    if (fileVersion === this.fileVersion) return;
+    this.fileVersion = fileVersion;
+    try {
+      this.state = { serials: await readRevokedSerials(this.path) };
+    } catch (error) {
+      const problem = problemText(error);
+      this.logger.warn('failed to read the revocation list', { 'crl-file': this.path, error: problem });
+      // An earlier list stays in use. Without any list, all clients are rejected.
+      if ('problem' in this.state) this.state = { problem };
+    }
+  }
+}
+
+function demandsCertificate({ clientCertAuth, trustedCaFile }: TlsSettings): boolean {
+  return clientCertAuth || trustedCaFile !== '';
+}
+
+function pathsOf({ certFile, keyFile, clientCertFile, clientKeyFile, trustedCaFile }: TlsPaths): string[] {
+  return [certFile, keyFile, clientCertFile, clientKeyFile, trustedCaFile].filter((path) => path !== '');
+}
+
+function filesOf({ certFile, keyFile, trustedCaFile }: TlsPaths): Record<string, string> {
+  return { 'cert-file': certFile, 'key-file': keyFile, 'trusted-ca-file': trustedCaFile };
+}
+
+/** The order of the checks is etcd's. */
+function checkConflicts(settings: TlsSettings): void {
+  const { certFile, keyFile, clientCertFile, clientKeyFile, allowedCommonNames, allowedHostnames } = settings;
+  if ((certFile === '') !== (keyFile === '')) {
+    throw tlsConfigError(`KeyFile and CertFile must both be present[key: ${keyFile}, cert: ${certFile}]`);
+  }
+  if ((clientCertFile === '') !== (clientKeyFile === '')) {
+    throw tlsConfigError(
+      `ClientKeyFile and ClientCertFile must both be present or both absent: key: ${clientKeyFile}, cert: ${clientCertFile}]`,
+    );
+  }
+  if (allowedCommonNames.length > 0 && allowedHostnames.length > 0) {
+    const list = (names: readonly string[]) => `[${names.map((name) => JSON.stringify(name)).join(' ')}]`;
+    throw tlsConfigError(
+      `AllowedCNs and AllowedHostnames are mutually exclusive (cns=${list(allowedCommonNames)}, hostnames=${list(allowedHostnames)})`,
+    );
+  }
+}
+
+/** @throws CodedError tls/config for a suite that etcd does not know */
+export function checkCipherSuites(names: readonly string[]): void {
+  const unknown = unknownSuite(names);
+  if (unknown !== undefined) throw tlsConfigError(`unexpected TLS cipher suite ${JSON.stringify(unknown)}`);
+}
+
+function commonOptions(logger: Logger, settings: TlsSettings): SecureContextOptions {
+  const { cipherSuites, minVersion, maxVersion } = settings;
+  checkCipherSuites(cipherSuites);
+  const versions = {
+    minVersion: nodeVersion(minVersion),
+    ...(maxVersion === '' ? {} : { maxVersion: nodeVersion(maxVersion) }),
+  };
+  if (cipherSuites.length === 0) return versions;
+  const { ciphers, missing } = chooseCiphers(cipherSuites);
+  if (missing.length > 0) {
+    logger.warn('cipher suites that the OpenSSL of this Node is built without', { 'cipher-suites': missing });
+  }
+  return { ...versions, ciphers, honorCipherOrder: true };
+}
+
+function nodeVersion(version: TlsVersion): SecureVersion {
+  return version === 'TLS1.3' ? 'TLSv1.3' : 'TLSv1.2';
+}
