@@ -4,7 +4,7 @@ import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 
 export const root = dirname(dirname(fileURLToPath(import.meta.url)));
-const columnsMax = 120;
+export const columnsMax = 120;
 const builtFolders = new Set(['node_modules', 'dist', 'target', 'results', 'code-cache', 'simulator-failures']);
 
 /** The indentation, the marks of quotes and the mark of a list item. */

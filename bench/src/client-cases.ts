@@ -79,11 +79,14 @@ function putCases(size: PutSize): Case[] {
   return [
     { name: `client-put-${name}`, meaning, run: (server) => run(`client-put-${name}`, goal, [server]) },
     {
-      ...{ name: `client-put-${name}-tls`, meaning: `${meaning}, with TLS`, isSecure: true },
+      name: `client-put-${name}-tls`,
+      meaning: `${meaning}, with TLS`,
+      isSecure: true,
       run: (server) => run(`client-put-${name}-tls`, goal, [server]),
     },
     {
-      ...{ name: `cluster-client-put-${name}`, meaning: `three members: ${meaning}` },
+      name: `cluster-client-put-${name}`,
+      meaning: `three members: ${meaning}`,
       runCluster: ({ members }) => run(`cluster-client-put-${name}`, clusterGoal, members),
     },
   ];

@@ -30,26 +30,42 @@ const etcdLoad =
     runEtcdLoad(members, { ...shape, command: [...command, `--total=${requests}`] });
 
 const burst: EverydayLoad = {
-  ...{ name: 'burst', meaning: 'puts, 100 at a time', requests: 25_000, goals: { fresh: 1.7, warm: 3 } },
+  name: 'burst',
+  meaning: 'puts, 100 at a time',
+  requests: 25_000,
+  goals: { fresh: 1.7, warm: 3 },
   run: etcdLoad({ connections: 10, clients: 100, command: put }),
 };
 
 const loads: readonly EverydayLoad[] = [
   {
-    ...{ name: 'serial', meaning: 'puts, one at a time', requests: 3_000, goals: { fresh: 1, warm: 1.3 } },
+    name: 'serial',
+    meaning: 'puts, one at a time',
+    requests: 3_000,
+    goals: { fresh: 1, warm: 1.3 },
     run: etcdLoad({ connections: 1, clients: 1, command: put }),
   },
   {
-    ...{ name: 'paced', meaning: 'puts, 500 a second', requests: 5_000, isPaced: true, goals: { fresh: 1, warm: 1.5 } },
+    name: 'paced',
+    meaning: 'puts, 500 a second',
+    requests: 5_000,
+    isPaced: true,
+    goals: { fresh: 1, warm: 1.5 },
     run: etcdLoad({ connections: 10, clients: 10, command: [...put, '--rate=500'] }),
   },
   {
-    ...{ name: 'lock', meaning: 'times that 20 clients take one lock', requests: 800, goals: { fresh: 1, warm: 1.5 } },
+    name: 'lock',
+    meaning: 'times that 20 clients take one lock',
+    requests: 800,
+    goals: { fresh: 1, warm: 1.5 },
     run: etcdLoad({ connections: 20, clients: 20, command: ['stm', '--stm-locker=lock-client', valueFlag] }),
   },
   burst,
   {
-    ...{ name: 'kubernetes', meaning: 'updates as Kubernetes makes them', requests: 3_000, isPaced: true },
+    name: 'kubernetes',
+    meaning: 'updates as Kubernetes makes them',
+    requests: 3_000,
+    isPaced: true,
     run: runKubernetesLoad,
   },
 ];

@@ -75,7 +75,8 @@ async function checkCompose() {
   if (!works('etcdctl', 'version')) return noClient;
   const { services } = parse(readFileSync(join(deploy, 'compose.yaml'), 'utf8'), { merge: true });
   const members = Object.entries(services).map(([name, { environment }]) => ({
-    ...{ name, address: addressOf(name) },
+    name,
+    address: addressOf(name),
     environment: { ...imageSettings().environment, ...environment },
   }));
   await withMembers(command, folder, members, () => {

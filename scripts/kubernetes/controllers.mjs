@@ -106,7 +106,9 @@ await step('kube-apiserver and kube-controller-manager start', async () => {
   await waitFor(`${etcdUrl}/readyz`);
   await startApiServer(client, { program, etcdUrl, secret, folder: secret });
   const config = {
-    ...{ apiVersion: 'v1', kind: 'Config', 'current-context': 'test' },
+    apiVersion: 'v1',
+    kind: 'Config',
+    'current-context': 'test',
     clusters: [{ name: 'test', cluster: { server: apiUrl, 'certificate-authority': 'ca.crt' } }],
     users: [{ name: 'test', user: { 'client-certificate': 'tls.crt', 'client-key': 'tls.key' } }],
     contexts: [{ name: 'test', context: { cluster: 'test', user: 'test' } }],

@@ -73,7 +73,11 @@ export class StatefulSet {
     });
     const withdraw = this.publish({ name: fullName, address });
     const pod = new Pod({
-      ...{ name, address, enter, spec: podSpec, log: join(this.options.folder, `${name}.log`) },
+      name,
+      address,
+      enter,
+      spec: podSpec,
+      log: join(this.options.folder, `${name}.log`),
       command: [...(container.command ?? [this.program]), ...(container.args ?? [])].map(expand),
       detach: () => detach().then(withdraw),
     });

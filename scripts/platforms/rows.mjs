@@ -41,9 +41,13 @@ const packageManager = (name, source) => ({
     dependentProject(own);
     // A shared cache could have an earlier tarball of the same version.
     const variables = {
-      ...{ npm_config_audit: 'false', npm_config_update_notifier: 'false', npm_config_store_dir: join(own, '.store') },
-      ...{ YARN_CACHE_FOLDER: join(own, '.cache'), YARN_GLOBAL_FOLDER: join(own, '.global') },
-      ...{ YARN_ENABLE_IMMUTABLE_INSTALLS: 'false', YARN_ENABLE_TELEMETRY: 'false' },
+      npm_config_audit: 'false',
+      npm_config_update_notifier: 'false',
+      npm_config_store_dir: join(own, '.store'),
+      YARN_CACHE_FOLDER: join(own, '.cache'),
+      YARN_GLOBAL_FOLDER: join(own, '.global'),
+      YARN_ENABLE_IMMUTABLE_INSTALLS: 'false',
+      YARN_ENABLE_TELEMETRY: 'false',
     };
     writeFileSync(join(own, '.yarnrc'), 'disable-self-update-check true\n');
     await run(own, [...command, 'install'], variables);
@@ -88,7 +92,10 @@ async function vite(input, outfile, platform) {
   const { build } = await import(pathToFileURL(await tool('vite@7', 'dist/node/index.js')).href);
   const rollupOptions = { input, output: { entryFileNames: 'bundle.mjs', chunkFileNames: '[hash].mjs' } };
   await build({
-    ...{ root: dirname(input), configFile: false, logLevel: 'error', ssr: { noExternal: true } },
+    root: dirname(input),
+    configFile: false,
+    logLevel: 'error',
+    ssr: { noExternal: true },
     build: { ssr: platform === 'node', outDir: dirname(outfile), emptyOutDir: false, rollupOptions },
   });
 }

@@ -82,8 +82,10 @@ export async function compareClients(rounds: number, kinds: readonly ServerKind[
         }
         const ownFigures = figures.get('quorate') ?? [];
         const own = {
-          ...{ perSecond: median(ownFigures, 'perSecond'), processorMicros: median(ownFigures, 'processorMicros') },
-          ...{ p50: 0, p99: 0 },
+          perSecond: median(ownFigures, 'perSecond'),
+          processorMicros: median(ownFigures, 'processorMicros'),
+          p50: 0,
+          p99: 0,
         };
         for (const library of compared) console.log(formatRow(load, library, figures.get(library) ?? [], own));
       }

@@ -87,8 +87,14 @@ export class OfflineChecks {
       digest.update(`${entry.term} ${entry.index} ${entry.type} ${entry.data.length}\n`).update(entry.data);
     }
     const ownResult: FileCheckResult = {
-      ...{ error: '', entries: entries.length, index: entries.at(-1)?.index ?? index, term: hardState.term },
-      ...{ vote: String(hardState.vote), commit: hardState.commit, voters: 0, digest: digest.digest('hex') },
+      error: '',
+      entries: entries.length,
+      index: entries.at(-1)?.index ?? index,
+      term: hardState.term,
+      vote: String(hardState.vote),
+      commit: hardState.commit,
+      voters: 0,
+      digest: digest.digest('hex'),
     };
     const commands = [`wal ${log} ${index} ${term}`];
     const expected = [ownResult];
@@ -97,7 +103,13 @@ export class OfflineChecks {
       commands.push(`snap ${join(store.directory, `${hex(term)}-${hex(index)}.snap`)}`);
       const { data, metadata } = snapshot;
       expected.push({
-        ...{ error: '', entries: 0, index, term, vote: '', commit: 0, voters: metadata.confState.voters.length },
+        error: '',
+        entries: 0,
+        index,
+        term,
+        vote: '',
+        commit: 0,
+        voters: metadata.confState.voters.length,
         digest: createHash('sha256').update(data).digest('hex'),
       });
     }

@@ -27,7 +27,11 @@ interface Family {
 
 function loadDecoder(): (bytes: Buffer) => Family {
   const definitions = loadSync(join(conformanceDir, 'proto', 'metrics.proto'), {
-    ...{ keepCase: true, longs: String, enums: String, defaults: true, arrays: true },
+    keepCase: true,
+    longs: String,
+    enums: String,
+    defaults: true,
+    arrays: true,
   });
   const page = definitions['io.prometheus.client.Page'] as ServiceDefinition;
   return (page.Read as MethodDefinition<Family, Family>).requestDeserialize;

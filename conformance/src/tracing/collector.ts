@@ -58,7 +58,11 @@ export class Collector {
 
   static async start(): Promise<Collector> {
     const definition = loadSync(join(conformanceDir, 'proto', 'otlp.proto'), {
-      ...{ keepCase: true, longs: String, defaults: true, oneofs: true, bytes: Buffer },
+      keepCase: true,
+      longs: String,
+      defaults: true,
+      oneofs: true,
+      bytes: Buffer,
     })['opentelemetry.proto.collector.trace.v1.TraceService'] as ServiceDefinition;
     const server = new Server();
     let collector: Collector | undefined;

@@ -107,7 +107,10 @@ const parts: readonly Part[] = [
   { name: 'calls', rate: 0, delayMs: 100, body: compareCalls },
   { name: 'traces of clients', rate: 0, delayMs: 100, body: compareSampling },
   {
-    ...{ name: 'every trace', rate: 1_000_000, delayMs: 100, body: compareSampling },
+    name: 'every trace',
+    rate: 1_000_000,
+    delayMs: 100,
+    body: compareSampling,
     flags: ['--distributed-tracing-instance-id=i', '--distributed-tracing-service-name=s'],
   },
   { name: 'stop', rate: 0, delayMs: 60_000, body: compareStop },

@@ -44,7 +44,9 @@ const isExpected = (error: unknown): boolean => error instanceof UsageError;
 /** Parses the text like the program (packages/cli/src/configuration.ts). */
 function parseYaml(text: string): unknown {
   const document = parseDocument(text, {
-    ...{ version: '1.1', uniqueKeys: false, logLevel: 'error' },
+    version: '1.1',
+    uniqueKeys: false,
+    logLevel: 'error',
     customTags: (tags) => tags.filter((tag) => typeof tag === 'string' || tag.tag !== 'tag:yaml.org,2002:timestamp'),
   });
   const [problem] = document.errors;

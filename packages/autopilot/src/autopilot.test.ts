@@ -45,12 +45,19 @@ class Fixture {
   constructor(role: Fixture['role'] = 'follower') {
     this.role = role;
     this.members = [1, 2, 3].map((id) => ({
-      ...{ id: BigInt(id), name: `m${id}`, isLearner: id === 1 && role === 'learner' },
-      ...{ peerUrls: [urlOf(id)], clientUrls: ['client'] },
+      id: BigInt(id),
+      name: `m${id}`,
+      isLearner: id === 1 && role === 'learner',
+      peerUrls: [urlOf(id)],
+      clientUrls: ['client'],
     }));
     this.autopilot = new Autopilot(
       {
-        ...{ clock: this.clock, logger: silentLogger, metrics: noMetrics, quota: {} as Quota, history: undefined },
+        clock: this.clock,
+        logger: silentLogger,
+        metrics: noMetrics,
+        quota: {} as Quota,
+        history: undefined,
         member: this.makeMember(),
         advice: { choose: () => '' },
         peerClient: this.makePeerClient() as PeerClient,
@@ -79,7 +86,9 @@ class Fixture {
     const members = () => this.members;
     const isLeader = this.role === 'leader';
     return {
-      ...{ memberId: 1n, clusterId: 7n, raft: { leader: isLeader ? 1n : 2n, isLeader, term: 1 } },
+      memberId: 1n,
+      clusterId: 7n,
+      raft: { leader: isLeader ? 1n : 2n, isLeader, term: 1 },
       cluster: {
         get members() {
           return members();

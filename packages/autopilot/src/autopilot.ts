@@ -112,8 +112,11 @@ export class Autopilot {
     if (request.kind !== 'status') return encodeMessage(await this.admissions.handle(request));
     const { member, joinToken } = this.deps;
     return encodeMessage({
-      ...{ kind: 'member', id: member.memberId, leader: member.raft.leader },
-      ...{ appliedIndex: member.appliedIndex(), revision: member.store().currentRevision },
+      kind: 'member',
+      id: member.memberId,
+      leader: member.raft.leader,
+      appliedIndex: member.appliedIndex(),
+      revision: member.store().currentRevision,
       clusterToken: this.options.clusterToken,
       refusesJoinToken: joinToken?.verify(signedText(request), request.signature) === false,
       staysLearner: this.staysLearner,

@@ -116,7 +116,8 @@ export function decodeRequest(text: string): (StatusRequest | ChangeRequest) & {
   if (kind !== 'admit') return invalid('kind');
   const isList = Array.isArray(peerUrls) && peerUrls.every((url) => typeof url === 'string');
   return {
-    ...{ kind, ...common },
+    kind,
+    ...common,
     replaces: idOf(fields, 'replaces'),
     name: textOf(fields, 'name'),
     peerUrls: (isList ? checkPeerUrls(peerUrls) : undefined) ?? invalid('peerUrls'),
@@ -144,7 +145,11 @@ export class AutopilotClient {
     if (kind !== 'member') return invalid('kind');
     const [appliedIndex, revision] = [countOf(fields, 'appliedIndex'), countOf(fields, 'revision')];
     return {
-      ...{ kind, id, leader: idOf(fields, 'leader'), appliedIndex, revision },
+      kind,
+      id,
+      leader: idOf(fields, 'leader'),
+      appliedIndex,
+      revision,
       clusterToken: fields.clusterToken === undefined ? undefined : textOf(fields, 'clusterToken'),
       refusesJoinToken: fields.refusesJoinToken === true,
       staysLearner: fields.staysLearner === true,

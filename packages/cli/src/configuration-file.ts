@@ -98,7 +98,11 @@ function lineOf(bytes: Buffer, line: number): Buffer {
 function parseConfiguration(file: FileText, lineCounter: LineCounter): ConfigurationFile {
   // In YAML 1.1 `yes` is a boolean. As in etcd, dates and times such as `10:30` are text, and the last of two equal keys takes effect.
   const documents = parseAllDocuments(file.text, {
-    ...{ version: '1.1', uniqueKeys: false, logLevel: 'error', prettyErrors: false, lineCounter },
+    version: '1.1',
+    uniqueKeys: false,
+    logLevel: 'error',
+    prettyErrors: false,
+    lineCounter,
     customTags: (tags) =>
       tags.filter(
         (tag) => typeof tag === 'string' || (tag.tag !== 'tag:yaml.org,2002:timestamp' && tag.format !== 'TIME'),

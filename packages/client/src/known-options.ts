@@ -31,8 +31,14 @@ const signal = { signal: any };
 const call = { ...signal, timeoutMs: positive };
 const read = { ...call, revision: count, serializable: flag };
 const filters = {
-  ...{ keysOnly: flag, sortBy: any, order, limit: notNegative },
-  ...{ minModRevision: count, maxModRevision: count, minCreateRevision: count, maxCreateRevision: count },
+  keysOnly: flag,
+  sortBy: any,
+  order,
+  limit: notNegative,
+  minModRevision: count,
+  maxModRevision: count,
+  minCreateRevision: count,
+  maxCreateRevision: count,
 };
 const deleteSettings = { previous: flag };
 const putSettings = { lease: any, keepLease: flag, previous: flag, ttlSeconds: positive };
@@ -40,7 +46,14 @@ const snapshotWatch = { ...call, previous: flag, progress: flag, snapshot: flag,
 const campaign = { ...signal, ttlSeconds: positive, waitMs: notNegative };
 
 export const knownOptions = {
-  ...{ signal, call, read, filters, deleteSettings, putSettings, snapshotWatch, campaign },
+  signal,
+  call,
+  read,
+  filters,
+  deleteSettings,
+  putSettings,
+  snapshotWatch,
+  campaign,
   prefix: { prefix: any },
   interval: { from: any, to: any },
   range: { ...read, ...filters, pageSize: positive },
@@ -60,8 +73,14 @@ export const knownOptions = {
   memberCall: { ...call, endpoint: any },
   hashKeys: { ...call, endpoint: any, revision: count },
   connect: {
-    ...{ credentials: any, tls: any, onWarning: any, timeoutMs: positive, findMembersMs: positive },
-    ...{ keepaliveMs: positive, connectTimeoutMs: positive, responseBytesMax: positive },
+    credentials: any,
+    tls: any,
+    onWarning: any,
+    timeoutMs: positive,
+    findMembersMs: positive,
+    keepaliveMs: positive,
+    connectTimeoutMs: positive,
+    responseBytesMax: positive,
   },
   credentials: { user: any, password: any, token: any },
   tls: { ca: any, cert: any, key: any, serverName: any, skipVerification: flag },

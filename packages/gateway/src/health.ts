@@ -141,7 +141,8 @@ export class Health {
       .set(Number(isOk));
     metrics
       .counter('etcd_server_healthchecks_total', 'The total number of each kind of healthcheck.', {
-        ...{ type, name },
+        type,
+        name,
         status: isOk ? 'success' : 'error',
       })
       .add(1);

@@ -13,7 +13,9 @@ async function startMember(id) {
   const listener = await listenPeers(['http://127.0.0.1:0'], { logger: silentLogger });
   const dialer = new NodePeerDialer({ dialTimeoutMs: 1000 });
   const source = {
-    ...{ memberId: id, clusterId: 1n, isRemoved: () => false },
+    memberId: id,
+    clusterId: 1n,
+    isRemoved: () => false,
     reportUnreachable() {},
     reportSnapshot() {},
     removedByPeer() {},

@@ -168,7 +168,9 @@ class Run {
     const { network, nodes } = this.cluster;
     const random = sourceOf(this.scenario.seed, `client ${name}`);
     return {
-      ...{ network, nodes, random },
+      network,
+      nodes,
+      random,
       rpc: new RpcClient(name, network, login),
       record: (item) => void records.push(item),
     };
@@ -211,7 +213,9 @@ class Run {
       const name = `a${i}`;
       const deps = {
         ...this.clientDeps(name, this.guardedWrites),
-        ...{ name, holders, login: this.workerLogin },
+        name,
+        holders,
+        login: this.workerLogin,
         recordView: (view: MirrorView) => void this.views.push(view),
         report: (text: string) => this.reportViolation('application', text),
       };
@@ -375,7 +379,9 @@ class Run {
     return {
       traceHash: trace.finish(),
       traceLines: trace.lines,
-      ...{ history, violations, statistics: checked.statistics },
+      history,
+      violations,
+      statistics: checked.statistics,
       durationMs: scheduler.nowMs,
       events: scheduler.events,
       faults: nemesis.counts,

@@ -23,9 +23,18 @@ const columnsMax = 260;
 export function defaultScenario(members: number): Omit<Scenario, 'seed' | 'members'> {
   const each = <Value>(value: Value): Value[] => Array.from({ length: members }, () => value);
   return {
-    ...{ waitsForLeader: true, hasUsers: false, shortTimeouts: false },
-    ...{ clients: 2, watchers: 0, leaseClients: 0, mirrors: 0, lockClients: 0, applications: 0 },
-    ...{ operations: 400, writeProfile: 'default', thinkMs: 20 },
+    waitsForLeader: true,
+    hasUsers: false,
+    shortTimeouts: false,
+    clients: 2,
+    watchers: 0,
+    leaseClients: 0,
+    mirrors: 0,
+    lockClients: 0,
+    applications: 0,
+    operations: 400,
+    writeProfile: 'default',
+    thinkMs: 20,
     network: { latencyMs: 0.5, jitterMs: 0.5, loss: 0, duplication: 0, reorders: false },
     disks: each({ syncMs: 1, otherMs: 0.05 }),
     clockRates: each(1),
@@ -44,7 +53,7 @@ export function readScenarioFile(text: string): ScenarioFile {
     throw new Error('no scenario with a seed and a number of members');
   const { why = '', found = { seed: scenario.seed, operations: scenario.operations, checker: '', text: '' } } = file;
   const { seed, members } = scenario;
-  return { ...file, why, found, scenario: { ...{ seed, members }, ...defaultScenario(members), ...scenario } };
+  return { ...file, why, found, scenario: { seed, members, ...defaultScenario(members), ...scenario } };
 }
 
 /** Returns the file for a failed scenario and the shrunk one that violates the same checker. */

@@ -238,7 +238,8 @@ export async function startTestCluster(options: TestClusterOptions = {}): Promis
           flags: {
             ...defaultFlags,
             ...options.flags,
-            ...{ name, 'initial-cluster': initialCluster },
+            name,
+            'initial-cluster': initialCluster,
             'initial-advertise-peer-urls': peerUrl,
             'advertise-client-urls': `http://127.0.0.1:${proxy.port}`,
           },

@@ -16,21 +16,30 @@ const unknownId = 9n;
 function setUp(name: 'NOSPACE' | 'CORRUPT', ids: readonly bigint[], isLeader = true) {
   const clock = new ManualClock();
   const state = {
-    ...{ ids, inUseBytes: 0, isConnected: true, version: '3.6.0', verdict: 'agrees' as Verdict },
-    ...{ comparisons: 0, warning: '' },
+    ids,
+    inUseBytes: 0,
+    isConnected: true,
+    version: '3.6.0',
+    verdict: 'agrees' as Verdict,
+    comparisons: 0,
+    warning: '',
   };
   const warn = (_text: string, fields?: LogFields) => {
     state.warning = String(fields?.reason);
   };
   const deps = {
-    ...{ clock, quota: { bytes: 100 }, history: { bytes: () => 1 }, isStopped: () => false },
+    clock,
+    quota: { bytes: 100 },
+    history: { bytes: () => 1 },
+    isStopped: () => false,
     log: new ActionLog({ clock, metrics: noMetrics, logger: { ...silentLogger, info() {}, warn } }),
     compare: async () => {
       state.comparisons += 1;
       return state.verdict;
     },
     member: {
-      ...{ memberId: 1n, raft: { isLeader } },
+      memberId: 1n,
+      raft: { isLeader },
       cluster: {
         member: (id: bigint) => (id >= 1n && id <= 3n ? {} : undefined),
         isRemoved: (id: bigint) => id === removedId,

@@ -6,13 +6,21 @@ import { decideChange, type LeaderView } from './decide-change.ts';
 import { judgeHashes } from './judge-hashes.ts';
 
 const member = (id: number, isLearner = false, name = `m${id}`) => ({
-  ...{ id: BigInt(id), name, isLearner },
-  ...{ peerUrls: [`http://m${id}:2380`], clientUrls: [] },
+  id: BigInt(id),
+  name,
+  isLearner,
+  peerUrls: [`http://m${id}:2380`],
+  clientUrls: [],
 });
 const voters = [member(1), member(2), member(3)];
 const admit: AdmitRequest = {
-  ...{ kind: 'admit', clusterId: 7n, id: 9n, replaces: 3n },
-  ...{ name: 'm3', peerUrls: ['http://m3:2380'], reason: 'empty' },
+  kind: 'admit',
+  clusterId: 7n,
+  id: 9n,
+  replaces: 3n,
+  name: 'm3',
+  peerUrls: ['http://m3:2380'],
+  reason: 'empty',
 };
 const decide = (view: Partial<LeaderView>, request = admit) =>
   decideChange(

@@ -6,7 +6,9 @@ import { retentionMs } from './decide-compaction.ts';
 
 function makeStore(compactRevision = -1, keyRevision = 0) {
   const store = {
-    ...{ compactRevision, keyRevision, clientCompactions: 0 },
+    compactRevision,
+    keyRevision,
+    clientCompactions: 0,
     liveId: () => Number(store.keyRevision > 0),
     index: { main: (): number => store.keyRevision },
   };

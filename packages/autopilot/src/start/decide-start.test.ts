@@ -8,7 +8,10 @@ import type { MemberPeer, Peer } from './survey.ts';
 
 const listOf = (count: number, servedCount = count) =>
   Array.from({ length: count }, (_, i) => ({
-    ...{ id: BigInt(i + 1), name: `m${i + 1}`, peerUrls: [`u${i + 1}`], isLearner: false },
+    id: BigInt(i + 1),
+    name: `m${i + 1}`,
+    peerUrls: [`u${i + 1}`],
+    isLearner: false,
     clientUrls: i >= count - servedCount ? ['c'] : [],
   }));
 
@@ -24,8 +27,15 @@ const flags = { name: 'm1', clusterId: 7n, clusterToken: 'ours', hasDefaultToken
 const damage = { kind: 'unusable', text: 'damaged' } as const;
 const decide = (peers: Peer[], view: Partial<StartView> = {}) =>
   decideStart({
-    ...{ flags, ownUrls: ['u1'], namedUrls: ['u2', 'u3'], isFounder: true, hasPast: false, peers },
-    ...{ own: undefined, damage: undefined, obstacle: undefined },
+    flags,
+    ownUrls: ['u1'],
+    namedUrls: ['u2', 'u3'],
+    isFounder: true,
+    hasPast: false,
+    peers,
+    own: undefined,
+    damage: undefined,
+    obstacle: undefined,
     advice: { rejoin: () => '', choose: () => '', startAnew: () => '', unmark: () => '' },
     ...view,
   });

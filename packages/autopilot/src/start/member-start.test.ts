@@ -29,8 +29,11 @@ class Fixture {
   private readonly clock = new ManualClock();
   private readonly random = new SeededRandom(1);
   private members = [1, 2, 3].map((id) => ({
-    ...{ id: BigInt(id), name: `m${id}`, isLearner: false },
-    ...{ peerUrls: [urlOf(id)], clientUrls: ['client'] },
+    id: BigInt(id),
+    name: `m${id}`,
+    isLearner: false,
+    peerUrls: [urlOf(id)],
+    clientUrls: ['client'],
   }));
 
   static async create(): Promise<Fixture> {
@@ -80,7 +83,12 @@ class Fixture {
     const { disk, clock, random } = this;
     return new MemberStart(
       {
-        ...{ disk, clock, random, logger: silentLogger, metrics: noMetrics, onFatal: assert.ifError },
+        disk,
+        clock,
+        random,
+        logger: silentLogger,
+        metrics: noMetrics,
+        onFatal: assert.ifError,
         peerClient: this.makePeerClient() as PeerClient,
         describeDamage: (error) => (hasCode(error, damage.code) ? damage.message : undefined),
         serveWaiting: (source) => source.contacted(this.contacts),
@@ -88,9 +96,16 @@ class Fixture {
         advice: { rejoin: () => '', choose: () => '', startAnew: () => '', unmark: () => '' },
       },
       {
-        ...{ electionMs, layout, advertisedUrls: [urlOf(1)], initialUrls: [], peerUrls: [], peerAccess: 'members' },
+        electionMs,
+        layout,
+        advertisedUrls: [urlOf(1)],
+        initialUrls: [],
+        peerUrls: [],
+        peerAccess: 'members',
         flags: { name: 'm1', clusterId: 7n, clusterToken: 'a', hasDefaultToken: true, joins: false },
-        ...{ hasPeerPort: true, isFounder: true, forceNewCluster: false },
+        hasPeerPort: true,
+        isFounder: true,
+        forceNewCluster: false,
       },
     );
   }

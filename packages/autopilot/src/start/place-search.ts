@@ -127,7 +127,13 @@ export class PlaceSearch {
     // A repair that a crash has interrupted may leave no other sign of the cluster.
     const hasPast = repairs.timesMs.length + repairs.peerUrls.length > 0 || own?.instance.id !== undefined;
     return {
-      ...{ flags, ownUrls, own, damage, advice: deps.advice, isFounder: options.isFounder, hasPast },
+      flags,
+      ownUrls,
+      own,
+      damage,
+      advice: deps.advice,
+      isFounder: options.isFounder,
+      hasPast,
       peers: peers.filter((peer) => peer.kind !== 'silent' || !ownUrls.includes(peer.url)),
       namedUrls: [...options.peerUrls, ...repairs.peerUrls].filter((url) => !ownUrls.includes(url)),
       obstacle: missingCredentials(deps, options),

@@ -51,7 +51,10 @@ function parseRepairs(text: string): Repairs {
     if (!timesMs.every(Number.isSafeInteger)) return unknownRepairs;
     const isCopy = Number.isSafeInteger(copy?.timeMs) && typeof copy.instanceId === 'string';
     return {
-      ...{ timesMs, isMoving: isMoving === true, peerUrls: peerUrls.map(String), ownUrls: ownUrls?.map(String) },
+      timesMs,
+      isMoving: isMoving === true,
+      peerUrls: peerUrls.map(String),
+      ownUrls: ownUrls?.map(String),
       damage:
         typeof damage === 'string'
           ? { text: damage, kind: damageKind === 'unusable' || damageKind === 'ahead' ? damageKind : 'different' }

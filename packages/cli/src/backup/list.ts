@@ -57,8 +57,13 @@ export function list(invocation: Invocation): Promise<void> {
 function describe(period: Period) {
   const { timeline, firstRevision, lastRevision, snapshots, segments } = period;
   return {
-    ...{ timeline: timeline.id, clusterId: timeline.clusterId, firstRevision, lastRevision },
-    ...{ from: localTime(period.fromMs), until: localTime(period.untilMs), snapshots: snapshots.length },
+    timeline: timeline.id,
+    clusterId: timeline.clusterId,
+    firstRevision,
+    lastRevision,
+    from: localTime(period.fromMs),
+    until: localTime(period.untilMs),
+    snapshots: snapshots.length,
     bytes: [...snapshots, ...segments].reduce((sum, { bytes }) => sum + bytes, 0),
     encrypted: snapshots.some(({ isEncrypted }) => isEncrypted),
     withoutTimes: timesWithoutJob(period),

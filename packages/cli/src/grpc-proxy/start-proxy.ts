@@ -173,7 +173,8 @@ function registryOf(
   if (prefix === '') return undefined;
   const client = new Client(
     {
-      ...{ clock: new NodeClock(), random: new NodeRandom() },
+      clock: new NodeClock(),
+      random: new NodeRandom(),
       openChannel: (endpoint, observer) => openClient(endpoint, config, tls, logger, observer),
     },
     endpoints,

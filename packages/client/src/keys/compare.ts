@@ -46,13 +46,19 @@ export const compare = {
   missing: (selector: KeySelector): Condition<never> => ({ selector, field: 'version', operator: '=', operand: 0 }),
   /** Compares the stored bytes. For JSON this includes the order of the properties. */
   value: <Value>(selector: KeySelector, operator: Operator, operand: Value): Condition<Value> => ({
-    ...{ selector, field: 'value', operator, operand },
+    selector,
+    field: 'value',
+    operator,
+    operand,
   }),
   version: numberCondition('version'),
   createRevision: numberCondition('createRevision'),
   modRevision: numberCondition('modRevision'),
   lease: (selector: KeySelector, operator: Operator, operand: bigint): Condition<never> => ({
-    ...{ selector, field: 'lease', operator, operand },
+    selector,
+    field: 'lease',
+    operator,
+    operand,
   }),
 } as const;
 

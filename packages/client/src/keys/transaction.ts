@@ -58,10 +58,15 @@ export const op = {
   get: (key: Key): GetOperation => ({ kind: 'get', key }),
   range: (selector: KeySelector, filters: RangeFilters = {}): RangeOperation => ({ kind: 'range', selector, filters }),
   put: <Value>(key: Key, value: Value, settings: PutSettings = {}): PutOperation<Value> => ({
-    ...{ kind: 'put', key, value, settings },
+    kind: 'put',
+    key,
+    value,
+    settings,
   }),
   delete: (selector: KeySelector, settings: DeleteSettings = {}): DeleteOperation => ({
-    ...{ kind: 'delete', selector, settings },
+    kind: 'delete',
+    selector,
+    settings,
   }),
 } as const;
 

@@ -243,7 +243,9 @@ export class Mirror<Value> implements Iterable<KeyValue<Value>>, AsyncDisposable
     // If no key has changed since, and their number is the same, nothing is missing.
     const { size, appliedRevision } = this;
     const request = rangeRequest(this.reader.namespace, this.selector, {
-      ...{ keysOnly: true, limit: 1, minModRevision: appliedRevision + 1 },
+      keysOnly: true,
+      limit: 1,
+      minModRevision: appliedRevision + 1,
     });
     const response = await this.parts.caller.call(services.KV.methods.Range, request, callPolicies.read, options);
     if (response.kvs.length > 0 || response.count !== size || appliedRevision !== this.appliedRevision) return;

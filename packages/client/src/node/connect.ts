@@ -98,7 +98,9 @@ function nodeDeps({ tls, connectTimeoutMs = 5_000, responseBytesMax }: ConnectOp
         {
           address: endpointAddress(endpoint) ?? endpoint,
           // The client itself decides when to connect again.
-          ...{ backoffMinMs: 1, backoffMaxMs: 1, connectTimeoutMs },
+          backoffMinMs: 1,
+          backoffMaxMs: 1,
+          connectTimeoutMs,
           userAgent: 'quorate-client/0.1.0',
           limits: { frameBytesMax, ...(responseBytesMax === undefined ? {} : { messageBytesMax: responseBytesMax }) },
           ...(attempt === 0 ? {} : { lookup: rotatedLookup(attempt) }),

@@ -26,8 +26,14 @@ export interface FakeServer {
 }
 
 const options: BalancerOptions = {
-  ...{ nextEndpointMs: 250, retryMsMin: 50, retryMsMax: 1_000, avoidMs: 1_000, silentWritesMs: 2_000 },
-  ...{ silentMs: 300, probeMs: 350, keepaliveMs: 5_000 },
+  nextEndpointMs: 250,
+  retryMsMin: 50,
+  retryMsMax: 1_000,
+  avoidMs: 1_000,
+  silentWritesMs: 2_000,
+  silentMs: 300,
+  probeMs: 350,
+  keepaliveMs: 5_000,
 };
 
 /** Servers without a network, and a caller that uses them. The clock advances only when the test says so. */

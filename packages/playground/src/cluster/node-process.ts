@@ -160,7 +160,12 @@ export class NodeProcess {
     };
     return new Snapshotter(
       {
-        ...{ clock: this.deps.clock, logger: silentLogger, wal, snapshots: this.files.snapshots, raftStorage, policy },
+        clock: this.deps.clock,
+        logger: silentLogger,
+        wal,
+        snapshots: this.files.snapshots,
+        raftStorage,
+        policy,
         raftApplied: () => raft.basicStatus().applied,
         onFatal: (error) => this.fail(error),
       },
@@ -176,7 +181,11 @@ export class NodeProcess {
     const replica = new Replica<true, FailureName>(
       {
         ...common,
-        ...{ node: this.raft, raftStorage, log: this.wal, machine: this.register, snapshotter: this.snapshotter },
+        node: this.raft,
+        raftStorage,
+        log: this.wal,
+        machine: this.register,
+        snapshotter: this.snapshotter,
         slices: new SliceScheduler(clock),
         proposer: new Proposer(
           { ...common, ids, encoder: entryEncoder, failures: failureNames },

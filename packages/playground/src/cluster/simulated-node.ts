@@ -102,7 +102,8 @@ export class SimulatedNode {
     const { id, isDiskStalled } = this;
     const { raft, register, wal } = this.process ?? {};
     return {
-      ...{ id, isDiskStalled },
+      id,
+      isDiskStalled,
       raft: raft?.viewer.view(),
       ready: raft?.readies.view,
       applied: register?.appliedIndex ?? 0,

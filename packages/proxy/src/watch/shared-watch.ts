@@ -115,8 +115,12 @@ export class SharedWatch {
     stream.onMessage((bytes) => this.handle(WatchResponse.decode(bytes)));
     stream.onEnd((status) => this.streamEnded(status));
     const createRequest = etcdserverpb.WatchCreateRequest.create({
-      ...{ key, rangeEnd, startRevision: this.nextRevision },
-      ...{ prevKv: parameters.prevKv, progressNotify: parameters.progressNotify, fragment: parameters.fragment },
+      key,
+      rangeEnd,
+      startRevision: this.nextRevision,
+      prevKv: parameters.prevKv,
+      progressNotify: parameters.progressNotify,
+      fragment: parameters.fragment,
       filters: [...parameters.filters],
     });
     stream.write(WatchRequest.encode(WatchRequest.create({ createRequest })));
@@ -184,7 +188,9 @@ export class SharedWatch {
     if (isFinal(status, this.parameters.metadata)) {
       this.end();
       const rejection = WatchResponse.create({
-        ...{ created: true, canceled: true, watchId: -1 },
+        created: true,
+        canceled: true,
+        watchId: -1,
         cancelReason: status.message,
       });
       for (const callback of this.creationCallbacks.splice(0)) callback({ rejection });

@@ -293,7 +293,10 @@ describe('POST /raft/snapshot', () => {
   });
   const confState = { voters: [peerId, localId], learners: [], votersOutgoing: [], learnersNext: [], autoLeave: false };
   const snapshot = createMessage({
-    ...{ type: MessageType.MsgSnap, from: peerId, to: localId, term: 2 },
+    type: MessageType.MsgSnap,
+    from: peerId,
+    to: localId,
+    term: 2,
     snapshot: { data: utf8ToBytes('{}'), metadata: { confState, index: 7, term: 2 } },
   });
 
@@ -411,7 +414,11 @@ describe('the other requests between members', () => {
   test('GET /members/hashkv accepts a body and returns a hash', async () => {
     const get = (body: string, headers: Record<string, string> = {}) => ({ path: '/members/hashkv', headers, body });
     source.hash = async (revision) => ({
-      ...{ currentRevision: 2, revision, hash: 3_305_255_506, compactRevision: -1, hashRevision: 2 },
+      currentRevision: 2,
+      revision,
+      hash: 3_305_255_506,
+      compactRevision: -1,
+      hashRevision: 2,
     });
     await expectResponse(
       get('{"revision":2}'),

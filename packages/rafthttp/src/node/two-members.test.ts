@@ -271,7 +271,10 @@ describe('snapshots over loopback', { timeout: 120_000 }, () => {
   const mebibyte = 1024 * 1024;
   const confState = { voters: [a, b], learners: [], votersOutgoing: [], learnersNext: [], autoLeave: false };
   const message = createMessage({
-    ...{ type: MessageType.MsgSnap, from: a, to: b, term: 2 },
+    type: MessageType.MsgSnap,
+    from: a,
+    to: b,
+    term: 2,
     snapshot: { data: utf8ToBytes('{}'), metadata: { confState, index: 7, term: 2 } },
   });
 

@@ -539,8 +539,11 @@ describe('removed and unknown members', () => {
   test('senders with invalid URLs and senders above the limit are ignored', async () => {
     const two = node(b, urlB, { remotesMax: 2 });
     const headers = (from: string, urls: string) => ({
-      ...{ 'X-Server-From': from, 'X-Server-Version': '3.7.1', 'X-Min-Cluster-Version': '3.0.0' },
-      ...{ 'X-Etcd-Cluster-Id': 'c1', 'X-Peerurls': urls },
+      'X-Server-From': from,
+      'X-Server-Version': '3.7.1',
+      'X-Min-Cluster-Version': '3.0.0',
+      'X-Etcd-Cluster-Id': 'c1',
+      'X-Peerurls': urls,
     });
     const body = encodeMessage(message(MessageType.MsgVote, { from: unknownId }));
     const post = (from: string, urls: string) =>

@@ -72,7 +72,9 @@ export class NodeParts {
     this.memberId = raftIdOf(settings.id);
     const node = this.makeNode();
     const state: UserStateMachine = new UserStateMachine({
-      ...{ user, node, snapshots },
+      user,
+      node,
+      snapshots,
       onApplied: () => this.entriesApplied(),
       onRestored: () => {
         this.snapshotter.snapshotInstalled(state);
@@ -266,7 +268,13 @@ export class NodeParts {
     const ids = new RequestIds(this.memberId, clock.wallMs());
     return new Replica(
       {
-        ...{ clock, logger, metrics, node, raftStorage, log, onFatal },
+        clock,
+        logger,
+        metrics,
+        node,
+        raftStorage,
+        log,
+        onFatal,
         slices: user.slices,
         machine: this.state,
         snapshotter: this.snapshotter,
@@ -285,7 +293,12 @@ export class NodeParts {
     const { raftStorage, logStatus, logStatusFile, identity } = this.files;
     return new LostLogGuard(
       {
-        ...{ clock: deps.clock, logger: deps.logger, raftStorage, logStatus, logStatusFile, onFatal },
+        clock: deps.clock,
+        logger: deps.logger,
+        raftStorage,
+        logStatus,
+        logStatusFile,
+        onFatal,
         memberId: this.memberId,
         replica: this.loop,
         members: () => listedMembers(this.describe()),
@@ -342,7 +355,9 @@ export class NodeParts {
     const { loop, state, changes, memberId } = this;
     return new InitialElectionTickAdvance(
       {
-        ...{ clock, logger, memberId },
+        clock,
+        logger,
+        memberId,
         isSoleMember: () => state.cluster.membership.current.length === 1,
         activePeers: () => state.cluster.membership.current.filter(({ id }) => changes.isConnected(id)).length - 1,
         hasLeader: () => loop.leader !== 0n,

@@ -71,8 +71,22 @@ export function settingsOf(options: ReplicaOptions): Settings {
   const listen = checkUrl(options.listen ?? url, hasTls);
   const heartbeatMs = Math.floor(electionMs / 10);
   return {
-    ...{ id, url, peers, listen, hasTls, cluster, dataDir, join, machine, codec },
-    ...{ commandBytesMax, snapshotEvery, electionMs, heartbeatMs, version, compareStates },
+    id,
+    url,
+    peers,
+    listen,
+    hasTls,
+    cluster,
+    dataDir,
+    join,
+    machine,
+    codec,
+    commandBytesMax,
+    snapshotEvery,
+    electionMs,
+    heartbeatMs,
+    version,
+    compareStates,
   };
 }
 

@@ -104,7 +104,11 @@ export class Replica<Result, Failure, Author = never> {
     const { clock, machine, slices, metrics, proposer } = this.deps;
     return new ApplyQueue(
       {
-        ...{ clock, machine, slices, metrics, proposer },
+        clock,
+        machine,
+        slices,
+        metrics,
+        proposer,
         onConfState: (confState) => {
           this.role.confState = confState;
           this.role.refresh();

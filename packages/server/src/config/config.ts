@@ -301,7 +301,8 @@ export function makeConfig(settings: RawSettings, extra: ConfigExtra = {}): Memb
     authTokenTtlSeconds: read.number('auth-token-ttl', 300),
     bcryptCost: read.number('bcrypt-cost'),
     unsafeNoFsync: read.bool('unsafe-no-fsync'),
-    ...{ inMemory: extra.inMemory ?? false, sharesProcess: extra.sharesProcess ?? false },
+    inMemory: extra.inMemory ?? false,
+    sharesProcess: extra.sharesProcess ?? false,
   };
   verify(config, read, settings);
   const flagProblem = unsupportedFlagProblem(settings);

@@ -50,7 +50,10 @@ function checkOf(own: readonly (KeyHashResult | ErrorSymbol)[], peers: readonly 
     requestTimeoutMs: 7_000,
   });
   return {
-    ...{ check, setup, raised, requestedRevisions },
+    check,
+    setup,
+    raised,
+    requestedRevisions,
     store: (...texts: string[]) => {
       stored = texts.map(hashOf);
     },

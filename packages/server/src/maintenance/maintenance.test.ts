@@ -22,7 +22,9 @@ async function start(flags: readonly string[], hashOf: (url: string) => number =
   const hashRequests: string[] = [];
   const maintenance = new Maintenance(
     {
-      ...{ clock, logger, alarms },
+      clock,
+      logger,
+      alarms,
       memberId: 1n,
       clusterId: 9n,
       cluster: { members: [1n, 2n, 3n].map((id) => listed(id, `http://m${id}:1`)) },

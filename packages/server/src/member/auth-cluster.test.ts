@@ -105,7 +105,8 @@ test("a password change that a member learns from a snapshot invalidates the use
     await addRoot(leader);
     await propose(leader, RequestField.authEnable, pb.AuthEnableRequest, {});
     const authenticated = await propose(leader, RequestField.authenticate, pb.InternalAuthenticateRequest, {
-      ...{ name: 'root', simpleToken: 'old' },
+      name: 'root',
+      simpleToken: 'old',
     });
     const token = authenticated.kind === 'authenticated' ? authenticated.simpleToken : '';
     await until(() => follower.appliedIndex() === leader.appliedIndex());

@@ -33,7 +33,8 @@ export class LeaderTransfer {
     const [from, sinceMs] = [leader(), clock.nowMs()];
     logger.info('leadership transfer starting', {
       ...ownId,
-      ...{ 'current-leader-member-id': from, 'transferee-member-id': to },
+      'current-leader-member-id': from,
+      'transferee-member-id': to,
     });
     return new Promise<boolean>((resolve) => {
       const transfer: PendingTransfer = {

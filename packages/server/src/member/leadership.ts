@@ -54,7 +54,10 @@ export class Leadership implements MemberPart {
     const { clock, logger, memberId, isSoleMember, peers } = deps;
     this.initialTickAdvance = new InitialElectionTickAdvance(
       {
-        ...{ clock, logger, memberId, isSoleMember },
+        clock,
+        logger,
+        memberId,
+        isSoleMember,
         activePeers: () => peers.activePeers(),
         hasLeader: () => deps.leader() !== 0n,
         advance: deps.advanceTicks,

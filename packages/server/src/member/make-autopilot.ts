@@ -30,7 +30,10 @@ export function makeAutopilot(
   if (config.autopilot === undefined) return undefined;
   const { memberId, clusterId, cluster } = storage;
   const member: PilotedMember = {
-    ...{ memberId, clusterId, cluster, appliedIndex },
+    memberId,
+    clusterId,
+    cluster,
+    appliedIndex,
     raft: replica,
     store: () => state.store,
     isAuthEnabled: () => state.auth.isEnabled,

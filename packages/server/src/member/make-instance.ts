@@ -21,7 +21,12 @@ export function makeInstanceParts(
 ): { readonly monitor: InstanceMonitor; readonly handler: InstanceHandler } {
   const { memberId, clusterId, cluster, firstPeers, raftStorage } = storage;
   const member = {
-    ...{ ...deps, memberId, clusterId, cluster, instance, raftStorage },
+    ...deps,
+    memberId,
+    clusterId,
+    cluster,
+    instance,
+    raftStorage,
     // After a start the database is ahead of the entries that raft has replayed.
     appliedIndex: () => Math.max(appliedIndex(), state.backend.consistentIndex),
     raft: replica,

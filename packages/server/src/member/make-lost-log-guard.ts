@@ -24,7 +24,14 @@ export function makeLostLogGuard(
   };
   return new LostLogGuard(
     {
-      ...{ clock, logger, onFatal, memberId, raftStorage, logStatus, logStatusFile, replica },
+      clock,
+      logger,
+      onFatal,
+      memberId,
+      raftStorage,
+      logStatus,
+      logStatusFile,
+      replica,
       members: () => cluster.members.map(listed),
       firstPeers: storage.firstPeers.map(listed),
       fetchMembers: async (url, timeoutMs) => {

@@ -37,7 +37,11 @@ export function makeReplica(context: PartContext, quota: Quota, slow: SlowReques
     { requestTimeoutMs, requestBytesMax: Math.min(config.requestBytesMax, entryBytesMax) },
   );
   const machine = new MemberStateMachine({
-    ...{ clock, logger, node, state, notify },
+    clock,
+    logger,
+    node,
+    state,
+    notify,
     applier: makeApplier(context, quota, proposer),
     onApplied: (data, tookMs, isSuccess) => {
       slow.applied(data, tookMs);
@@ -52,7 +56,16 @@ export function makeReplica(context: PartContext, quota: Quota, slow: SlowReques
   );
   const replica = new Replica(
     {
-      ...{ clock, logger, slices, metrics, node, raftStorage, snapshotter, proposer, flushResponses, onFatal },
+      clock,
+      logger,
+      slices,
+      metrics,
+      node,
+      raftStorage,
+      snapshotter,
+      proposer,
+      flushResponses,
+      onFatal,
       log: wal,
       machine: deps.onApplied === undefined ? machine : observeStateMachine(machine, deps.onApplied),
       onRoleChange: (role) => notify((part) => part.roleChanged?.(role)),
@@ -110,7 +123,12 @@ function makeApplier(
   };
   return new Applier(
     {
-      ...{ store: state.store, alarms: state.alarms, leases: state.lessor, auth: state.auth, membership, quota },
+      store: state.store,
+      alarms: state.alarms,
+      leases: state.lessor,
+      auth: state.auth,
+      membership,
+      quota,
       logger: deps.logger,
       onOverQuota: () => notify((part) => part.quotaExceeded?.()),
       onMembershipEntry: (data, index) => instance.membershipEntryApplied(data, index),

@@ -11,7 +11,10 @@ import type { MemberDeps } from './member-deps.ts';
 export function openAuth(deps: MemberDeps, cluster: Cluster, leases: Lessor, backend: Backend): AuthStore {
   const { logger, tokens, passwords } = deps;
   return new AuthStore({
-    ...{ backend, leases, logger, tokens },
+    backend,
+    leases,
+    logger,
+    tokens,
     hashPassword: (password) => passwords.hashNow(password),
     countsOwnEntry: () => passwordFormOf(cluster.version, false) === 'plain',
   });

@@ -47,7 +47,11 @@ export async function openPilotedMember(deps: PilotedMemberDeps, config: MemberC
   const start = new MemberStart(
     { ...deps, describeDamage, advice: makeHistoryAdvice(deps.clock, config) },
     {
-      ...{ ...autopilotOptions(config), layout, isFounder, flagsError, forceNewCluster },
+      ...autopilotOptions(config),
+      layout,
+      isFounder,
+      flagsError,
+      forceNewCluster,
       flags: clusterFlagsOf(deps, config),
       advertisedUrls: config.advertisePeerUrls.map(({ href }) => href),
       initialUrls: config.initialCluster.get(name) ?? [],

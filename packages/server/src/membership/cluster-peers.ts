@@ -65,7 +65,9 @@ export class ClusterPeers implements MemberPart {
       case 'added':
         logger.info('added member', {
           ...own,
-          ...{ 'added-peer-id': id, 'added-peer-peer-urls': peerUrls, 'added-peer-is-learner': isLearner },
+          'added-peer-id': id,
+          'added-peer-peer-urls': peerUrls,
+          'added-peer-is-learner': isLearner,
         });
         return;
       case 'promoted':

@@ -18,7 +18,9 @@ function start() {
       sha1: () => new Uint8Array(20),
       network: { activeSince: () => 0 },
       replica: {
-        ...{ leader: 1n, isLeader: true, committedIndex: 5 },
+        leader: 1n,
+        isLeader: true,
+        committedIndex: 5,
         proposeConfChange: (change) => {
           proposed.push(change.nodeId);
           return () => {};

@@ -32,8 +32,13 @@ async function setUp(t: TestContext, founders: number, options: (folder: string)
     const where = i < founders ? { 'initial-cluster': listed.join() } : { join: urls[0] as string };
     const times = { 'heartbeat-interval': 30, 'election-timeout': 300 };
     const member = await startQuorate({
-      ...{ autopilot: true, dataDir: join(folder, `m${i}`), peerUrls: [urls[i] as string], sharesProcess: true },
-      ...{ logger: { debug() {}, info: log, warn: log, error: log }, ...common, ...more },
+      autopilot: true,
+      dataDir: join(folder, `m${i}`),
+      peerUrls: [urls[i] as string],
+      sharesProcess: true,
+      logger: { debug() {}, info: log, warn: log, error: log },
+      ...common,
+      ...more,
       flags: { name: `m${i}`, ...where, ...times, ...common.flags, ...more.flags },
     });
     started.push(member);

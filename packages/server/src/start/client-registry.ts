@@ -34,7 +34,8 @@ export class ClientRegistry implements Registry {
     const entries = await range.toArray();
     return {
       entries: entries.map(({ key, value, createRevision }) => ({
-        ...{ key: key.trim(), value: value.trim() },
+        key: key.trim(),
+        value: value.trim(),
         createRevision,
       })),
       revision: range.revision,

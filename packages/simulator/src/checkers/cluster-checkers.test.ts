@@ -96,14 +96,20 @@ describe('leases', () => {
   const { InternalRaftRequest, LeaseRevokeRequest } = etcdserverpb;
   const revoked = (atMs: number): TimedEntry[] => [
     {
-      ...{ index: 1, term: 2, appliedMs: atMs },
+      index: 1,
+      term: 2,
+      appliedMs: atMs,
       data: InternalRaftRequest.encode(
         InternalRaftRequest.create({ leaseRevoke: LeaseRevokeRequest.create({ id: 7n }) }),
       ),
     },
   ];
   const lease = (more: Partial<LeaseRecord> = {}): LeaseRecord => ({
-    ...{ id: 7n, client: 0, ttlSeconds: 2, losses: [], revokedMs: undefined },
+    id: 7n,
+    client: 0,
+    ttlSeconds: 2,
+    losses: [],
+    revokedMs: undefined,
     renewals: [{ sentMs: 1_000, receivedMs: 1_001, ttlSeconds: 2 }],
     ...more,
   });
@@ -144,8 +150,11 @@ test('a guarded write with an older fencing token is reported, separately for lo
 test('the access of the restricted user is checked only while its permission does not change', () => {
   const change = (isAllowed: boolean, invokedMs: number, returnedMs: number) => ({ isAllowed, invokedMs, returnedMs });
   const put = (isDenied: boolean, invokedMs: number, returnedMs: number) => ({
-    ...{ what: 'put' as const, member: 'm0', isDenied },
-    ...{ invokedMs, returnedMs },
+    what: 'put' as const,
+    member: 'm0',
+    isDenied,
+    invokedMs,
+    returnedMs,
   });
   const changes = [change(true, 10, 20), change(false, 50, Number.POSITIVE_INFINITY)];
   const right = [put(true, 1, 5), put(false, 5, 15), put(true, 15, 25), put(false, 30, 40), put(true, 60, 70)];

@@ -55,7 +55,8 @@ export class Program {
     this.clock = new CountingClock(clientProcess, { rate: 1, wallOffsetMs: 0 });
     this.client = new Client(
       {
-        ...{ clock: this.clock, random },
+        clock: this.clock,
+        random,
         openChannel: (endpoint, observer) => {
           const node = hasOneEndpoint ? pick(random, model.cluster.nodes) : model.cluster.nodes[Number(endpoint)];
           const channel = new SimulatedChannel({ network, clientProcess }, name, node as SimulatedNode, observer);

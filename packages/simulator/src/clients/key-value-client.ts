@@ -94,7 +94,11 @@ export class KeyValueClient {
     }
     rpc.network.trace.add(rpc.name, `${id} ${request.method} at ${node.name}: ${describeOutcome(outcome)}`);
     record({
-      ...{ id, client: this.number, member: memberOf(node, outcome), request, invokedMs },
+      id,
+      client: this.number,
+      member: memberOf(node, outcome),
+      request,
+      invokedMs,
       returnedMs: outcome.kind === 'unknown' ? Number.POSITIVE_INFINITY : scheduler.nowMs,
       outcome: isOk
         ? { kind: 'ok', response: { method: request.method, message: outcome.response } as KeyValueResponse }

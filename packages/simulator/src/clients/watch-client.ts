@@ -122,7 +122,11 @@ export class WatchClient {
     const stream = new ClientStream(network, this.name, node, services.Watch.methods.Watch, handlers, token);
     const open: OpenWatch = {
       record: {
-        ...{ id: nextId(), client: this.number, member: node.name, request, responses },
+        id: nextId(),
+        client: this.number,
+        member: node.name,
+        request,
+        responses,
         invokedMs: scheduler.nowMs,
         completeTo: 0,
       },

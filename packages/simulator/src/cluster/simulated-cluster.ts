@@ -112,7 +112,9 @@ export class SimulatedCluster {
     const nodeAt = (url: string) => this.nodes.find((node) => node.url === url);
     return new SimulatedNode(
       {
-        ...{ scheduler: this.scheduler, trace: this.trace, seed: scenario.seed },
+        scheduler: this.scheduler,
+        trace: this.trace,
+        seed: scenario.seed,
         memberDepsOf: (node, clock, random) => ({
           connect: (source) =>
             new SimulatedPeerNetwork(network, node, source, nodeAt, this.peerNetworks, {

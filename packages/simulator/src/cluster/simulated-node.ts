@@ -220,7 +220,10 @@ export class SimulatedNode implements ProcessScheduler {
     const member = await openPilotedMember(
       {
         ...memberDepsOf(this, clock, random),
-        ...{ clock, random, logger, metrics },
+        clock,
+        random,
+        logger,
+        metrics,
         disk: this.disk.disk,
         joinToken: this.joinToken,
         serveWaiting: (source) => {

@@ -77,7 +77,10 @@ export class Admin {
     const invokedMs = scheduler.nowMs;
     const outcome = await rpc.call(node, services.KV.methods.Compact, message, { timeoutMs });
     recorder.record({
-      ...{ id, client: recorder.client, member: memberOf(node, outcome), invokedMs },
+      id,
+      client: recorder.client,
+      member: memberOf(node, outcome),
+      invokedMs,
       request: { method: 'compact', message },
       returnedMs: outcome.kind === 'unknown' ? Number.POSITIVE_INFINITY : scheduler.nowMs,
       outcome:

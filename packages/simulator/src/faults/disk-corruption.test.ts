@@ -11,7 +11,12 @@ function onlyFaults(seed: number, faults: readonly Fault[], flags: readonly stri
   const { leaseSoak, restore, ...drawn } = drawScenario(seed, { operations: 150 });
   return {
     ...drawn,
-    ...{ members: 3, hasUsers: false, waitsForLeader: true, faults, thinkMs: 20, clients: 4 },
+    members: 3,
+    hasUsers: false,
+    waitsForLeader: true,
+    faults,
+    thinkMs: 20,
+    clients: 4,
     network: { latencyMs: 0.5, jitterMs: 0.5, loss: 0, duplication: 0, reorders: false },
     disks: Array.from({ length: 3 }, () => ({ syncMs: 1, otherMs: 0.05 })),
     clockRates: [1, 1, 1],
@@ -82,8 +87,16 @@ test('a misdirected write is detected when the file is read again, or has no eff
   for (let seed = 5; seed <= 10; seed++) {
     const pathSuffix = seed % 2 === 0 ? '.wal' : '/db';
     const misdirected: Fault = {
-      ...{ atMs: 600, kind: 'misdirect-write', node: 1, pathSuffix, skip: 0, byBytes: seed % 2 === 0 ? -512 : 4096 },
-      ...{ crashMs: 10, mode: 'process', downMs: 50, forMs: 3_000 },
+      atMs: 600,
+      kind: 'misdirect-write',
+      node: 1,
+      pathSuffix,
+      skip: 0,
+      byBytes: seed % 2 === 0 ? -512 : 4096,
+      crashMs: 10,
+      mode: 'process',
+      downMs: 50,
+      forMs: 3_000,
     };
     const lines = await traceOf(onlyFaults(seed, [misdirected], ['--backend-batch-interval=1ms']));
     assert.equal(count(lines, /m1 disk: misdirect/), 1);

@@ -33,7 +33,10 @@ const sectorBytes = 512;
 function drawMisdirection(random: Random, { members }: Scenario, atMs: number): Fault {
   const sectors = pick(random, [1, 8, 8, 16, 64]) * (chance(random, 0.5) ? 1 : -1);
   return {
-    ...{ atMs, kind: 'misdirect-write', node: nextBelow(random, members), byBytes: sectors * sectorBytes },
+    atMs,
+    kind: 'misdirect-write',
+    node: nextBelow(random, members),
+    byBytes: sectors * sectorBytes,
     pathSuffix: pick(random, ['.wal', '.wal', '/db', '/db', '.snap']),
     skip: pick(random, [0, 0, 1, 5]),
     ...(chance(random, 0.3) ? { into: pick(random, ['database', 'log'] as const) } : {}),

@@ -30,7 +30,10 @@ function drawCrashAt(
   operationsMax: number,
 ): Fault {
   return {
-    ...{ atMs, kind: 'crash-at', node, pathSuffix },
+    atMs,
+    kind: 'crash-at',
+    node,
+    pathSuffix,
     operations: nextBelow(random, operationsMax),
     mode: pick(random, ['synced', 'torn', 'torn', 'process']),
     downMs: between(random, 20, 300),
@@ -80,8 +83,11 @@ function compactAndCrash(context: ScriptContext): FaultScript {
   const node = drawNode(context);
   const atMs = context.drawStartMs();
   const crash: Fault = {
-    ...{ atMs: atMs + between(random, 5, 300), kind: 'crash', node },
-    ...{ mode: pick(random, ['synced', 'torn', 'process'] as const), downMs: between(random, 20, 300) },
+    atMs: atMs + between(random, 5, 300),
+    kind: 'crash',
+    node,
+    mode: pick(random, ['synced', 'torn', 'process'] as const),
+    downMs: between(random, 20, 300),
   };
   const compact: Fault = { atMs, kind: 'compact', node, revisionsBack: nextBelow(random, 5) };
   return { faults: [compact, crash], flags: { 'compaction-batch-limit': 1 } };

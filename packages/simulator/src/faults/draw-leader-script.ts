@@ -29,7 +29,10 @@ export function staleLeader(context: ScriptContext): FaultScript {
     faults,
     flags: { 'heartbeat-interval': electionMs / 10, 'election-timeout': electionMs },
     overrides: {
-      ...{ clients: 7, shortTimeouts: true, thinkMs: 20, operations: 2 * scenario.operations },
+      clients: 7,
+      shortTimeouts: true,
+      thinkMs: 20,
+      operations: 2 * scenario.operations,
       network: { ...scenario.network, latencyMs: pick(random, [1, 3]), reorders: chance(random, 0.1) },
       disks: scenario.disks.map((speed, index) => (index === slow ? { syncMs: 20, otherMs: 0.1 } : speed)),
     },

@@ -111,8 +111,13 @@ function membershipChangeDuringSnapshot(context: ScriptContext): FaultScript {
   for (let member = 0; member < members; member++)
     faults.push({ atMs: returnMs - 100, kind: 'disk-slow', node: member, times: 300, forMs: 2_000, pathSuffix: '/db' });
   faults.push({
-    ...{ atMs: returnMs, trigger: 'snapshot', triggerDelayMs: between(random, 10, 60), kind: 'replace', node: other },
-    ...{ asLearner: chance(random, 0.3), restartsRemoved: false },
+    atMs: returnMs,
+    trigger: 'snapshot',
+    triggerDelayMs: between(random, 10, 60),
+    kind: 'replace',
+    node: other,
+    asLearner: chance(random, 0.3),
+    restartsRemoved: false,
   });
   const frequent = frequentSnapshots(scenario);
   // No other commit of the database may happen in this window.

@@ -39,7 +39,11 @@ export function drawScenario(seed: number, limits: Partial<ScenarioLimits> = {})
   const heartbeatMs = pick(random, [20, 50, 100]);
   const shared = drawSharedFlags(random, heartbeatMs);
   const scenario: Scenario = {
-    ...{ seed, members, clients, operations, thinkMs },
+    seed,
+    members,
+    clients,
+    operations,
+    thinkMs,
     waitsForLeader: hasUsers || chance(random, 0.8),
     hasUsers,
     writeProfile: 'default',
@@ -81,7 +85,9 @@ function withWindows(scenario: Scenario): Scenario {
 function drawSendCrashes(random: Random, members: number, durationMs: number): Fault[] {
   if (!chance(random, sendCrashRate)) return [];
   return Array.from({ length: 1 + nextBelow(random, 4) }, () => ({
-    ...{ atMs: between(random, 0, durationMs), kind: 'crash-at-send' as const, node: nextBelow(random, members) },
+    atMs: between(random, 0, durationMs),
+    kind: 'crash-at-send' as const,
+    node: nextBelow(random, members),
     messages: nextBelow(random, 200),
     mode: pick(random, crashModes),
     downMs: 20 + exponential(random, 500),

@@ -53,8 +53,14 @@ function crashWhileSaving(context: ScriptContext): FaultScript {
   return lagRepeatedly(context, node, (returnMs) => [
     { atMs: returnMs - 20, kind: 'disk-slow', node, times: 30, forMs: 600, pathSuffix: '.snap' },
     {
-      ...{ atMs: returnMs - 20, trigger: 'snapshot', kind: 'crash-at', node, pathSuffix: '.snap' },
-      ...{ operations: nextBelow(random, 6), mode: 'synced', downMs: between(random, 20, 100) },
+      atMs: returnMs - 20,
+      trigger: 'snapshot',
+      kind: 'crash-at',
+      node,
+      pathSuffix: '.snap',
+      operations: nextBelow(random, 6),
+      mode: 'synced',
+      downMs: between(random, 20, 100),
     },
   ]);
 }

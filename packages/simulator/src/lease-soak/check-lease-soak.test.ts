@@ -7,7 +7,11 @@ import { checkLeaseSoak, type SoakLease } from './check-lease-soak.ts';
 const { InternalRaftRequest, LeaseRevokeRequest } = etcdserverpb;
 
 const lease: SoakLease = {
-  ...{ id: 7n, client: -1, ttlSeconds: 1_000, losses: [], revokedMs: undefined },
+  id: 7n,
+  client: -1,
+  ttlSeconds: 1_000,
+  losses: [],
+  revokedMs: undefined,
   renewals: [{ sentMs: 0, receivedMs: 10, ttlSeconds: 1_000 }],
 };
 

@@ -76,8 +76,12 @@ export function readOptions(args: readonly string[]): Options {
     throw new Error('--every-crash requires --seed, without --trace');
   return {
     ...rest,
-    ...{ scenario, trace, seeds: count('seeds', values.seeds, 1), from: count('from', values.from, 0) },
-    ...{ operations: count('operations', values.operations, 1), jobs: count('jobs', values.jobs, 1) },
+    scenario,
+    trace,
+    seeds: count('seeds', values.seeds, 1),
+    from: count('from', values.from, 0),
+    operations: count('operations', values.operations, 1),
+    jobs: count('jobs', values.jobs, 1),
     everyCrash: everyCrash === undefined ? undefined : count('every-crash', everyCrash, 1),
     script: values.script === undefined ? undefined : scriptOf(values.script),
     seed: seed === undefined ? undefined : count('seed', seed, 0),

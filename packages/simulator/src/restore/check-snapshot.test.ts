@@ -15,7 +15,8 @@ const requests = [
   { put: PutRequest.create({ key, value: second }) },
 ];
 const log: AppliedEntry[] = requests.map((request, i) => ({
-  ...{ index: i + 1, term: 1 },
+  index: i + 1,
+  term: 1,
   data: InternalRaftRequest.encode(InternalRaftRequest.create(request)).slice(),
 }));
 
@@ -25,15 +26,24 @@ function put(main: number, version: number, value: Uint8Array) {
 }
 
 const validContent: DatabaseContent = {
-  ...{ index: 3, revision: 3, compactRevision: -1, finishedCompactRevision: -1 },
+  index: 3,
+  revision: 3,
+  compactRevision: -1,
+  finishedCompactRevision: -1,
   records: [put(2, 1, first), put(3, 2, second)],
   leases: new Map([[7n, 5]]),
-  ...{ users: [], isAuthEnabled: false, alarms: 0, problems: [] },
+  users: [],
+  isAuthEnabled: false,
+  alarms: 0,
+  problems: [],
 };
 
 function violations(content: Partial<DatabaseContent>, rest: Partial<SavedSnapshot> = {}): string[] {
   const snapshot: SavedSnapshot = {
-    ...{ member: 'm0.1', bytes: new Uint8Array(0), revisionMin: 2, revisionMax: 3 },
+    member: 'm0.1',
+    bytes: new Uint8Array(0),
+    revisionMin: 2,
+    revisionMax: 3,
     ...rest,
     content: { ...validContent, ...content },
   };

@@ -77,7 +77,11 @@ function contentOf(backend: BackendReader): Omit<DatabaseContent, 'index' | 'pro
   const compactRevision = Math.max(scheduled, finishedCompactRevision);
   return {
     revision: Math.max(1, compactRevision, records.at(-1)?.main ?? 0),
-    ...{ compactRevision, finishedCompactRevision, records, leases, users },
+    compactRevision,
+    finishedCompactRevision,
+    records,
+    leases,
+    users,
     isAuthEnabled: backend.get(BucketId.auth, latin1ToBytes('authEnabled'))?.[0] === 1,
     alarms: valuesOf(backend, BucketId.alarm).length,
   };

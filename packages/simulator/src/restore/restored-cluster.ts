@@ -86,7 +86,11 @@ export class RestoredCluster {
     cluster.trace.add('restore', `${nodes.length} members from revision ${content.revision} of ${snapshot.member}`);
     const rpc = new RpcClient('restorer', cluster.network, content.isAuthEnabled ? rootLogin : undefined);
     return {
-      ...{ cluster, rpc, content, bumpRevision, startedMs: scheduler.nowMs },
+      cluster,
+      rpc,
+      content,
+      bumpRevision,
+      startedMs: scheduler.nowMs,
       bootstrap: makeBootstrap(deps.sha1, initialCluster, token),
       call: (node, method, request) => this.call(rpc, node, method, request),
       reportViolation: (text) => this.reportViolation(text),

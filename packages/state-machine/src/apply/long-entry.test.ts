@@ -151,8 +151,14 @@ class Pair {
     const output = new TestOutput();
     this.outputs.push({ output, from: startRevision === 0 ? currentRevision + 1 : startRevision, events: [] });
     this.hub.openStream(output).create({
-      ...{ key: latin1ToBytes('k'), rangeEnd: latin1ToBytes('l'), startRevision, prevKv: this.below(2) === 0 },
-      ...{ progressNotify: false, filters: [], watchId: 0, fragment: false },
+      key: latin1ToBytes('k'),
+      rangeEnd: latin1ToBytes('l'),
+      startRevision,
+      prevKv: this.below(2) === 0,
+      progressNotify: false,
+      filters: [],
+      watchId: 0,
+      fragment: false,
     });
   }
 
@@ -162,9 +168,14 @@ class Pair {
     const key = latin1ToBytes(this.key());
     assert.deepEqual(sliced.get(key), steady.get(key));
     const request = etcdserverpb.RangeRequest.create({
-      ...{ key, rangeEnd: latin1ToBytes(this.below(2) === 0 ? 'l' : this.key()), limit: this.below(3) * 20 },
-      ...{ countOnly: this.below(4) === 0, sortTarget: this.below(5), sortOrder: this.below(3) },
-      ...{ keysOnly: this.below(3) === 0, minModRevision: this.below(3) === 0 ? this.below(20) : 0 },
+      key,
+      rangeEnd: latin1ToBytes(this.below(2) === 0 ? 'l' : this.key()),
+      limit: this.below(3) * 20,
+      countOnly: this.below(4) === 0,
+      sortTarget: this.below(5),
+      sortOrder: this.below(3),
+      keysOnly: this.below(3) === 0,
+      minModRevision: this.below(3) === 0 ? this.below(20) : 0,
     });
     assert.deepEqual(sliced.range(request), steady.range(request));
     const leased = compare('k', { target: CompareTarget.LEASE, rangeEnd: latin1ToBytes('l'), lease: 0n });

@@ -36,8 +36,11 @@ async function readFile(disk: Disk, path: string): Promise<InstanceRecord | unde
     const instance = instanceFromText(instanceText(fields.instance));
     if (instance === undefined) return undefined;
     return {
-      ...{ clusterId: idOf(fields.clusterId), memberId: idOf(fields.memberId), instance },
-      ...{ confirmedIds: fields.confirmedIds.map(idOf), formerIds: fields.formerIds.map(String) },
+      clusterId: idOf(fields.clusterId),
+      memberId: idOf(fields.memberId),
+      instance,
+      confirmedIds: fields.confirmedIds.map(idOf),
+      formerIds: fields.formerIds.map(String),
       pairId: typeof fields.pairId === 'string' ? fields.pairId : undefined,
     };
   } catch {

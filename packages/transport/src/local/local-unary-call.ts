@@ -103,7 +103,11 @@ export class LocalUnaryCall extends LocalCall implements UnaryCall {
     const { path, requestBytes, responseBytes } = this;
     const startedWallMs = clock.wallMs() - tookMs;
     options.slowUnary.answered({
-      ...{ path, startedWallMs, tookMs, requestBytes, responseBytes },
+      path,
+      startedWallMs,
+      tookMs,
+      requestBytes,
+      responseBytes,
       address: this.peer.address,
     });
   }

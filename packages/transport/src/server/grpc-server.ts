@@ -73,7 +73,11 @@ export class GrpcServer {
     const { clock, options, deadlines } = this.shared;
     this.local = new LocalClient(
       {
-        ...{ clock, options, deadlines, counters: this.shared.counters, calls: this.localCalls },
+        clock,
+        options,
+        deadlines,
+        counters: this.shared.counters,
+        calls: this.localCalls,
         onCallEnd: () => this.checkDrained(),
       },
       this.routes,

@@ -2,7 +2,9 @@
 import type { Flag } from '../../command-line/flag.ts';
 
 export const flag = (name: string, kind: Flag['kind'], meaning: string, more: Partial<Flag> = {}): Flag => ({
-  ...{ name, kind, meaning },
+  name,
+  kind,
+  meaning,
   ...more,
 });
 

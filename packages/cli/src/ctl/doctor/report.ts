@@ -114,7 +114,9 @@ function reportObject({ status, view, findings, skipped, prefixes }: Diagnosis):
     clusterId: hex(view.clusterId),
     instance: view.instance,
     findings: findings.map(({ code, severity, summary, members: ids, recoverFrom, steps }) => ({
-      ...{ code, severity, summary },
+      code,
+      severity,
+      summary,
       members: ids.map(hex),
       recoverFrom: hex(recoverFrom),
       steps,

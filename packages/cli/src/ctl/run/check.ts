@@ -17,8 +17,14 @@ interface Load {
 }
 
 const loadNames: Readonly<Record<string, 's' | 'm' | 'l' | 'xl'>> = {
-  ...{ s: 's', small: 's', m: 'm', medium: 'm' },
-  ...{ l: 'l', large: 'l', xl: 'xl', xLarge: 'xl' },
+  s: 's',
+  small: 's',
+  m: 'm',
+  medium: 'm',
+  l: 'l',
+  large: 'l',
+  xl: 'xl',
+  xLarge: 'xl',
 };
 const rates = {
   s: { clients: 50, writes: 150 },

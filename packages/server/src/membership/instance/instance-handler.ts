@@ -48,7 +48,11 @@ export class InstanceHandler implements InstanceSource {
     const { id } = instance.current;
     if (id !== undefined && id === request.instance.id) instance.confirm(request.memberId);
     return encodeInstanceMessage({
-      ...{ clusterId, memberId, hasCaughtUp, appliedIndex: appliedIndex(), revision: revision() },
+      clusterId,
+      memberId,
+      hasCaughtUp,
+      appliedIndex: appliedIndex(),
+      revision: revision(),
       instance: instance.current,
       standing: this.standingOf(request.memberId),
       log: compareEntries(this.deps, request.samples),

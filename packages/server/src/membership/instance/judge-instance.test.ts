@@ -14,8 +14,16 @@ function isOther(
   hasFollowed = hasServed,
 ): boolean {
   const report: InstanceReport = {
-    ...{ clusterId: 7n, memberId: 2n, instance: instanceFromText(other) as Instance, standing: 'served' },
-    ...{ log: 'unknown', hasCaughtUp: true, appliedIndex: 50, revision: 9, objects: false, ...details },
+    clusterId: 7n,
+    memberId: 2n,
+    instance: instanceFromText(other) as Instance,
+    standing: 'served',
+    log: 'unknown',
+    hasCaughtUp: true,
+    appliedIndex: 50,
+    revision: 9,
+    objects: false,
+    ...details,
   };
   assert.deepEqual(decodeInstanceReport(encodeInstanceMessage(report)), report);
   return (

@@ -30,8 +30,11 @@ const bootstrapTerm = 1;
 export const hasLeaderEntries = (log: MemoryStorage): boolean => log.term(log.lastIndex()) > bootstrapTerm;
 
 const recordOf = ({ clusterId, memberId }: Ids, instance: Instance): InstanceRecord => ({
-  ...{ clusterId, memberId, instance },
-  ...{ confirmedIds: [], formerIds: [] },
+  clusterId,
+  memberId,
+  instance,
+  confirmedIds: [],
+  formerIds: [],
 });
 
 async function readOwnRecord(disk: Disk, layout: DataDirectoryLayout, ids: Ids): Promise<InstanceRecord> {

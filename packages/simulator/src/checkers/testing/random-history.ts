@@ -121,8 +121,12 @@ class RandomHistory {
     const { key, rangeEnd } = this.requests.range(1).message as etcdserverpb.RangeRequest;
     const filters = [[], [], [etcdserverpb.FilterType.NOPUT], [etcdserverpb.FilterType.NODELETE]][this.below(4)] ?? [];
     const request = etcdserverpb.WatchCreateRequest.create({
-      ...{ key, rangeEnd: rangeEnd.length === 1 ? rangeEnd : key.subarray(0, 0) },
-      ...{ startRevision, filters, prevKv: this.below(2) === 0, progressNotify: true },
+      key,
+      rangeEnd: rangeEnd.length === 1 ? rangeEnd : key.subarray(0, 0),
+      startRevision,
+      filters,
+      prevKv: this.below(2) === 0,
+      progressNotify: true,
     });
     const invokedMs = this.createdAtMs[created] ?? 0;
     const watchResponses = new WatchResponses(invokedMs);

@@ -18,7 +18,8 @@ export const decideFirstText = 'Discard no data before you have followed the ste
 
 function processes(view: ClusterView): Holder[] {
   const holder = (instance: string | undefined, member: ListedMember | undefined, address: string): Holder => ({
-    ...{ instance, member },
+    instance,
+    member,
     name: member === undefined ? address : view.nameOf(member.id),
   });
   const own = view.responders.map(({ now, endpoint }) => holder(view.instance, view.memberOf(now.id), endpoint));

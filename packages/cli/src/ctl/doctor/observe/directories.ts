@@ -78,8 +78,11 @@ function directoryOf(path: string, { instance, database, log }: OverviewJson): D
     // A member does not write its commit index at once.
     committedIndex: countOf(Math.max(log.committedIndex, read?.appliedIndex ?? 0)),
     members: read?.members.map(({ id, name, peerUrls, clientUrls, isLearner }) => ({
-      ...{ id: idOf(id), name: String(name), isLearner },
-      ...{ peerUrls: peerUrls.map(String), clientUrls: clientUrls.map(String) },
+      id: idOf(id),
+      name: String(name),
+      isLearner,
+      peerUrls: peerUrls.map(String),
+      clientUrls: clientUrls.map(String),
     })),
   };
 }

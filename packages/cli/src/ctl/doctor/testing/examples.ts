@@ -35,8 +35,17 @@ export function responder(id: bigint, changes: Changes = {}, earlier: Changes = 
     const { leader = 1n } = all;
     const metrics = { isQuorate: false, connected: [1n, 2n, 3n], compactRevision: 5, keys: 10 };
     return {
-      ...{ id, version: '3.7.0', hasLeader: leader !== 0n, isLeader: leader === id, isLearner: false },
-      ...{ committedIndex: 5_000, appliedIndex: 5_000, revision: 40, bytes: 1e6, bytesInUse: 1e6, quotaBytes: 1e9 },
+      id,
+      version: '3.7.0',
+      hasLeader: leader !== 0n,
+      isLeader: leader === id,
+      isLearner: false,
+      committedIndex: 5_000,
+      appliedIndex: 5_000,
+      revision: 40,
+      bytes: 1e6,
+      bytesInUse: 1e6,
+      quotaBytes: 1e9,
       status: { clusterId: 0xcn, leader, term: 4, alarms: [], downgradeTarget: undefined, ...all },
       metrics: {
         ...metrics,

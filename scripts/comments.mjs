@@ -1,0 +1,52 @@
+// Wraps the comments of the sources at the width of the code, which the formatter does not do. As a program it rewrites
+// the sources, for `npm run format`.
+import { readFileSync, realpathSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { fileURLToPath } from 'node:url';
+import { columnsMax, fillLines, repositoryPaths, root } from './pages.mjs';
+
+const commentLine = /^( *(?:\/\/| \*) )(\S.*)$/;
+/** The text of a line that begins a paragraph: a tag of JSDoc or an item of a list. */
+const paragraphStart = /^(?:@|(?:-|\d+\.) )/;
+/** Directives of tools, tables and drawings must stay on their line. */
+const fixedText = /^(?:biome-ignore|@ts-|[|+])|\S {2}/;
+/** After a shorter line the author has begun a new paragraph. */
+const fullLineMin = 100;
+
+export const sourcePaths = () =>
+  repositoryPaths().filter((path) => /\.(?:tsx?|mjs)$/.test(path) && !path.includes('/generated/'));
+
+/** @param {string} source */
+export function wrapComments(source) {
+  const lines = source
+    .replace(/^( *)\/\*\* (.*) \*\/$/gm, (line, indent, text) =>
+      line.length > columnsMax && !text.includes('*/') ? `${indent}/**\n${indent} * ${text}\n${indent} */` : line,
+    )
+    .split('\n');
+  const output = [];
+  for (let start = 0, end = 1; start < lines.length; start = end++) {
+    const [, prefix, first] = commentLine.exec(lines[start]) ?? [];
+    if (first === undefined || fixedText.test(first)) {
+      output.push(lines[start]);
+      continue;
+    }
+    const indent = `${prefix}${' '.repeat(/^(?:-|\d+\.) /.exec(first)?.[0].length ?? 0)}`;
+    const texts = [first];
+    for (; lines[end]?.startsWith(indent) && lines[end - 1].length >= fullLineMin; end++) {
+      const text = lines[end].slice(indent.length);
+      if (!/^\S/.test(text) || paragraphStart.test(text) || fixedText.test(text)) break;
+      texts.push(text);
+    }
+    const paragraph = lines.slice(start, end);
+    const fits = paragraph.every((line) => line.length <= columnsMax);
+    output.push(...(fits ? paragraph : fillLines(texts.join(' '), prefix, indent)));
+  }
+  return output.join('\n');
+}
+
+if (realpathSync(process.argv[1]) === fileURLToPath(import.meta.url)) {
+  for (const path of sourcePaths()) {
+    const source = readFileSync(join(root, path), 'utf8');
+    if (wrapComments(source) !== source) writeFileSync(join(root, path), wrapComments(source));
+  }
+}
