@@ -2,7 +2,8 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { PublicApi } from './public-api.mjs';
 
-// For the library that others build on, every member needs a docstring, and every type that it refers to must be exported.
+// For the library that others build on, every member needs a docstring, and every type that it refers to must be
+// exported.
 for (const { name, isComplete } of [
   { name: 'raft', isComplete: true },
   { name: 'replica', isComplete: false },

@@ -1,5 +1,6 @@
-// Bundles the command `quorate` from its sources into packages/cli/dist/bundle. Node.js loads these few files in a third of the time that the
-// several hundred modules of the packages take. Parts that few members need, such as tracing, stay in files of their own.
+// Bundles the command `quorate` from its sources into packages/cli/dist/bundle. Node.js loads these few files in a
+// third of the time that the several hundred modules of the packages take. Parts that few members need, such as
+// tracing, stay in files of their own.
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { bundleCtl, bundleModules, root, writeBundle } from './bundling.mjs';

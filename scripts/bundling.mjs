@@ -1,4 +1,5 @@
-// Bundles sources of the workspace with esbuild. The packages of the workspace are read from their sources, so no other build is needed.
+// Bundles sources of the workspace with esbuild. The packages of the workspace are read from their sources, so no other
+// build is needed.
 import { createHash } from 'node:crypto';
 import { mkdirSync, readdirSync, readFileSync, realpathSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { isBuiltin, SourceMap } from 'node:module';
@@ -13,8 +14,8 @@ export const root = dirname(dirname(fileURLToPath(import.meta.url)));
 const mainFields = ['module', 'main'];
 
 /**
- * Returns the declaration file or the module that a package of the workspace exports under this specifier, for example `@quorate/base/node`,
- * or undefined for other packages.
+ * Returns the declaration file or the module that a package of the workspace exports under this specifier, for example
+ * `@quorate/base/node`, or undefined for other packages.
  * @param {string} specifier
  * @param {'types' | 'default'} condition
  */
@@ -43,8 +44,8 @@ export const workspaceSources = (imported) => ({
 });
 
 /**
- * Turns `require` of the modules of Node.js, which packages in CommonJS call, into imports. `createRequire` would fail when a program bundles
- * the result again.
+ * Turns `require` of the modules of Node.js, which packages in CommonJS call, into imports. `createRequire` would fail
+ * when a program bundles the result again.
  * @type {import('esbuild').Plugin}
  */
 const importedBuiltins = {
@@ -64,7 +65,8 @@ const importedBuiltins = {
 };
 
 /**
- * Puts the code of the thread that hashes passwords into the bundle. It is valid as a script and as a module, because `--input-type` decides that.
+ * Puts the code of the thread that hashes passwords into the bundle. It is valid as a script and as a module, because
+ * `--input-type` decides that.
  * @type {import('esbuild').Plugin}
  */
 const embeddedWorker = {
@@ -83,8 +85,8 @@ const embeddedWorker = {
 const withoutNativeModules = { 'process.env.WS_NO_BUFFER_UTIL': 'true', 'process.env.WS_NO_UTF_8_VALIDATE': 'true' };
 
 /**
- * Converts a source map to the table that packages/telemetry/src/node/source-positions.ts reads: a line with the names of the
- * sources in JSON, then two numbers of 16 bits for each line of the bundled file.
+ * Converts a source map to the table that packages/telemetry/src/node/source-positions.ts reads: a line with the names
+ * of the sources in JSON, then two numbers of 16 bits for each line of the bundled file.
  * @param {string} sourceMap
  * @param {string} bundled
  * @param {string} folder
@@ -112,7 +114,8 @@ function positionTable(sourceMap, bundled, folder) {
  */
 
 /**
- * Bundles modules for Node.js. Modules that several entry points share, and those that are imported dynamically, become files of their own.
+ * Bundles modules for Node.js. Modules that several entry points share, and those that are imported dynamically, become
+ * files of their own.
  * @param {string} folder the folder for the files
  * @param {Record<string, string>} entryPoints the sources by the names of their bundled files, without `.js`
  * @param {readonly string[]} imported packages of the workspace that are not bundled
@@ -184,7 +187,8 @@ export async function bundleCommonJs(contents, plugins = [], imported = []) {
 }
 
 /**
- * Escapes the characters that esbuild leaves in regular expressions. A single one doubles the time in which Node.js reads the file.
+ * Escapes the characters that esbuild leaves in regular expressions. A single one doubles the time in which Node.js
+ * reads the file.
  * @param {string} code
  */
 function toAscii(code) {
@@ -194,8 +198,8 @@ function toAscii(code) {
 }
 
 /**
- * Bundles `quorate ctl` into two CommonJS files. Scripts run it often, and Node.js loads them faster than the modules of the whole command: the
- * first one loads the compiled code of the second one.
+ * Bundles `quorate ctl` into two CommonJS files. Scripts run it often, and Node.js loads them faster than the modules
+ * of the whole command: the first one loads the compiled code of the second one.
  * @returns {Promise<Record<string, Buffer>>}
  */
 export async function bundleCtl() {
@@ -235,7 +239,8 @@ export function replaceFile(path, contents) {
  */
 export function writeBundle(folder, files, entryPoints) {
   mkdirSync(folder, { recursive: true });
-  // The names of the other files depend on their content. The entry points are written last, because they name the others.
+  // The names of the other files depend on their content. The entry points are written last, because they name the
+  // others.
   const isEntryPoint = (/** @type {string} */ path) => relative(folder, path).replace(/\.js$/, '') in entryPoints;
   const ordered = [...files].sort(([a], [b]) => Number(isEntryPoint(a)) - Number(isEntryPoint(b)));
   for (const [path, contents] of ordered) replaceFile(path, contents);

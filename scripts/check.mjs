@@ -1,5 +1,5 @@
-// Runs all checks of CI: types (the build of setup.mjs), lint and format, dead code, the generated references, the size report, and all
-// tests. The tests include the layer check.
+// Runs all checks of CI: types (the build of setup.mjs), lint and format, dead code, the generated references, the size
+// report, and all tests. The tests include the layer check.
 import { spawnSync } from 'node:child_process';
 import { dirname } from 'node:path';
 import { fileURLToPath } from 'node:url';

@@ -9,24 +9,29 @@ const commentLine = /^( *(?:\/\/| \*) )(\S.*)$/;
 /** The text of a line that begins a paragraph: a tag of JSDoc or an item of a list. */
 const paragraphStart = /^(?:@|(?:-|\d+\.) )/;
 /** Directives of tools, tables and drawings must stay on their line. */
-const fixedText = /^(?:biome-ignore|@ts-|[|+])|\S {2}/;
+const fixedText = /^(?:biome-ignore|@ts-|```|[|+])|\S {2}/;
 /** After a shorter line the author has begun a new paragraph. */
 const fullLineMin = 100;
 
 export const sourcePaths = () =>
   repositoryPaths().filter((path) => /\.(?:tsx?|mjs)$/.test(path) && !path.includes('/generated/'));
 
+/** Gives a long JSDoc comment of one line a line for its text and for each tag. */
+function expand(line, indent, text) {
+  if (line.length <= columnsMax) return line;
+  const body = text.split(/ (?=@(?:param|returns|throws|deprecated|type)\b)/).map((part) => ` * ${part}`);
+  return ['/**', ...body, ' */'].map((part) => `${indent}${part}`).join('\n');
+}
+
 /** @param {string} source */
 export function wrapComments(source) {
-  const lines = source
-    .replace(/^( *)\/\*\* (.*) \*\/$/gm, (line, indent, text) =>
-      line.length > columnsMax && !text.includes('*/') ? `${indent}/**\n${indent} * ${text}\n${indent} */` : line,
-    )
-    .split('\n');
+  const lines = source.replace(/^( *)\/\*\* ((?:(?!\*\/).)*) \*\/$/gm, expand).split('\n');
   const output = [];
+  let isInFence = false;
   for (let start = 0, end = 1; start < lines.length; start = end++) {
     const [, prefix, first] = commentLine.exec(lines[start]) ?? [];
-    if (first === undefined || fixedText.test(first)) {
+    if (first?.startsWith('```')) isInFence = !isInFence;
+    if (first === undefined || isInFence || fixedText.test(first)) {
       output.push(lines[start]);
       continue;
     }

@@ -1,6 +1,6 @@
-// Checks the sources against layers.json. It reports imports that the table does not allow, imports of internal files of other packages,
-// and clocks, random numbers, timers, `process` or `node:` imports outside the edge folders. Pure code must not import edge files either.
-// It also reports files that import each other in a circle.
+// Checks the sources against layers.json. It reports imports that the table does not allow, imports of internal files
+// of other packages, and clocks, random numbers, timers, `process` or `node:` imports outside the edge folders. Pure
+// code must not import edge files either. It also reports files that import each other in a circle.
 import assert from 'node:assert/strict';
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { dirname, join, posix, relative, sep } from 'node:path';
@@ -35,8 +35,8 @@ function valuesOf(statement) {
 }
 
 /**
- * Returns those of `values` that a package exports from edge files. An entry point may export both kinds of code, so each name counts with
- * the file that it comes from.
+ * Returns those of `values` that a package exports from edge files. An entry point may export both kinds of code, so
+ * each name counts with the file that it comes from.
  */
 function edgeValues(packageName, specifier, values) {
   const layer = layers[packageName];
@@ -133,7 +133,8 @@ test('every import follows layers.json, and core code is pure', () => {
 });
 
 /**
- * Returns circles of imports, including imports of types and dynamic imports. Each group of files that depend on each other has at least one.
+ * Returns circles of imports, including imports of types and dynamic imports. Each group of files that depend on each
+ * other has at least one.
  * @param {Map<string, string>} texts the sources by their paths
  */
 function importCircles(texts) {

@@ -1,4 +1,5 @@
-// Finds the Markdown pages of the repository and wraps their prose. As a program it rewrites the pages, for `npm run format`.
+// Finds the Markdown pages of the repository and wraps their prose. As a program it rewrites the pages, for
+// `npm run format`.
 import { readdirSync, readFileSync, realpathSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
@@ -14,7 +15,7 @@ const fixedLine = /^(?:#+(?: |$)|\||[-=*_ ]+$|\[[^\]]+\]: )/;
 /** A word that could begin a list, a heading, a quote, a table, a fence, a rule or HTML at the start of a line. */
 const blockStart = /^(?:[-+*=_#]+$|\d+[.)]$|[>|<]|```|~~~)/;
 /** A word goes on through the spaces of code spans and links. */
-const word = /(?:(`+).*?\1|\[[^\]]*\]\([^)]*\)|[^ ])+/g;
+const word = /(?:(`+).*?\1|\[[^\]]*\]\([^)]*\)|\{@link [^}]*\}|[^ ])+/g;
 
 /**
  * Returns the paths of all files and folders that are not hidden or built, relative to the repository and with slashes.
@@ -72,7 +73,8 @@ function piecesOf(text) {
 }
 
 /**
- * Wraps the paragraphs and list items that have a line above the limit. Code, tables, headings and HTML stay as they are.
+ * Wraps the paragraphs and list items that have a line above the limit. Code, tables, headings and HTML stay as they
+ * are.
  * @param {string} page
  */
 export function wrap(page) {

@@ -2,7 +2,8 @@
 import path from 'node:path';
 
 /**
- * Returns the command line that runs npm. On Windows `npm` is a batch file, and a shell would split arguments at their spaces.
+ * Returns the command line that runs npm. On Windows `npm` is a batch file, and a shell would split arguments at their
+ * spaces.
  * @param {string[]} args
  */
 export function npmCommand(...args) {

@@ -40,7 +40,8 @@ export function children(node) {
 }
 
 /**
- * Returns the public members of a class, interface, type or constant. The docstring of a function also describes its result.
+ * Returns the public members of a class, interface, type or constant. The docstring of a function also describes its
+ * result.
  * @param {Node} node
  * @returns {Node[]}
  */

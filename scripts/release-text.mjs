@@ -1,7 +1,8 @@
 // How a release changes the texts of the repository.
 
 /**
- * Replaces the version of Quorate in a manifest or a source. Other packages may have the same version, so only the names of ours count.
+ * Replaces the version of Quorate in a manifest or a source. Other packages may have the same version, so only the
+ * names of ours count.
  * @param {string} text
  * @param {string} from
  * @param {string} to

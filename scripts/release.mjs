@@ -1,5 +1,5 @@
-// Prepares a release: `npm run release -- 0.2.0` changes all versions and the changelog, and builds the tarballs with their checksums and a
-// software bill of materials. CONTRIBUTING.md has the steps after it.
+// Prepares a release: `npm run release -- 0.2.0` changes all versions and the changelog, and builds the tarballs with
+// their checksums and a software bill of materials. CONTRIBUTING.md has the steps after it.
 import { spawnSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';

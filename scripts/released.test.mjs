@@ -1,5 +1,5 @@
-// Checks that every later version supports what the released versions exported: each name exists, and a program that uses them
-// compiles and runs.
+// Checks that every later version supports what the released versions exported: each name exists, and a program that
+// uses them compiles and runs.
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
 import { copyFileSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
@@ -15,7 +15,10 @@ const names = JSON.parse(readFileSync(join(released, 'names.json'), 'utf8'));
 const folder = mkdtempSync(join(root, 'node_modules', '.released-'));
 after(() => rmSync(folder, { recursive: true, force: true }));
 
-/** Returns code that imports every released name of an entry point. Generic types get the right number of type arguments. */
+/**
+ * Returns code that imports every released name of an entry point. Generic types get the right number of type
+ * arguments.
+ */
 function importAll([entry, { values, types }], index) {
   const imports = [...values.map((name) => `${name} as v${index}_${name}`)];
   const typeNames = types.map((type) => {

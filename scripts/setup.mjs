@@ -1,5 +1,5 @@
-// Prepares a checkout with only Node.js and npm: installs the dependencies when the lock file has changed, and builds what has changed.
-// Every npm command of the project runs this script first; it has no dependencies itself.
+// Prepares a checkout with only Node.js and npm: installs the dependencies when the lock file has changed, and builds
+// what has changed. Every npm command of the project runs this script first; it has no dependencies itself.
 import { spawnSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
 import { existsSync, mkdirSync, readFileSync, realpathSync, writeFileSync } from 'node:fs';

@@ -1,5 +1,5 @@
-// Lists functions over 70 lines and files over 500 lines as a hint for reviews. A long function may have a comment `size: REASON` on the
-// line before it. `--strict` fails when a function has no reason.
+// Lists functions over 70 lines and files over 500 lines as a hint for reviews. A long function may have a comment
+// `size: REASON` on the line before it. `--strict` fails when a function has no reason.
 import { readdirSync, readFileSync } from 'node:fs';
 import { dirname, join, relative } from 'node:path';
 import { fileURLToPath } from 'node:url';
@@ -17,8 +17,8 @@ function* sources(folder) {
   }
 }
 
-// The formatter puts the closing brace of a function alone on a line, with the indentation of the first line, so the script can work on
-// lines.
+// The formatter puts the closing brace of a function alone on a line, with the indentation of the first line, so the
+// script can work on lines.
 const opening =
   /^(\s*)(?:export )?(?:(?:async )?function\*? ?(\w+)|(?:(?:private|public|protected|static|override|async|get|set) )*\*?(\w+)\(.*\)(?:: [^=]+)? \{$|(?:const|let) (\w+)(?:: [^=]+)? = (?:async )?(?:\(.*\)|\w+)(?:: [^=]+)? => \{$)/;
 const notFunctions = new Set(['if', 'for', 'while', 'switch', 'catch', 'test', 'describe', 'it']);

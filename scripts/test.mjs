@@ -1,6 +1,6 @@
-// Runs all built test files (`*.test.js`) of the workspace and the checks of the repository (`scripts/*.test.mjs`). `npm test --
-// packages/raft` runs one folder or file; further options go to node --test. The tests that drive the dashboard in a browser
-// take a minute, so they run only when their folder is named, as CI does.
+// Runs all built test files (`*.test.js`) of the workspace and the checks of the repository (`scripts/*.test.mjs`).
+// `npm test -- packages/raft` runs one folder or file; further options go to node --test. The tests that drive the
+// dashboard in a browser take a minute, so they run only when their folder is named, as CI does.
 import { spawnSync } from 'node:child_process';
 import { existsSync, readdirSync, readFileSync, statSync } from 'node:fs';
 import { availableParallelism } from 'node:os';

@@ -19,8 +19,8 @@ const unusedBuiltins = {
 };
 
 /**
- * Returns the files by the names under which the page loads them: `index.html`, `app.js`, `app.css`, the scripts that are loaded on demand, the icon, and the
- * licences of the bundled packages.
+ * Returns the files by the names under which the page loads them: `index.html`, `app.js`, `app.css`, the scripts that
+ * are loaded on demand, the icon, and the licences of the bundled packages.
  * @param {string} page
  * @returns {Promise<Map<string, Buffer>>}
  */

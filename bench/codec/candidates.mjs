@@ -1,5 +1,5 @@
-// The libraries that the benchmark compares with Quorate's codecs. They are development dependencies of packages/api. Each candidate maps a
-// message name to a codec that uses the library's usual message objects.
+// The libraries that the benchmark compares with Quorate's codecs. They are development dependencies of packages/api.
+// Each candidate maps a message name to a codec that uses the library's usual message objects.
 import { createRequire } from 'node:module';
 import { pathToFileURL } from 'node:url';
 import { loadProtos } from '../../packages/api/scripts/generate.mjs';
@@ -49,8 +49,8 @@ function qualify(type, message) {
   }
 }
 
-// pbf supports neither packages nor imports, and reads 64-bit integers as doubles, which changes IDs above 2^53. So this benchmark compares
-// only its speed, on a separate schema.
+// pbf supports neither packages nor imports, and reads 64-bit integers as doubles, which changes IDs above 2^53. So
+// this benchmark compares only its speed, on a separate schema.
 const flatSchema = `
 syntax = "proto3";
 message ResponseHeader { uint64 cluster_id = 1; uint64 member_id = 2; int64 revision = 3; uint64 raft_term = 4; }

@@ -35,7 +35,9 @@ const healthIntervalMs = 100;
 const healthTimeoutMs = 5_000;
 const stopTimeoutMs = 60_000;
 
-/** Ends a child that still runs when this program exits, such as one that a failed scenario starts during its cleanup. */
+/**
+ * Ends a child that still runs when this program exits, such as one that a failed scenario starts during its cleanup.
+ */
 export function killAtExit(child: ChildProcess): void {
   const kill = (): void => void child.kill('SIGKILL');
   process.on('exit', kill);

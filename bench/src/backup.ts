@@ -165,7 +165,10 @@ async function measureCost(cleanup: CleanupStack, kind: ServerKind, hasJob: bool
   report(`${kind} ${hasJob ? 'with' : 'without'} job`, figures);
 }
 
-/** Measures `quorate backup` from outside, with S3 if SEAWEEDFS names that program. The exit code is 1 if a figure misses its goal. */
+/**
+ * Measures `quorate backup` from outside, with S3 if SEAWEEDFS names that program. The exit code is 1 if a figure
+ * misses its goal.
+ */
 export async function measureBackup(kinds: readonly ServerKind[], options: BackupOptions): Promise<void> {
   const { megabytes, changes, seconds } = options;
   if (![megabytes, changes, seconds].every((value) => value > 0)) throw new Error('a size must be a number above 0');

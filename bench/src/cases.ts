@@ -60,7 +60,9 @@ function h2loadCase(
   };
 }
 
-/** A short first run warms up the server and the load generator: connections, just-in-time compilers and page caches. */
+/**
+ * A short first run warms up the server and the load generator: connections, just-in-time compilers and page caches.
+ */
 async function warmedLoad(server: Server, path: string, body: Uint8Array, shape: LoadShape): Promise<LoadResult> {
   const requests = Math.max(shape.connections * shape.streams, Math.floor(shape.requests / 5));
   await runH2load(server.url, path, body, { ...shape, requests });

@@ -29,7 +29,8 @@ const put = ({ valueBytes }: PutSize, requests: number): string[] => [
 ];
 
 /**
- * Measures a load and what the members used for it. Processor time counts like the rate, because the load generator may use up the machine.
+ * Measures a load and what the members used for it. Processor time counts like the rate, because the load generator may
+ * use up the machine.
  * @param goal the factor by which Quorate must be better in rate or processor time
  */
 async function measure(
@@ -59,8 +60,8 @@ async function measure(
 }
 
 /**
- * Puts short values and then as many of the measured size as the measurement. A just-in-time compiler needs thousands of requests, and a
- * server runs for months.
+ * Puts short values and then as many of the measured size as the measurement. A just-in-time compiler needs thousands
+ * of requests, and a server runs for months.
  */
 async function warmUp(members: readonly Server[], load: Omit<EtcdLoad, 'command'>, size: PutSize): Promise<void> {
   const leader = members.slice(0, 1);

@@ -48,8 +48,8 @@ function formatLatencies(latencies: readonly number[]): string {
 }
 
 /**
- * Measures puts while a follower catches up with all data, and then while the leader defragments. The exit code is 1 if Quorate has a slow
- * put or an election.
+ * Measures puts while a follower catches up with all data, and then while the leader defragments. The exit code is 1 if
+ * Quorate has a slow put or an election.
  */
 export async function measureDefragment(kind: ServerKind, megabytes: number): Promise<void> {
   const cluster = await startCluster(kind, 3, { isSecure: false });

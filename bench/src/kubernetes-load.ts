@@ -51,8 +51,9 @@ async function list(client: GrpcClient, prefix: string): Promise<void> {
 }
 
 /**
- * Imitates one API server at each member: updates that compare the revision, a watch with previous values for each resource, paged lists
- * and compactions. @returns the latency of the updates @throws Error if a call fails, or an event is missing
+ * Imitates one API server at each member: updates that compare the revision, a watch with previous values for each
+ * resource, paged lists and compactions. @returns the latency of the updates @throws Error if a call fails, or an event
+ * is missing
  */
 export async function runKubernetesLoad(members: readonly Server[], updates: number): Promise<LoadResult> {
   const clients = members.map(({ port }) => connect(port));

@@ -99,7 +99,8 @@ const connectionsOfWatchers = 10;
 
 /**
  * Measures watch events with one writer that has 4 puts in flight, and `watchers` streams that watch its key.
- * @returns delivered events per second, and the p99 latency from the put to the event in milliseconds, measured at every 50th watcher
+ * @returns delivered events per second, and the p99 latency from the put to the event in milliseconds, measured at
+ * every 50th watcher
  */
 export async function measureWatchers(
   port: number,

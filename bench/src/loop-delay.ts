@@ -33,7 +33,10 @@ async function measure(server: Server, name: string, run: () => Promise<void>): 
   return { name, ...(await readDelays(server)), tookMs: performance.now() - startMs };
 }
 
-/** Measures a range over a million keys, a compaction of a million revisions, a snapshot of more than 1 GiB, and a hash of it. */
+/**
+ * Measures a range over a million keys, a compaction of a million revisions, a snapshot of more than 1 GiB, and a hash
+ * of it.
+ */
 export async function measureLoopDelays(server: Server): Promise<LoopDelay[]> {
   const client = connect(server.port);
   const prefix = 'loop/';

@@ -58,7 +58,10 @@ async function hashOf({ url }: Server): Promise<number> {
   return (await client.maintenance.hashKeys()).hash;
 }
 
-/** One tool saves a backup, the other one restores it, and the server of the first one must find the same keys in the directory. */
+/**
+ * One tool saves a backup, the other one restores it, and the server of the first one must find the same keys in the
+ * directory.
+ */
 async function saveAndRestore(samples: ProcessSamples, server: Server, kind: ServerKind, file: string): Promise<void> {
   const other = kind === 'etcd' ? 'quorate' : 'etcd';
   await samples.run(`snapshot save, ${kind}`, [

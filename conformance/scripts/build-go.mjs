@@ -1,6 +1,6 @@
-// Builds the reference programs (etcd, etcdctl, etcdutl, bbolt, filecheck, h2spec) into conformance/.bin/, in the versions of
-// conformance/go/go.mod. Arguments choose programs by name. A binary is up to date when it is newer than go.mod, go.sum and its local
-// sources; --force builds it again.
+// Builds the reference programs (etcd, etcdctl, etcdutl, bbolt, filecheck, h2spec) into conformance/.bin/, in the
+// versions of conformance/go/go.mod. Arguments choose programs by name. A binary is up to date when it is newer than
+// go.mod, go.sum and its local sources; --force builds it again.
 import { spawnSync } from 'node:child_process';
 import { existsSync, mkdirSync, readdirSync, renameSync, statSync } from 'node:fs';
 import { join } from 'node:path';
@@ -16,8 +16,8 @@ const programs = [
 ];
 
 /**
- * These programs are built only by name: for the suites `clients`, `backup`, `upstream` and `robustness`, and for benchmarks. With
- * `test` the tests of a package are built.
+ * These programs are built only by name: for the suites `clients`, `backup`, `upstream` and `robustness`, and for
+ * benchmarks. With `test` the tests of a package are built.
  */
 const optionalPrograms = [
   { name: 'etcd35', module: 'etcd35', package: 'go.etcd.io/etcd/server/v3' },

@@ -13,9 +13,10 @@ import {
 import type { Options } from './options.ts';
 import type { Report } from './support/report.ts';
 
-// Runs client libraries of other languages. A small program in each language prints `ok NAME` or `fail NAME: why` for each of its checks.
-// Each check must pass with the real etcd first, and then with the server under test. Two more programs put a high load on one connection:
-// a server may slow them down, but must not reject requests or close streams.
+// Runs client libraries of other languages. A small program in each language prints `ok NAME` or `fail NAME: why` for
+// each of its checks. Each check must pass with the real etcd first, and then with the server under test. Two more
+// programs put a high load on one connection: a server may slow them down, but must not reject requests or close
+// streams.
 
 const PREPARE_TIMEOUT_MS = 15 * 60_000;
 const CHECK_TIMEOUT_MS = 4 * 60_000;

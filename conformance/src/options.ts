@@ -106,8 +106,8 @@ function parseInteger(value: string, option: string): number {
 }
 
 /**
- * Returns the references. With the newest etcd, the oldest supported version is a reference too, in suites that know its expected
- * differences.
+ * Returns the references. With the newest etcd, the oldest supported version is a reference too, in suites that know
+ * its expected differences.
  */
 export function referencesOf({ reference }: Options): readonly ServerKind[] {
   return reference === 'etcd37' ? ['etcd37', 'etcd34'] : [reference];

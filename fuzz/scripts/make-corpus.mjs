@@ -1,5 +1,5 @@
-// Writes fuzz/corpus: log files, snapshot files and databases that etcd 3.4 (on the PATH) and 3.7 (conformance/.bin) create after a few
-// requests. The script removes most of the unused end of each file to keep it small.
+// Writes fuzz/corpus: log files, snapshot files and databases that etcd 3.4 (on the PATH) and 3.7 (conformance/.bin)
+// create after a few requests. The script removes most of the unused end of each file to keep it small.
 
 import { spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';

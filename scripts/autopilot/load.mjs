@@ -34,7 +34,10 @@ export class Load {
     this.putsMs = [];
   }
 
-  /** Writes until {@link isOver}. It rejects when the cluster has no space or has stopped. @param {number} bytesPerMs */
+  /**
+   * Writes until {@link isOver}. It rejects when the cluster has no space or has stopped.
+   * @param {number} bytesPerMs
+   */
   async run(bytesPerMs) {
     const pauseMs = (writers * value.length) / bytesPerMs;
     const startMs = performance.now();

@@ -1,5 +1,6 @@
-// Runs real members with the autopilot and without any command: writes many times the quota, wipes or damages a member at intervals, and
-// grows from three members to five. It fails if a write is lost or refused for space. With --etcd it tells when that program stops.
+// Runs real members with the autopilot and without any command: writes many times the quota, wipes or damages a member
+// at intervals, and grows from three members to five. It fails if a write is lost or refused for space. With --etcd it
+// tells when that program stops.
 //
 //     npm run autopilot:processes -- [--minutes 60] [--fault-seconds 180] [--live-megabytes 80] [--quota-megabytes 200] [--quotas 50]
 //       [--etcd PROGRAM]

@@ -21,7 +21,12 @@ export class Members {
   /** The id that must be gone before the cluster counts as whole. @type {string | undefined} */
   lostId;
 
-  /** @param {string} folder @param {number} quotaBytes @param {string[]} urls @param {string} [etcd] runs instead of Quorate */
+  /**
+   * @param {string} folder
+   * @param {number} quotaBytes
+   * @param {string[]} urls
+   * @param {string} [etcd] runs instead of Quorate
+   */
   constructor(folder, quotaBytes, urls, etcd) {
     this.folder = folder;
     this.command = etcd === undefined ? [quorate, '--autopilot', '--join-token-file=token'] : [etcd];

@@ -7,7 +7,11 @@ import { listRevisionFiles } from '../../bench/dist/backup-target.js';
 /** @typedef {import('./scenario.mjs').Scenario} Scenario */
 /** @typedef {import('../../bench/dist/backup-target.js').RevisionFile & { timeline: string }} Segment */
 
-/** @param {Scenario} scenario @param {string} timeline @returns {Promise<Segment[]>} the segments that no other one can replace */
+/**
+ * @param {Scenario} scenario
+ * @param {string} timeline
+ * @returns {Promise<Segment[]>} the segments that no other one can replace
+ */
 async function listSoleSegments(scenario, timeline) {
   const all = await listRevisionFiles(scenario.deps.files, timeline, 'changes');
   return all
@@ -16,7 +20,10 @@ async function listSoleSegments(scenario, timeline) {
     .map((one) => ({ ...one, timeline }));
 }
 
-/** Runs a job without further snapshots, and returns a segment between the last snapshot and the last hash. @param {Scenario} scenario */
+/**
+ * Runs a job without further snapshots, and returns a segment between the last snapshot and the last hash.
+ * @param {Scenario} scenario
+ */
 export async function writeVerifiedSegment(scenario) {
   const { files } = scenario.deps;
   await scenario.job.stop();
@@ -43,7 +50,12 @@ export async function damageSegment(scenario, { name }) {
   await files.write(name, content);
 }
 
-/** Deletes a segment from the middle of a period, but none after the damaged one. @param {Scenario} scenario @param {import('./command.mjs').Period[]} periods @param {Segment} damaged */
+/**
+ * Deletes a segment from the middle of a period, but none after the damaged one.
+ * @param {Scenario} scenario
+ * @param {import('./command.mjs').Period[]} periods
+ * @param {Segment} damaged
+ */
 export async function deleteSegment(scenario, periods, damaged) {
   const candidates = [];
   for (const { timeline, firstRevision, lastRevision } of periods) {
@@ -56,7 +68,11 @@ export async function deleteSegment(scenario, periods, damaged) {
   return segment;
 }
 
-/** Returns the first revision after a lost segment that a later snapshot gives. @param {Scenario} scenario @param {Segment} segment */
+/**
+ * Returns the first revision after a lost segment that a later snapshot gives.
+ * @param {Scenario} scenario
+ * @param {Segment} segment
+ */
 export async function firstRevisionAfter(scenario, segment) {
   const snapshots = await listRevisionFiles(scenario.deps.files, segment.timeline, 'snapshots');
   return Math.min(...snapshots.filter(({ low }) => low >= segment.high).map(({ high }) => high));

@@ -53,8 +53,8 @@ async function killServer(scenario) {
 }
 
 /**
- * Returns to an earlier copy of the directory and writes past the old revision. Neither the cluster's id nor its revision then tells the job
- * that the history is another one.
+ * Returns to an earlier copy of the directory and writes past the old revision. Neither the cluster's id nor its
+ * revision then tells the job that the history is another one.
  * @param {Scenario} scenario @param {() => Promise<void> | void} suspendJob
  */
 async function restoreCluster(scenario, suspendJob) {

@@ -6,7 +6,9 @@ import { bytes, callPolicies } from '@quorate/client';
 import { waitUntil } from '@quorate/testing/network';
 
 /** @typedef {import('@quorate/client').Client} Client */
-/** @typedef {{ valueHash: string, createRevision: number, modRevision: number, version: number, lease: bigint }} Entry */
+/**
+ * @typedef {{ valueHash: string, createRevision: number, modRevision: number, version: number, lease: bigint }} Entry
+ */
 /** Maps keys, as Latin-1 text, to their entries. @typedef {Map<string, Entry>} State */
 
 const nameOf = (/** @type {Uint8Array | string} */ key) => Buffer.from(key).toString('latin1');

@@ -1,4 +1,5 @@
-// Deletes objects of a real kube-apiserver, and restores the cluster to the second before while that server keeps running.
+// Deletes objects of a real kube-apiserver, and restores the cluster to the second before while that server keeps
+// running.
 //
 //     KUBE_APISERVER=PROGRAM npm run backup:kubernetes -- [--server quorate|PATH_OF_ETCD]
 import assert from 'node:assert/strict';
@@ -12,10 +13,10 @@ import { setTimeout } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 import { isDeepStrictEqual, parseArgs } from 'node:util';
 import { connect } from '@quorate/client';
+import { onPath } from '@quorate/harness';
 import { reusablePorts, waitUntil } from '@quorate/testing/network';
 import { BackupJob, quorateCommand } from '../../bench/dist/backup-job.js';
 import { directoryTarget } from '../../bench/dist/backup-target.js';
-import { onPath } from '@quorate/harness';
 import { HttpsClient } from '../kubernetes/https-client.mjs';
 import { runBackup } from './command.mjs';
 import { readState } from './history.mjs';

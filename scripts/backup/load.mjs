@@ -38,7 +38,10 @@ export class Load {
     this.writers = Array.from({ length: writerCount }, () => this.write(client));
   }
 
-  /** Ends the writers and the leases that would expire, so that the revision no longer changes. @param {Client} client */
+  /**
+   * Ends the writers and the leases that would expire, so that the revision no longer changes.
+   * @param {Client} client
+   */
   async stop(client) {
     this.isRunning = false;
     await Promise.all(this.writers);

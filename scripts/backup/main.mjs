@@ -1,5 +1,5 @@
-// Backs up a real server under random load and every fault, then restores random revisions and compares them with a record of its own. The
-// faults repeat until the seconds are over; each happens at least once.
+// Backs up a real server under random load and every fault, then restores random revisions and compares them with a
+// record of its own. The faults repeat until the seconds are over; each happens at least once.
 //
 //     npm run backup:processes -- [--server quorate|PATH_OF_ETCD] [--revisions 100] [--seconds 30] [--seed N] [--seaweedfs PROGRAM]
 //       [--encrypt] [--verbose]
@@ -9,9 +9,9 @@ import { appendFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { parseArgs } from 'node:util';
 import { SeededRandom } from '@quorate/base';
+import { serverProgram } from '@quorate/harness';
 import { encryptionFlag, quorateCommand } from '../../bench/dist/backup-job.js';
 import { openFiles } from '../../bench/dist/backup-target.js';
-import { serverProgram } from '@quorate/harness';
 import { Checker } from './checker.mjs';
 import { listPeriods, runBackup, tryBackup } from './command.mjs';
 import { damageSegment, deleteSegment, firstRevisionAfter, writeVerifiedSegment } from './damage.mjs';
@@ -92,7 +92,11 @@ function checkCoverage(history, all) {
     .map(({ timeline, lastRevision }) => ({ timeline, revision: lastRevision + 1, mayFail: true }));
 }
 
-/** Draws from all periods in turn. Some moments are the ends of a period. @param {Scenario} scenario @param {Period[]} periods */
+/**
+ * Draws from all periods in turn. Some moments are the ends of a period.
+ * @param {Scenario} scenario
+ * @param {Period[]} periods
+ */
 function drawMoments(scenario, periods) {
   return Array.from({ length: revisionCount }, (_, index) => {
     const { timeline, firstRevision, lastRevision } = periods[index % periods.length];

@@ -26,7 +26,12 @@ export async function createS3Store(program, cleanup) {
   };
 }
 
-/** The store can become full only if the user may mount a tmpfs. @param {string} folder @param {CleanupStack} cleanup @returns {Store} */
+/**
+ * The store can become full only if the user may mount a tmpfs.
+ * @param {string} folder
+ * @param {CleanupStack} cleanup
+ * @returns {Store}
+ */
 export function createDirectoryStore(folder, cleanup) {
   const [volume, link] = [join(folder, 'volume'), join(folder, 'link')];
   /** Replaces the link in one step, so that the job cannot create a directory in its place. @param {string} path */

@@ -1,6 +1,6 @@
-// Checks the files in `deploy` without a container engine: it runs their settings and steps in namespaces of this machine, and compares the
-// manifests with the schemas of Kubernetes. It needs root, because it replaces /etc/hosts for its own processes. A check whose tools are missing
-// is skipped.
+// Checks the files in `deploy` without a container engine: it runs their settings and steps in namespaces of this
+// machine, and compares the manifests with the schemas of Kubernetes. It needs root, because it replaces /etc/hosts for
+// its own processes. A check whose tools are missing is skipped.
 //
 //     node scripts/deploy/main.mjs [PARTS OF THE NAMES OF CHECKS]
 import assert from 'node:assert/strict';
@@ -215,8 +215,8 @@ function checkImageCommands() {
 }
 
 /**
- * Runs the command as the first process of a container does: as another user, as process 1, on a read-only root file system. It has its own
- * network, in which the proxy of the environment does not exist.
+ * Runs the command as the first process of a container does: as another user, as process 1, on a read-only root file
+ * system. It has its own network, in which the proxy of the environment does not exist.
  */
 async function checkImage() {
   if (!works('wget', '--version')) return 'there is no wget';

@@ -1,4 +1,5 @@
-// Checks the rules of the manifests that their schemas do not express. scripts/kubernetes/controllers.mjs shows their effect in Kubernetes.
+// Checks the rules of the manifests that their schemas do not express. scripts/kubernetes/controllers.mjs shows their
+// effect in Kubernetes.
 import assert from 'node:assert/strict';
 import { manifestFiles, manifests, podTemplateOf } from './settings.mjs';
 

@@ -1,4 +1,5 @@
-// Runs members with the settings of a deployment, each on a loopback address of its own, so that their ports are those of the deployment.
+// Runs members with the settings of a deployment, each on a loopback address of its own, so that their ports are those
+// of the deployment.
 import { spawn } from 'node:child_process';
 import { mkdirSync, openSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -29,7 +30,8 @@ export async function waitFor(url) {
 }
 
 /**
- * Starts the members, waits for the readiness probe of each and calls `use`. Then it stops them with SIGTERM, as each platform does.
+ * Starts the members, waits for the readiness probe of each and calls `use`. Then it stops them with SIGTERM, as each
+ * platform does.
  * @param {string} command
  * @param {string} folder
  * @param {readonly Member[]} members

@@ -1,8 +1,10 @@
 // Generates a reference for each published module from its built declarations.
+
 import { readFileSync } from 'node:fs';
 import { join, relative, sep } from 'node:path';
 import { SyntaxKind } from 'typescript/unstable/ast';
 import { root } from '../bundling.mjs';
+import { wrapComments } from '../comments.mjs';
 import { internalModules, libraries, modules } from '../package/modules.mjs';
 import { children, docsOf, isPrivate, PublicApi } from '../public-api.mjs';
 import { code, codeList, compare, page, plain, wrap } from './markdown.mjs';
@@ -68,20 +70,6 @@ function prose(docs) {
     });
 }
 
-/** Wraps the long docstrings of members. @param {string} text */
-function wrapComments(text) {
-  return text.replace(/^( *)\/\*\*.*?\*\/$/gms, (comment, indent) => {
-    if (comment.split('\n').every((line) => line.length <= 120) || comment.includes('```')) return comment;
-    const start = `${indent} * `;
-    // The placeholder has the width of the start of a line.
-    const lines = commentText(comment)
-      .replace(blockTag, '\n')
-      .split(/\n(?=\s*$|@|- )/m)
-      .map((part) => start + wrap('x'.repeat(start.length) + part.trim(), start).slice(start.length));
-    return [`${indent}/**`, ...lines.map((line) => line.trimEnd()), `${indent} */`].join('\n');
-  });
-}
-
 /** Returns a declaration without its private members. @param {Node} node @param {string} name as it is exported */
 function signatureOf(node, name) {
   let text = node.getText();
@@ -120,7 +108,8 @@ function section(api, name, declarations) {
 }
 
 /**
- * Returns the types that a module does not export, but whose members belong to one that it does: through `extends`, or through an alias.
+ * Returns the types that a module does not export, but whose members belong to one that it does: through `extends`, or
+ * through an alias.
  * @param {PublicApi} api
  */
 function inheritedTypes(api) {

@@ -1,7 +1,8 @@
 // Finds all metrics in the source. A scrape would miss those that exist only after an event, such as a failed snapshot.
 //
-// A metric is a call of `counter`, `gauge` or `histogram` on anything but `this`. Its arguments may come from constants, from
-// parameters of functions in the same file, and from the rows of a table. Anything else is an error, so that no metric is left out.
+// A metric is a call of `counter`, `gauge` or `histogram` on anything but `this`. Its arguments may come from
+// constants, from parameters of functions in the same file, and from the rows of a table. Anything else is an error, so
+// that no metric is left out.
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -12,7 +13,10 @@ import { compare } from './markdown.mjs';
 
 /** @typedef {{ name: string, type: string, labels: string[], help: string, file: string }} Metric */
 /** @typedef {any} Node a node of the syntax tree, whose `kind` decides which fields it has */
-/** @typedef {ReadonlyMap<Node, Node | undefined>} Bindings the expressions that stand for parameters and for columns of tables */
+/**
+ * @typedef {ReadonlyMap<Node, Node | undefined>} Bindings the expressions that stand for parameters and for columns of
+ * tables
+ */
 
 const registration = /(?<!\bthis)\.(counter|gauge|histogram)\b/;
 
@@ -97,7 +101,12 @@ class MetricReader {
     return this.project.checker.getSymbolAtLocation(node.name ?? node)?.declarations[0]?.resolve(this.project);
   }
 
-  /** Follows names and calls to the expression that they stand for. @param {Node} node @param {Bindings} bindings @returns {Node} */
+  /**
+   * Follows names and calls to the expression that they stand for.
+   * @param {Node} node
+   * @param {Bindings} bindings
+   * @returns {Node}
+   */
   resolve(node, bindings) {
     if (node?.kind === SyntaxKind.AsExpression) return this.resolve(node.expression, bindings);
     if (node?.kind === SyntaxKind.CallExpression) {

@@ -48,8 +48,8 @@ export function memberFlagsPage() {
 }
 
 /**
- * Returns the subcommands of `quorate`. Each is a folder of the package `cli` with a `main.ts`, and exports its `tree` there or from the
- * file with its flags.
+ * Returns the subcommands of `quorate`. Each is a folder of the package `cli` with a `main.ts`, and exports its `tree`
+ * there or from the file with its flags.
  * @returns {Promise<CommandTree[]>}
  */
 export async function subcommands() {

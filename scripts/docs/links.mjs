@@ -121,7 +121,10 @@ export function brokenLinks(root) {
   });
 }
 
-/** Returns the citations in source files that lead nowhere. They are relative to the repository or to the package. @param {string} root */
+/**
+ * Returns the citations in source files that lead nowhere. They are relative to the repository or to the package.
+ * @param {string} root
+ */
 export function brokenCitations(root) {
   const site = new Site(root);
   const sources = site.written.filter((path) => /\.([cm]?[jt]s|tsx|css|go|ya?ml|service)$/.test(path));
@@ -134,8 +137,8 @@ export function brokenCitations(root) {
 }
 
 /**
- * Returns the pages that a reader cannot reach by links. A reader begins at the README of a folder outside `docs`, and a link to a folder
- * shows the pages in it.
+ * Returns the pages that a reader cannot reach by links. A reader begins at the README of a folder outside `docs`, and
+ * a link to a folder shows the pages in it.
  * @param {string} root
  */
 export function unreachablePages(root) {

@@ -34,7 +34,11 @@ export function table(header, rows) {
 /** Joins blocks to a page, and omits the empty ones. @param {string} title @param {readonly string[]} blocks */
 export const page = (title, blocks) => `${[notice, `# ${title}`, ...blocks].filter(Boolean).join('\n\n')}\n`;
 
-/** Compares by code units, because the order of a locale differs between machines. @param {string} a @param {string} b */
+/**
+ * Compares by code units, because the order of a locale differs between machines.
+ * @param {string} a
+ * @param {string} b
+ */
 export const compare = (a, b) => Number(a > b) - Number(a < b);
 
 /** Returns the anchor of a heading, as GitHub names it. @param {string} heading its text without markup */

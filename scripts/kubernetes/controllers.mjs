@@ -1,5 +1,5 @@
-// Applies the manifests with kubectl to a real kube-apiserver and kube-controller-manager. No container runs: this file reports the status of
-// the pods in place of a kubelet. main.mjs starts it in namespaces of its own.
+// Applies the manifests with kubectl to a real kube-apiserver and kube-controller-manager. No container runs: this file
+// reports the status of the pods in place of a kubelet. main.mjs starts it in namespaces of its own.
 import assert from 'node:assert/strict';
 import { spawn } from 'node:child_process';
 import { openSync, writeFileSync } from 'node:fs';
@@ -53,7 +53,11 @@ function report({ metadata: { name } }, ready) {
   return kubectl('patch', 'pod', name, '--subresource=status', '--type=merge', `--patch=${patch}`);
 }
 
-/** Applies quorate.yaml with a change, and waits until the controller has acted on it. @param {(spec: any) => void} change @param {string[]} args */
+/**
+ * Applies quorate.yaml with a change, and waits until the controller has acted on it.
+ * @param {(spec: any) => void} change
+ * @param {string[]} args
+ */
 async function apply(change, ...args) {
   const items = manifests('quorate.yaml');
   change(items.find(({ kind }) => kind === 'StatefulSet').spec);
@@ -87,7 +91,11 @@ function startUpdate() {
   return { child, prints: (/** @type {RegExp} */ line) => until(`the line ${line}`, () => line.test(output)) };
 }
 
-/** Makes each new pod ready until the script ends. @param {import('node:child_process').ChildProcess} child @param {string} image */
+/**
+ * Makes each new pod ready until the script ends.
+ * @param {import('node:child_process').ChildProcess} child
+ * @param {string} image
+ */
 async function finishUpdate(child, image) {
   await until('the end of the update', async () => {
     const present = await members();

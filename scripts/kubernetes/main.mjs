@@ -1,5 +1,6 @@
-// Runs the manifests of `deploy/kubernetes` without a container engine, under a real kube-apiserver: see controllers.mjs and
-// scenario.mjs. Each has its own network, mounts and process ids, so the kernel removes all of them when it ends.
+// Runs the manifests of `deploy/kubernetes` without a container engine, under a real kube-apiserver: see
+// controllers.mjs and scenario.mjs. Each has its own network, mounts and process ids, so the kernel removes all of them
+// when it ends.
 //
 //     npm run kubernetes -- [--only controllers|scenario] [--dns-seconds 6] [--keep]
 import { spawn, spawnSync } from 'node:child_process';

@@ -1,4 +1,5 @@
-// Runs the container of a pod as the kubelet does: it probes the container, and restarts it when it exits or fails a probe.
+// Runs the container of a pod as the kubelet does: it probes the container, and restarts it when it exits or fails a
+// probe.
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { closeSync, openSync } from 'node:fs';
@@ -71,7 +72,11 @@ export class Pod {
     return 'the liveness probe failed';
   }
 
-  /** Yields true for each success, and false for each failure from the threshold on. @param {any} probe @param {AbortSignal} signal */
+  /**
+   * Yields true for each success, and false for each failure from the threshold on.
+   * @param {any} probe
+   * @param {AbortSignal} signal
+   */
   async *verdicts(probe, signal) {
     const { httpGet, initialDelaySeconds, periodSeconds, timeoutSeconds, failureThreshold } = {
       ...probeDefaults,

@@ -1,5 +1,6 @@
-// Deletes volumes and changes `replicas` while kube-apiserver writes and compacts, and then starts etcd on the volumes. It fails if an object or
-// an event is lost, a second cluster appears, or a container restarts by itself. main.mjs starts it in namespaces of its own.
+// Deletes volumes and changes `replicas` while kube-apiserver writes and compacts, and then starts etcd on the volumes.
+// It fails if an object or an event is lost, a second cluster appears, or a container restarts by itself. main.mjs
+// starts it in namespaces of its own.
 import assert from 'node:assert/strict';
 import { chmodSync, cpSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { basename, join } from 'node:path';

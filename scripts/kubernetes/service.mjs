@@ -20,8 +20,8 @@ export async function startService(set, dns) {
     const pod = ready[turn++ % ready.length];
     if (pod === undefined) return void client.destroy();
     pipeline(client, connect({ host: pod.address, port, noDelay: true }), client, () => {});
-    // Unlike kube-proxy, this ends the connections to a lost pod. The keepalive of kube-apiserver needs 40 seconds for that, in which its
-    // frequent compactions would end its own watches.
+    // Unlike kube-proxy, this ends the connections to a lost pod. The keepalive of kube-apiserver needs 40 seconds for
+    // that, in which its frequent compactions would end its own watches.
     void pod.exited.then(() => client.destroy());
   });
   await once(server.listen(port, serviceAddress), 'listening');

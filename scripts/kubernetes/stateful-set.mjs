@@ -1,4 +1,5 @@
-// Creates and deletes the pods, volumes and DNS records of the StatefulSet in quorate.yaml, as the controllers of Kubernetes do.
+// Creates and deletes the pods, volumes and DNS records of the StatefulSet in quorate.yaml, as the controllers of
+// Kubernetes do.
 import assert from 'node:assert/strict';
 import { mkdirSync, mkdtempSync, rmSync } from 'node:fs';
 import { join } from 'node:path';

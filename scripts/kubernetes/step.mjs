@@ -1,4 +1,8 @@
-/** Runs a step of a scenario, and prints its result. @template T @param {string} name @param {() => Promise<T>} action */
+/**
+ * Runs a step of a scenario, and prints its result. @template T
+ * @param {string} name
+ * @param {() => Promise<T>} action
+ */
 export async function step(name, action) {
   const startMs = performance.now();
   const result = await action().catch((error) => {

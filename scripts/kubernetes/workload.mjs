@@ -1,4 +1,5 @@
-// Creates ConfigMaps through kube-apiserver without a break, and follows them with one watch that is never opened again.
+// Creates ConfigMaps through kube-apiserver without a break, and follows them with one watch that is never opened
+// again.
 import assert from 'node:assert/strict';
 import { createInterface } from 'node:readline';
 import { setTimeout } from 'node:timers/promises';

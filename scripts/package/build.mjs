@@ -1,5 +1,5 @@
-// Builds the package `quorate` into the folder `dist` of the checkout: the member for programs, the command, and their types. npm runs this
-// after an installation from git and before it packs the checkout.
+// Builds the package `quorate` into the folder `dist` of the checkout: the member for programs, the command, and their
+// types. npm runs this after an installation from git and before it packs the checkout.
 import { spawnSync } from 'node:child_process';
 import { cpSync, mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';

@@ -1,4 +1,5 @@
-// Collects the type declarations of a published package, with those of the packages of the workspace that they refer to.
+// Collects the type declarations of a published package, with those of the packages of the workspace that they refer
+// to.
 import { readFileSync } from 'node:fs';
 import { dirname, join, relative, sep } from 'node:path';
 import { root, workspaceExport } from '../bundling.mjs';

@@ -2,8 +2,8 @@ import { readFileSync } from 'node:fs';
 import { bundlePage } from '../web-pages.mjs';
 
 /**
- * Puts the web pages into the code, because the executable and the bundle of a program have no files beside them. Each call of
- * `readPageFiles` becomes the import of a module with the files of that page.
+ * Puts the web pages into the code, because the executable and the bundle of a program have no files beside them. Each
+ * call of `readPageFiles` becomes the import of a module with the files of that page.
  * @type {import('esbuild').Plugin}
  */
 export const embeddedPages = {

@@ -1,4 +1,5 @@
-// Builds `.build/quorate`, the command as a single file for machines without Node.js, from the Node.js that runs this script. Then it tries it.
+// Builds `.build/quorate`, the command as a single file for machines without Node.js, from the Node.js that runs this
+// script. Then it tries it.
 
 import { spawn, spawnSync } from 'node:child_process';
 import {

@@ -1,5 +1,5 @@
-// Prepares a package of the workspace for publication on its own. What it uses of the workspace is bundled, so it depends on nothing that is
-// not published.
+// Prepares a package of the workspace for publication on its own. What it uses of the workspace is bundled, so it
+// depends on nothing that is not published.
 import { cpSync, existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { bundleCommonJs, bundleModules, root } from '../bundling.mjs';
@@ -8,7 +8,9 @@ import { bundledLicenses } from './licenses.mjs';
 import { internalModules } from './modules.mjs';
 import { relinkPages } from './relink.mjs';
 
-/** Programs use these packages directly too, so the others import them. Two copies would not know each other's errors. */
+/**
+ * Programs use these packages directly too, so the others import them. Two copies would not know each other's errors.
+ */
 const sharedPackages = ['quorate', '@quorate/client'];
 
 /**

@@ -31,7 +31,10 @@ const compiled = (source, extension) => join(root, source.replace('/src/', '/dis
 /** @param {string} source */
 export const declarationsOf = (source) => compiled(source, '.d.ts');
 
-/** Lets a program in the checkout import `quorate`, which Node.js resolves to `dist`: the files there forward to the compiled packages. */
+/**
+ * Lets a program in the checkout import `quorate`, which Node.js resolves to `dist`: the files there forward to the
+ * compiled packages.
+ */
 export function forwardModules() {
   for (const [name, source] of Object.entries(modules)) {
     for (const file of [`${name}.js`, `${name}.d.cts`, publishedPath(declarationsOf(source))]) {

@@ -8,7 +8,10 @@ import { stageLibrary } from './library.mjs';
 import { libraries } from './modules.mjs';
 import { relinkPages } from './relink.mjs';
 
-/** Copies what the package `quorate` contains. Its manifest has nothing that only a checkout needs. @returns {string} the folder */
+/**
+ * Copies what the package `quorate` contains. Its manifest has nothing that only a checkout needs.
+ * @returns {string} the folder
+ */
 function stageMember() {
   const folder = join(root, '.build', 'libraries', 'quorate');
   rmSync(folder, { recursive: true, force: true });

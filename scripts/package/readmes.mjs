@@ -1,5 +1,6 @@
-// Follows each README in an empty project: runs its `npm install`, and then each of its blocks of JavaScript. Only two things are replaced:
-// the path of the clone with the tarball that it builds, and the default endpoint with that of a member on a free port.
+// Follows each README in an empty project: runs its `npm install`, and then each of its blocks of JavaScript. Only two
+// things are replaced: the path of the clone with the tarball that it builds, and the default endpoint with that of a
+// member on a free port.
 import { cpSync, existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { startTestCluster } from '@quorate/testing';

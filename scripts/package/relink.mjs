@@ -1,5 +1,5 @@
-// A package contains few pages of the repository, and the repository has no public address. So a link that leaves the package becomes
-// text that names the file. Pictures are copied.
+// A package contains few pages of the repository, and the repository has no public address. So a link that leaves the
+// package becomes text that names the file. Pictures are copied.
 import { cpSync, existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { dirname, join, relative, sep } from 'node:path';
 import { inlineLink, isExternal, withoutCode } from '../docs/links.mjs';

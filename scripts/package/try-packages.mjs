@@ -44,7 +44,10 @@ async function step(what, work) {
   return work;
 }
 
-/** Runs the playground's tests in a browser against the command that is installed in this project. @param {string} folder */
+/**
+ * Runs the playground's tests in a browser against the command that is installed in this project.
+ * @param {string} folder
+ */
 function tryPlayground(folder) {
   const tests = join(root, 'packages', 'playground', 'dist', 'testing', 'installed.js');
   const command = join(folder, 'node_modules', 'quorate', 'dist', 'bin', 'quorate.cjs');

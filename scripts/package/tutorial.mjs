@@ -1,5 +1,5 @@
-// Runs the commands of the tutorial in one shell, as if a reader had pasted them all at once, and compares what they print with the page.
-// Only the addresses and the path of the clone are replaced.
+// Runs the commands of the tutorial in one shell, as if a reader had pasted them all at once, and compares what they
+// print with the page. Only the addresses and the path of the clone are replaced.
 import { spawn } from 'node:child_process';
 import { randomInt } from 'node:crypto';
 import { once } from 'node:events';

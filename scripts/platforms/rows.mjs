@@ -57,7 +57,13 @@ const packageManager = (name, source) => ({
 
 /** @typedef {(entry: string, outfile: string, platform: 'node' | 'browser') => Promise<void>} Bundler */
 
-/** The bundles run where no package is installed. @param {string} name @param {string} extension @param {Bundler} bundle @returns {Row} */
+/**
+ * The bundles run where no package is installed.
+ * @param {string} name
+ * @param {string} extension
+ * @param {Bundler} bundle
+ * @returns {Row}
+ */
 const bundler = (name, extension, bundle) => ({
   kind: 'bundler',
   name,

@@ -5,7 +5,10 @@ import { cpSync } from 'node:fs';
 import { join } from 'node:path';
 import { freePorts } from '../../packages/testing/dist/network/ports.js';
 
-/** The limit for the peak resident memory of a process in its whole life, Node.js included, minus the bytes of the records. */
+/**
+ * The limit for the peak resident memory of a process in its whole life, Node.js included, minus the bytes of the
+ * records.
+ */
 const extraMebibytesMax = 200;
 
 /** @param {import('./project.mjs').Project} project @param {number} megabytes */

@@ -16,7 +16,10 @@ const clients = 4;
 const retryMs = 50;
 
 export class SqliteCluster {
-  /** The ids of the acknowledged notes by their keys. The id is undefined if the node no longer had the result. @type {Map<number, number | undefined>} */
+  /**
+   * The ids of the acknowledged notes by their keys. The id is undefined if the node no longer had the result.
+   * @type {Map<number, number | undefined>}
+   */
   acknowledged = new Map();
   /** The clients count their notes, and use the number as the idempotency key and as the beginning of the text. */
   lastKey = 0;
@@ -59,7 +62,11 @@ export class SqliteCluster {
     this.#noteBytes = noteBytes;
   }
 
-  /** Later starts keep the options, except `from`, with which the node recovers first. @param {number} id @param {Record<string, unknown>} options */
+  /**
+   * Later starts keep the options, except `from`, with which the node recovers first.
+   * @param {number} id
+   * @param {Record<string, unknown>} options
+   */
   start(id, { from, ...options } = {}) {
     this.#options[id] = { ...this.#options[id], ...options };
     const argument = JSON.stringify({ ...this.#options[id], from });
@@ -90,14 +97,22 @@ export class SqliteCluster {
     return Promise.all(ids.map((id) => this.call(id, action)));
   }
 
-  /** Returns undefined if the node does not respond. @param {number} id @param {string} path @param {RequestInit} [init] */
+  /**
+   * Returns undefined if the node does not respond.
+   * @param {number} id
+   * @param {string} path
+   * @param {RequestInit} [init]
+   */
   request(id, path, init) {
     return fetch(`http://127.0.0.1:${this.#ports[2 + id]}${path}`, init)
       .then(async (response) => ({ status: response.status, text: await response.text() }))
       .catch(() => undefined);
   }
 
-  /** Sends a note to random nodes until a node acknowledges it. Version 2 removes the space at its beginning. @param {number} key */
+  /**
+   * Sends a note to random nodes until a node acknowledges it. Version 2 removes the space at its beginning.
+   * @param {number} key
+   */
   async add(key) {
     const body = ` ${key}.`.padEnd(this.#noteBytes, 'x');
     const init = { method: 'POST', headers: { 'idempotency-key': String(key) }, body };
@@ -109,7 +124,10 @@ export class SqliteCluster {
     }
   }
 
-  /** Adds notes while `work` runs, and then waits for the last responses. @template Value @param {() => Promise<Value>} work */
+  /**
+   * Adds notes while `work` runs, and then waits for the last responses. @template Value
+   * @param {() => Promise<Value>} work
+   */
   async underLoad(work) {
     let isOver = false;
     const runClient = async () => {
@@ -128,7 +146,10 @@ export class SqliteCluster {
     await until(() => this.acknowledged.size >= goal);
   }
 
-  /** Checks that all nodes have the same notes, and each acknowledged note once. @returns {Promise<Map<number, Note>>} the notes by their keys */
+  /**
+   * Checks that all nodes have the same notes, and each acknowledged note once.
+   * @returns {Promise<Map<number, Note>>} the notes by their keys
+   */
   async verify() {
     const acknowledged = [...this.acknowledged];
     /** @type {Note[][]} */

@@ -1,4 +1,5 @@
-// Kills, repairs, upgrades and recovers the SQLite example under load. A node that stops by itself, such as a diverged node, fails the check.
+// Kills, repairs, upgrades and recovers the SQLite example under load. A node that stops by itself, such as a diverged
+// node, fails the check.
 import assert from 'node:assert/strict';
 import { randomInt } from 'node:crypto';
 import { until } from './project.mjs';
@@ -106,7 +107,8 @@ async function recoverFromSurvivor(cluster) {
 }
 
 /**
- * Sends the notes again that the source of a recovery may lack. The idempotency keys continue, so no note may exist twice afterwards.
+ * Sends the notes again that the source of a recovery may lack. The idempotency keys continue, so no note may exist
+ * twice afterwards.
  * @param {SqliteCluster} cluster
  * @param {Set<number>} saved the keys of the notes that the source must have
  */
@@ -117,7 +119,8 @@ async function repeatOthers(cluster, saved) {
 
 /** Waits until the library has compared the state of each node. @param {SqliteCluster} cluster */
 async function awaitComparison(cluster) {
-  // The pause between two comparisons grows with their duration under load. New processes compare after ten election timeouts.
+  // The pause between two comparisons grows with their duration under load. New processes compare after ten election
+  // timeouts.
   await cluster.kill(...ids);
   for (const id of ids) cluster.start(id);
   await until(async () => {

@@ -1,5 +1,5 @@
-// The copy of the SQLite example imports this module instead of the library. It adds the options of sqlite-cluster.mjs and the calls of
-// an operator. Each message of the parent calls one of `actions`.
+// The copy of the SQLite example imports this module instead of the library. It adds the options of sqlite-cluster.mjs
+// and the calls of an operator. Each message of the parent calls one of `actions`.
 import { DatabaseSync } from 'node:sqlite';
 import * as library from '@quorate/replica';
 

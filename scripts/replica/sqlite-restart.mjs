@@ -38,7 +38,11 @@ export async function restartLargeDatabase(project, megabytes) {
   return text;
 }
 
-/** Returns the sizes of the last snapshot of a node and of the snapshot that it is writing. @param {SqliteCluster} cluster @param {number} id */
+/**
+ * Returns the sizes of the last snapshot of a node and of the snapshot that it is writing.
+ * @param {SqliteCluster} cluster
+ * @param {number} id
+ */
 function snapshotSizes(cluster, id) {
   const folder = join(cluster.folder, `notes-${id}`, 'replica', 'snap');
   const names = readdirSync(folder);

@@ -16,8 +16,8 @@ interface ClientLoad {
 }
 
 /**
- * `events` comes last, because it reads what the puts have written. It runs only with Quorate: etcd sends old events in few batches per second,
- * so that every client waits for it.
+ * `events` comes last, because it reads what the puts have written. It runs only with Quorate: etcd sends old events in
+ * few batches per second, so that every client waits for it.
  */
 const loads: readonly ClientLoad[] = [
   { name: 'put', meaning: 'puts of 256 bytes, 100 at a time', operation: 'put', count: 50_000, concurrency: 100 },
@@ -61,8 +61,8 @@ function formatRow(load: ClientLoad, library: Library, figures: readonly ClientF
 }
 
 /**
- * Compares the project's client with `etcd3` and the official client for Go, on the same server. The ratios tell how many times the project's
- * client is better, in rate and in its own processor time.
+ * Compares the project's client with `etcd3` and the official client for Go, on the same server. The ratios tell how
+ * many times the project's client is better, in rate and in its own processor time.
  */
 export async function compareClients(rounds: number, kinds: readonly ServerKind[]): Promise<void> {
   const compared = libraries.filter((library) => library !== 'go' || existsSync(goProgram));

@@ -1,11 +1,15 @@
-// Measures a client library for Node.js: `node load.js LIBRARY ENDPOINT put|get|txn|watch|events COUNT CONCURRENCY`. It prints one line of JSON.
+// Measures a client library for Node.js: `node load.js LIBRARY ENDPOINT put|get|txn|watch|events COUNT CONCURRENCY`. It
+// prints one line of JSON.
 import { type LibraryName, libraries } from './libraries.ts';
 
 const value = 'x'.repeat(256);
 const watchedKey = 'watched';
 const keyOf = (i: number): string => `load/${i % 10_000}`;
 
-/** What a library has achieved. Latencies are in milliseconds, and the processor time is that of the client for each operation. */
+/**
+ * What a library has achieved. Latencies are in milliseconds, and the processor time is that of the client for each
+ * operation.
+ */
 export interface ClientFigures {
   readonly perSecond: number;
   readonly p50: number;

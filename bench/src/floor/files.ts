@@ -9,7 +9,9 @@ const orThrow = (next: () => void) => (error: Error | null) => {
   next();
 };
 
-/** Makes the writes and syncs of a member: a log with one sync for a batch, and a database with two syncs for a commit. */
+/**
+ * Makes the writes and syncs of a member: a log with one sync for a batch, and a database with two syncs for a commit.
+ */
 export class Files {
   private readonly log: number;
   private readonly database: number;

@@ -1,4 +1,5 @@
-// The least that a member on Node.js must do for the everyday loads: the same messages, writes and syncs, and nothing else.
+// The least that a member on Node.js must do for the everyday loads: the same messages, writes and syncs, and nothing
+// else.
 import { createServer, type Socket } from 'node:net';
 import { parseArgs } from 'node:util';
 import { etcdserverpb as pb } from '@quorate/api';

@@ -1,6 +1,8 @@
 import { connect, type Socket } from 'node:net';
 
-/** The first byte of a message. Then follow the length of its payload and a number, each with 4 bytes, and the payload. */
+/**
+ * The first byte of a message. Then follow the length of its payload and a number, each with 4 bytes, and the payload.
+ */
 export const Type = {
   /** The payload has entries. */
   propose: 0,

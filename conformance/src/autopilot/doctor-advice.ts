@@ -57,8 +57,8 @@ export function stepOf({ steps }: Finding, pattern: RegExp): Step {
 }
 
 /**
- * Runs a printed command in a shell, and returns its output. It repeats the command only while the cluster refuses it for a reason that
- * ends within seconds.
+ * Runs a printed command in a shell, and returns its output. It repeats the command only while the cluster refuses it
+ * for a reason that ends within seconds.
  */
 export async function runPrinted(site: Site, command: string): Promise<string> {
   const program = serverProgram('quorate');

@@ -324,7 +324,10 @@ const adviceScenarios: readonly Scenario[] = [
   },
 ];
 
-/** Lets a cluster boot without its volumes, and then mounts that of the first member. Returns the real and the empty instance. */
+/**
+ * Lets a cluster boot without its volumes, and then mounts that of the first member. Returns the real and the empty
+ * instance.
+ */
 async function mountFirstVolume(machines: Three): Promise<[string, string]> {
   const [first] = machines;
   await first.put('key', 'value');

@@ -32,7 +32,10 @@ export function rotValue({ dataDir }: Machine, value: string): void {
   writeFileSync(path, text.replaceAll(value, value.toUpperCase()), 'latin1');
 }
 
-/** Follows an advice literally: stops the member, runs the command `mv` if there is one, and starts it with the flag `--join`. */
+/**
+ * Follows an advice literally: stops the member, runs the command `mv` if there is one, and starts it with the flag
+ * `--join`.
+ */
 export async function followAdvice(machine: Machine, advice: string): Promise<void> {
   const [move, join] = [/`(mv .+?)`/, /`(--join=.+?)`/].map((pattern) => pattern.exec(advice)?.[1]);
   assert.ok(join !== undefined, `no flag --join is in: ${advice}`);

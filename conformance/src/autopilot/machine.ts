@@ -6,7 +6,10 @@ export const TIMEOUT_MS = 60_000;
 
 /** An address with a data directory. Any member of any cluster may run there. */
 export class Machine extends ClusterMember {
-  /** The flags of the next start, besides those for the name, the directory and the addresses. A later flag overrides an earlier one. */
+  /**
+   * The flags of the next start, besides those for the name, the directory and the addresses. A later flag overrides an
+   * earlier one.
+   */
   flags: readonly string[] = [];
   /** The path of another build to run. */
   command: string | undefined;

@@ -37,7 +37,10 @@ async function repairAfterInitialCheck(site: Site): Promise<void> {
   assert.deepEqual([await damaged.get('key'), copyCount(damaged)], ['a value that rots', 1]);
 }
 
-/** @param updatesFlag the operator also changes `--initial-advertise-peer-urls`, which etcd reads only at the first start */
+/**
+ * @param updatesFlag the operator also changes `--initial-advertise-peer-urls`, which etcd reads only at the first
+ * start
+ */
 async function repairAfterUpdate(site: Site, updatesFlag: boolean): Promise<void> {
   const machines = await site.found();
   const [moved, second] = machines;

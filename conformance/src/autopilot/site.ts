@@ -120,7 +120,10 @@ export function tryTool(name: ToolName, ...args: readonly string[]): Promise<Run
   return run(program.command, [...program.args, ...args], { timeoutMs: TIMEOUT_MS });
 }
 
-/** Repeats a command of `quorate ctl` until it succeeds: a cluster refuses changes of its members for some seconds after a start. */
+/**
+ * Repeats a command of `quorate ctl` until it succeeds: a cluster refuses changes of its members for some seconds after
+ * a start.
+ */
 export async function ctl(machine: Machine, ...args: readonly string[]): Promise<string> {
   let stdout = '';
   await waitUntil(`ctl ${args.join(' ')}`, TIMEOUT_MS, async () => {

@@ -14,7 +14,10 @@ import { walScenarios } from './wal-scenarios.ts';
 /** The scenarios wait for timeouts most of the time. */
 const concurrency = 2;
 
-/** Puts members with the autopilot into situations in which a wrong decision loses data, and follows their advice literally. */
+/**
+ * Puts members with the autopilot into situations in which a wrong decision loses data, and follows their advice
+ * literally.
+ */
 export async function runAutopilotSuite(options: Options, report: Report): Promise<void> {
   const scenarios = [
     historyScenarios,

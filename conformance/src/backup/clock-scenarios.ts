@@ -62,7 +62,9 @@ async function chooseLastTimeline(site: BackupSite): Promise<void> {
   assert.deepEqual(await target.export(), { key: 'newer' });
 }
 
-/** Saves a value, and returns a time at which the cluster had it, about two seconds from the changes before and after. */
+/**
+ * Saves a value, and returns a time at which the cluster had it, about two seconds from the changes before and after.
+ */
 async function holdValue(site: BackupSite, job: BackupJob, machine: Machine, value: string): Promise<number> {
   await save(job, machine, value);
   const savedMs = site.clock.nowMs();

@@ -18,7 +18,10 @@ export function whenExpired(path: string, step?: () => Promise<void>): Promise<v
   });
 }
 
-/** Waits until the newest snapshot of a running job has expired, so that the job has run for one more retention and applied it. */
+/**
+ * Waits until the newest snapshot of a running job has expired, so that the job has run for one more retention and
+ * applied it.
+ */
 export function oneRetention(target: Target, timeline: string): Promise<void> {
   return whenExpired(target.snapshots(timeline).at(-1) ?? assert.fail(`timeline ${timeline} has no snapshot`));
 }

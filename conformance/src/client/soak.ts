@@ -12,8 +12,8 @@ export interface SoakOptions {
   readonly seed: number;
   readonly report: Report;
   /**
-   * Whether a leader that the other members have replaced may still renew leases, as in etcd. A client can then believe that it has a lock
-   * that has gone to another one, and only the fencing token protects the resource.
+   * Whether a leader that the other members have replaced may still renew leases, as in etcd. A client can then believe
+   * that it has a lock that has gone to another one, and only the fencing token protects the resource.
    */
   readonly hasStaleRenewals: boolean;
 }
@@ -49,7 +49,10 @@ class Soak {
   private readonly writes = new WriteLog();
   private readonly digests: EventDigest[] = [];
   private readonly watches: Watch<KeyEvent>[] = [];
-  /** The locks that their holders have not released, by name. All holders are in this process, so their beliefs can be compared. */
+  /**
+   * The locks that their holders have not released, by name. All holders are in this process, so their beliefs can be
+   * compared.
+   */
   private readonly holders = new Map<string, Set<Lock>>();
   private readonly counts = {
     locks: 0,

@@ -46,8 +46,8 @@ function compareState(history: readonly KeyEvent[], found: Dump): string[] {
 }
 
 /**
- * Checks the data of every member against the acknowledged writes and against the other members. Returns the history. The writers must have
- * stopped.
+ * Checks the data of every member against the acknowledged writes and against the other members. Returns the history.
+ * The writers must have stopped.
  */
 export async function checkData(
   report: Report,

@@ -16,7 +16,10 @@ export interface KeyEvent extends Change {
 export interface Write {
   readonly client: string;
   readonly changes: readonly Change[];
-  /** The highest revision that any client had received when the write was sent. An acknowledged write must get a higher one. */
+  /**
+   * The highest revision that any client had received when the write was sent. An acknowledged write must get a higher
+   * one.
+   */
   readonly above: number;
   /** The revision of the response; undefined when the result is unknown. */
   revision: number | undefined;

@@ -12,7 +12,10 @@ import { Writer } from './writer.ts';
 const WRITERS = 3;
 const WRITER_PAUSE_MS = 15;
 const WRITES_PER_LEADER = 150;
-/** The maximum time that a writer may be without a response. It covers a lost call (3 s), a repeated election and a busy machine. */
+/**
+ * The maximum time that a writer may be without a response. It covers a lost call (3 s), a repeated election and a busy
+ * machine.
+ */
 const GAP_MS_MAX = 12_000;
 /** The maximum time for which a member may reject requests during a leader change. */
 const ONE_CALL_MS_MAX = 8000;

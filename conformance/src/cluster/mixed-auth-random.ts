@@ -3,7 +3,10 @@ import type { Message } from '../grpc/services.ts';
 import type { ClusterMember } from '../support/cluster-member.ts';
 import { call, callOrThrow } from './mixed-auth-calls.ts';
 
-/** Makes random writes as a user whose permissions change. Members that evaluate one permission differently end up with different keys. */
+/**
+ * Makes random writes as a user whose permissions change. Members that evaluate one permission differently end up with
+ * different keys.
+ */
 
 const STEPS = 400;
 const KEYS = ['a', 'b', 'c', 'd', 'e', 'f'];

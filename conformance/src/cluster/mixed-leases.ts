@@ -7,7 +7,10 @@ import { verdict } from './checks.ts';
 import type { LiveCluster } from './live-cluster.ts';
 import type { MixedPart } from './mixed-part.ts';
 
-/** Checks leases with leaders of both kinds: time to live, renewals through every member, and expiry after a leader change. */
+/**
+ * Checks leases with leaders of both kinds: time to live, renewals through every member, and expiry after a leader
+ * change.
+ */
 
 const LONG_TTL = 100;
 const SHORT_TTL = 4;

@@ -5,7 +5,9 @@ import { verdict } from './checks.ts';
 import type { LiveCluster } from './live-cluster.ts';
 import type { MixedPart, MixedRun } from './mixed-part.ts';
 
-/** Replaces all members of a cluster with another kind of server, one by one, and back, while clients write and watch. */
+/**
+ * Replaces all members of a cluster with another kind of server, one by one, and back, while clients write and watch.
+ */
 
 /** The leader checks the versions of all members every four seconds. */
 const VERSION_MS_MAX = 15_000;
@@ -49,8 +51,8 @@ async function checkVersion(live: LiveCluster): Promise<void> {
 }
 
 /**
- * When the last old server is replaced, the cluster version rises and an old server cannot return. So one old server stays during the way
- * back.
+ * When the last old server is replaced, the cluster version rises and an old server cannot return. So one old server
+ * stays during the way back.
  */
 async function replaceAndRevert({ etcdKind, kindUnderTest }: MixedRun, live: LiveCluster, step: Step): Promise<void> {
   const count = etcdKind === 'etcd34' ? 2 : 3;

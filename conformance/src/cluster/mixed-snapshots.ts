@@ -10,8 +10,8 @@ import type { MixedPart } from './mixed-part.ts';
 const SNAPSHOT_COUNT = 200;
 const CATCH_UP_ENTRIES = 50;
 /**
- * The additional log entries that each kind of leader keeps: etcd 3.4 always keeps 5,000, and Quorate truncates its log every 1,000
- * entries.
+ * The additional log entries that each kind of leader keeps: etcd 3.4 always keeps 5,000, and Quorate truncates its log
+ * every 1,000 entries.
  */
 const ENTRIES_KEPT: Readonly<Record<ServerKind, number>> = { etcd34: 5000, etcd35: 5000, etcd37: 0, quorate: 1000 };
 const SLACK_ENTRIES = 300;
@@ -31,7 +31,9 @@ async function writeMany(live: LiveCluster, leader: ClusterMember): Promise<void
   });
 }
 
-/** Returns the number of snapshots that the etcd member has sent or received. The server under test need not count them. */
+/**
+ * Returns the number of snapshots that the etcd member has sent or received. The server under test need not count them.
+ */
 async function countSnapshots(live: LiveCluster, sender: ClusterMember, receiver: ClusterMember): Promise<number> {
   const isSender = sender.kind !== live.underTest;
   const counter = isSender ? sender : receiver;

@@ -207,7 +207,10 @@ class PartitionRun {
   }
 }
 
-/** Runs a cluster with network partitions under load, and checks elections, stale reads and writes that cannot be committed. */
+/**
+ * Runs a cluster with network partitions under load, and checks elections, stale reads and writes that cannot be
+ * committed.
+ */
 export async function runPartitionSuite(options: Options, report: Report): Promise<void> {
   const isQuick = options.minutes === 0;
   const chosen = (isQuick ? partitions.slice(0, QUICK_PARTITIONS) : partitions).filter(({ name }) =>

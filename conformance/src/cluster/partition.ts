@@ -43,7 +43,9 @@ export function apply(partition: Partition, network: PeerNetwork, victim: Cluste
   }
 }
 
-/** Returns whether followers receive nothing from the old leader, so that they elect a new one after their own timeout. */
+/**
+ * Returns whether followers receive nothing from the old leader, so that they elect a new one after their own timeout.
+ */
 export function isLeaderSilent({ victim, direction }: Partition): boolean {
   return victim === 'leader' && (direction === 'both' || direction === 'out');
 }
@@ -78,7 +80,9 @@ const MINORITY_TIMEOUT_MS = 10_000;
 const MINORITY_WRITES = 8;
 const MINORITY_INTERVAL_MS = 250;
 
-/** The errors that a member without a quorum may return for a write. etcd 3.4 has no own code for an expired timeout. */
+/**
+ * The errors that a member without a quorum may return for a write. etcd 3.4 has no own code for an expired timeout.
+ */
 const MINORITY_ERRORS = [
   /^UNAVAILABLE etcdserver: request timed out(, possibly due to (previous leader failure|connection lost))?$/,
   /^UNAVAILABLE etcdserver: leader changed$/,

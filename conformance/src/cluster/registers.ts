@@ -5,9 +5,9 @@ import type { ClusterMember } from '../support/cluster-member.ts';
 import type { WriteRecorder } from './write-recorder.ts';
 
 /**
- * A key with increasing numbers that one client writes, one at a time, until a write fails. The failed write may still take effect later,
- * so the register gets no further writes. A linearizable read returns at least the last value that was acknowledged, or returned by a
- * completed read, before it began, and at most the last value that was sent.
+ * A key with increasing numbers that one client writes, one at a time, until a write fails. The failed write may still
+ * take effect later, so the register gets no further writes. A linearizable read returns at least the last value that
+ * was acknowledged, or returned by a completed read, before it began, and at most the last value that was sent.
  */
 export class Register {
   readonly key: string;

@@ -56,7 +56,10 @@ async function checkMember(setting: Setting): Promise<void> {
   }
 }
 
-/** `quorate dashboard` has the certificate, and the browser needs none. With a certificate, an endpoint without a scheme means TLS. */
+/**
+ * `quorate dashboard` has the certificate, and the browser needs none. With a certificate, an endpoint without a scheme
+ * means TLS.
+ */
 async function checkCommand(kind: ServerKind, setting: Setting): Promise<void> {
   const server = await startServer(kind, setting);
   const { cert, key } = setting.client;

@@ -3,7 +3,8 @@ import type { Options } from '../options.ts';
 import type { Report } from '../support/report.ts';
 import { runCertificatesPart } from './certificates-part.ts';
 
-// Uses the web dashboard in a browser: the tests of the dashboard itself with each version of etcd, and clients with certificates.
+// Uses the web dashboard in a browser: the tests of the dashboard itself with each version of etcd, and clients with
+// certificates.
 
 const testsTimeoutMs = 10 * 60_000;
 

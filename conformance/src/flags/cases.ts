@@ -1,6 +1,6 @@
 /**
- * A command line of a server. `%DIR` stands for its own folder, `%CLIENT` and `%PEER` for its ports, because both servers start at the same
- * time.
+ * A command line of a server. `%DIR` stands for its own folder, `%CLIENT` and `%PEER` for its ports, because both
+ * servers start at the same time.
  */
 export interface FlagCase {
   readonly args: readonly string[];
@@ -177,7 +177,10 @@ const invalidEnvironments: readonly Readonly<Record<string, string>>[] = [
   { ETCD_NAME: 'a', ETCD_FOO_BAR: '1', ETCD_HEARTBEAT_INTERVAL: 'x', ETCD_PRE_VOTE: 'y' },
 ];
 
-/** Numbers in quotes or with units, and strings that are numbers, are missing here: Quorate accepts them and etcd does not. */
+/**
+ * Numbers in quotes or with units, and strings that are numbers, are missing here: Quorate accepts them and etcd does
+ * not.
+ */
 const invalidFiles: readonly string[] = [
   'heartbeat-interval: abc',
   'heartbeat-interval: 1.5',

@@ -13,7 +13,10 @@ const endTimeoutMs = 15_000;
 /** The log line of a server that has started, in both log formats. */
 const readyText = /ready to (?:serve|proxy) client requests/;
 
-/** Starts both servers with the same flags, variables and files, valid and invalid ones, and compares their log lines and exit codes. */
+/**
+ * Starts both servers with the same flags, variables and files, valid and invalid ones, and compares their log lines
+ * and exit codes.
+ */
 export async function runFlagsSuite(options: Options, report: Report): Promise<void> {
   const reference = serverProgram('etcd37');
   if (!reference.found) {

@@ -8,7 +8,10 @@ import { errorText } from '../support/text.ts';
 /** Maps the name of a check to the response text. */
 export type NamedResponses = ReadonlyMap<string, string>;
 
-/** Compares the responses of two servers that run one after the other, for parts that a {@link ServerPair} does not support. */
+/**
+ * Compares the responses of two servers that run one after the other, for parts that a {@link ServerPair} does not
+ * support.
+ */
 export async function compareResponses(
   part: string,
   options: Options,

@@ -1,6 +1,8 @@
 import type { HttpResponse } from './http-client.ts';
 
-/** These headers may differ: times, connection headers, and the length of JSON, in which etcd sometimes writes spaces. */
+/**
+ * These headers may differ: times, connection headers, and the length of JSON, in which etcd sometimes writes spaces.
+ */
 const connectionHeaders = new Set(['date', 'connection', 'keep-alive', 'content-length', 'transfer-encoding']);
 
 /** The values of these fields may differ anywhere. The storage version rises some time after the start. */

@@ -14,7 +14,9 @@ const WAIT_MS = 10_000;
 /** A range of the key `a` with its gRPC prefix. */
 const rangeFrame = '\0\0\0\0\x03\x0a\x01a';
 
-/** With TLS the gateway of the reference also returns headers of its own HTTP server, as if they belonged to the call. */
+/**
+ * With TLS the gateway of the reference also returns headers of its own HTTP server, as if they belonged to the call.
+ */
 const strayHeaders = /^grpc-metadata-(?:access-control-.*|trailer)$/;
 
 /** One stream of an HTTP/2 connection. */

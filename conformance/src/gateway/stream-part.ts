@@ -6,7 +6,10 @@ const put = (value: string) => ({
   body: `{"key":"Zm9v","value":"${Buffer.from(value).toString('base64')}"}`,
 });
 
-/** Summarizes a snapshot. The blobs and their sizes differ between databases, so only their sums and the other fields are compared. */
+/**
+ * Summarizes a snapshot. The blobs and their sizes differ between databases, so only their sums and the other fields
+ * are compared.
+ */
 function snapshotShape(body: string): string {
   const lines = body
     .trimEnd()

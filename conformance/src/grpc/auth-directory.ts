@@ -7,8 +7,8 @@ import { canonicalResult } from './canonical.ts';
 import { Connection } from './connection.ts';
 import { loadMethods, type Message } from './services.ts';
 
-// Moves a data directory with users, roles and enabled authentication from etcd to the server under test and back. Each server makes
-// changes.
+// Moves a data directory with users, roles and enabled authentication from etcd to the server under test and back. Each
+// server makes changes.
 
 type SendRequest = (method: string, request: Message) => Promise<string>;
 

@@ -351,8 +351,8 @@ async function randomAuth(pair: ServerPair, seed: number): Promise<void> {
   await client.setUp();
   await client.run(STEPS);
   await client.compareAll();
-  // Users and roles survive a restart. Simple tokens do not, unless the member replays their log entries, so a defragmentation first
-  // commits the database.
+  // Users and roles survive a restart. Simple tokens do not, unless the member replays their log entries, so a
+  // defragmentation first commits the database.
   await client.send({ as: 'root', name: 'defragment', method: 'Maintenance.Defragment', request: {}, ok: true });
   await pair.restart('kill');
   await client.run(5);

@@ -1,12 +1,15 @@
 import type { Message } from './services.ts';
 
-// Edge cases that random requests do not reach, in the order in which they are sent to new servers. The name of each case describes it.
+// Edge cases that random requests do not reach, in the order in which they are sent to new servers. The name of each
+// case describes it.
 
 export interface EdgeCase {
   readonly name: string;
   readonly method: string;
   readonly request: Message;
-  /** Tells whether the reference must succeed, so that a case cannot pass because both servers fail for another reason. */
+  /**
+   * Tells whether the reference must succeed, so that a case cannot pass because both servers fail for another reason.
+   */
   readonly ok: boolean;
   readonly metadata?: Readonly<Record<string, string>>;
   readonly masked?: readonly string[];

@@ -46,8 +46,8 @@ export class Generator {
   private readonly random: Random;
   readonly view: StoreView;
   /**
-   * The overlap check of a transaction ignores deletes with an open end. The generator does not combine them with puts, because that can
-   * crash etcd.
+   * The overlap check of a transaction ignores deletes with an open end. The generator does not combine them with puts,
+   * because that can crash etcd.
    */
   private txnMayPut = true;
 
@@ -117,8 +117,8 @@ export class Generator {
   }
 
   /**
-   * Draws a revision above the compacted one. At that revision the response depends on whether the compaction has finished. The revision is
-   * not negative, which etcd treats as a revision before all keys.
+   * Draws a revision above the compacted one. At that revision the response depends on whether the compaction has
+   * finished. The revision is not negative, which etcd treats as a revision before all keys.
    */
   private hashRevision(): number {
     const { revision, compactRevision } = this.view;

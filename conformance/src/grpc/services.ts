@@ -3,7 +3,10 @@ import type { MethodDefinition } from '@grpc/grpc-js';
 import { loadSync, type PackageDefinition } from '@grpc/proto-loader';
 import { repositoryDir } from '@quorate/harness';
 
-/** A request or response in the form of proto-loader: field names of the .proto files, 64-bit numbers as strings, enums as numbers. */
+/**
+ * A request or response in the form of proto-loader: field names of the .proto files, 64-bit numbers as strings, enums
+ * as numbers.
+ */
 export interface Message {
   readonly [field: string]: unknown;
 }

@@ -18,14 +18,17 @@ function key(text: string): Buffer {
 }
 
 /**
- * Returns whether a stream has a sort target without an order. etcd then sorts each chunk and continues after its last key, so keys may be
- * repeated or missing, and are counted that way. Quorate sorts the whole range.
+ * Returns whether a stream has a sort target without an order. etcd then sorts each chunk and continues after its last
+ * key, so keys may be repeated or missing, and are counted that way. Quorate sorts the whole range.
  */
 function isSortedByChunk({ sort_order: order, sort_target: target }: Message): boolean {
   return order === 0 && target !== 0;
 }
 
-/** Compares a range stream. The chunks may differ, but joined they must be equal to those of the reference and to the unary response. */
+/**
+ * Compares a range stream. The chunks may differ, but joined they must be equal to those of the reference and to the
+ * unary response.
+ */
 async function compareStream(pair: ServerPair, name: string, request: Message): Promise<void> {
   const results = await pair.both((connection) => connection.serverStream('KV.RangeStream', request));
   const context = `KV.RangeStream ${canonicalMessage(request)}`;
@@ -68,7 +71,10 @@ interface SnapshotFacts {
   readonly version: string;
 }
 
-/** Checks that a snapshot ends with the SHA-256 of its content, counts its remaining bytes correctly and is a bbolt file. */
+/**
+ * Checks that a snapshot ends with the SHA-256 of its content, counts its remaining bytes correctly and is a bbolt
+ * file.
+ */
 async function readSnapshot(connection: Connection): Promise<SnapshotFacts> {
   const result = await connection.serverStream('Maintenance.Snapshot', {});
   const problems: string[] = [];
@@ -178,8 +184,8 @@ async function locks(pair: ServerPair): Promise<void> {
 }
 
 /**
- * Compares what an observer receives before the first leader, during its term and at the next election; and what happens when a waiting
- * client cancels.
+ * Compares what an observer receives before the first leader, during its term and at the next election; and what
+ * happens when a waiting client cancels.
  */
 async function observers(pair: ServerPair): Promise<void> {
   const observations = await pair.both(async (connection) => {

@@ -2,8 +2,9 @@ import { canonicalMessage } from './canonical.ts';
 import type { CallResult } from './connection.ts';
 import type { Message } from './services.ts';
 
-// etcd uses an unstable sort: when a response has more than a dozen keys, those with equal sort values may come in any order. Before the
-// comparison such keys are sorted by key. When a limit separates equal keys, only the sort values are compared.
+// etcd uses an unstable sort: when a response has more than a dozen keys, those with equal sort values may come in any
+// order. Before the comparison such keys are sorted by key. When a limit separates equal keys, only the sort values are
+// compared.
 
 const SORT_FIELDS = ['', 'version', 'create_revision', 'mod_revision', 'value'] as const;
 

@@ -96,7 +96,10 @@ async function write(pair: ServerPair, generator: Generator, view: StoreView, na
 const LIVE_STREAMS = 5;
 const LIVE_WRITES = 700;
 
-/** Creates and cancels watchers during random writes. At the end each must have received the same events on both servers. */
+/**
+ * Creates and cancels watchers during random writes. At the end each must have received the same events on both
+ * servers.
+ */
 async function liveWatches(pair: ServerPair, seed: number): Promise<void> {
   const view: StoreView = { revision: 1, compactRevision: 0 };
   const generator = new Generator(new SeededRandom(seed + 2), view);
@@ -104,7 +107,8 @@ async function liveWatches(pair: ServerPair, seed: number): Promise<void> {
   for (let index = 0; index < LIVE_WRITES; index++) {
     await write(pair, generator, view, `live: seed ${seed} write ${index}`);
     if (index % 6 !== 0) continue;
-    // The last stream has no watcher with a future start revision, so it can be synchronized and its watchers cancelled at any time.
+    // The last stream has no watcher with a future start revision, so it can be synchronized and its watchers cancelled
+    // at any time.
     const slot = generator.below(streams.length);
     const stream = streams[slot] as StreamPair;
     const isLast = slot === streams.length - 1;
@@ -225,8 +229,8 @@ function eventBytes(message: Message): number {
 }
 
 /**
- * Compares watches of large histories. Responses may be split between revisions in any way, but their events and the ends of fragments must
- * be equal.
+ * Compares watches of large histories. Responses may be split between revisions in any way, but their events and the
+ * ends of fragments must be equal.
  */
 async function largeWatch(pair: ServerPair, name: string, spec: WatchSpec, revision: number): Promise<void> {
   const transcripts = await pair.both(async (connection) => {

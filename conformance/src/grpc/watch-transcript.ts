@@ -94,7 +94,10 @@ export function transcribe(received: readonly Message[], specs: ReadonlyMap<stri
   return { control: control.join('\n'), events, problems };
 }
 
-/** Sends a create request and waits for the response. Returns the watch ID, or undefined when the server rejects the request. */
+/**
+ * Sends a create request and waits for the response. Returns the watch ID, or undefined when the server rejects the
+ * request.
+ */
 export async function createWatcher(call: DuplexCall, request: Message): Promise<string | undefined> {
   const isCreated = (message: Message): boolean => message.created === true;
   const before = call.received.filter(isCreated).length;
@@ -106,8 +109,8 @@ export async function createWatcher(call: DuplexCall, request: Message): Promise
 }
 
 /**
- * Requests progress until the server responds. Then it has sent every event up to that revision. The server does not respond while a
- * watcher of the stream lags behind, so the request is repeated.
+ * Requests progress until the server responds. Then it has sent every event up to that revision. The server does not
+ * respond while a watcher of the stream lags behind, so the request is repeated.
  */
 export async function syncWatchers(call: DuplexCall, revision: number): Promise<boolean> {
   const hasProgress = (): boolean =>

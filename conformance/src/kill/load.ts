@@ -27,8 +27,8 @@ function pickInt(random: Random, bound: number): number {
 }
 
 /**
- * A client with its own keys and one request at a time. After a crash its keys must have the state after the last acknowledged request or
- * after the pending one, and none in between.
+ * A client with its own keys and one request at a time. After a crash its keys must have the state after the last
+ * acknowledged request or after the pending one, and none in between.
  */
 export class Worker {
   readonly prefix: string;
@@ -119,7 +119,9 @@ export class Worker {
     return this.revoke();
   }
 
-  /** Sends requests until the server has crashed or `stop` returns true. Throws on errors that a crash does not explain. */
+  /**
+   * Sends requests until the server has crashed or `stop` returns true. Throws on errors that a crash does not explain.
+   */
   async run(connection: Connection, stop: () => boolean): Promise<void> {
     this.revisions = [];
     this.pending = undefined;

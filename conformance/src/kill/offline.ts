@@ -12,8 +12,8 @@ import type { Connection } from '../grpc/connection.ts';
 import type { Report } from '../support/report.ts';
 
 /*
- * Checks the files that a kill leaves, before a server repairs them: the tools of Quorate and of etcd must accept them and must read the
- * same content.
+ * Checks the files that a kill leaves, before a server repairs them: the tools of Quorate and of etcd must accept them
+ * and must read the same content.
  */
 
 const deps = {
@@ -143,7 +143,10 @@ export class OfflineChecks {
     return problems;
   }
 
-  /** Compares the hash of the key history up to the last revision of the file: by etcdutl from the file, and by the running server. */
+  /**
+   * Compares the hash of the key history up to the last revision of the file: by etcdutl from the file, and by the
+   * running server.
+   */
   private async checkHash(path: string, revision: number, connection: Connection): Promise<string[]> {
     const etcdutl = this.findCommand('etcdutl hashkv', toolProgram('etcdutl', '3.7'));
     if (etcdutl === undefined || revision === 0) return [];
@@ -193,8 +196,8 @@ interface DatabaseStatus {
 }
 
 /**
- * Computes the same as `etcdutl snapshot status`: a checksum over all names, keys and values in order, and the number of keys that are not
- * deleted.
+ * Computes the same as `etcdutl snapshot status`: a checksum over all names, keys and values in order, and the number
+ * of keys that are not deleted.
  */
 function statusOf(database: Database): DatabaseStatus {
   const read = database.beginRead();

@@ -78,7 +78,8 @@ class KillSuite {
       } catch (error) {
         const log = fixture?.server.child.exit === undefined ? '' : `\n${fixture.server.logTail()}`;
         this.report.fail(name, `${errorText(error)}${log}`);
-        // The state after a failed check is no basis for later rounds, so the next round begins with an empty data directory.
+        // The state after a failed check is no basis for later rounds, so the next round begins with an empty data
+        // directory.
         if (fixture !== undefined) fixture = await this.closeFixture(fixture);
       }
     }
@@ -91,7 +92,8 @@ class KillSuite {
 
   private async createFixture(kind: ServerKind): Promise<Fixture> {
     const directory = scratchDir('kill');
-    // About half of the fixtures make Raft snapshots often, so that recovery also begins with snapshots and truncated logs.
+    // About half of the fixtures make Raft snapshots often, so that recovery also begins with snapshots and truncated
+    // logs.
     const extraArgs = nextBelow(this.random, 2) === 0 ? ['--snapshot-count=300'] : [];
     const server = await launchFresh(kind, directory, extraArgs);
     const workers = Array.from(

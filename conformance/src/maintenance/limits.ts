@@ -53,8 +53,8 @@ const FILL_BYTES = 10_000;
 const PUTS_PER_COMMIT = 5;
 
 /**
- * Writes until there is no space, and returns the number of accepted writes. The hash request makes the server commit, because the quota
- * check uses the committed size.
+ * Writes until there is no space, and returns the number of accepted writes. The hash request makes the server commit,
+ * because the quota check uses the committed size.
  */
 async function fillDatabase(member: ClusterMember): Promise<number> {
   for (let accepted = 0; ; accepted++) {

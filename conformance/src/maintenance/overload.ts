@@ -45,7 +45,8 @@ const overloads: readonly Overload[] = [
     completes: false,
   },
   {
-    // There are 60 responses of 32 MiB. A member may buffer 32 MiB and one more response, and the last one has been read and encoded.
+    // There are 60 responses of 32 MiB. A member may buffer 32 MiB and one more response, and the last one has been
+    // read and encoded.
     name: 'memory is bounded with unread ranges on one connection',
     values: 64,
     valueBytes: 512 * 1024,

@@ -13,7 +13,10 @@ const TXN_ALL = Buffer.concat([
   RANGE_ALL,
 ]);
 
-/** gRPC streams over raw HTTP/2 whose client requests much data and reads none: flow control keeps the responses in the server. */
+/**
+ * gRPC streams over raw HTTP/2 whose client requests much data and reads none: flow control keeps the responses in the
+ * server.
+ */
 export class SlowReaders {
   /** The number of streams that have received their headers. */
   responded = 0;
@@ -45,7 +48,10 @@ export class SlowReaders {
     for (let i = 0; i < count; i++) this.open('Watch/Watch', WATCH_ALL);
   }
 
-  /** Opens watches of different ranges from revision 2, so that no two get the same responses: {key k, range_end l with a number}. */
+  /**
+   * Opens watches of different ranges from revision 2, so that no two get the same responses: {key k, range_end l with
+   * a number}.
+   */
   openDifferentWatches(count: number): void {
     for (let i = 0; i < count; i++) {
       const end = Buffer.from(`l${i}`);

@@ -29,8 +29,8 @@ async function runScenario(scenario: Scenario, kind: ServerKind, keep: boolean, 
 }
 
 /**
- * Compares maintenance: background jobs of members, and operations of operators. Each scenario runs with each server kind and must give the
- * same lines.
+ * Compares maintenance: background jobs of members, and operations of operators. Each scenario runs with each server
+ * kind and must give the same lines.
  */
 export async function runMaintenanceSuite(options: Options, report: Report): Promise<void> {
   const { reference, serverUnderTest, keep } = options;

@@ -18,12 +18,18 @@ const BULK_KEYS = 100;
 const BULK_VALUE_BYTES = 100_000;
 /** Enough entries for several snapshots. */
 const LAG_ENTRIES = 50;
-/** The second activity gets this time to do harm once it has reached the directory. It cannot be awaited, because it may wait for the first one. */
+/**
+ * The second activity gets this time to do harm once it has reached the directory. It cannot be awaited, because it may
+ * wait for the first one.
+ */
 const SUSPENSION_MS = 250;
 const KILL_DELAY_MS_MAX = 60;
 const ATTEMPTS_MAX = 5;
 
-/** Runs pairs of activities on the directory of one member of three, or on a new directory if the first one is a restore. */
+/**
+ * Runs pairs of activities on the directory of one member of three, or on a new directory if the first one is a
+ * restore.
+ */
 export class Matrix implements Site {
   dataDir: string;
   readonly backup: string;

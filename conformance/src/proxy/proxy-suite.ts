@@ -20,8 +20,8 @@ import type { Options } from '../options.ts';
 import type { Report } from '../support/report.ts';
 import { errorText } from '../support/text.ts';
 
-// Runs `grpc-proxy start` of one kind in front of a server of the same kind. Clients and operators must see the same behavior for all
-// kinds.
+// Runs `grpc-proxy start` of one kind in front of a server of the same kind. Clients and operators must see the same
+// behavior for all kinds.
 
 const TIMEOUT_MS = 20_000;
 const WATCHERS = 5;
@@ -133,8 +133,8 @@ const scenarios: readonly Scenario[] = [
     },
   },
   {
-    // The proxy of etcd may keep separate watches for calls that arrive at the same time. The tests of packages/proxy check that Quorate
-    // merges them.
+    // The proxy of etcd may keep separate watches for calls that arrive at the same time. The tests of packages/proxy
+    // check that Quorate merges them.
     name: 'the proxy merges equal watches',
     expected: ['fewer at the server', ...Array.from({ length: WATCHERS }, () => 'PUT w 1')],
     run: async (context) => {

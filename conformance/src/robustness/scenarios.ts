@@ -1,4 +1,5 @@
-// Lists the scenarios of tests/robustness in the version of go/upstream/go.mod, because a Go test program cannot list its subtests.
+// Lists the scenarios of tests/robustness in the version of go/upstream/go.mod, because a Go test program cannot list
+// its subtests.
 
 const exploratory = (traffic: string, size: number) => `TestRobustnessExploratory/${traffic}/ClusterOfSize${size}`;
 /** etcd names a regression scenario after the report in its own tracker. */
@@ -14,5 +15,8 @@ export const scenarios = [
   ...[13766, 15220, 15271, 20221].map(regression),
 ];
 
-/** These scenarios restart members. Those that block a member until it needs a snapshot are left out, because they need an idle machine. */
+/**
+ * These scenarios restart members. Those that block a member until it needs a snapshot are left out, because they need
+ * an idle machine.
+ */
 export const quickScenarios = [exploratory('KubernetesHighTraffic', 1), regression(13766), regression(15220)];

@@ -9,8 +9,9 @@ import { buildTestPrograms, TestPrograms } from '../upstream/test-programs.ts';
 import { gofailScenarios, quickScenarios, scenarios } from './scenarios.ts';
 import { readVerdict, type Verdict } from './verdict.ts';
 
-// Runs etcd's robustness tests with the server under test. The scenarios run one at a time, because they demand a minimal request rate. A
-// failed scenario never runs again: its history is random, so a second one proves nothing about the first.
+// Runs etcd's robustness tests with the server under test. The scenarios run one at a time, because they demand a
+// minimal request rate. A failed scenario never runs again: its history is random, so a second one proves nothing about
+// the first.
 
 /** A scenario runs at most this often while its histories are valid but the machine is too slow. */
 const attemptsMax = 3;

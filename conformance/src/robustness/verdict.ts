@@ -24,9 +24,9 @@ const faultTimeout = [
 ];
 
 /**
- * Tells whether the fault timed out because the blocked member kept up with a working cluster. The test blocks only the member's responses,
- * for the 5 s until it uses another connection. The member falls behind only if the leader sends its window of 512 messages and then 200
- * more revisions in that time.
+ * Tells whether the fault timed out because the blocked member kept up with a working cluster. The test blocks only the
+ * member's responses, for the 5 s until it uses another connection. The member falls behind only if the leader sends
+ * its window of 512 messages and then 200 more revisions in that time.
  */
 function hasKeptUp(errors: readonly string[], output: string): boolean {
   const samples = [...output.matchAll(/clusterRevision: (\d+), blackholedMemberRevision: (\d+)/g)];

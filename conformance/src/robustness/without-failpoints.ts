@@ -1,7 +1,8 @@
 // Runs the command in its arguments, and meanwhile serves an empty list of gofail's failpoints for each member.
 //
-// etcd's tests skip a scenario unless the address in each member's GOFAIL_HTTP responds. With an empty list they choose among the faults that
-// come from outside. The listeners are not part of the members, so that the server under test and etcd's releases run unchanged.
+// etcd's tests skip a scenario unless the address in each member's GOFAIL_HTTP responds. With an empty list they choose
+// among the faults that come from outside. The listeners are not part of the members, so that the server under test and
+// etcd's releases run unchanged.
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { createServer } from 'node:http';

@@ -21,8 +21,8 @@ function trackSettled(work: Promise<unknown>): () => boolean {
 }
 
 /**
- * Collects the responses of the first of three members on its ports while it is alone, and the results of waiting clients after the second
- * member has started.
+ * Collects the responses of the first of three members on its ports while it is alone, and the results of waiting
+ * clients after the second member has started.
  */
 export async function collectEarlyResponses(kind: ServerKind, directory: string): Promise<NamedResponses> {
   const [clientA, clientB, peerA, peerB, peerC, metrics] = (await freePorts(6)) as [

@@ -3,7 +3,10 @@ export type LogSummary = Map<string, Set<string>>;
 
 const commonFields = new Set(['level', 'ts', 'caller', 'msg', 'stacktrace']);
 
-/** Adds JSON log lines and masks the variable text of messages. Skips the lines of Raft, because they depend on random elections. */
+/**
+ * Adds JSON log lines and masks the variable text of messages. Skips the lines of Raft, because they depend on random
+ * elections.
+ */
 export function addLines(summary: LogSummary, text: string): void {
   for (const line of text.split('\n')) {
     if (!line.startsWith('{')) continue;

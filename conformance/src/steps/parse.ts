@@ -7,8 +7,8 @@ import type { ClientVersion } from '@quorate/harness';
 //   %server --max-txn-ops=4      additional flags of both servers
 //   == title                     begins a group of steps; reports contain its title
 //   %fresh [flags]               starts new servers with empty data directories for the following steps
-//   %cluster 3 [flags]           the same with three members each: before the first title for the whole file, otherwise for the
-//                                following steps
+//   %cluster 3 [flags]           the same with three members each: before the first title for the whole file,
+//                                otherwise for the following steps
 //   $ etcdctl get foo            runs a command to its end; on the reference it must exit with 0
 //   ! etcdctl get ""             the same, but the command must fail on the reference
 //   & w etcdctl watch foo        starts a command in the background under the name w
@@ -19,7 +19,7 @@ import type { ClientVersion } from '@quorate/harness';
 //   stop 2, kill 2, start 2      stops a member with TERM or KILL; starts it again and waits until it serves
 //   join 4                       starts a member that `member add` has added to the cluster
 //   lead 2                       makes a member the leader
-//   until 2 healthy              waits until a member serves linearizable reads; or `leaderless`, or its process has `ended`
+//   until 2 healthy              waits until a member serves linearizable reads; also `leaderless` or `ended`
 //
 // A line that begins with two spaces belongs to the step above it:
 //
@@ -28,13 +28,14 @@ import type { ClientVersion } from '@quorate/harness';
 //     mask regex => text         adds a mask for the output of this step
 //     only 3.7                   runs the step only with this client version
 //     retry                      repeats the command until it ends as `$` or `!` requires, for at most 30 seconds
-//     sort                       compares the output without regard to the order of its lines (and of elements of JSON arrays)
+//     sort                       compares the output in any order of its lines and of the elements of JSON arrays
 //
-// Spaces separate words. '…' is literal, and "…" supports \n \t \x41 \" \\. ${NAME} is replaced, and so are ${repeat:x:100},
-// ${dir} (a scratch directory for each server), ${endpoint}, ${member} and ${cluster} (hexadecimal IDs). In a cluster ${endpoint}
-// belongs to the first member, and ${endpoints} lists those of all members. ${endpoint1}, ${member1}, ${name1}, ${peer1} (a URL) and
-// ${peerPort1} belong to member 1; numbers above the size of the cluster belong to members that may join later. The IDs of the first
-// members ascend. `-w {json,fields}` makes one step for each format.
+// Spaces separate words. '…' is literal, and "…" supports \n \t \x41 \" \\. ${NAME} is replaced, and so are
+// ${repeat:x:100}, ${dir} (a scratch directory for each server), ${endpoint}, ${member} and ${cluster} (hexadecimal
+// IDs). In a cluster ${endpoint} belongs to the first member, and ${endpoints} lists those of all members.
+// ${endpoint1}, ${member1}, ${name1}, ${peer1} (a URL) and ${peerPort1} belong to member 1; numbers above the size of
+// the cluster belong to members that may join later. The IDs of the first members ascend. `-w {json,fields}` makes one
+// step for each format.
 
 interface Capture {
   readonly name: string;

@@ -200,7 +200,10 @@ const logMasks: readonly Mask[] = [
   { pattern: /code = DeadlineExceeded desc = .*"\}$/gm, replacement: 'code = DeadlineExceeded"}' },
 ];
 
-/** Runs every step file, and those for the tools alone, with etcd's tools and with ours. Both sides have the same kind of server. */
+/**
+ * Runs every step file, and those for the tools alone, with etcd's tools and with ours. Both sides have the same kind
+ * of server.
+ */
 export async function runToolsSuite(options: Options, report: Report): Promise<void> {
   const missing = (['etcdctl', 'etcdutl'] as const)
     .flatMap((tool) => (['3.7', 'quorate'] as const).map((version) => toolProgram(tool, version)))

@@ -3,7 +3,9 @@ import { join } from 'node:path';
 import { conformanceDir, missingPrograms, onPath } from '@quorate/harness';
 import type { Report } from './report.ts';
 
-/** Builds the missing Go programs when Go is installed, and reports it. Suites that need a missing program are skipped. */
+/**
+ * Builds the missing Go programs when Go is installed, and reports it. Suites that need a missing program are skipped.
+ */
 export function buildMissingPrograms(report: Report): void {
   const missing = missingPrograms();
   if (missing.length === 0) return;

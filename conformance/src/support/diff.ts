@@ -4,7 +4,10 @@ interface Line {
 }
 
 const CONTEXT_LINES = 3;
-/** The maximum number of cells of the table of the longest common subsequence. For larger texts the diff contains both texts completely. */
+/**
+ * The maximum number of cells of the table of the longest common subsequence. For larger texts the diff contains both
+ * texts completely.
+ */
 const TABLE_CELLS_MAX = 4_000_000;
 
 function splitLines(text: string): string[] {
@@ -45,7 +48,10 @@ function diffLines(left: readonly string[], right: readonly string[]): Line[] {
   return lines;
 }
 
-/** Returns a unified diff of two texts (`-` is the reference, `+` the server under test), or an empty string when they are equal. */
+/**
+ * Returns a unified diff of two texts (`-` is the reference, `+` the server under test), or an empty string when they
+ * are equal.
+ */
 export function unifiedDiff(reference: string, underTest: string): string {
   if (reference === underTest) return '';
   const lines = diffLines(splitLines(reference), splitLines(underTest));

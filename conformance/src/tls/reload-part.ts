@@ -17,7 +17,10 @@ interface ReloadRun {
   readonly report: Report;
 }
 
-/** Replaces the certificate while a watch runs: new clients get the new certificate, and the watch receives their writes. */
+/**
+ * Replaces the certificate while a watch runs: new clients get the new certificate, and the watch receives their
+ * writes.
+ */
 export async function runReloadPart(fixture: TlsFixture, run: ReloadRun): Promise<void> {
   const { version, reference, options, report } = run;
   for (const kind of [reference, options.serverUnderTest]) {

@@ -15,7 +15,10 @@ interface Start {
   readonly args: readonly string[];
 }
 
-/** Checks starts that etcd rejects: Quorate must exit with the same status and the same reason, optionally followed by a file name. */
+/**
+ * Checks starts that etcd rejects: Quorate must exit with the same status and the same reason, optionally followed by a
+ * file name.
+ */
 export async function runStartParts(fixture: TlsFixture, options: Options, report: Report): Promise<void> {
   const reference = serverProgram('etcd37');
   if (!reference.found) {

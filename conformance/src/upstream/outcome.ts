@@ -9,7 +9,9 @@ export interface TestOutcome {
 
 const resultWords = { PASS: 'passed', FAIL: 'failed', SKIP: 'skipped' } as const;
 
-/** This check of the test framework races with tests that end while one of their processes is stopping, with any server. */
+/**
+ * This check of the test framework races with tests that end while one of their processes is stopping, with any server.
+ */
 const leakedGoroutines = 'Unexpected goroutines running after all test(s)';
 
 /**

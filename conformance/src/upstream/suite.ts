@@ -5,8 +5,9 @@ import { findExclusionReason, quickTests } from './excluded-tests.ts';
 import { readOutcome, type TestOutcome } from './outcome.ts';
 import { buildTestPrograms, type PackageName, packages, type TestedPrograms, TestPrograms } from './test-programs.ts';
 
-// Runs etcd's end-to-end tests with the server under test instead of etcd. Many tests give a cluster only ten seconds, so a test that fails
-// beside others runs again alone, and only that result counts. A test that also fails with the real etcd on this machine is skipped.
+// Runs etcd's end-to-end tests with the server under test instead of etcd. Many tests give a cluster only ten seconds,
+// so a test that fails beside others runs again alone, and only that result counts. A test that also fails with the
+// real etcd on this machine is skipped.
 
 /** The tests mostly wait for their clusters, so more of them run at once than there are processors. */
 const testsPerProcessor = 1.5;

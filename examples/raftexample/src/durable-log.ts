@@ -34,8 +34,8 @@ const defaultSegmentBytes = 4 * 1024 * 1024;
 const filesKept = 5;
 
 /**
- * Stores on disk what a node must not forget: a write-ahead log of entries and hard states, and snapshots, which replace the log before
- * them. Raft reads the same data from `memory`, because it cannot wait for a disk.
+ * Stores on disk what a node must not forget: a write-ahead log of entries and hard states, and snapshots, which
+ * replace the log before them. Raft reads the same data from `memory`, because it cannot wait for a disk.
  */
 export class DurableLog {
   readonly memory: MemoryStorage;
@@ -68,12 +68,15 @@ export class DurableLog {
     return new DurableLog(memory, wal, snapshots);
   }
 
-  /** Stores the data of a Ready. It survives a power loss when the promise resolves. After an error the node must stop. */
+  /**
+   * Stores the data of a Ready. It survives a power loss when the promise resolves. After an error the node must stop.
+   */
   async save({ snapshot, entries, hardState }: Ready): Promise<void> {
     const { memory, wal } = this;
     if (snapshot !== undefined) await this.saveSnapshot(snapshot);
     wal.append(hardState, entries);
-    // This does not sync when only the commit index has changed. It need not be durable, because the leader sends it again.
+    // This does not sync when only the commit index has changed. It need not be durable, because the leader sends it
+    // again.
     await wal.sync();
     if (snapshot !== undefined) memory.applySnapshot(snapshot);
     if (hardState !== undefined) memory.setHardState(hardState);
@@ -81,8 +84,8 @@ export class DurableLog {
   }
 
   /**
-   * Replaces old entries with a snapshot of the state. Some entries stay in memory for followers that lag slightly, because sending them is
-   * cheaper than sending the whole state.
+   * Replaces old entries with a snapshot of the state. Some entries stay in memory for followers that lag slightly,
+   * because sending them is cheaper than sending the whole state.
    */
   async compact({ data, metadata }: Snapshot, keepEntries: number): Promise<void> {
     const { memory, snapshots, wal } = this;

@@ -4,8 +4,8 @@ import { utf8FromBytes, utf8ToBytes } from '@quorate/base';
 export type StoreSnapshot = readonly (readonly [key: string, value: string])[];
 
 /**
- * The state machine. Only committed entries change it, in log order, so it has the same content on every node. For that reason `apply` must
- * depend only on the store and the entry: not on a clock, a random number or a file.
+ * The state machine. Only committed entries change it, in log order, so it has the same content on every node. For that
+ * reason `apply` must depend only on the store and the entry: not on a clock, a random number or a file.
  */
 export class KeyValueStore {
   private values = new Map<string, string>();

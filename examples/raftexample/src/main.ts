@@ -60,18 +60,21 @@ function makeNode(deps: NodeDeps, log: DurableLog, { id, cluster, join }: Option
     id,
     storage: log.memory,
     random: deps.random,
-    // In ticks of 0.1 s: a node without messages from a leader campaigns after 1 to 2 seconds, and a leader sends a heartbeat every 0.1 s.
+    // In ticks of 0.1 s: a node without messages from a leader campaigns after 1 to 2 seconds, and a leader sends a
+    // heartbeat every 0.1 s.
     electionTick: 10,
     heartbeatTick: 1,
     maxSizePerMsg: 1024 * 1024,
     maxInflightMsgs: 256,
     maxUncommittedEntriesSize: 1024 * 1024 * 1024,
-    // A leader that loses its majority steps down, and a node that was isolated does not disturb the others when it returns.
+    // A leader that loses its majority steps down, and a node that was isolated does not disturb the others when it
+    // returns.
     checkQuorum: true,
     preVote: true,
     logger: deps.logger,
   });
-  // The log of a new cluster begins with its members, the same on each node. A joining node receives the log from the others.
+  // The log of a new cluster begins with its members, the same on each node. A joining node receives the log from the
+  // others.
   if (log.memory.lastIndex() === 0 && !join) {
     raw.bootstrap(cluster.map((url, i) => ({ id: BigInt(i + 1), context: utf8ToBytes(url) })));
   }

@@ -8,8 +8,9 @@ export interface MembersSnapshot {
 }
 
 /**
- * The members of the cluster and their addresses: a second state machine beside the store. Raft knows only the IDs of its members. The log
- * contains their addresses together with the changes that add them, so that a node finds the others even when its command line is outdated.
+ * The members of the cluster and their addresses: a second state machine beside the store. Raft knows only the IDs of
+ * its members. The log contains their addresses together with the changes that add them, so that a node finds the
+ * others even when its command line is outdated.
  */
 export class Members {
   readonly urls = new Map<bigint, string>();

@@ -23,8 +23,8 @@ export interface PeersDeps extends NodeDeps {
 }
 
 /**
- * Connects this node to the others. It uses the transport of etcd members, which sends Raft messages over HTTP streams and reconnects
- * broken ones. The transport needs an object that provides a few values and receives the messages.
+ * Connects this node to the others. It uses the transport of etcd members, which sends Raft messages over HTTP streams
+ * and reconnects broken ones. The transport needs an object that provides a few values and receives the messages.
  */
 export class Peers implements RaftPeerSource {
   readonly memberId: bigint;
@@ -79,7 +79,10 @@ export class Peers implements RaftPeerSource {
     this.transport.setPeer(id, [url]);
   }
 
-  /** A removed node learns of its removal when it connects. It may not know it, because no node sends it any more entries. */
+  /**
+   * A removed node learns of its removal when it connects. It may not know it, because no node sends it any more
+   * entries.
+   */
   isRemoved(id: bigint): boolean {
     return this.deps.members.removed.has(id);
   }
@@ -102,8 +105,9 @@ export class Peers implements RaftPeerSource {
   }
 
   /**
-   * Sends the current state instead of the snapshot that Raft found in the log. That one may be older than the receiver, and a node does
-   * not accept a configuration without itself. The message contains the whole store. A member of etcd sends its database after the message.
+   * Sends the current state instead of the snapshot that Raft found in the log. That one may be older than the
+   * receiver, and a node does not accept a configuration without itself. The message contains the whole store. A member
+   * of etcd sends its database after the message.
    */
   async openSnapshot(message: Message): Promise<OutgoingSnapshot> {
     const snapshot = this.deps.snapshot();

@@ -94,8 +94,8 @@ export class RaftLoop {
     const change = confChangeOfEntry(entry);
     if (change !== undefined) {
       assert(!isConfChangeV2(change), 'nodes are added and removed one at a time');
-      // The change is validated again, because another one may have been committed since the proposal. All nodes come to the same result.
-      // Node 0 makes Raft ignore the change.
+      // The change is validated again, because another one may have been committed since the proposal. All nodes come
+      // to the same result. Node 0 makes Raft ignore the change.
       const accepted = members.apply(change);
       peers.update();
       this.confState = node.applyConfChange(accepted ? change : createConfChange({ ...change, nodeId: 0n }));

@@ -1,8 +1,9 @@
 import { type Profiler, Session } from 'node:inspector';
 
 /**
- * Tracks which source characters have run, with V8's precise coverage. It compares characters and not V8's blocks, because V8 merges
- * neighbouring blocks with equal counts. Reading the counters costs most of a millisecond, whatever has run.
+ * Tracks which source characters have run, with V8's precise coverage. It compares characters and not V8's blocks,
+ * because V8 merges neighbouring blocks with equal counts. Reading the counters costs most of a millisecond, whatever
+ * has run.
  */
 export class Coverage {
   private readonly session = new Session();
@@ -28,7 +29,10 @@ export class Coverage {
     this.readCounters();
   }
 
-  /** Returns whether code has run since the last read that had never run before. With `keep` it counts as known from now on. */
+  /**
+   * Returns whether code has run since the last read that had never run before. With `keep` it counts as known from now
+   * on.
+   */
   isNew(keep: boolean): boolean {
     let found = false;
     for (const { url, functions } of this.readCounters()) {

@@ -14,7 +14,10 @@ export interface FuzzOptions {
   /** The fuzzer stops at whichever of the two limits comes first. */
   readonly runs: number;
   readonly durationMs: number;
-  /** Tells whether the fuzzer mutates inputs that reached new code. Otherwise it mutates only the seeds, several times as fast. */
+  /**
+   * Tells whether the fuzzer mutates inputs that reached new code. Otherwise it mutates only the seeds, several times
+   * as fast.
+   */
   readonly guided: boolean;
   /** Tells whether the fuzzer minimizes failing inputs and writes them to the folder of regressions. */
   readonly savesRegressions: boolean;

@@ -4,8 +4,8 @@ import { Worker } from 'node:worker_threads';
 const stateWords = 4;
 
 /**
- * Ends the process when one input runs too long, because nothing on the main thread can stop an endless loop there. The worker writes the
- * input to the regressions and prints its path.
+ * Ends the process when one input runs too long, because nothing on the main thread can stop an endless loop there. The
+ * worker writes the input to the regressions and prints its path.
  */
 export class Watchdog {
   private readonly state: Int32Array;

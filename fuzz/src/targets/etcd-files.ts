@@ -8,9 +8,10 @@ import { filesOf, walTarget } from './wal.ts';
 import { type ReferenceContent, readReference, segmentPattern } from './wal-reference.ts';
 
 /*
- * Reads the same inputs with etcd's own packages. The log is compared with the reference reader, which target `wal` compares with our
- * reader. When both accept a file, they must read the same content. Our readers reject what etcd rejects. They also reject protobuf groups,
- * numbers above 2^53, unknown entry types, and a log whose second segment is missing.
+ * Reads the same inputs with etcd's own packages. The log is compared with the reference reader, which target `wal`
+ * compares with our reader. When both accept a file, they must read the same content. Our readers reject what etcd
+ * rejects. They also reject protobuf groups, numbers above 2^53, unknown entry types, and a log whose second segment is
+ * missing.
  */
 
 export const walEtcdTarget: Target = {

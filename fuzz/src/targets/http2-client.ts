@@ -57,7 +57,8 @@ function randomResponses(random: Random): Uint8Array {
 }
 
 /**
- * Makes three calls to a server that sends these bytes. Each call must end once, at the latest by its deadline, and no timer may remain.
+ * Makes three calls to a server that sends these bytes. Each call must end once, at the latest by its deadline, and no
+ * timer may remain.
  */
 function runCalls(bytes: Uint8Array, chunkBytes: number): CallResults {
   const clock = new ManualClock();

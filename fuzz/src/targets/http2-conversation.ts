@@ -157,7 +157,10 @@ export function framesOf(bytes: Uint8Array): raw.RawFrame[] {
   return frames;
 }
 
-/** Checks that the server sends no more data than the client has allowed, by the most generous interpretation of its frames. */
+/**
+ * Checks that the server sends no more data than the client has allowed, by the most generous interpretation of its
+ * frames.
+ */
 function checkWindows(outputs: ReadonlyMap<number, StreamOutput>, input: Uint8Array): void {
   let connection = defaultWindowBytes;
   let initial = defaultWindowBytes;

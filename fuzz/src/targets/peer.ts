@@ -49,14 +49,16 @@ function sameMessage(a: Message, b: Message): boolean {
   return a.type === b.type && (!isKnown(a) || equalBytes(encodeMessage(a), encodeMessage(b)));
 }
 
-/** Checks that the messages do not depend on the chunk size, and that they do not change when they are written and read. */
+/**
+ * Checks that the messages do not depend on the chunk size, and that they do not change when they are written and read.
+ */
 function checkStream(makeDecoder: () => StreamDecoder, bytes: Uint8Array): string {
   const whole = decodeInChunks(makeDecoder(), bytes, Math.max(1, bytes.length));
   for (const chunkBytes of [1, 7, 64]) {
     const chunked = decodeInChunks(makeDecoder(), bytes, chunkBytes);
     verify(chunked.code === whole.code, `in chunks of ${chunkBytes}: ${chunked.code}, in one piece: ${whole.code}`);
-    // An oversized frame ends the stream before the decoder returns the other messages of its chunk. This loses nothing, because the
-    // connection fails.
+    // An oversized frame ends the stream before the decoder returns the other messages of its chunk. This loses
+    // nothing, because the connection fails.
     const missing = chunked.messages.length - whole.messages.length;
     verify(
       missing === 0 || (missing > 0 && whole.code !== 'ok'),

@@ -24,8 +24,8 @@ function protobufjsType(name: string): ProtobufjsType {
 }
 
 /**
- * Converts a message to plain values in declaration order. It omits zeros and empty messages, some of which our messages always contain,
- * and enum numbers without a name, which protobufjs drops in proto2.
+ * Converts a message to plain values in declaration order. It omits zeros and empty messages, some of which our
+ * messages always contain, and enum numbers without a name, which protobufjs drops in proto2.
  */
 export function plain(type: AnyMessageCodec, message: object): Record<string, unknown> {
   const values = message as Record<string, unknown>;

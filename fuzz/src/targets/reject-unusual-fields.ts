@@ -1,8 +1,8 @@
 import { cursor, DecodeError, readTag, skipField, WireType } from '@quorate/api';
 
 /**
- * Rejects fields that the generated codecs accept, but that the readers of log and snapshot files reject because no version of etcd writes
- * them: groups, and a repeated message in field `single`.
+ * Rejects fields that the generated codecs accept, but that the readers of log and snapshot files reject because no
+ * version of etcd writes them: groups, and a repeated message in field `single`.
  * @throws DecodeError when an outermost field is of this kind
  */
 export function rejectUnusualFields(bytes: Uint8Array, single = 0, start = 0, end: number = bytes.length): void {

@@ -68,7 +68,10 @@ function segmentsOf(files: readonly LogFile[]): LogFile[] {
   return chosen.map((name) => files.find((file) => file.name === name) as LogFile);
 }
 
-/** Returns whether a sector of zeros in the last file explains a bad record, because a power loss leaves whole sectors unwritten. */
+/**
+ * Returns whether a sector of zeros in the last file explains a bad record, because a power loss leaves whole sectors
+ * unwritten.
+ */
 function isTorn(bytes: Uint8Array, { start, next }: Frame): boolean {
   for (let at = start; at < next; ) {
     const end = Math.min(next, (Math.floor(at / 512) + 1) * 512);
@@ -78,7 +81,10 @@ function isTorn(bytes: Uint8Array, { start, next }: Frame): boolean {
   return false;
 }
 
-/** The reference reader of a log. It follows the description of the format, is slow, and shares only the error codes with the product. */
+/**
+ * The reference reader of a log. It follows the description of the format, is slow, and shares only the error codes
+ * with the product.
+ */
 export function readReference(files: readonly LogFile[]): ReferenceContent {
   const hardState = { term: 0, vote: 0n, commit: 0 };
   const content: ReferenceContent = {

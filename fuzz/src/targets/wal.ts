@@ -115,7 +115,8 @@ function withChangedRecords(input: Uint8Array, random: Random): Uint8Array {
       return frameRecord(walpb.Record.encode(walpb.Record.create({ type: record.type, crc, data: record.data })));
     });
     const rest = new Uint8Array(nextBelow(random, 3) * 128);
-    // After the zero that ends a log there may be remains of a torn write: here frames of eight bytes at every possible position.
+    // After the zero that ends a log there may be remains of a torn write: here frames of eight bytes at every possible
+    // position.
     if (nextBelow(random, 2) === 0) for (let at = 8; at < rest.length; at += 8) rest[at] = 8;
     return { name, bytes: concatBytes([...frames, rest]) };
   });

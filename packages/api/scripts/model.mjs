@@ -23,7 +23,10 @@ function packageOf(object) {
   return fullName(parent);
 }
 
-/** Returns the name of a type in its file. A nested type keeps its own name, except that `Type` gets the parent's name in front. */
+/**
+ * Returns the name of a type in its file. A nested type keeps its own name, except that `Type` gets the parent's name
+ * in front.
+ */
 function localName(object) {
   if (!(object.parent instanceof protobuf.Type)) return object.name[0].toUpperCase() + object.name.slice(1);
   return object.name === 'Type' ? object.parent.name + object.name : object.name;

@@ -1,7 +1,8 @@
 // Settings of the generator that are not in the .proto files.
 
-// 64-bit fields with these names contain ids and are read as bigint. All others (revisions, terms, indexes, sizes …) are numbers that must
-// be safe integers. Expiration and Time are nanoseconds since 1970, which a number cannot represent exactly.
+// 64-bit fields with these names contain ids and are read as bigint. All others (revisions, terms, indexes, sizes …)
+// are numbers that must be safe integers. Expiration and Time are nanoseconds since 1970, which a number cannot
+// represent exactly.
 export const bigintFields = new Set([
   'cluster_id',
   'member_id',
@@ -26,9 +27,10 @@ export const bigintFields = new Set([
   'Time',
 ]);
 
-// In client requests a signed number outside the safe integers becomes the nearest safe integer. Clients send 2^63-1 for "no limit", and no
-// revision, version or TTL of a store comes near these values. In responses, headers and messages between members such a number is an
-// error. It is an error in a watch id, too, because the changed id would belong to another watch.
+// In client requests a signed number outside the safe integers becomes the nearest safe integer. Clients send 2^63-1
+// for "no limit", and no revision, version or TTL of a store comes near these values. In responses, headers and
+// messages between members such a number is an error. It is an error in a watch id, too, because the changed id would
+// belong to another watch.
 export function saturates(messageName, fieldName) {
   const isRequest = /^(etcdserverpb|v3lockpb|v3electionpb)\.(\w+Request|Compare)$/.test(messageName);
   return isRequest && messageName !== 'etcdserverpb.InternalRaftRequest' && fieldName !== 'watch_id';
@@ -53,8 +55,8 @@ export const rawFields = {
   'raftpb.Message': ['entries'],
 };
 
-// etcd up to 3.6 always writes every scalar field of its proto2 messages. We do the same, because old versions must read our messages. When
-// they are not set, etcd leaves out fields of type bytes (nil) and these fields:
+// etcd up to 3.6 always writes every scalar field of its proto2 messages. We do the same, because old versions must
+// read our messages. When they are not set, etcd leaves out fields of type bytes (nil) and these fields:
 export const proto2Unwritten = new Set([
   // etcd 3.5 and older do not know this field. It is used only inside one member.
   'raftpb.Message.vote',

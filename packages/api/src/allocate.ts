@@ -20,9 +20,9 @@ const smallSizeMax = 1024;
 const mediumSizeMax = 4096;
 
 /**
- * Allocates bytes with undefined content: the caller must write all of them. Short arrays are parts of a shared slab, because a new
- * ArrayBuffer costs more than half a microsecond. An array that is kept for long can therefore keep 8 KiB alive, or 32 KiB if it is longer
- * than 1 KiB.
+ * Allocates bytes with undefined content: the caller must write all of them. Short arrays are parts of a shared slab,
+ * because a new ArrayBuffer costs more than half a microsecond. An array that is kept for long can therefore keep 8 KiB
+ * alive, or 32 KiB if it is longer than 1 KiB.
  */
 export function allocate(size: number): Uint8Array {
   if (size > mediumSizeMax) return new Uint8Array(allocateUncleared(size));
@@ -36,14 +36,16 @@ export function allocate(size: number): Uint8Array {
   return bytes;
 }
 
-// Reading the `buffer` of a typed array costs as much as making the view, and successive fields come from the same input. Therefore the
-// last buffer is cached (bench/codec: 22 instead of 43 ns for a view; `subarray` takes 37 to 57 ns). This keeps at most one input alive.
+// Reading the `buffer` of a typed array costs as much as making the view, and successive fields come from the same
+// input. Therefore the last buffer is cached (bench/codec: 22 instead of 43 ns for a view; `subarray` takes 37 to 57
+// ns). This keeps at most one input alive.
 let viewed: Uint8Array = new Uint8Array(0);
 let viewedBuffer = viewed.buffer;
 let viewedOffset = 0;
 
 /**
- * Returns `bytes[start, end)` without copying. The result is always a plain Uint8Array, even for a Buffer, so that hot code sees one class.
+ * Returns `bytes[start, end)` without copying. The result is always a plain Uint8Array, even for a Buffer, so that hot
+ * code sees one class.
  */
 export function view(bytes: Uint8Array, start: number, end: number): Uint8Array {
   if (bytes !== viewed) {

@@ -7,8 +7,8 @@ values['-'.charCodeAt(0)] = 62;
 values['_'.charCodeAt(0)] = 63;
 
 /**
- * The functions of Node's Buffer that are much faster than a loop: 1.5 MB are encoded in 1.4 instead of 118 ms, and decoded in 4 instead of
- * 32 ms. They do not exist in a browser.
+ * The functions of Node's Buffer that are much faster than a loop: 1.5 MB are encoded in 1.4 instead of 118 ms, and
+ * decoded in 4 instead of 32 ms. They do not exist in a browser.
  */
 interface NativeBase64 {
   base64Slice(this: Uint8Array, start: number, end: number): string;
@@ -39,8 +39,9 @@ function encodeInLoop(bytes: Uint8Array): string {
 }
 
 /**
- * Decodes base64 as etcd's gateway does. The alphabet is the URL one when the text contains `-` or `_`, and otherwise the standard one. The
- * text must be padded when its length is a multiple of four, and must not be padded otherwise. Line ends are skipped.
+ * Decodes base64 as etcd's gateway does. The alphabet is the URL one when the text contains `-` or `_`, and otherwise
+ * the standard one. The text must be padded when its length is a multiple of four, and must not be padded otherwise.
+ * Line ends are skipped.
  * @returns undefined when the text is not base64.
  */
 export function decodeBase64(text: string): Uint8Array | undefined {

@@ -4,7 +4,8 @@ import { allocate as allocateWithBuffer } from './allocate.ts';
 import { encodeBase64 as encodeWithBuffer } from './base64.ts';
 import * as withBuffer from './utf8.ts';
 
-// Loads the modules that use functions of Node once more without `Buffer`, as a browser does. They import no other modules of this package.
+// Loads the modules that use functions of Node once more without `Buffer`, as a browser does. They import no other
+// modules of this package.
 const keptBuffer = globalThis.Buffer;
 Reflect.deleteProperty(globalThis, 'Buffer');
 const utf8 = (await import(`./utf8.js${'?browser'}`)) as typeof import('./utf8.ts');

@@ -2,7 +2,8 @@
 export type Init<M> = { [Key in keyof M]?: M[Key] | undefined };
 
 /**
- * Converts between bytes and messages. A message is a plain object with all fields of its type in a fixed order; make one with `create`.
+ * Converts between bytes and messages. A message is a plain object with all fields of its type in a fixed order; make
+ * one with `create`.
  */
 export interface Codec<M> {
   /** The full name, for example `etcdserverpb.PutRequest`. */

@@ -49,7 +49,10 @@ function forEachRound(type: AnyMessageCodec, body: (message: object, random: Tes
   }
 }
 
-/** Converts a message to the object that protobufjs's fromObject accepts, and that its toObject returns when zero values are left out. */
+/**
+ * Converts a message to the object that protobufjs's fromObject accepts, and that its toObject returns when zero values
+ * are left out.
+ */
 function plain(type: AnyMessageCodec, message: object): Record<string, unknown> {
   const values = message as Record<string, unknown>;
   const object: Record<string, unknown> = {};
@@ -79,7 +82,8 @@ function plainValue(field: Field, value: unknown): unknown {
 }
 
 /**
- * Encodes an object with protobufjs and decodes it here. This removes explicit zeros of proto2 messages, and adds fields that always exist.
+ * Encodes an object with protobufjs and decodes it here. This removes explicit zeros of proto2 messages, and adds
+ * fields that always exist.
  */
 function normalized(type: AnyMessageCodec, object: Record<string, unknown>): Record<string, unknown> {
   const bytes = oracle.lookupType(type.name).encode(oracle.lookupType(type.name).fromObject(object)).finish();

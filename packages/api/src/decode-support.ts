@@ -7,7 +7,10 @@ import { cursor, readTag, skipField, WireType, writeRaw, writeTag, writeVarint }
 /** The unknown fields of one message as alternating start and end positions. */
 export type Ranges = number[];
 
-/** Records that `[start, end)` contains an unknown field. Adjacent fields are merged into one range, so there is usually only one. */
+/**
+ * Records that `[start, end)` contains an unknown field. Adjacent fields are merged into one range, so there is usually
+ * only one.
+ */
 export function keepUnknown(ranges: Ranges | undefined, start: number, end: number): Ranges {
   if (ranges === undefined) return [start, end];
   if (ranges[ranges.length - 1] === start) ranges[ranges.length - 1] = end;
@@ -28,7 +31,10 @@ export function gatherUnknown(bytes: Uint8Array, ranges: Ranges): Uint8Array {
   return whole;
 }
 
-/** The numbers of the fields with a single sub-message, each with the number of its oneof (0 for none, otherwise 1, 2 …). */
+/**
+ * The numbers of the fields with a single sub-message, each with the number of its oneof (0 for none, otherwise 1, 2
+ * …).
+ */
 export type MergeTable = ReadonlyMap<number, number>;
 
 /** One sub-message of the rebuilt message, with the ranges of all its occurrences. */
@@ -44,21 +50,26 @@ const rebuiltFactor = 8;
 const merging = { bytesLeft: 0 };
 
 /**
- * Merges the duplicates of sub-messages. According to protobuf, a sub-message that occurs twice is merged, which gives the same result as
- * decoding both encodings one after the other. Real encoders never write duplicates. Therefore decoders only detect them, rebuild the
- * message with this function and start again, which costs nothing for other messages.
+ * Merges the duplicates of sub-messages. According to protobuf, a sub-message that occurs twice is merged, which gives
+ * the same result as decoding both encodings one after the other. Real encoders never write duplicates. Therefore
+ * decoders only detect them, rebuild the message with this function and start again, which costs nothing for other
+ * messages.
  *
- * The second pass decodes the sub-messages again, so that nested duplicates would double the work with each level. The number of rebuilt
- * bytes is limited, and the work stays linear for every input.
+ * The second pass decodes the sub-messages again, so that nested duplicates would double the work with each level. The
+ * number of rebuilt bytes is limited, and the work stays linear for every input.
  *
- * In a oneof only the last member is valid. The replaced members stay in the message and are decoded, because they must be well-formed.
+ * In a oneof only the last member is valid. The replaced members stay in the message and are decoded, because they must
+ * be well-formed.
  */
 export function mergeDuplicates(bytes: Uint8Array, start: number, end: number, table: MergeTable): Uint8Array {
   merging.bytesLeft -= end - start;
   if (merging.bytesLeft < 0) throw new DecodeError('too-deep', start);
   const others: Ranges = [];
   const parts: Part[] = [];
-  /** The parts that the next occurrence of their field continues, by field number, or by the negative number of the oneof. */
+  /**
+   * The parts that the next occurrence of their field continues, by field number, or by the negative number of the
+   * oneof.
+   */
   const open = new Map<number, Part>();
   for (let position = start; position < end; ) {
     const tag = readTag(bytes, position, end);
@@ -85,7 +96,10 @@ export function mergeDuplicates(bytes: Uint8Array, start: number, end: number, t
   return rebuild(bytes, others, parts, end - start);
 }
 
-/** Checks that each occurrence contains only complete fields. Otherwise two halves of fields could look like one field after the merge. */
+/**
+ * Checks that each occurrence contains only complete fields. Otherwise two halves of fields could look like one field
+ * after the merge.
+ */
 function checkFields(bytes: Uint8Array, start: number, end: number): void {
   for (let position = start; position < end; ) {
     const tag = readTag(bytes, position, end);
@@ -109,7 +123,10 @@ function rebuild(bytes: Uint8Array, others: Ranges, parts: readonly Part[], size
   return view(target, 0, position);
 }
 
-/** Checks the range that the caller wants to decode, and resets the limit for rebuilt bytes. A wrong range is an error of the caller. */
+/**
+ * Checks the range that the caller wants to decode, and resets the limit for rebuilt bytes. A wrong range is an error
+ * of the caller.
+ */
 export function checkWindow(bytes: Uint8Array, start: number, end: number): void {
   if (start < 0 || start > end || end > bytes.length) {
     throw new RangeError(`no window [${start}, ${end}) in ${bytes.length} bytes`);

@@ -7,7 +7,10 @@ export interface ErrorRow {
   /** The exact text, which clients compare. */
   readonly message: string;
   readonly httpStatus: number;
-  /** The gRPC status that etcd 3.7.1 really sends. It differs from `code` for two errors that etcd's server does not translate. */
+  /**
+   * The gRPC status that etcd 3.7.1 really sends. It differs from `code` for two errors that etcd's server does not
+   * translate.
+   */
   readonly sentCode: number;
 }
 
@@ -172,8 +175,8 @@ export function apiError(symbol: ErrorSymbol): ApiError {
 }
 
 /**
- * Creates the error with the status `Unknown`, as the Lock and Election services return it: they call the key-value service like a client,
- * and the status of its error is lost.
+ * Creates the error with the status `Unknown`, as the Lock and Election services return it: they call the key-value
+ * service like a client, and the status of its error is lost.
  */
 export function apiErrorWithoutCode(symbol: ErrorSymbol): ApiError {
   return new ApiError(GrpcStatus.Unknown, errors[symbol].message, symbol);

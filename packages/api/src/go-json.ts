@@ -2,7 +2,8 @@
 import { JsonError, JsonNumber, JsonObject, type JsonValue, parseJsonDocument } from './json-parse.ts';
 
 /**
- * Integers are bigint, because a number cannot represent every 64-bit id. Objects are maps, so that names such as `__proto__` are harmless.
+ * Integers are bigint, because a number cannot represent every 64-bit id. Objects are maps, so that names such as
+ * `__proto__` are harmless.
  */
 export type GoJsonValue = string | bigint | number | boolean | null | GoJsonValue[] | GoJsonObject;
 

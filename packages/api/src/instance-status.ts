@@ -1,6 +1,6 @@
 /*
- * Quorate's extension of the call Status. A request with field 50,000 gets the instance id of the cluster in the same field of the
- * response. etcd skips the field, and other clients never see it.
+ * Quorate's extension of the call Status. A request with field 50,000 gets the instance id of the cluster in the same
+ * field of the response. etcd skips the field, and other clients never see it.
  */
 import { StatusResponse } from './generated/etcdserverpb.ts';
 import { type Method, services } from './services.ts';

@@ -1,6 +1,6 @@
 /**
- * A JSON parser (RFC 8259) that keeps information which `JSON.parse` loses: 64-bit numbers, duplicate names, and the end of each value when
- * a body contains several values.
+ * A JSON parser (RFC 8259) that keeps information which `JSON.parse` loses: 64-bit numbers, duplicate names, and the
+ * end of each value when a body contains several values.
  */
 
 /** A number with its original text. */
@@ -71,7 +71,8 @@ export function parseJson(text: string, start = 0): { readonly value: JsonValue;
 }
 
 /**
- * Reads a text that holds exactly one value. It accepts the same texts as `JSON.parse`, up to `depthMax` levels of nesting.
+ * Reads a text that holds exactly one value. It accepts the same texts as `JSON.parse`, up to `depthMax` levels of
+ * nesting.
  * @throws JsonError
  */
 export function parseJsonDocument(text: string, depthMax: number): JsonValue {

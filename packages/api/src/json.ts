@@ -3,9 +3,9 @@ import type { AnyMessageCodec, Field, MessageCodec } from './codec.ts';
 import { JsonError, JsonNumber, JsonObject, type JsonValue, parseJson } from './json-parse.ts';
 
 /**
- * Converts messages to and from the JSON of etcd's gateway. Field names are those of the .proto files; lowerCamelCase is accepted as input
- * too. 64-bit integers are decimal strings, bytes are base64, enums are names. Zero values are left out, except for a sub-message or a
- * member of a oneof that is set.
+ * Converts messages to and from the JSON of etcd's gateway. Field names are those of the .proto files; lowerCamelCase
+ * is accepted as input too. 64-bit integers are decimal strings, bytes are base64, enums are names. Zero values are
+ * left out, except for a sub-message or a member of a oneof that is set.
  */
 
 export type JsonOutput = boolean | number | string | JsonOutput[] | { [name: string]: JsonOutput };
@@ -78,9 +78,10 @@ export function fromJsonText<M extends object>(type: MessageCodec<M>, text: stri
 }
 
 /**
- * Reads a message from a parsed value, which must be an object. Unknown fields and unknown names of enum values are ignored, and null means
- * that the field is not set.
- * @throws JsonError when a value has the wrong type, a field occurs twice (in either spelling) or a oneof has two members.
+ * Reads a message from a parsed value, which must be an object. Unknown fields and unknown names of enum values are
+ * ignored, and null means that the field is not set.
+ * @throws JsonError when a value has the wrong type, a field occurs twice (in either spelling) or a oneof has two
+ * members.
  */
 export function fromJson<M extends object>(type: MessageCodec<M>, value: JsonValue): M {
   if (!(value instanceof JsonObject)) throw new JsonError(`${type.name}: ${shownValue(value)} must be an object`);
@@ -178,7 +179,10 @@ const ranges = {
   uint64: [0n, 2n ** 64n - 1n],
 } as const;
 
-/** Parses an integer; `1.0` and `1e3` are integers too. Returns undefined when the text is not an integer or is out of range. */
+/**
+ * Parses an integer; `1.0` and `1e3` are integers too. Returns undefined when the text is not an integer or is out of
+ * range.
+ */
 function integerFromJson(
   text: string,
   kind: keyof typeof ranges,
@@ -188,7 +192,8 @@ function integerFromJson(
   if (match === null) return undefined;
   const [, sign, whole, fraction = '', exponent = '0'] = match;
   const digits = `${whole}${fraction}`.replace(/^0+/, '');
-  // The exponent moves the decimal point to the position `point` in the digits. More than 20 integer digits exceed 64 bits.
+  // The exponent moves the decimal point to the position `point` in the digits. More than 20 integer digits exceed 64
+  // bits.
   const point = digits === '' ? 0 : digits.length - fraction.length + Number(exponent);
   if (point > 20) return undefined;
   const kept = digits.slice(0, Math.max(point, 0)).padEnd(Math.max(point, 0), '0');

@@ -5,7 +5,10 @@ export interface KeyRange {
   readonly rangeEnd: Uint8Array;
 }
 
-/** Returns the first key after all keys with this prefix. If there is none, it returns the single byte 0, which means "no end". */
+/**
+ * Returns the first key after all keys with this prefix. If there is none, it returns the single byte 0, which means
+ * "no end".
+ */
 export function prefixRangeEnd(prefix: Uint8Array): Uint8Array {
   for (let last = prefix.length - 1; last >= 0; last--) {
     const byte = prefix[last] as number;

@@ -4,11 +4,12 @@ import type { MemberInfo } from './member.ts';
 import { decodeUtf8Lossy, encodeUtf8 } from './utf8.ts';
 
 /*
- * This is the JSON of a member in bucket `members`, in the context of a ConfChange and in the response to GET /members. The order of the
- * fields is fixed. isLearner, name and clientURLs are omitted when they are false or empty. A promotion has no peer URLs, which are then
- * null:
+ * This is the JSON of a member in bucket `members`, in the context of a ConfChange and in the response to GET /members.
+ * The order of the fields is fixed. isLearner, name and clientURLs are omitted when they are false or empty. A
+ * promotion has no peer URLs, which are then null:
  *
- *     {"id":14138984027333314880,"peerURLs":["http://10.0.0.1:2380"],"isLearner":true,"name":"a","clientURLs":["http://10.0.0.1:2379"]}
+ *     {"id":14138984027333314880,"peerURLs":["http://10.0.0.1:2380"],"isLearner":true,"name":"a",
+ *      "clientURLs":["http://10.0.0.1:2379"]}
  *
  * A promotion ends with `,"isPromote":true`.
  */

@@ -16,8 +16,9 @@ import {
 } from './wire.ts';
 
 /**
- * Encodes the messages of `raftpb` that both the log and the requests between members contain, and decodes entries and configurations. The encoding is that of etcd 3.4 to 3.6:
- * every scalar is present, even if it is zero. The parameters are structural types, which those of the raft library match.
+ * Encodes the messages of `raftpb` that both the log and the requests between members contain, and decodes entries and
+ * configurations. The encoding is that of etcd 3.4 to 3.6: every scalar is present, even if it is zero. The parameters
+ * are structural types, which those of the raft library match.
  *
  *     Entry      08 type   10 term   18 index   22 length data (unless empty)
  *     Snapshot   0a length data (unless empty)   12 length metadata

@@ -1,6 +1,8 @@
 import { allocate } from './allocate.ts';
 
-/** The functions of Node's Buffer that are much faster than TextEncoder and TextDecoder. They do not exist in a browser. */
+/**
+ * The functions of Node's Buffer that are much faster than TextEncoder and TextDecoder. They do not exist in a browser.
+ */
 interface NativeText {
   utf8Slice(this: Uint8Array, start: number, end: number): string;
   utf8Write(this: Uint8Array, text: string, offset: number, length: number): number;

@@ -10,8 +10,8 @@ import {
 import { cursor, readInt64, readTag, skipField, writeRaw, writeVarint64 } from './wire.ts';
 
 /*
- * Clients may choose any watch id of 64 bits, but the generated messages have a number, which is exact only up to 2^53. The codecs in this
- * file read and write every id.
+ * Clients may choose any watch id of 64 bits, but the generated messages have a number, which is exact only up to 2^53.
+ * The codecs in this file read and write every id.
  */
 
 /** A watch id. It is a bigint only if a number cannot represent it exactly. */

@@ -3,14 +3,17 @@ import { DecodeError } from './decode-error.ts';
 import { decodeUtf8, decodeUtf8Lossy } from './utf8.ts';
 
 /**
- * Reads and writes the protobuf wire format without creating objects. A reader returns the value and stores the position after it in
- * `cursor.position`. A writer returns the position after the value. All readers stay within `[position, end)` of the bytes.
+ * Reads and writes the protobuf wire format without creating objects. A reader returns the value and stores the
+ * position after it in `cursor.position`. A writer returns the position after the value. All readers stay within
+ * `[position, end)` of the bytes.
  *
  * ```
  * message = field*                field = tag value
  * tag     = varint (field number << 3 | wire type)
- * varint  = 1-10 bytes of 7 bits, lowest first, bit 7 is set when more follow; negative numbers as 64-bit two's complement
- * wire type 0 varint | 1 fixed 8 bytes | 2 length (varint) and that many bytes | 3 group start | 4 group end | 5 fixed 4 bytes
+ * varint  = 1-10 bytes of 7 bits, lowest first, bit 7 is set when more follow
+ *           negative numbers as 64-bit two's complement
+ * wire type 0 varint | 1 fixed 8 bytes | 2 length (varint) and that many bytes | 3 group start | 4 group end
+ *           | 5 fixed 4 bytes
  * ```
  */
 
@@ -30,7 +33,8 @@ const twoTo32 = 0x1_0000_0000;
 // The two halves of the last varint that `readHalves` read. They are valid during one synchronous call only.
 const halves = { low: 0, high: 0 };
 
-// One 64-bit value as two halves and as bigint. This is the cheapest conversion: one allocation for reading and none for writing.
+// One 64-bit value as two halves and as bigint. This is the cheapest conversion: one allocation for reading and none
+// for writing.
 const cell32 = new Uint32Array(2);
 const cellUnsigned = new BigUint64Array(cell32.buffer);
 const cellSigned = new BigInt64Array(cell32.buffer);
@@ -38,7 +42,10 @@ const littleEndian = new Uint8Array(Uint32Array.of(1).buffer)[0] === 1;
 const lowCell = littleEndian ? 0 : 1;
 const highCell = littleEndian ? 1 : 0;
 
-/** Reads a varint of up to 64 bits into `halves`. Four bytes contain the lowest 28 bits, four more the next 28, and two the rest. */
+/**
+ * Reads a varint of up to 64 bits into `halves`. Four bytes contain the lowest 28 bits, four more the next 28, and two
+ * the rest.
+ */
 function readHalves(bytes: Uint8Array, start: number, end: number): void {
   let position = start;
   let low = 0;

@@ -77,8 +77,8 @@ export class Autopilot {
   }
 
   /**
-   * Starts the comparisons and the promotion. Call it when the member has caught up with the cluster. Resolves when clients can use the
-   * member: no majority has other data, and it is a voter or cannot become one by itself.
+   * Starts the comparisons and the promotion. Call it when the member has caught up with the cluster. Resolves when
+   * clients can use the member: no majority has other data, and it is a voter or cannot become one by itself.
    */
   async whenUsable(): Promise<void> {
     const { comparison } = this;
@@ -96,12 +96,18 @@ export class Autopilot {
     await Promise.all([comparison.passed, promotion]);
   }
 
-  /** Lets {@link whenUsable} wait until a majority has the keys of this member. Returns false in a cluster that cannot compare them. */
+  /**
+   * Lets {@link whenUsable} wait until a majority has the keys of this member. Returns false in a cluster that cannot
+   * compare them.
+   */
   demandMajority(): boolean {
     return this.comparison.demandMajority();
   }
 
-  /** Tells whether another voter has other keys and no majority decides. A snapshot would then make a majority of data that may be wrong. */
+  /**
+   * Tells whether another voter has other keys and no majority decides. A snapshot would then make a majority of data
+   * that may be wrong.
+   */
   get isDisputed(): boolean {
     return this.comparison.verdict === 'disputed';
   }
@@ -123,7 +129,10 @@ export class Autopilot {
     });
   }
 
-  /** A member from before a restore follows the leader, but takes the new entries for its own old ones, and never gets ready. */
+  /**
+   * A member from before a restore follows the leader, but takes the new entries for its own old ones, and never gets
+   * ready.
+   */
   private async compareIfStuck(): Promise<void> {
     const { clock, member } = this.deps;
     if (this.comparesRegularly || !(await member.catchUp())) return;

@@ -2,8 +2,9 @@ import type { PeerClient } from '@quorate/rafthttp';
 import { compareVersions } from '@quorate/state-machine';
 
 /**
- * Makes another member apply all that was committed before the call, which it can only do with a majority. etcd 3.5 and later answer the
- * question for a downgrade after a linearizable read, so this works with Go members too. It rejects for a release before `versionMin`.
+ * Makes another member apply all that was committed before the call, which it can only do with a majority. etcd 3.5 and
+ * later answer the question for a downgrade after a linearizable read, so this works with Go members too. It rejects
+ * for a release before `versionMin`.
  */
 export async function catchUpPeer(
   client: PeerClient,

@@ -32,8 +32,8 @@ export interface Advice {
 export interface AutopilotOptions {
   readonly electionMs: number;
   /**
-   * Tells who can connect to the peer URLs: anyone, anyone with a certificate that clients have too, or only those with a certificate for
-   * members.
+   * Tells who can connect to the peer URLs: anyone, anyone with a certificate that clients have too, or only those with
+   * a certificate for members.
    */
   readonly peerAccess: 'open' | 'shared-authority' | 'members';
 }
@@ -50,7 +50,10 @@ export interface PilotedMember {
   isAuthEnabled(): boolean;
   /** Tells whether a member that reports this cluster id and this instance cannot exchange entries with this one. */
   isOtherCluster(clusterId: bigint, instance: string | undefined): boolean;
-  /** Resolves with true once this member has applied all that was committed before the call, which proves that a majority runs. */
+  /**
+   * Resolves with true once this member has applied all that was committed before the call, which proves that a
+   * majority runs.
+   */
   catchUp(): Promise<boolean>;
   /**
    * Proposes a change that raft gets only while this member leads in `term`.

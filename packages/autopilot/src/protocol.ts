@@ -1,6 +1,6 @@
 /*
- * The requests between autopilots, as JSON on the peer port (docs/spec/peer-protocol.md#autopilot). Ids are hexadecimal texts, and a member
- * list is etcd's JSON in a text.
+ * The requests between autopilots, as JSON on the peer port (docs/spec/peer-protocol.md#autopilot). Ids are hexadecimal
+ * texts, and a member list is etcd's JSON in a text.
  */
 import { checkPeerUrls, decodeMembers, type MemberInfo, membersJson } from '@quorate/api';
 import { CodedError, utf8ToBytes } from '@quorate/base';
@@ -56,8 +56,8 @@ export type ChangeRequest = AdmitRequest | PromoteRequest;
 export type ChangeResponse =
   | { readonly kind: 'done'; readonly members: readonly MemberInfo[] }
   /**
-   * After `later` the sender repeats the request. `forbidden` means that its credentials are not enough, and `keep-id` that the cluster has
-   * no place for another learner.
+   * After `later` the sender repeats the request. `forbidden` means that its credentials are not enough, and `keep-id`
+   * that the cluster has no place for another learner.
    */
   | { readonly kind: 'later' | 'forbidden' | 'keep-id'; readonly reason: string };
 

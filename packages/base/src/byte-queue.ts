@@ -2,7 +2,10 @@ import { allocateUnsafe, emptyBytes } from './bytes.ts';
 
 const firstBufferBytes = 256;
 
-/** A queue of bytes, which a reader gets in order and as one array. The cost of appending does not depend on the length of the queue. */
+/**
+ * A queue of bytes, which a reader gets in order and as one array. The cost of appending does not depend on the length
+ * of the queue.
+ */
 export class ByteQueue {
   /** The content of the queue is `buffer[start, end)`. */
   private buffer: Uint8Array = emptyBytes;

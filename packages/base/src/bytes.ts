@@ -18,8 +18,9 @@ const native = (globalThis as { Buffer?: BufferStatics }).Buffer;
 export const emptyBytes: Uint8Array = new Uint8Array(0);
 
 /**
- * Allocates `size` bytes with undefined content: the caller must write all of them. The result is always a plain Uint8Array with its own
- * memory, because views of a Buffer are more expensive to make, and `slice` of a Buffer does not copy.
+ * Allocates `size` bytes with undefined content: the caller must write all of them. The result is always a plain
+ * Uint8Array with its own memory, because views of a Buffer are more expensive to make, and `slice` of a Buffer does
+ * not copy.
  */
 export const allocateUnsafe: (size: number) => Uint8Array = native
   ? (size) => new Uint8Array(native.allocUnsafeSlow(size).buffer)
@@ -61,8 +62,8 @@ export function concatBytes(chunks: readonly Uint8Array[]): Uint8Array {
 }
 
 /**
- * Converts each byte to one character. Such strings sort (`<`) like the bytes and are fast to hash. Therefore maps and indexes store keys
- * in this form, with an overhead of 12 bytes instead of about a hundred for a typed array.
+ * Converts each byte to one character. Such strings sort (`<`) like the bytes and are fast to hash. Therefore maps and
+ * indexes store keys in this form, with an overhead of 12 bytes instead of about a hundred for a typed array.
  */
 export const latin1FromBytes: (bytes: Uint8Array, start?: number, end?: number) => string = native
   ? (bytes, start = 0, end = bytes.length) => native.prototype.latin1Slice.call(bytes, start, end)

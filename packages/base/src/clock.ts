@@ -3,7 +3,10 @@ export interface Timer {
   cancel(): void;
 }
 
-/** Provides the time and access to the event loop. All code uses this interface for both, so that the simulator can replace it. */
+/**
+ * Provides the time and access to the event loop. All code uses this interface for both, so that the simulator can
+ * replace it.
+ */
 export interface Clock {
   /** Returns monotonic milliseconds with a fraction, from an arbitrary start. */
   nowMs(): number;
@@ -11,11 +14,16 @@ export interface Clock {
   wallMs(): number;
   /** Runs `callback` once, not before `delayMs` milliseconds have passed. */
   setTimer(delayMs: number, callback: () => void): Timer;
-  /** Runs `callback` after the I/O callbacks of this turn of the event loop, for example to process a batch that they have filled. */
+  /**
+   * Runs `callback` after the I/O callbacks of this turn of the event loop, for example to process a batch that they
+   * have filled.
+   */
   defer(callback: () => void): void;
 }
 
-/** Resolves in a later turn of the event loop, so that I/O and timers run first. Long work calls it between its slices. */
+/**
+ * Resolves in a later turn of the event loop, so that I/O and timers run first. Long work calls it between its slices.
+ */
 export function nextTurn(clock: Clock): Promise<void> {
   return new Promise((resolve) => clock.defer(resolve));
 }

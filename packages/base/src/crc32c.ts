@@ -1,8 +1,8 @@
 import { blockBytes, makeBlockUpdate } from './crc32c-wasm.ts';
 
 /**
- * The tables for CRC-32C (Castagnoli, reflected polynomial 0x82F63B78; RFC 3720 B.4), stored one after the other. Table `n` contains the
- * checksums of one byte with `n` zero bytes after it.
+ * The tables for CRC-32C (Castagnoli, reflected polynomial 0x82F63B78; RFC 3720 B.4), stored one after the other. Table
+ * `n` contains the checksums of one byte with `n` zero bytes after it.
  */
 const tables = makeTables();
 

@@ -1,5 +1,6 @@
 /**
- * The codes of the errors that a {@link Disk} throws as `CodedError`. Every other failure keeps the system's code, for example `io/EIO`.
+ * The codes of the errors that a {@link Disk} throws as `CodedError`. Every other failure keeps the system's code, for
+ * example `io/EIO`.
  */
 export type DiskErrorCode = 'disk/not-found' | 'disk/exists' | 'disk/no-space' | 'disk/locked' | `io/${string}`;
 
@@ -18,13 +19,16 @@ export interface OpenOptions {
    */
   readonly syncsWrites?: boolean;
   /**
-   * The file exists only for its lock. The lock then also excludes Quorate programs that have other means to lock than this one, for
-   * example in another container.
+   * The file exists only for its lock. The lock then also excludes Quorate programs that have other means to lock than
+   * this one, for example in another container.
    */
   readonly isLockFile?: boolean;
 }
 
-/** The programs that respect a lock: all, including etcd; all Quorate programs; or only those in the same network namespace. */
+/**
+ * The programs that respect a lock: all, including etcd; all Quorate programs; or only those in the same network
+ * namespace.
+ */
 export type LockScope = 'all' | 'quorate' | 'namespace';
 
 /** An open file. Positions and lengths are in bytes. Every failure is a `CodedError`. */
@@ -35,21 +39,26 @@ export interface DiskFile {
   size(): number;
 
   /**
-   * Fills `target` from `position` and returns the number of bytes read, which is smaller than the target only at the end of the file. The
-   * call is synchronous, for pages that are probably in the page cache.
+   * Fills `target` from `position` and returns the number of bytes read, which is smaller than the target only at the
+   * end of the file. The call is synchronous, for pages that are probably in the page cache.
    */
   readSync(target: Uint8Array, position: number): number;
 
   /** Does the same asynchronously, for long reads. */
   read(target: Uint8Array, position: number): Promise<number>;
 
-  /** Writes all chunks one after the other from `position`; the file grows as needed. The chunks must not change until this resolves. */
+  /**
+   * Writes all chunks one after the other from `position`; the file grows as needed. The chunks must not change until
+   * this resolves.
+   */
   write(chunks: readonly Uint8Array[], position: number): Promise<void>;
 
   /** Does a {@link write} and then a {@link datasync}, for the group commit of a log. */
   writeAndDatasync(chunks: readonly Uint8Array[], position: number): Promise<void>;
 
-  /** Makes the written data and the file size durable (fdatasync). After a failure the content of the disk is unknown. */
+  /**
+   * Makes the written data and the file size durable (fdatasync). After a failure the content of the disk is unknown.
+   */
   datasync(): Promise<void>;
 
   /** Makes the data and all attributes durable (fsync). */
@@ -59,16 +68,16 @@ export interface DiskFile {
   truncate(size: number): Promise<void>;
 
   /**
-   * Tries to lock the whole file against other processes and other handles. The lock stays with the file when that is renamed, and ends
-   * with the process. Do not call it often: the real disk starts a process for it, which blocks the event loop for a time that grows with
-   * the memory in use.
+   * Tries to lock the whole file against other processes and other handles. The lock stays with the file when that is
+   * renamed, and ends with the process. Do not call it often: the real disk starts a process for it, which blocks the
+   * event loop for a time that grows with the memory in use.
    * @returns false when another process or handle has the lock.
    */
   tryLock(kind: 'exclusive' | 'shared'): Promise<boolean>;
 
   /**
-   * Tells whether another handle or process has a lock on the file. This costs as much as {@link tryLock}, unless it is `quick`, which may
-   * miss a lock in a container.
+   * Tells whether another handle or process has a lock on the file. This costs as much as {@link tryLock}, unless it is
+   * `quick`, which may miss a lock in a container.
    */
   isLockedElsewhere(options?: { readonly quick?: boolean }): Promise<boolean>;
 
@@ -87,7 +96,10 @@ export interface DiskFile {
 
 /** Gives access to files: `NodeDisk` to those of the machine, `MemoryDisk` to simulated ones. Paths use `/`. */
 export interface Disk {
-  /** Paths may also have drives and backslashes. A rename neither replaces an open file or a directory, nor moves a directory with open files. */
+  /**
+   * Paths may also have drives and backslashes. A rename neither replaces an open file or a directory, nor moves a
+   * directory with open files.
+   */
   readonly isWindows?: boolean;
   /** @throws CodedError disk/not-found, disk/exists */
   open(path: string, options?: OpenOptions): Promise<DiskFile>;

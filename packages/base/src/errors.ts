@@ -1,6 +1,6 @@
 /**
- * An operational error, for example bad input, an exceeded limit, a missing file or a failing disk. Callers check `code`, which is stable,
- * and never parse `message`. `data` holds typed details that belong to the code.
+ * An operational error, for example bad input, an exceeded limit, a missing file or a failing disk. Callers check
+ * `code`, which is stable, and never parse `message`. `data` holds typed details that belong to the code.
  */
 export class CodedError<Code extends string = string, Data = unknown> extends Error {
   readonly code: Code;

@@ -95,9 +95,9 @@ function collectFrom<T extends Interval>(node: Node<T> | undefined, key: string,
 }
 
 /**
- * A set of intervals that finds those containing a key in O(log n + results). It is a treap ordered by (key, end), and each node stores the
- * greatest end below it. Two intervals must not be equal. The priorities come from a fixed sequence, so that equal histories give equal
- * trees.
+ * A set of intervals that finds those containing a key in O(log n + results). It is a treap ordered by (key, end), and
+ * each node stores the greatest end below it. Two intervals must not be equal. The priorities come from a fixed
+ * sequence, so that equal histories give equal trees.
  */
 export class IntervalTree<T extends Interval> {
   private root: Node<T> | undefined = undefined;

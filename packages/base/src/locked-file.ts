@@ -2,7 +2,10 @@ import type { Disk, DiskFile, OpenOptions } from './disk.ts';
 
 export interface LockRequest extends OpenOptions {
   readonly kind: 'exclusive' | 'shared';
-  /** Resolves when it is time for the next attempt, or throws to give up. It is called each time the file is locked elsewhere. */
+  /**
+   * Resolves when it is time for the next attempt, or throws to give up. It is called each time the file is locked
+   * elsewhere.
+   */
   readonly onLocked: (file: DiskFile) => Promise<void>;
 }
 
@@ -11,7 +14,10 @@ export async function isFileAt(file: DiskFile, path: string): Promise<boolean> {
   return (await file.isAt?.(path)) ?? true;
 }
 
-/** Opens and locks the file that `path` names when the lock is granted. The previous holder may have replaced or removed the file. */
+/**
+ * Opens and locks the file that `path` names when the lock is granted. The previous holder may have replaced or removed
+ * the file.
+ */
 export async function openLocked(disk: Disk, path: string, request: LockRequest): Promise<DiskFile> {
   for (;;) {
     const file = await disk.open(path, request);

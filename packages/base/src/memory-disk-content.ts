@@ -5,7 +5,10 @@ const pageSizeBytes = 4096;
 /** A disk writes one sector atomically: a power failure tears a write only between sectors. */
 const sectorSizeBytes = 512;
 
-/** Stores sparse bytes in pages of 4 KiB; a missing page reads as zeros. Two objects may share pages, see {@link MemoryContent}. */
+/**
+ * Stores sparse bytes in pages of 4 KiB; a missing page reads as zeros. Two objects may share pages, see
+ * {@link MemoryContent}.
+ */
 class Pages {
   size = 0;
   readonly pages: (Uint8Array | undefined)[] = [];
@@ -74,7 +77,10 @@ type Change =
   | { readonly kind: 'write'; readonly data: Uint8Array; readonly position: number }
   | { readonly kind: 'truncate'; readonly size: number };
 
-/** The content of one file: the current bytes, the bytes that a power failure would leave, and the changes between the two in order. */
+/**
+ * The content of one file: the current bytes, the bytes that a power failure would leave, and the changes between the
+ * two in order.
+ */
 export class MemoryContent {
   private current = new Pages();
   private durable = new Pages();
@@ -141,8 +147,8 @@ export class MemoryContent {
   }
 
   /**
-   * Simulates a power failure. With `random`, each sector of an unsynced write and each unsynced change of the size survives or is lost at
-   * random.
+   * Simulates a power failure. With `random`, each sector of an unsynced write and each unsynced change of the size
+   * survives or is lost at random.
    */
   crash(random: Random | undefined): void {
     if (random !== undefined) {
@@ -173,7 +179,10 @@ export class MemoryContent {
     }
   }
 
-  /** Makes both views equal for this change: the durable one takes the changed pages of the current one instead of copying them. */
+  /**
+   * Makes both views equal for this change: the durable one takes the changed pages of the current one instead of
+   * copying them.
+   */
   private share(change: Change): void {
     const from = change.kind === 'write' ? change.position : change.size;
     const to =

@@ -5,7 +5,10 @@ import { CodedError } from './errors.ts';
 import { MemoryContent } from './memory-disk-content.ts';
 import { nextBelow, type Random } from './random.ts';
 
-/** The operations that a {@link MemoryDisk} counts and can fail. `writeAndDatasync` counts as a `write` and then a `datasync`. */
+/**
+ * The operations that a {@link MemoryDisk} counts and can fail. `writeAndDatasync` counts as a `write` and then a
+ * `datasync`.
+ */
 export type DiskOperation =
   | 'open'
   | 'create'
@@ -26,17 +29,21 @@ export type DiskOperation =
  * Replaces an operation with a fault:
  * - `fail` rejects with `io/EIO` and changes nothing.
  * - `no-space` rejects with `disk/no-space` and changes nothing.
- * - `crash` stops the machine in the middle of the operation. A write or a change of a directory has happened but is not durable, and a
- *   sync may have made nothing durable. Every later call rejects with `io/stopped` until {@link MemoryDisk.crash}.
+ * - `crash` stops the machine in the middle of the operation. A write or a change of a directory has happened but is
+ *   not durable, and a sync may have made nothing durable. Every later call rejects with `io/stopped` until
+ *   {@link MemoryDisk.crash}.
  */
 export type DiskFault = 'fail' | 'no-space' | 'crash' | Misdirection;
 
 /**
- * Makes a write go to another position, where it is durable at once. The correct position keeps its old content, or zeros when it is after
- * the end of the file. Other operations are not affected.
+ * Makes a write go to another position, where it is durable at once. The correct position keeps its old content, or
+ * zeros when it is after the end of the file. Other operations are not affected.
  */
 export interface Misdirection {
-  /** The distance in bytes from the correct position. A write that would begin before the file or end after it changes nothing. */
+  /**
+   * The distance in bytes from the correct position. A write that would begin before the file or end after it changes
+   * nothing.
+   */
   readonly byBytes: number;
   /** The path of the file that is written instead; undefined for the same file. */
   readonly into?: string | undefined;
@@ -46,7 +53,8 @@ export interface Misdirection {
  * Selects what survives a crash:
  * - `process`: everything that was written, as when only the process is killed.
  * - `synced`: only what was synced, for each file and each directory.
- * - `torn`: the same, and in addition random sectors of unsynced writes and the first few unsynced changes of directories.
+ * - `torn`: the same, and in addition random sectors of unsynced writes and the first few unsynced changes of
+ *   directories.
  */
 export type CrashMode = 'process' | 'synced' | 'torn';
 
@@ -56,8 +64,8 @@ export interface MemoryDiskOptions {
   /** The disk calls it before every operation. It may return a fault. */
   readonly onOperation?: (operation: DiskOperation, path: string) => DiskFault | undefined;
   /**
-   * The disk calls it after an operation has changed the content, and waits for the returned promise before the operation resolves. A sync
-   * takes effect only after this wait.
+   * The disk calls it after an operation has changed the content, and waits for the returned promise before the
+   * operation resolves. A sync takes effect only after this wait.
    */
   readonly settle?: (operation: DiskOperation, path: string) => Promise<void> | undefined;
 }
@@ -84,8 +92,9 @@ type DirectoryChange = readonly {
 }[];
 
 /**
- * A disk in memory for tests and simulations, which can lose everything that was not synced. Created, renamed and removed names survive
- * {@link crash} only when their directory was synced, and data only when the file was synced. The disk begins with an empty `/`.
+ * A disk in memory for tests and simulations, which can lose everything that was not synced. Created, renamed and
+ * removed names survive {@link crash} only when their directory was synced, and data only when the file was synced. The
+ * disk begins with an empty `/`.
  */
 export class MemoryDisk implements Disk {
   readonly isWindows: boolean;
@@ -118,7 +127,10 @@ export class MemoryDisk implements Disk {
     this.stopped = true;
   }
 
-  /** Restarts the machine after a crash. Open files and locks are lost, and `mode` selects which unsynced changes survive. */
+  /**
+   * Restarts the machine after a crash. Open files and locks are lost, and `mode` selects which unsynced changes
+   * survive.
+   */
   crash(random: Random, mode: CrashMode): void {
     if (mode === 'torn') {
       const kept = nextBelow(random, this.changes.length + 1);
@@ -147,7 +159,10 @@ export class MemoryDisk implements Disk {
     }
   }
 
-  /** Inverts the bits of `mask` in one byte of a file, on the disk and for all readers, as a damaged disk can do ("bit rot"). */
+  /**
+   * Inverts the bits of `mask` in one byte of a file, on the disk and for all readers, as a damaged disk can do ("bit
+   * rot").
+   */
   rot(path: string, position: number, mask: number): void {
     const file = this.find(path);
     if (!(file instanceof MemoryFile)) throw notFound(path);
@@ -269,8 +284,8 @@ export class MemoryDisk implements Disk {
   }
 
   /**
-   * Makes the changes of this directory durable, and earlier changes of other directories on which they depend, for example the other
-   * directory of a rename.
+   * Makes the changes of this directory durable, and earlier changes of other directories on which they depend, for
+   * example the other directory of a rename.
    */
   async syncDirectory(path: string): Promise<void> {
     const fault = this.begin('sync-directory', path);

@@ -31,7 +31,8 @@ export function bucketsOf(samples: readonly Sample[] = []): Buckets {
 }
 
 /**
- * Estimates a quantile of the observations between two readings, as `histogram_quantile` of Prometheus does. Returns undefined if there were none.
+ * Estimates a quantile of the observations between two readings, as `histogram_quantile` of Prometheus does. Returns
+ * undefined if there were none.
  */
 export function quantileBetween(before: Buckets, after: Buckets, quantile: number): number | undefined {
   const counts = [...after]

@@ -17,7 +17,10 @@ export interface Histogram {
 /** The values of the labels, in the order in which the label names were declared. */
 export type LabelValues = readonly string[];
 
-/** Creates metrics with etcd's names. Equal names and labels return the same metric. Updates are cheap enough for frequent calls. */
+/**
+ * Creates metrics with etcd's names. Equal names and labels return the same metric. Updates are cheap enough for
+ * frequent calls.
+ */
 export interface Metrics {
   counter(name: string, help: string, labels?: Readonly<Record<string, string>>): Counter;
   gauge(name: string, help: string, labels?: Readonly<Record<string, string>>): Gauge;
@@ -36,7 +39,10 @@ export const noMetrics: Metrics = {
   histogram: () => ({ observe() {} }),
 };
 
-/** Returns `count` bounds from `start`, each one `factor` times the previous one. Most of etcd's histograms use a factor of 2. */
+/**
+ * Returns `count` bounds from `start`, each one `factor` times the previous one. Most of etcd's histograms use a factor
+ * of 2.
+ */
 export function exponentialBounds(start: number, factor: number, count: number): number[] {
   return Array.from({ length: count }, (_, i) => start * factor ** i);
 }

@@ -1,5 +1,6 @@
 /**
- * A source of random numbers. All random numbers of an entry are drawn before it is proposed, so that every member applies the same ones.
+ * A source of random numbers. All random numbers of an entry are drawn before it is proposed, so that every member
+ * applies the same ones.
  */
 export interface Random {
   /** Returns a uniformly distributed 32-bit unsigned integer. */

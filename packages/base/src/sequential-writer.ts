@@ -2,10 +2,15 @@ import { allocateUnsafe } from './bytes.ts';
 import type { DiskFile } from './disk.ts';
 
 const bufferBytes = 1024 * 1024;
-/** One sync of a whole large file would delay the syncs of the log on the same disk for longer than an election timeout. */
+/**
+ * One sync of a whole large file would delay the syncs of the log on the same disk for longer than an election timeout.
+ */
 const unsyncedBytesMax = 4 * bufferBytes;
 
-/** Writes a large file from front to back, and syncs it in steps. The caller fills one buffer while the disk gets the other. */
+/**
+ * Writes a large file from front to back, and syncs it in steps. The caller fills one buffer while the disk gets the
+ * other.
+ */
 export class SequentialWriter {
   private readonly file: DiskFile;
   private position: number;
@@ -21,7 +26,8 @@ export class SequentialWriter {
   }
 
   /**
-   * Writes what `produce` appends, from `position` on. No write is running when this ends, also after a failure. The caller syncs the rest.
+   * Writes what `produce` appends, from `position` on. No write is running when this ends, also after a failure. The
+   * caller syncs the rest.
    * @returns the result of `produce`
    */
   static async run<Result>(

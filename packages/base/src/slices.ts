@@ -26,18 +26,25 @@ export interface SliceSchedulerOptions {
   readonly beforeWork?: () => void;
 }
 
-/** The kind of work. `apply` means committed entries: all writes and linearizable reads wait for them, so they get half of each turn. */
+/**
+ * The kind of work. `apply` means committed entries: all writes and linearizable reads wait for them, so they get half
+ * of each turn.
+ */
 export type SliceShare = 'apply' | 'other';
 
 interface Work {
   readonly run: (slice: Slice) => void;
-  /** The work continues after `run` has returned, for an unknown time. Therefore nothing else runs after it in the same turn. */
+  /**
+   * The work continues after `run` has returned, for an unknown time. Therefore nothing else runs after it in the same
+   * turn.
+   */
   readonly isAsynchronous: boolean;
 }
 
 /**
- * Divides the time of the event loop among all long work of a member. All work together uses at most `turnMs` of a turn, so that requests,
- * heartbeats and new connections wait no longer for two hundred long ranges than for one. Work runs in the order in which it was added.
+ * Divides the time of the event loop among all long work of a member. All work together uses at most `turnMs` of a
+ * turn, so that requests, heartbeats and new connections wait no longer for two hundred long ranges than for one. Work
+ * runs in the order in which it was added.
  */
 export class SliceScheduler {
   private readonly clock: Clock;
@@ -55,8 +62,8 @@ export class SliceScheduler {
   }
 
   /**
-   * Calls `work` once, in a later turn. If it throws, the error ends that turn. Work that is not complete at the end of its slice must call
-   * this again.
+   * Calls `work` once, in a later turn. If it throws, the error ends that turn. Work that is not complete at the end of
+   * its slice must call this again.
    */
   defer(work: (slice: Slice) => void, share: SliceShare = 'other'): void {
     this.add({ run: work, isAsynchronous: false }, share);

@@ -1,6 +1,7 @@
-// Measures the database with the load of the storage backend: batches of 10,000 growing 17-byte keys with 300-byte values into a bucket
-// of a million pairs, then random reads, scans and deletes. All times except "wall" are CPU times, because other load on the machine
-// changes them less. Run: node packages/bbolt/bench/backend-load.mjs [million=1] [directory]
+// Measures the database with the load of the storage backend: batches of 10,000 growing 17-byte keys with 300-byte
+// values into a bucket of a million pairs, then random reads, scans and deletes. All times except "wall" are CPU times,
+// because other load on the machine changes them less. Run: node packages/bbolt/bench/backend-load.mjs [million=1]
+// [directory]
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';

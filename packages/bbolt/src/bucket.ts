@@ -8,9 +8,9 @@ import { findLeaf, hasKeyAt, type Pages, type Tree, valueAt } from './tree.ts';
 export type ElementVisitor = (key: Uint8Array, value: Uint8Array | undefined) => boolean | undefined;
 
 /**
- * The read operations of a bucket, in read and write transactions. In a read transaction the returned bytes are views of pages that never
- * change: they stay valid even after its end, and each keeps its page in memory. In a write transaction they are valid until its end.
- * Callers must not write into them.
+ * The read operations of a bucket, in read and write transactions. In a read transaction the returned bytes are views
+ * of pages that never change: they stay valid even after its end, and each keeps its page in memory. In a write
+ * transaction they are valid until its end. Callers must not write into them.
  */
 export interface ReadableBucket {
   /** A counter for the user of the bucket. It is 0 in a new bucket. */

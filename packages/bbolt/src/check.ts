@@ -7,7 +7,10 @@ import type { Slice } from './slice.ts';
 
 /** The result of checking a database file. */
 export interface CheckReport {
-  /** Lists what makes the file invalid, at least everything that `bbolt check` reports. It is empty when the file is valid. */
+  /**
+   * Lists what makes the file invalid, at least everything that `bbolt check` reports. It is empty when the file is
+   * valid.
+   */
   readonly errors: readonly string[];
   /** Lists what does not disturb readers but should not be left by a writer. */
   readonly warnings: readonly string[];

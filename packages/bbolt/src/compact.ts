@@ -16,7 +16,10 @@ const writeBytesMax = 1024 * 1024;
 /** Receives the finished bytes of the file from front to back. It has copied them when it resolves. */
 type CompactSink = (bytes: Uint8Array) => Promise<void>;
 
-/** Writes a database without free pages in one pass, bucket by bucket in key order. The caller writes the two meta pages last. */
+/**
+ * Writes a database without free pages in one pass, bucket by bucket in key order. The caller writes the two meta pages
+ * last.
+ */
 class CompactWriter {
   private readonly sink: CompactSink;
   private readonly source: ReadTransaction;
@@ -120,7 +123,8 @@ class CompactWriter {
   }
 
   /**
-   * Writes a full branch page but keeps its last two children for the next one: the last branch of a level must not have only one child.
+   * Writes a full branch page but keeps its last two children for the next one: the last branch of a level must not
+   * have only one child.
    */
   private splitLevel(levels: Level[], height: number): void {
     const level = levels[height] as Level;

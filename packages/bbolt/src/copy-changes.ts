@@ -16,8 +16,9 @@ interface Target {
 }
 
 /**
- * Brings `target` from the content of `from` to the content of `to`, which are open transactions of another database. It reads only the
- * pages in which they differ. It commits several times: after an error or a crash the target has a mixture of both.
+ * Brings `target` from the content of `from` to the content of `to`, which are open transactions of another database.
+ * It reads only the pages in which they differ. It commits several times: after an error or a crash the target has a
+ * mixture of both.
  * @returns an estimate of the bytes that it has changed.
  */
 export function copyChanges(from: ReadTransaction, to: ReadTransaction, target: Target, slice: Slice): Promise<number> {
@@ -46,7 +47,10 @@ class Walk {
     return this.tree?.isLeaf === false ? this.tree.childId(this.index) : undefined;
   }
 
-  /** The key of the element, or a lower bound of the keys in the page. A search takes the first child for any smaller key. */
+  /**
+   * The key of the element, or a lower bound of the keys in the page. A search takes the first child for any smaller
+   * key.
+   */
   get key(): Uint8Array {
     const tree = this.tree as Tree;
     return !tree.isLeaf && this.index === 0 ? emptyBytes : keyAt(tree, this.index);

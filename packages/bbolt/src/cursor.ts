@@ -10,8 +10,9 @@ export interface CursorSource {
 }
 
 /**
- * Iterates over a bucket in key order. While {@link isValid} is true, `key`, `value` and the other getters return the current element. In a
- * write transaction the bucket may change meanwhile: the next step then continues from the current key.
+ * Iterates over a bucket in key order. While {@link isValid} is true, `key`, `value` and the other getters return the
+ * current element. In a write transaction the bucket may change meanwhile: the next step then continues from the
+ * current key.
  */
 export class Cursor {
   private readonly source: CursorSource;

@@ -6,7 +6,9 @@ import { Node } from './node.ts';
 const lockRetryMs = 50;
 const quietAttempts = 40;
 const firstReadBytes = 4096;
-/** The second meta page is searched at these positions when the first one is invalid: after a page of 1 KiB to 16 MiB. */
+/**
+ * The second meta page is searched at these positions when the first one is invalid: after a page of 1 KiB to 16 MiB.
+ */
 const probeStart = 1024;
 const probes = 15;
 /** A new file has two meta pages and an empty root. */
@@ -58,8 +60,9 @@ export async function readMeta(file: DiskFile): Promise<Meta> {
 }
 
 /**
- * Tells whether the file is new or its initialization was interrupted, so that nothing was ever committed to it. The metas are written
- * after the empty root is durable. Therefore a file without any meta and with at most these three pages never had content.
+ * Tells whether the file is new or its initialization was interrupted, so that nothing was ever committed to it. The
+ * metas are written after the empty root is durable. Therefore a file without any meta and with at most these three
+ * pages never had content.
  */
 export async function isUninitialized(file: DiskFile, pageSize: number): Promise<boolean> {
   if (file.size() > newFilePages * pageSize) return false;

@@ -39,11 +39,16 @@ export interface DatabaseDeps {
 
 /** The options for opening a `Database`. */
 export interface DatabaseOptions extends FileOptions {
-  /** The page size of a new file; an existing one keeps its own. A power of two from 1024 to 65536; the default is 4096. */
+  /**
+   * The page size of a new file; an existing one keeps its own. A power of two from 1024 to 65536; the default is 4096.
+   */
   readonly pageSize?: number;
   /** Limits the page cache in bytes. The default is 128 MiB. */
   readonly cacheBytesMax?: number;
-  /** Writes the list of free pages with each commit, so that opening the file need not read every page. Off by default, as in etcd. */
+  /**
+   * Writes the list of free pages with each commit, so that opening the file need not read every page. Off by default,
+   * as in etcd.
+   */
   readonly storeFreelist?: boolean;
 }
 
@@ -77,8 +82,9 @@ const defaultPageSize = 4096;
 const defaultCacheBytes = 128 * 1024 * 1024;
 
 /**
- * A database in one file of bbolt's format. It allows any number of read transactions, each on the commit that was the newest at its start,
- * and one write transaction at a time. Reads are synchronous and use a bounded page cache; commits are asynchronous.
+ * A database in one file of bbolt's format. It allows any number of read transactions, each on the commit that was the
+ * newest at its start, and one write transaction at a time. Reads are synchronous and use a bounded page cache; commits
+ * are asynchronous.
  */
 export class Database {
   readonly path: string;
@@ -88,8 +94,8 @@ export class Database {
   private readonly pager: Pager;
   private readonly pageBuffers = new PageBuffers();
   /**
-   * Memory for the leaves that a write transaction changes. They do not enter the cache, because their old version is free after the
-   * commit.
+   * Memory for the leaves that a write transaction changes. They do not enter the cache, because their old version is
+   * free after the commit.
    */
   private readonly leafBuffers = new PageBuffers();
   private readonly allocateLeaf = (size: number): Uint8Array => this.leafBuffers.take(size);
@@ -142,7 +148,8 @@ export class Database {
 
   /**
    * Opens the file, and creates it when it is missing and may be written.
-   * @throws CodedError bbolt/timeout, bbolt/invalid, bbolt/version, bbolt/checksum, bbolt/corrupt, and errors of the disk
+   * @throws CodedError bbolt/timeout, bbolt/invalid, bbolt/version, bbolt/checksum, bbolt/corrupt, and errors of the
+   * disk
    */
   static async open(deps: DatabaseDeps, path: string, options: DatabaseOptions = {}): Promise<Database> {
     const { disk, clock, logger = silentLogger } = deps;
@@ -153,8 +160,9 @@ export class Database {
       const isNew = !readOnly && options.mustExist !== true && (await isUninitialized(file, newPageSize));
       const meta = isNew ? await initializeFile(file, newPageSize) : await readMeta(file);
       if (isNew) await disk.syncDirectory(parentOf(disk, path));
-      // A killed process may have left its last meta page in the page cache only. The pages that this commit freed must not be overwritten
-      // before the meta page is durable: after a power failure the previous root would be valid again, and it uses these pages.
+      // A killed process may have left its last meta page in the page cache only. The pages that this commit freed must
+      // not be overwritten before the meta page is durable: after a power failure the previous root would be valid
+      // again, and it uses these pages.
       else if (!readOnly) await file.datasync();
       if (meta.highWaterMark * meta.pageSize > file.size()) {
         throw bboltError(
@@ -241,8 +249,8 @@ export class Database {
   }
 
   /**
-   * Writes the content of `source`, or of the last commit, without free pages to a new file at `path`. The file and its directory entry
-   * are durable when this resolves. Writes may continue; the copy does not include them.
+   * Writes the content of `source`, or of the last commit, without free pages to a new file at `path`. The file and its
+   * directory entry are durable when this resolves. Writes may continue; the copy does not include them.
    * @throws CodedError disk/exists, bbolt/closed, bbolt/corrupt, and errors of the disk; the unfinished file is removed
    */
   async compactTo(path: string, source?: ReadTransaction): Promise<void> {
@@ -265,8 +273,9 @@ export class Database {
   }
 
   /**
-   * Returns the steps of one pass that shrinks the file in place. A step counts as a write transaction; others may run between two steps.
-   * The pass needs at most about `slackBytes` of further space, and ends early when old read transactions keep more than that.
+   * Returns the steps of one pass that shrinks the file in place. A step counts as a write transaction; others may run
+   * between two steps. The pass needs at most about `slackBytes` of further space, and ends early when old read
+   * transactions keep more than that.
    * @throws CodedError bbolt/transaction-open, bbolt/failed, bbolt/corrupt, bbolt/closed, bbolt/read-only
    */
   async *shrink(slackBytes = shrinkSlackBytesDefault): ShrinkSteps {
@@ -289,7 +298,10 @@ export class Database {
     }
   }
 
-  /** Checks every page of the last commit. Writes may continue. @throws CodedError bbolt/closed, and errors of the disk */
+  /**
+   * Checks every page of the last commit. Writes may continue.
+   * @throws CodedError bbolt/closed, and errors of the disk
+   */
   async check(): Promise<CheckReport> {
     // While a commit is running, its new pages are neither free nor reachable.
     while (this.committing !== undefined) await this.committing.catch(() => undefined);
@@ -315,8 +327,8 @@ export class Database {
   }
 
   /**
-   * Destroys the meta pages after another file has durably taken the last name of this one. A Go program that waits for the lock has this
-   * file open already, and would write to it for nothing. Reads continue to work.
+   * Destroys the meta pages after another file has durably taken the last name of this one. A Go program that waits for
+   * the lock has this file open already, and would write to it for nothing. Reads continue to work.
    */
   async markReplaced(): Promise<void> {
     const { file, pageSize } = this.pager;
@@ -336,7 +348,10 @@ export class Database {
     await this.close();
   }
 
-  /** Waits for a running commit, then closes the file. Views of pages stay valid. @throws CodedError bbolt/transaction-open */
+  /**
+   * Waits for a running commit, then closes the file. Views of pages stay valid.
+   * @throws CodedError bbolt/transaction-open
+   */
   async close(): Promise<void> {
     if (this.committing !== undefined) await this.committing.catch(() => undefined);
     if (this.pager.isClosed) return;
@@ -409,7 +424,8 @@ export class Database {
     this.pager.highWaterMark = meta.highWaterMark;
     for (const { id, bytes } of spill.pages) {
       cache.remove(id);
-      // Every search reads the branches, so they are cached now. Leaves are cached when they are read: a bulk load would evict others.
+      // Every search reads the branches, so they are cached now. Leaves are cached when they are read: a bulk load
+      // would evict others.
       if (readUint16LE(bytes, 8) === PageFlag.branch) cache.put(newPage(id, copyBytes(bytes)));
     }
     this.pageBuffers.release();
@@ -417,7 +433,10 @@ export class Database {
     this.freePages.addPending(transaction.txid, transaction.freed);
   }
 
-  /** Frees the stored list of free pages and, if required, writes a new one with all pages that are free after the commit. */
+  /**
+   * Frees the stored list of free pages and, if required, writes a new one with all pages that are free after the
+   * commit.
+   */
   private replaceFreelist(transaction: WriteTransaction, spill: Spill): { id: number; slots: number } | undefined {
     if (this.meta.freelistId !== undefined) transaction.free(this.meta.freelistId, this.freelistSlots);
     if (!this.storeFreelist) return undefined;

@@ -14,8 +14,8 @@ export class FileWindow {
   }
 
   /**
-   * Returns the bytes at `position` if they are loaded; they are valid until the next {@link load}. Only at the end of the file there are
-   * fewer than `length`.
+   * Returns the bytes at `position` if they are loaded; they are valid until the next {@link load}. Only at the end of
+   * the file there are fewer than `length`.
    */
   view(position: number, length: number): Uint8Array | undefined {
     const offset = position - this.start;

@@ -5,15 +5,17 @@ interface Pending {
   readonly txid: number;
   readonly runs: readonly number[];
   readonly allocatedBy: readonly number[];
-  /** An open read transaction that can reach some of these pages. While it is open, the batch need not be checked again. */
+  /**
+   * An open read transaction that can reach some of these pages. While it is open, the batch need not be checked again.
+   */
   readonly blockedBy: number;
 }
 
 const pruneSizeMin = 4096;
 
 /**
- * The pages that can be written. Free pages are in a bitmap and are allocated from front to back, so that the pages of a commit are
- * adjacent. Pending pages wait because an open read transaction may still reach them.
+ * The pages that can be written. Free pages are in a bitmap and are allocated from front to back, so that the pages of
+ * a commit are adjacent. Pending pages wait because an open read transaction may still reach them.
  */
 export class FreePages {
   private words = new Uint32Array(64);
@@ -71,7 +73,10 @@ export class FreePages {
     return ((this.words[id >>> 5] ?? 0) & (1 << (id & 31))) !== 0;
   }
 
-  /** Allocates `count` adjacent pages for transaction `txid`. @returns the id of the first one, or 0 when there is no such run. */
+  /**
+   * Allocates `count` adjacent pages for transaction `txid`.
+   * @returns the id of the first one, or 0 when there is no such run.
+   */
   allocate(count: number, txid: number): number {
     if (count > this.freeCount || count >= this.missingRunLength) return 0;
     const id = count === 1 ? this.findOne() : this.findRun(count);
@@ -132,7 +137,10 @@ export class FreePages {
     return count;
   }
 
-  /** Returns the ids of all free and pending pages in ascending order, which are the content of a stored list of free pages. */
+  /**
+   * Returns the ids of all free and pending pages in ascending order, which are the content of a stored list of free
+   * pages.
+   */
   ids(): number[] {
     const ids: number[] = [];
     for (let word = 0; word < this.words.length; word++) {
@@ -167,7 +175,10 @@ export class FreePages {
     return keptRuns.length === 0 ? undefined : { txid, runs: keptRuns, allocatedBy: keptAllocatedBy, blockedBy };
   }
 
-  /** Forgets allocations that are not newer than the oldest open read transaction: they have the same effect as unknown ones. */
+  /**
+   * Forgets allocations that are not newer than the oldest open read transaction: they have the same effect as unknown
+   * ones.
+   */
   private prune(): void {
     const oldest = Math.min(...this.readers.keys());
     for (const [id, allocator] of this.allocatedBy) if (allocator <= oldest) this.allocatedBy.delete(id);

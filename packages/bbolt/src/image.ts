@@ -7,8 +7,9 @@ import type { ReadTransaction } from './read-transaction.ts';
 const chunkBytesDefault = 2 * 1024 * 1024;
 
 /**
- * A complete database file at the commit of a read transaction, which stays open until the image is closed. Pages that this commit uses do
- * not change meanwhile. Other pages may change while they are read; they are garbage in the image as in the file.
+ * A complete database file at the commit of a read transaction, which stays open until the image is closed. Pages that
+ * this commit uses do not change meanwhile. Other pages may change while they are read; they are garbage in the image
+ * as in the file.
  */
 export class DatabaseImage {
   readonly sizeBytes: number;
@@ -25,7 +26,10 @@ export class DatabaseImage {
     this.sizeBytes = transaction.meta.highWaterMark * transaction.meta.pageSize;
   }
 
-  /** Yields the image from its beginning. Each chunk is new and belongs to the receiver. @throws CodedError bbolt/transaction-over */
+  /**
+   * Yields the image from its beginning. Each chunk is new and belongs to the receiver.
+   * @throws CodedError bbolt/transaction-over
+   */
   async *chunks(chunkBytes: number = chunkBytesDefault): AsyncGenerator<Uint8Array, void, undefined> {
     yield encodeMetaPages(this.transaction.meta);
     let position = 2 * this.transaction.meta.pageSize;

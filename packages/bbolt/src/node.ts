@@ -13,8 +13,9 @@ import {
 const shortCopyBytes = 48;
 
 /**
- * A branch or leaf that is being changed. Keys and values are spans of other buffers: the page from which the node was made, and buffers of
- * the caller. They are kept in parallel arrays, so that changing one of a hundred elements creates no objects for the others.
+ * A branch or leaf that is being changed. Keys and values are spans of other buffers: the page from which the node was
+ * made, and buffers of the caller. They are kept in parallel arrays, so that changing one of a hundred elements creates
+ * no objects for the others.
  */
 export class Node {
   readonly isLeaf: boolean;
@@ -26,7 +27,10 @@ export class Node {
   readonly valueStarts: number[] = [];
   readonly valueLengths: number[] = [];
   readonly flags: number[] = [];
-  /** Used in a branch only: the page ids, and the children that are being changed. The page id of such a child is no longer valid. */
+  /**
+   * Used in a branch only: the page ids, and the children that are being changed. The page id of such a child is no
+   * longer valid.
+   */
   readonly childIds: number[] = [];
   readonly children: (Node | undefined)[] = [];
   /** The size of the node as one page, including the header. */
@@ -232,9 +236,9 @@ export class Node {
   }
 
   /**
-   * Returns where the node must be split into pages: the ends of the parts in ascending order, the last one being {@link count}. A node
-   * that fits into a page is not split. Otherwise the parts are filled up to `fillPercent`, and a part of a branch has at least two
-   * children.
+   * Returns where the node must be split into pages: the ends of the parts in ascending order, the last one being
+   * {@link count}. A node that fits into a page is not split. Otherwise the parts are filled up to `fillPercent`, and a
+   * part of a branch has at least two children.
    */
   cuts(pageSize: number, fillPercent: number): number[] {
     const { count } = this;
@@ -248,7 +252,8 @@ export class Node {
       const element = this.elementSize(i);
       const partCount = i - begin;
       const full = size + element > threshold || partCount >= elementsMax;
-      // A part that is slightly larger than a page would need an overflow page. A second element in it wastes less space.
+      // A part that is slightly larger than a page would need an overflow page. A second element in it wastes less
+      // space.
       const wasteful = this.isLeaf && partCount === 1 && size > pageSize && size < 8 * pageSize;
       if (partCount >= countMin && full && !wasteful && count - i >= countMin) {
         ends.push(i);
@@ -269,8 +274,8 @@ export class Node {
   }
 
   /**
-   * Writes the elements [begin, end) at `position` as a page, or for id 0 as an inline page, and fills the rest up to `limit` with zeros.
-   * `overflow` is the number of additional pages.
+   * Writes the elements [begin, end) at `position` as a page, or for id 0 as an inline page, and fills the rest up to
+   * `limit` with zeros. `overflow` is the number of additional pages.
    */
   encode(
     begin: number,

@@ -6,8 +6,9 @@ const slabBytes = 256 * 1024;
 const keptSlabsMax = 256;
 
 /**
- * Memory for the pages of one commit at a time, which the next commit reuses: allocating and collecting a buffer for each page would cost
- * more than filling it. Successive pages are adjacent in memory. Nobody may use them after {@link release}.
+ * Memory for the pages of one commit at a time, which the next commit reuses: allocating and collecting a buffer for
+ * each page would cost more than filling it. Successive pages are adjacent in memory. Nobody may use them after
+ * {@link release}.
  */
 export class PageBuffers {
   private readonly kept: Uint8Array[] = [];

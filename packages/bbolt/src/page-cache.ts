@@ -6,8 +6,8 @@ const chunkMask = (1 << chunkShift) - 1;
 const largestPageDivisor = 8;
 
 /**
- * Caches pages by id, up to about `bytesMax` bytes, with the clock algorithm (second chance). Evicting a page only drops the reference and
- * never reuses the buffer: existing views of it stay valid.
+ * Caches pages by id, up to about `bytesMax` bytes, with the clock algorithm (second chance). Evicting a page only
+ * drops the reference and never reuses the buffer: existing views of it stay valid.
  */
 export class PageCache {
   private readonly bytesMax: number;

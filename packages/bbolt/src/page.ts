@@ -24,8 +24,8 @@ export const PageFlag = { branch: 0x01, leaf: 0x02, meta: 0x04, freelist: 0x10 }
 export const bucketElementFlag = 0x01;
 
 /**
- * A branch or leaf page with the bytes of the file. It is immutable: when the page id is written again, it gets a new object, and views of
- * the old one do not change. All positions inside were checked when the object was made.
+ * A branch or leaf page with the bytes of the file. It is immutable: when the page id is written again, it gets a new
+ * object, and views of the old one do not change. All positions inside were checked when the object was made.
  */
 export class Page {
   // The fields that a search reads come first, to be adjacent in memory.
@@ -34,7 +34,10 @@ export class Page {
   readonly isLeaf: boolean;
   /** Used by the page cache: the page was read since the clock hand last passed it. */
   wasUsed = false;
-  /** Used by {@link search} for its first guess: the length of the common prefix, and the next four bytes of the first and the last key. */
+  /**
+   * Used by {@link search} for its first guess: the length of the common prefix, and the next four bytes of the first
+   * and the last key.
+   */
   private sharedLength = 0;
   private firstWord = 0;
   private lastWord = 0;
@@ -106,7 +109,8 @@ export class Page {
     const keyField = this.isLeaf ? 4 : 0;
     let low = 0;
     let high = this.count - 1;
-    // Keys that grow evenly, such as revisions, are found with the first guess. Every further comparison costs cache misses.
+    // Keys that grow evenly, such as revisions, are found with the first guess. Every further comparison costs cache
+    // misses.
     let middle = this.guess(source, start, length);
     let step = 1;
     while (low <= high) {

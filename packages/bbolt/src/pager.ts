@@ -26,8 +26,8 @@ export class Pager implements Pages {
   }
 
   /**
-   * Reads a page without adding a leaf to the cache. If a leaf is not cached, it is read into memory that `allocate` provides and the
-   * caller owns. Branches are read through the cache.
+   * Reads a page without adding a leaf to the cache. If a leaf is not cached, it is read into memory that `allocate`
+   * provides and the caller owns. Branches are read through the cache.
    */
   pageInto(id: number, allocate: (size: number) => Uint8Array): Page {
     const cached = this.cache.get(id);

@@ -22,8 +22,8 @@ export interface ScanSource {
 }
 
 /**
- * Finds all pages in use from the root, level by level in file order, so that the file is read in one or few passes. This is how the free
- * pages are found when the file does not list them. Leaves without buckets are not checked.
+ * Finds all pages in use from the root, level by level in file order, so that the file is read in one or few passes.
+ * This is how the free pages are found when the file does not list them. Leaves without buckets are not checked.
  * @throws CodedError bbolt/corrupt
  */
 export async function reachablePages(source: ScanSource, slice: Slice): Promise<PageSet> {

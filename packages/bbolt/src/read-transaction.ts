@@ -50,8 +50,8 @@ export class ReadTransaction implements BucketPages {
   }
 
   /**
-   * Returns the bucket for a walk over much of it. The walk does not fill the cache and creates no garbage. Only one of its cursors may be
-   * used at a time, and the current element is valid only until the cursor moves.
+   * Returns the bucket for a walk over much of it. The walk does not fill the cache and creates no garbage. Only one of
+   * its cursors may be used at a time, and the current element is valid only until the cursor moves.
    */
   scan(name: Uint8Array): Pick<ReadableBucket, 'cursor'> | undefined {
     const bucket = this.bucket(name);

@@ -5,7 +5,10 @@ import type { Pager } from './pager.ts';
 
 const scratchBytesMax = 4 * 1024 * 1024;
 
-/** Provides the pages of one walk from leaf to leaf. A leaf that is not cached is read into memory that the next leaf overwrites. */
+/**
+ * Provides the pages of one walk from leaf to leaf. A leaf that is not cached is read into memory that the next leaf
+ * overwrites.
+ */
 export class ScanPages implements BucketPages {
   readonly pageSize: number;
   readonly highWaterMark: number;

@@ -16,7 +16,9 @@ const targetRatio = 1.1;
 /** One step rewrites a fourth of the slack, and no more than it does with the default. */
 const stepsPerSlack = 4;
 
-/** Tells whether a database is larger than 1.5 times its bytes in use plus the slack. It is false after a complete pass. */
+/**
+ * Tells whether a database is larger than 1.5 times its bytes in use plus the slack. It is false after a complete pass.
+ */
 export function isWorthShrinking(sizeBytes: number, inUseBytes: number, slackBytes = shrinkSlackBytesDefault): boolean {
   return sizeBytes > inUseBytes * promisedRatio + slackBytes;
 }
@@ -35,8 +37,9 @@ export interface ShrinkOwner {
 export type ShrinkSteps = AsyncGenerator<void, void, undefined>;
 
 /**
- * Moves pages to the front of the file and cuts off its end. During a pass every commit takes the first free pages and lowers the
- * high-water mark. So a page moves when it is rewritten unchanged, by a commit that is as safe in a crash as any other.
+ * Moves pages to the front of the file and cuts off its end. During a pass every commit takes the first free pages and
+ * lowers the high-water mark. So a page moves when it is rewritten unchanged, by a commit that is as safe in a crash as
+ * any other.
  */
 export class ShrinkPass {
   private readonly owner: ShrinkOwner;

@@ -5,7 +5,9 @@ const sliceMs = 0.5;
 /** Reading the clock has a cost, so it is done once in this many steps. */
 const stepsPerClockCheck = 16;
 
-/** Divides long work into slices: call `if (slice.spent()) await slice.rest();` after each step of some microseconds. */
+/**
+ * Divides long work into slices: call `if (slice.spent()) await slice.rest();` after each step of some microseconds.
+ */
 export class Slice {
   readonly clock: Clock;
   private endsMs: number;

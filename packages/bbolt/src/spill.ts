@@ -139,7 +139,10 @@ export class Spill {
     return result;
   }
 
-  /** Writes the node as one or more pages, very many after a large append, and adds their first keys and ids to `parent`. */
+  /**
+   * Writes the node as one or more pages, very many after a large append, and adds their first keys and ids to
+   * `parent`.
+   */
   private async splitNode(node: Node, fillPercent: number, parent: Node): Promise<void> {
     let begin = 0;
     for (const end of node.cuts(this.owner.pageSize, fillPercent)) {

@@ -17,7 +17,9 @@ const groupPagesMax = 64;
 /** A sweep over a bucket either merges sparse leaves, or rewrites every page from a page id on. */
 export type Sweep = { readonly kind: 'merge' } | { readonly kind: 'move'; readonly fromId: number };
 
-/** Does the part of a sweep that fits into one transaction. It walks the committed pages, and changes the bucket by key. */
+/**
+ * Does the part of a sweep that fits into one transaction. It walks the committed pages, and changes the bucket by key.
+ */
 export class SweepStep {
   private readonly transaction: WriteTransaction;
   private readonly bucket: WriteBucket;
@@ -75,7 +77,10 @@ export class SweepStep {
     this.remainingPages -= Math.ceil(this.bucket.rewriteLeaf(key) / this.transaction.pageSize);
   }
 
-  /** Merges a group of leaves from child `first` on, if that saves enough pages. @returns the number of leaves in the group. */
+  /**
+   * Merges a group of leaves from child `first` on, if that saves enough pages.
+   * @returns the number of leaves in the group.
+   */
   private maybeMerge(branch: Page, first: number): number {
     const { pageSize } = this.transaction;
     const merged = new Node(true);

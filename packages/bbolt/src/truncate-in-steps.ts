@@ -1,6 +1,9 @@
 import type { DiskFile } from '@quorate/base';
 
-/** The file system frees blocks in its journal, and every sync on the same disk waits for that. So one step frees only this much. */
+/**
+ * The file system frees blocks in its journal, and every sync on the same disk waits for that. So one step frees only
+ * this much.
+ */
 const stepBytes = 16 * 1024 * 1024;
 
 /** Cuts one step off a file that is longer than `sizeBytes`, and makes that durable. */
@@ -9,7 +12,10 @@ export async function truncateStep(file: DiskFile, sizeBytes: number): Promise<v
   await file.datasync();
 }
 
-/** Frees all but the beginning of a file that is about to be deleted. It never rejects: the deletion frees whatever is left. */
+/**
+ * Frees all but the beginning of a file that is about to be deleted. It never rejects: the deletion frees whatever is
+ * left.
+ */
 export async function freeInSteps(file: DiskFile): Promise<void> {
   try {
     while (file.size() > stepBytes) await truncateStep(file, stepBytes);

@@ -26,7 +26,9 @@ export interface BucketOwner extends BucketPages {
   checkOpen(): void;
 }
 
-/** Split pages are filled up to this part, which leaves room for inserts. A value near 1 is better when keys only grow. */
+/**
+ * Split pages are filled up to this part, which leaves room for inserts. A value near 1 is better when keys only grow.
+ */
 export const defaultFillPercent = 0.5;
 
 /** A bucket in a write transaction. */
@@ -156,7 +158,10 @@ export class WriteBucket implements ReadableBucket, CursorSource {
     return bucket;
   }
 
-  /** @throws CodedError bbolt/bucket-exists, bbolt/incompatible when a value has this key, bbolt/key-required, bbolt/key-too-large */
+  /**
+   * @throws CodedError bbolt/bucket-exists, bbolt/incompatible when a value has this key, bbolt/key-required,
+   * bbolt/key-too-large
+   */
   createBucket(name: Uint8Array): WriteBucket {
     if (this.bucket(name) !== undefined) throw bboltError('bbolt/bucket-exists', 'bucket already exists');
     if (name.length === 0) throw bboltError('bbolt/key-required', 'bucket name required');
@@ -184,12 +189,18 @@ export class WriteBucket implements ReadableBucket, CursorSource {
     this.changes += 1;
   }
 
-  /** Makes the commit write the leaf of the key and its branches to other pages. Only shrinking calls this. @returns the leaf's bytes */
+  /**
+   * Makes the commit write the leaf of the key and its branches to other pages. Only shrinking calls this.
+   * @returns the leaf's bytes
+   */
   rewriteLeaf(key: Uint8Array): number {
     return this.leafNode(key, 0, key.length).bytes;
   }
 
-  /** Joins `count` leaves of one branch, from the leaf of the key on. The commit splits them anew. Only shrinking calls this. */
+  /**
+   * Joins `count` leaves of one branch, from the leaf of the key on. The commit splits them anew. Only shrinking calls
+   * this.
+   */
   mergeLeaves(key: Uint8Array, count: number): void {
     let branch = this.rootNode();
     for (;;) {
@@ -214,8 +225,8 @@ export class WriteBucket implements ReadableBucket, CursorSource {
   }
 
   /**
-   * Encodes the value of the bucket's element. `inline` is the length of the inline page, or 0 when the bucket has the root page {@link
-   * rootId}. Only the commit calls this.
+   * Encodes the value of the bucket's element. `inline` is the length of the inline page, or 0 when the bucket has the
+   * root page {@link rootId}. Only the commit calls this.
    */
   encodeHeader(inline: number): Uint8Array {
     const value = new Uint8Array(bucketHeaderBytes + inline);

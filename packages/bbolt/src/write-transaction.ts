@@ -17,8 +17,8 @@ export interface TransactionOwner {
 }
 
 /**
- * The only transaction that changes the database. Nothing is written to the file before {@link commit}. Reads inside the transaction see
- * its changes, and their results are valid until its end.
+ * The only transaction that changes the database. Nothing is written to the file before {@link commit}. Reads inside
+ * the transaction see its changes, and their results are valid until its end.
  */
 export class WriteTransaction implements SpillOwner {
   readonly txid: number;

@@ -12,8 +12,9 @@ const newer = nodeModule as CompileCache & typeof nodeModule;
 export const cacheFolder: string = fileURLToPath(new URL('../code-cache', import.meta.url));
 
 /**
- * Keeps compiled code beside the program, so that the next start need not compile it. This has no effect where the user may not write there.
- * The folder for temporary files would be wrong, because other users could put code there that this process would run.
+ * Keeps compiled code beside the program, so that the next start need not compile it. This has no effect where the user
+ * may not write there. The folder for temporary files would be wrong, because other users could put code there that
+ * this process would run.
  */
 export function useCompileCache(): void {
   newer.enableCompileCache?.(cacheFolder);

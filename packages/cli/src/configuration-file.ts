@@ -96,7 +96,8 @@ function lineOf(bytes: Buffer, line: number): Buffer {
 }
 
 function parseConfiguration(file: FileText, lineCounter: LineCounter): ConfigurationFile {
-  // In YAML 1.1 `yes` is a boolean. As in etcd, dates and times such as `10:30` are text, and the last of two equal keys takes effect.
+  // In YAML 1.1 `yes` is a boolean. As in etcd, dates and times such as `10:30` are text, and the last of two equal
+  // keys takes effect.
   const documents = parseAllDocuments(file.text, {
     version: '1.1',
     uniqueKeys: false,
@@ -132,7 +133,10 @@ function refuseSyntax({ text, lineAt, hasInvalidUtf8 }: FileText, { message, cod
   refuse(message.replace(/\s+/g, ' '), line, hint);
 }
 
-/** Rejects text that YAML accepts with another meaning than the user intended: comments in JSON, and text in another encoding. */
+/**
+ * Rejects text that YAML accepts with another meaning than the user intended: comments in JSON, and text in another
+ * encoding.
+ */
 function refuseMisreadText({ text, lineAt, hasInvalidUtf8 }: FileText, document: Document.Parsed): void {
   visit(document, {
     Scalar(role, { range, type, value }, parents) {

@@ -11,7 +11,9 @@ export interface DiscoveryOptions {
   readonly discoverySuffix: string;
   /** Also accepts servers without TLS, and then checks no certificates. */
   readonly acceptsInsecure: boolean;
-  /** These authorities must have signed the certificates of the servers. If it is empty, certificates are not checked. */
+  /**
+   * These authorities must have signed the certificates of the servers. If it is empty, certificates are not checked.
+   */
   readonly trustedCaFile: string;
 }
 

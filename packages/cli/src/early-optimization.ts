@@ -2,9 +2,10 @@ import { setFlagsFromString } from 'node:v8';
 import { maySetFlag, type Runtime } from './v8-flags.ts';
 
 /**
- * By default a function runs 400 to 900 times before Maglev compiles it, and TurboFan follows after 3,000 calls. A member with a few
- * hundred requests a second then spends its first seconds in slow code, and the next ones in the expensive compiler. A lower first
- * threshold makes the requests of the first second wait for the compilation of a thousand functions.
+ * By default a function runs 400 to 900 times before Maglev compiles it, and TurboFan follows after 3,000 calls. A
+ * member with a few hundred requests a second then spends its first seconds in slow code, and the next ones in the
+ * expensive compiler. A lower first threshold makes the requests of the first second wait for the compilation of a
+ * thousand functions.
  */
 const thresholds = {
   '--invocation-count-for-maglev': 100,
@@ -21,7 +22,10 @@ export function optimizationFlags(runtime: Runtime): string[] {
   return allowed.map(([name, value]) => `${name}=${value}`);
 }
 
-/** Call it once the member serves. The start would compile code that runs only once, and V8 accepts cached code only with the same flags. */
+/**
+ * Call it once the member serves. The start would compile code that runs only once, and V8 accepts cached code only
+ * with the same flags.
+ */
 export function optimizeEarly(): void {
   for (const flag of optimizationFlags(process)) setFlagsFromString(flag);
 }

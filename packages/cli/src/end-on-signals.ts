@@ -7,8 +7,8 @@ export const endingSignals = ['SIGINT', 'SIGTERM'] as const;
 const unhandledSignalCode = 2;
 
 /**
- * Ends process 1 of a container at a signal, which the system does only for other processes. `stopOnSignals` or another handler
- * replaces this one.
+ * Ends process 1 of a container at a signal, which the system does only for other processes. `stopOnSignals` or another
+ * handler replaces this one.
  */
 export function endOnSignals(): void {
   if (process.pid !== 1) return;

@@ -59,8 +59,8 @@ export async function serve(args: readonly string[], environment: Environment): 
 }
 
 /**
- * Limits client connections, so that the member can still open its own files. (With fewer files than it needs, Node.js cannot even load
- * this program.)
+ * Limits client connections, so that the member can still open its own files. (With fewer files than it needs, Node.js
+ * cannot even load this program.)
  */
 function connectionLimit(): { readonly connectionsMax?: number } {
   const filesMax = openFilesMax();

@@ -22,8 +22,8 @@ export async function notifyServiceManager(logger: Logger, environment: Environm
 }
 
 /**
- * Writes to the socket that `bin/quorate` has opened, because Node.js cannot open one. Without that socket the command `systemd-notify`
- * sends the message, which systemd accepts only from root or with `NotifyAccess=all`.
+ * Writes to the socket that `bin/quorate` has opened, because Node.js cannot open one. Without that socket the command
+ * `systemd-notify` sends the message, which systemd accepts only from root or with `NotifyAccess=all`.
  */
 async function sendReady(environment: Environment): Promise<void> {
   const { QUORATE_NOTIFY_FD: descriptor } = environment;

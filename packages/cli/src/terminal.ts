@@ -6,8 +6,8 @@ import { portOwner } from './port-owner.ts';
 import { isReadByPerson } from './shell-session.ts';
 
 /**
- * Returns the settings of the log for a person who starts a member from the shell of a terminal: readable lines, and of the usual messages
- * only warnings. Log flags change that. Everywhere else the log is that of etcd.
+ * Returns the settings of the log for a person who starts a member from the shell of a terminal: readable lines, and of
+ * the usual messages only warnings. Log flags change that. Everywhere else the log is that of etcd.
  */
 export function readableLog(options: LoggerOptions, settings: RawSettings): LoggerOptions {
   const isShown =

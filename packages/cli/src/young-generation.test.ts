@@ -2,7 +2,10 @@ import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import { test } from 'node:test';
 
-/** Returns the size of the young generation in MiB after allocations that survive a collection, with this clock between them. */
+/**
+ * Returns the size of the young generation in MiB after allocations that survive a collection, with this clock between
+ * them.
+ */
 function sizeAfterLoad(msPerCollection: number): number {
   const program = `
     import { setImmediate } from 'node:timers/promises';

@@ -3,7 +3,9 @@ import { setFlagsFromString } from 'node:v8';
 import { maySetFlag } from './v8-flags.ts';
 
 const growthFlag = '--semi-space-growth-factor';
-/** With longer pauses between collections, a larger young generation saves less than one percent of the processor time. */
+/**
+ * With longer pauses between collections, a larger young generation saves less than one percent of the processor time.
+ */
 const frequentMs = 150;
 const frequentCollectionsMin = 2;
 
@@ -11,8 +13,9 @@ const frequentCollectionsMin = 2;
 const v8WithGrowthFactor = /^1[1-4]\./;
 
 /**
- * Lets the young generation grow only while collections are frequent. V8 doubles it whenever as many bytes have survived as it holds, however
- * long that took, so that even a light load ends with 64 MiB. V8 itself shrinks it when the member is idle.
+ * Lets the young generation grow only while collections are frequent. V8 doubles it whenever as many bytes have
+ * survived as it holds, however long that took, so that even a light load ends with 64 MiB. V8 itself shrinks it when
+ * the member is idle.
  */
 export function limitYoungGeneration(): void {
   if (!maySetFlag(process, v8WithGrowthFactor, growthFlag)) return;

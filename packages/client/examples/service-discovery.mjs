@@ -1,4 +1,5 @@
-// Registers instances of a service. An instance disappears when its process ends, or when it cannot reach the cluster any more.
+// Registers instances of a service. An instance disappears when its process ends, or when it cannot reach the cluster
+// any more.
 import { connect } from '@quorate/client';
 
 const endpoint = process.argv[2] ?? 'http://127.0.0.1:2379';

@@ -1,4 +1,5 @@
-// Moves money between accounts. If another client has changed an account meanwhile, the transaction does nothing and is tried again.
+// Moves money between accounts. If another client has changed an account meanwhile, the transaction does nothing and is
+// tried again.
 import { compare, connect, op } from '@quorate/client';
 
 const client = connect(process.argv[2] ?? 'http://127.0.0.1:2379');

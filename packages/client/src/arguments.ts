@@ -68,7 +68,9 @@ export function requireMethod(method: { readonly path: string }): void {
     throw new InvalidRequestError('the method must be one of `services`, such as services.KV.methods.Range');
 }
 
-/** A timeout that is no number, such as `Number(process.env.UNSET)`, causes a warning elsewhere and counts as not given. */
+/**
+ * A timeout that is no number, such as `Number(process.env.UNSET)`, causes a warning elsewhere and counts as not given.
+ */
 export function timeoutOr(defaultMs: number, timeoutMs: number | undefined): number {
   const ms = Number(timeoutMs ?? defaultMs);
   return Number.isNaN(ms) ? defaultMs : ms;

@@ -32,7 +32,10 @@ interface Subscription {
   readonly listener: () => void;
 }
 
-/** Calls `onAbort` when the signal is aborted, at once if it already is. @returns a function that removes the callback */
+/**
+ * Calls `onAbort` when the signal is aborted, at once if it already is.
+ * @returns a function that removes the callback
+ */
 export function whenAborted(signal: CancelSignal | undefined, onAbort: (reason: unknown) => void): () => void {
   if (signal === undefined || signal === null) return () => {};
   if (signal.aborted) {

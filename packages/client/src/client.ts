@@ -38,11 +38,17 @@ export interface ClientOptions {
   readonly credentials?: Credentials | undefined;
   /** The timeout of calls that have none of their own. The default is 10 seconds. */
   readonly timeoutMs?: number | undefined;
-  /** Reads the addresses of all members from the cluster at this interval. By default the client uses only the given endpoints. */
+  /**
+   * Reads the addresses of all members from the cluster at this interval. By default the client uses only the given
+   * endpoints.
+   */
   readonly findMembersMs?: number | undefined;
   /** Checks an idle connection with open watches or leases after this time. The default is 5 seconds. */
   readonly keepaliveMs?: number | undefined;
-  /** Receives warnings about ignored arguments and about watches without a connection. The default of `connect` is `process.emitWarning`. */
+  /**
+   * Receives warnings about ignored arguments and about watches without a connection. The default of `connect` is
+   * `process.emitWarning`.
+   */
   readonly onWarning?: ((message: string) => void) | undefined;
 }
 
@@ -59,7 +65,10 @@ const balancerOptions: BalancerOptions = {
   keepaliveMs: 5_000,
 };
 
-/** A client of an etcd or Quorate cluster. Its methods read and write all keys, with text as values; see {@link KeySpace}. */
+/**
+ * A client of an etcd or Quorate cluster. Its methods read and write all keys, with text as values; see
+ * {@link KeySpace}.
+ */
 export class Client extends KeySpace implements AsyncDisposable {
   readonly cluster: ClusterCalls;
   readonly maintenance: MaintenanceCalls;
@@ -120,13 +129,19 @@ export class Client extends KeySpace implements AsyncDisposable {
     this.balancer.setEndpoints(urlsOf('the endpoints', endpoints));
   }
 
-  /** Leaves the member that the client uses, and prefers other endpoints for a while. Calls and watches move, as after a failure. */
+  /**
+   * Leaves the member that the client uses, and prefers other endpoints for a while. Calls and watches move, as after a
+   * failure.
+   */
   avoidEndpoint(reason: string): void {
     const { current } = this.balancer;
     if (current !== undefined) this.balancer.avoid(current, reason);
   }
 
-  /** Replaces the endpoints by the client URLs of all members. The client must be able to reach them, which a proxy may prevent. */
+  /**
+   * Replaces the endpoints by the client URLs of all members. The client must be able to reach them, which a proxy may
+   * prevent.
+   */
   async findMembers(options?: CallOptions): Promise<void> {
     const members = await this.cluster.members(options);
     this.setEndpoints(members.filter(({ isLearner }) => !isLearner).flatMap(({ clientUrls }) => clientUrls));
@@ -184,7 +199,9 @@ export class Client extends KeySpace implements AsyncDisposable {
     return interruptible((ending) => responseStream(this.parts.caller, method, request, ending, options));
   }
 
-  /** Ends the watches, revokes the leases that the client renews, and closes the connection. Calls that are active fail. */
+  /**
+   * Ends the watches, revokes the leases that the client renews, and closes the connection. Calls that are active fail.
+   */
   close(): Promise<void> {
     this.closed ??= this.closeParts();
     return this.closed;

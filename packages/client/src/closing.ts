@@ -1,4 +1,7 @@
-/** Ends the activities of a client or an iterator when it closes. An AbortSignal is too slow for the listeners of many thousand watches. */
+/**
+ * Ends the activities of a client or an iterator when it closes. An AbortSignal is too slow for the listeners of many
+ * thousand watches.
+ */
 export class Closing {
   private readonly listeners = new Set<() => void>();
   private hasClosed = false;

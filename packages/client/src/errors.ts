@@ -7,11 +7,16 @@ interface ErrorDetails {
   readonly cause?: unknown;
 }
 
-/** The base class of all errors of the client. An error of this class itself is one that has no class of its own; `symbol` names it. */
+/**
+ * The base class of all errors of the client. An error of this class itself is one that has no class of its own;
+ * `symbol` names it.
+ */
 export class EtcdError extends Error {
   /** The gRPC status, for example 5 for NotFound. */
   readonly code: number;
-  /** The name that etcd's Go packages use, for example `ErrGRPCLeaseNotFound`; undefined if the text is none of etcd's. */
+  /**
+   * The name that etcd's Go packages use, for example `ErrGRPCLeaseNotFound`; undefined if the text is none of etcd's.
+   */
   readonly symbol: ErrorSymbol | undefined;
 
   constructor(message: string, { code = GrpcStatus.Unknown, cause }: ErrorDetails = {}) {
@@ -23,8 +28,8 @@ export class EtcdError extends Error {
 }
 
 /**
- * No endpoint could process the call in time, and the call changed nothing. The client has already tried it again. Check the endpoints, or
- * that a majority of the members is running, and try later.
+ * No endpoint could process the call in time, and the call changed nothing. The client has already tried it again.
+ * Check the endpoints, or that a majority of the members is running, and try later.
  */
 export class UnavailableError extends EtcdError {
   constructor(message: string, details: ErrorDetails = {}) {
@@ -33,8 +38,9 @@ export class UnavailableError extends EtcdError {
 }
 
 /**
- * The connection was lost, or the time was over, while a server processed a write. The cluster may have applied it, now or later. Read the
- * keys to find out, or use a write that can be sent again: `put` with `ifRevision`, or a transaction with `idempotent`.
+ * The connection was lost, or the time was over, while a server processed a write. The cluster may have applied it, now
+ * or later. Read the keys to find out, or use a write that can be sent again: `put` with `ifRevision`, or a transaction
+ * with `idempotent`.
  */
 export class UnknownOutcomeError extends EtcdError {
   constructor(problem: string, details: ErrorDetails = {}) {
@@ -55,7 +61,9 @@ export class ConflictError extends EtcdError {
   }
 }
 
-/** The requested revision is compacted. Read the current state, and continue a watch from `compactRevision` or later. */
+/**
+ * The requested revision is compacted. Read the current state, and continue a watch from `compactRevision` or later.
+ */
 export class CompactedError extends EtcdError {
   /** The oldest revision that is still available; 0 if the server did not tell. */
   readonly compactRevision: number;
@@ -67,8 +75,8 @@ export class CompactedError extends EtcdError {
 }
 
 /**
- * The cluster was restored from a snapshot or replaced, so changes that the watch has reported may be undone. Read the current state, as after
- * a compaction.
+ * The cluster was restored from a snapshot or replaced, so changes that the watch has reported may be undone. Read the
+ * current state, as after a compaction.
  */
 export class ClusterReplacedError extends CompactedError {
   constructor() {

@@ -1,8 +1,8 @@
 import { Closing } from './closing.ts';
 
 /**
- * An async generator queues `return` and `throw` behind a pending `next`, which may never end. Here they first close `ending`, upon which the
- * generator must stop waiting and return.
+ * An async generator queues `return` and `throw` behind a pending `next`, which may never end. Here they first close
+ * `ending`, upon which the generator must stop waiting and return.
  */
 export function interruptible<Item>(
   generate: (ending: Closing) => AsyncGenerator<Item, void, undefined>,

@@ -21,7 +21,10 @@ export class Warnings {
     this.report(message);
   }
 
-  /** Reports unknown options, wrong values, and a callback in the place of the options. @throws InvalidRequestError if the call cannot work */
+  /**
+   * Reports unknown options, wrong values, and a callback in the place of the options.
+   * @throws InvalidRequestError if the call cannot work
+   */
   checkOptions(call: string, options: unknown, known: KnownOptions): void {
     if (options === undefined) return;
     requireOptions(call, options);

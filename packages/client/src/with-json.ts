@@ -10,12 +10,15 @@ function toJSON(this: object): unknown {
   return jsonOf(this);
 }
 
-/** V8 keeps a getter in the shape that the results share. A value would make each result grow, which takes half as long again. */
+/**
+ * V8 keeps a getter in the shape that the results share. A value would make each result grow, which takes half as long
+ * again.
+ */
 const descriptor = { get: () => toJSON };
 
 /**
- * Lets `JSON.stringify` write the bigints of a result as decimal strings. The method is not enumerable and not inherited, so that the result
- * remains a plain object for `structuredClone` and for the comparisons of tests.
+ * Lets `JSON.stringify` write the bigints of a result as decimal strings. The method is not enumerable and not
+ * inherited, so that the result remains a plain object for `structuredClone` and for the comparisons of tests.
  */
 export function withJson<Result>(result: Result): Result {
   return typeof result === 'object' && result !== null ? Object.defineProperty(result, 'toJSON', descriptor) : result;

@@ -1,8 +1,8 @@
 // Imports each file of a folder with the command line and with the dashboard, and fails unless the results are equal:
 // node packages/dashboard/scripts/compare-imports.mjs FOLDER [EXPECTED.json]
 //
-// EXPECTED.json has an object for each file name. `prefix` is the chosen prefix, and `leased` has keys that exist before, with a lease.
-// `result` is a regular expression for the whole result, as this script prints it.
+// EXPECTED.json has an object for each file name. `prefix` is the chosen prefix, and `leased` has keys that exist
+// before, with a lease. `result` is a regular expression for the whole result, as this script prints it.
 import assert from 'node:assert/strict';
 import { execFile } from 'node:child_process';
 import { readdirSync, readFileSync } from 'node:fs';

@@ -23,7 +23,10 @@ const median = (values) => [...values].sort((a, b) => a - b)[Math.floor(values.l
 /** @param {string} label @param {number} value @param {string} unit */
 const print = (label, value, unit) => console.log(`${label.padEnd(48)} ${value.toFixed(value < 10 ? 1 : 0)} ${unit}`);
 
-/** Writes keys in folders, half of them below one more level. @param {import('@quorate/testing').TestCluster} cluster */
+/**
+ * Writes keys in folders, half of them below one more level.
+ * @param {import('@quorate/testing').TestCluster} cluster
+ */
 async function writeKeys(cluster) {
   const client = cluster.connect();
   const value = 'x'.repeat(200);

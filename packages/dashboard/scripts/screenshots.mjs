@@ -1,5 +1,5 @@
-// Makes pictures of the views with sample content. Without arguments it makes those of docs/dashboard.md; with a folder, all views in both themes
-// and at two widths:
+// Makes pictures of the views with sample content. Without arguments it makes those of docs/dashboard.md; with a
+// folder, all views in both themes and at two widths:
 // node packages/dashboard/scripts/screenshots.mjs [FOLDER [NAME]…]
 import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';

@@ -7,7 +7,9 @@ const codes: Readonly<Record<string, string>> = {
   EDQUOT: 'disk/no-space',
 };
 
-/** Converts a system error into the codes of the `Disk` interface. Its message already contains the call and the path. */
+/**
+ * Converts a system error into the codes of the `Disk` interface. Its message already contains the call and the path.
+ */
 export function diskError(error: unknown): CodedError {
   if (error instanceof CodedError) return error;
   const { code, message } = error as { code?: unknown; message?: unknown };

@@ -69,8 +69,8 @@ export class NodeDisk implements Disk {
   }
 
   /**
-   * Creates one level after the other. Node's own recursive mkdir never returns when a parent directory reports ENOENT for a new child, as
-   * /proc does.
+   * Creates one level after the other. Node's own recursive mkdir never returns when a parent directory reports ENOENT
+   * for a new child, as /proc does.
    */
   async makeDirectory(name: string, mode = 0o700): Promise<void> {
     const parent = path.dirname(name);
@@ -190,7 +190,9 @@ class NodeFile implements DiskFile {
     }
   }
 
-  /** With `syncsWrites` this is one call to the thread pool instead of two, between which the event loop may be busy. */
+  /**
+   * With `syncsWrites` this is one call to the thread pool instead of two, between which the event loop may be busy.
+   */
   async writeAndDatasync(chunks: readonly Uint8Array[], position: number): Promise<void> {
     await this.write(chunks, position);
     if (!this.options.syncsWrites) await this.datasync();
@@ -281,7 +283,10 @@ async function statIfExists(name: string): Promise<fs.BigIntStats | undefined> {
   }
 }
 
-/** Calls a function with a Node.js callback. @returns its result as a promise, which rejects with the codes of the `Disk` interface */
+/**
+ * Calls a function with a Node.js callback.
+ * @returns its result as a promise, which rejects with the codes of the `Disk` interface
+ */
 function promiseOf<T>(call: (done: (error: NodeJS.ErrnoException | null, value?: T) => void) => void): Promise<T> {
   return new Promise((resolve, reject) => {
     const done = (error: NodeJS.ErrnoException | null, value?: T): void => {

@@ -36,8 +36,9 @@ export function hostWithoutPort(host: string): string {
 }
 
 /**
- * Rejects requests with an unknown host name. By DNS rebinding a web page can make a browser send requests for the host name of that page
- * to this server (CVE-2018-5702). Over TLS this is not possible, because the certificate proves the name of the server.
+ * Rejects requests with an unknown host name. By DNS rebinding a web page can make a browser send requests for the host
+ * name of that page to this server (CVE-2018-5702). Over TLS this is not possible, because the certificate proves the
+ * name of the server.
  */
 export class HostCheck {
   private readonly hosts: ReadonlySet<string>;

@@ -1,6 +1,6 @@
 /**
- * Removes empty, `.` and `..` segments from a path, and keeps a slash at the end. Like Go's router, the server redirects requests to the
- * clean path.
+ * Removes empty, `.` and `..` segments from a path, and keeps a slash at the end. Like Go's router, the server
+ * redirects requests to the clean path.
  */
 export function cleanPath(path: string): string {
   const segments: string[] = [];

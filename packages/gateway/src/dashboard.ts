@@ -6,7 +6,10 @@ export const dashboardRoot = '/dashboard/';
 /** The files of the web dashboard. They contain no data of the cluster. */
 export type Dashboard = StaticFiles;
 
-/** Tells where the dashboard is, if a request needs that: `/dashboard` lacks a slash, and a browser at `/` looks for a page. */
+/**
+ * Tells where the dashboard is, if a request needs that: `/dashboard` lacks a slash, and a browser at `/` looks for a
+ * page.
+ */
 export function dashboardRedirect(
   path: string,
   { method, headers }: Pick<HttpRequest, 'method' | 'headers'>,

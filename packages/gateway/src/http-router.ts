@@ -31,7 +31,10 @@ export interface HttpRouterDeps {
   readonly gateway: JsonGateway | undefined;
   /** Loads the files of the dashboard. It is undefined if `/dashboard/` is not served. */
   readonly dashboard?: (() => Promise<Dashboard | undefined>) | undefined;
-  /** Tells whether clients authenticate with the common name of their certificate. The gateway cannot pass that name to its calls. */
+  /**
+   * Tells whether clients authenticate with the common name of their certificate. The gateway cannot pass that name to
+   * its calls.
+   */
   readonly usesCertificateNames: () => boolean;
   readonly logger: Logger;
 }
@@ -46,7 +49,10 @@ export interface HttpRouterOptions {
 const commonNameText =
   'CommonName of client sending a request against gateway will be ignored and not used as expected';
 
-/** Serves all requests on the client port that are not gRPC. It checks the host and the certificate before it routes a request. */
+/**
+ * Serves all requests on the client port that are not gRPC. It checks the host and the certificate before it routes a
+ * request.
+ */
 export class HttpRouter {
   private readonly deps: HttpRouterDeps;
   private readonly cors: Cors;

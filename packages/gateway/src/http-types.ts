@@ -1,6 +1,9 @@
 import { messageOf } from '@quorate/base';
 import type { CallBudget } from '@quorate/transport';
-/** The names of response headers have the case of HTTP/1, and HTTP/2 converts them to lower case. The values are latin1 text. */
+/**
+ * The names of response headers have the case of HTTP/1, and HTTP/2 converts them to lower case. The values are latin1
+ * text.
+ */
 export type HeaderList = readonly (readonly [name: string, value: string])[];
 
 /** Request headers, with names in lower case. With HTTP/2 `host` is the value of `:authority`. */
@@ -10,7 +13,10 @@ export interface RequestHeaders {
   entries(): Iterable<readonly [name: string, value: string]>;
 }
 
-/** The body arrives in chunks. A handler must set both callbacks synchronously when it receives the request, or the body is discarded. */
+/**
+ * The body arrives in chunks. A handler must set both callbacks synchronously when it receives the request, or the body
+ * is discarded.
+ */
 export interface RequestBody {
   /** The callback owns the chunk. */
   onData(callback: (chunk: Uint8Array) => void): void;

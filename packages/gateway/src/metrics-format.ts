@@ -13,14 +13,14 @@ interface MediaRange {
 const protobufType = 'application/vnd.google.protobuf';
 const protobufMessage = 'io.prometheus.client.MetricFamily';
 /**
- * A client may request one of these ways to escape new characters in metric names. Our names have none, so the escaping only appears in the
- * content type.
+ * A client may request one of these ways to escape new characters in metric names. Our names have none, so the escaping
+ * only appears in the content type.
  */
 const escapings: ReadonlySet<string> = new Set(['allow-utf-8', 'underscores', 'dots', 'values']);
 
 /**
- * Chooses the format by the `Accept` header, like etcd: the first supported one, sorted by quality. It ignores the two text forms of
- * protobuf. etcd does not serve OpenMetrics.
+ * Chooses the format by the `Accept` header, like etcd: the first supported one, sorted by quality. It ignores the two
+ * text forms of protobuf. etcd does not serve OpenMetrics.
  */
 export function negotiateMetrics(accept: string): MetricsFormat {
   let escaping = 'underscores';

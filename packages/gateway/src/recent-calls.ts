@@ -49,8 +49,8 @@ function prepend(list: RecordedCall[], record: RecordedCall): void {
 }
 
 /**
- * Serves `/debug/requests`: the active calls of each service, and its last calls by duration and failure. As in etcd, it needs
- * `--log-level=debug` and a client on the same machine.
+ * Serves `/debug/requests`: the active calls of each service, and its last calls by duration and failure. As in etcd,
+ * it needs `--log-level=debug` and a client on the same machine.
  */
 export class RecentCalls implements HandlerWrapper {
   private readonly clock: Clock;

@@ -64,7 +64,9 @@ export class Child {
     return Buffer.concat(this.stderrChunks).toString('utf8');
   }
 
-  /** Resolves to true when `condition` returns true, and to false when the process exits or the timeout expires first. */
+  /**
+   * Resolves to true when `condition` returns true, and to false when the process exits or the timeout expires first.
+   */
   waitForOutput(condition: () => boolean, timeoutMs: number): Promise<boolean> {
     return new Promise((resolve) => {
       const check = (): void => {

@@ -1,4 +1,5 @@
-// Measures the time between two animation frames with seven nodes and a write each 100 ms, and the replay of the longest run.
+// Measures the time between two animation frames with seven nodes and a write each 100 ms, and the replay of the
+// longest run.
 import { runSteps } from '@quorate/simulated-io/node';
 import { Run } from '../dist/cluster/run.js';
 import { encodeReplay, replayOf } from '../dist/link.js';

@@ -1,4 +1,5 @@
-// Draws the picture of the README. With a folder as its argument, it draws every scene of every lesson into that folder instead.
+// Draws the picture of the README. With a folder as its argument, it draws every scene of every lesson into that folder
+// instead.
 import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';

@@ -5,7 +5,7 @@ import type { Frame } from './model/views.ts';
 
 // A link ends with `#run=CONTENT.CHECKSUM`. The content is this JSON in base64url, and the checksum is its CRC-32C:
 //
-//     [format, [settings], [events, ms, frame, fingerprint], [events, ms, kind, fields…], [events, ms, kind, fields…], …]
+//     [format, [settings], [events, ms, frame, fingerprint], [events, ms, kind, fields…], …]
 
 const format = 1;
 /** The longest run needs less. */

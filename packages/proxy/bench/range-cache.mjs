@@ -1,4 +1,5 @@
-// Measures the cost of a write and a read with a full cache. Run: node packages/proxy/bench/range-cache.mjs (after a build).
+// Measures the cost of a write and a read with a full cache. Run: node packages/proxy/bench/range-cache.mjs (after a
+// build).
 import { utf8ToBytes } from '@quorate/base';
 import { defaultRangeCacheLimits, RangeCache } from '../dist/range-cache.js';
 

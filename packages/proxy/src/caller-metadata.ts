@@ -14,8 +14,8 @@ const transportHeaders = new Set([
 const cachedMax = 1024;
 
 /**
- * Selects the metadata that the proxy forwards: the user of the caller and its requirements. Calls with equal metadata get the same list,
- * so that the client to the servers can reuse the encoded headers.
+ * Selects the metadata that the proxy forwards: the user of the caller and its requirements. Calls with equal metadata
+ * get the same list, so that the client to the servers can reuse the encoded headers.
  */
 export class CallerMetadata {
   /** Calls on one connection often have the same headers object, which finds its metadata here. */

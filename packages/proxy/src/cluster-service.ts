@@ -13,7 +13,9 @@ export interface ProxyAddress {
   readonly address: string;
 }
 
-/** Serves etcdserverpb.Cluster. The member list has the proxies instead of the servers, if there are registered proxies. */
+/**
+ * Serves etcdserverpb.Cluster. The member list has the proxies instead of the servers, if there are registered proxies.
+ */
 export function registerCluster(
   server: GrpcServer,
   context: ProxyContext,

@@ -12,7 +12,10 @@ const methods = services.KV.methods;
 export interface KeyValueContext extends ProxyContext {
   readonly namespace: Namespace;
   readonly cache: RangeCache;
-  /** If it is true, a read never returns an older revision than an earlier one. The cache is not used then, because it may be older. */
+  /**
+   * If it is true, a read never returns an older revision than an earlier one. The cache is not used then, because it
+   * may be older.
+   */
   readonly isOrdered: boolean;
 }
 
@@ -33,8 +36,8 @@ export function registerKeyValue(server: GrpcServer, context: KeyValueContext): 
 }
 
 /**
- * Returns the cache key of a range: the token of the caller, and the request as a serializable one. So no user gets the response for
- * another user.
+ * Returns the cache key of a range: the token of the caller, and the request as a serializable one. So no user gets the
+ * response for another user.
  */
 function cacheKeyOf(call: UnaryCall, request: etcdserverpb.RangeRequest, bytes: Uint8Array): string {
   const user = call.metadata.get('token') ?? call.metadata.get('authorization') ?? '';
@@ -42,8 +45,8 @@ function cacheKeyOf(call: UnaryCall, request: etcdserverpb.RangeRequest, bytes: 
 }
 
 /**
- * Returns an encoded request with `serializable` (field 7) set. All clients write fields in ascending order, so it goes between fields 6
- * and 8.
+ * Returns an encoded request with `serializable` (field 7) set. All clients write fields in ascending order, so it goes
+ * between fields 6 and 8.
  */
 function asSerializable(bytes: Uint8Array): string {
   let position = 0;
@@ -145,8 +148,8 @@ function collectWritten(request: etcdserverpb.TxnRequest, into: KeyRange[]): voi
 }
 
 /**
- * Sends a write. The cache drops the written ranges before the caller gets the response. It also does that after an error, because the
- * servers may have applied the write.
+ * Sends a write. The cache drops the written ranges before the caller gets the response. It also does that after an
+ * error, because the servers may have applied the write.
  */
 function write(
   context: KeyValueContext,
@@ -164,7 +167,10 @@ function write(
   call.onCancel(() => upstreamCall.cancel());
 }
 
-/** Ordered reads do not support range streams, and etcd's proxy never does. Without a namespace the messages are forwarded unread. */
+/**
+ * Ordered reads do not support range streams, and etcd's proxy never does. Without a namespace the messages are
+ * forwarded unread.
+ */
 function registerRangeStream(server: GrpcServer, context: KeyValueContext): void {
   const { path } = methods.RangeStream;
   if (context.isOrdered) {

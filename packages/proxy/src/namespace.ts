@@ -2,8 +2,8 @@ import { type etcdserverpb, type KeyRange, type mvccpb, prefixRangeEnd } from '@
 import { concatBytes } from '@quorate/base';
 
 /**
- * Adds a prefix to the keys in requests and removes it from those in responses. Callers do not see the prefix. An empty key stays empty, so
- * that the server rejects it as it does without a prefix.
+ * Adds a prefix to the keys in requests and removes it from those in responses. Callers do not see the prefix. An empty
+ * key stays empty, so that the server rejects it as it does without a prefix.
  */
 export class Namespace {
   private readonly prefix: Uint8Array;

@@ -10,8 +10,9 @@ const retriesPerServer = 5;
 const noGreaterRevision = 'etcdclient: no cluster members have a revision higher than the previously received revision';
 
 /**
- * Makes sure that a range or a transaction never returns an older revision than an earlier one. If a response is older, it sends the
- * request to the next server. A transaction that writes is never repeated, because its revision is always newer.
+ * Makes sure that a range or a transaction never returns an older revision than an earlier one. If a response is older,
+ * it sends the request to the next server. A transaction that writes is never repeated, because its revision is always
+ * newer.
  */
 export class OrderedUpstream implements Upstream {
   private readonly upstream: Upstream;

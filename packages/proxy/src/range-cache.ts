@@ -29,8 +29,9 @@ export type PendingRange = Readonly<Entry>;
 const noResponse = new Uint8Array(0);
 
 /**
- * Caches responses to serializable ranges by the whole request and its caller. The least recently used entry is dropped first. A write
- * through the proxy drops all ranges that it may have changed, even if their response has not arrived yet.
+ * Caches responses to serializable ranges by the whole request and its caller. The least recently used entry is dropped
+ * first. A write through the proxy drops all ranges that it may have changed, even if their response has not arrived
+ * yet.
  */
 export class RangeCache {
   private readonly limits: RangeCacheLimits;

@@ -18,7 +18,10 @@ export class RangeIndex<T> {
   private readonly groups = new Map<string, RangeGroup<T>>();
   private tree = new IntervalTree<RangeGroup<T>>();
 
-  /** Returns the group of a range. The caller must add an item immediately, because only removing the last item removes a group. */
+  /**
+   * Returns the group of a range. The caller must add an item immediately, because only removing the last item removes
+   * a group.
+   */
   groupOf({ key, rangeEnd }: KeyRange): RangeGroup<T> {
     const from = latin1FromBytes(key);
     const end = endOf(rangeEnd);
@@ -49,7 +52,8 @@ export class RangeIndex<T> {
   }
 
   /**
-   * Returns the items whose range overlaps this one. That takes O(log n + hits) for a single key, and a check of each group for a range.
+   * Returns the items whose range overlaps this one. That takes O(log n + hits) for a single key, and a check of each
+   * group for a range.
    */
   findOverlapping({ key, rangeEnd }: KeyRange): T[] {
     const from = latin1FromBytes(key);
@@ -73,7 +77,10 @@ function endOf(rangeEnd: Uint8Array): string {
   return rangeEnd.length === 1 && rangeEnd[0] === 0 ? openEnd : latin1FromBytes(rangeEnd);
 }
 
-/** Returns the map key of a range. For more than one key it begins with a character that no key has, so it differs from all single keys. */
+/**
+ * Returns the map key of a range. For more than one key it begins with a character that no key has, so it differs from
+ * all single keys.
+ */
 function nameOf(key: string, end: string): string {
   return end === '' ? key : `${openEnd}${key.length}:${key}${end}`;
 }

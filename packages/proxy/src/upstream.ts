@@ -33,8 +33,9 @@ export interface Upstream {
 export type PooledClient = Pick<GrpcClient, 'unaryCallback' | 'stream' | 'isReady' | 'connect' | 'close'>;
 
 /**
- * Uses several endpoints in turn. A call uses an endpoint with an open connection. If there is none, it tries each endpoint once. Only a
- * call that was not sent is retried. A server may have executed any other call, so the caller must decide.
+ * Uses several endpoints in turn. A call uses an endpoint with an open connection. If there is none, it tries each
+ * endpoint once. Only a call that was not sent is retried. A server may have executed any other call, so the caller
+ * must decide.
  */
 export class EndpointPool implements Upstream {
   private readonly clients = new Map<string, PooledClient>();
@@ -52,7 +53,10 @@ export class EndpointPool implements Upstream {
     return this.order;
   }
 
-  /** Replaces the endpoints. An empty list changes nothing. The clients of removed endpoints are closed, so their calls fail. */
+  /**
+   * Replaces the endpoints. An empty list changes nothing. The clients of removed endpoints are closed, so their calls
+   * fail.
+   */
   setEndpoints(endpoints: readonly string[]): void {
     if (endpoints.length === 0) return;
     this.order = [...new Set(endpoints)];

@@ -1,7 +1,7 @@
-// This file defines the benchmark cases. `make` creates the state of a case. Its `run` executes `operations` operations and is timed.
-// Its `prepare` runs before each `run` and is not timed. The program in conformance/go/raftbench has the same cases with the same
-// names, except those with a `goTest`, which repeat a benchmark of the Go library itself. A case with `heap` measures the memory of
-// one of `count` objects.
+// This file defines the benchmark cases. `make` creates the state of a case. Its `run` executes `operations` operations
+// and is timed. Its `prepare` runs before each `run` and is not timed. The program in conformance/go/raftbench has the
+// same cases with the same names, except those with a `goTest`, which repeat a benchmark of the Go library itself. A
+// case with `heap` measures the memory of one of `count` objects.
 import { createEntry, createMessage, EntryType, MessageType, majorityCommittedIndex } from '../dist/index.js';
 import { Cluster, drop, Node, payload } from './cluster.mjs';
 
@@ -76,7 +76,10 @@ function stepAppends() {
   };
 }
 
-/** Measures a leader that receives acknowledgements of two followers. The first one for an entry commits it and informs the others. */
+/**
+ * Measures a leader that receives acknowledgements of two followers. The first one for an entry commits it and informs
+ * the others.
+ */
 function stepAcknowledgements() {
   const entries = 256;
   const { leader } = new Cluster(3);

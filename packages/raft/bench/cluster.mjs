@@ -1,7 +1,11 @@
-// This file contains the nodes of one Raft group in one process. They store in memory and exchange messages without encoding.
+// This file contains the nodes of one Raft group in one process. They store in memory and exchange messages without
+// encoding.
 import { createConfState, emptyBytes, MemoryStorage, RawNode } from '../dist/index.js';
 
-/** The data of every proposal. The library never copies it, so one array for all proposals does not change the measurement. */
+/**
+ * The data of every proposal. The library never copies it, so one array for all proposals does not change the
+ * measurement.
+ */
 export const payload = new Uint8Array(256);
 
 /** The settings of a server, so that the measurement includes all features that a server enables. */

@@ -1,4 +1,5 @@
-// This script compares the speed of the Raft library with that of the Go library, on the same machine and in the same run:
+// This script compares the speed of the Raft library with that of the Go library, on the same machine and in the same
+// run:
 //   npm run bench:raft [-- --case NAME]... [--rounds N] [--time MS] [--json FILE] [--no-go]
 // Each measurement runs in its own process. Both libraries take turns, and the figures are the medians of the rounds.
 import { spawnSync } from 'node:child_process';
@@ -22,7 +23,8 @@ const { values: options } = parseArgs({
 const runner = fileURLToPath(new URL('run-case.mjs', import.meta.url));
 
 function runOwnCase(name, ...args) {
-  // The new space is larger than the allocations of a run, so that no garbage collection happens while they are counted.
+  // The new space is larger than the allocations of a run, so that no garbage collection happens while they are
+  // counted.
   const heap = args.includes('--allocations') ? ['--min-semi-space-size=64', '--max-semi-space-size=64'] : [];
   const command = ['--expose-gc', ...heap, runner, name, '--time', options.time, ...args];
   const result = spawnSync(process.execPath, command, { encoding: 'utf8', stdio: ['ignore', 'pipe', 'inherit'] });

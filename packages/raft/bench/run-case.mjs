@@ -1,5 +1,6 @@
-// This script measures one case in its own process, so that the heap and the compiled code of other cases have no effect. It prints
-// one line of JSON: the nanoseconds per operation, as CPU time of all threads and as elapsed time, or the bytes per operation.
+// This script measures one case in its own process, so that the heap and the compiled code of other cases have no
+// effect. It prints one line of JSON: the nanoseconds per operation, as CPU time of all threads and as elapsed time, or
+// the bytes per operation.
 //   node --expose-gc run-case.mjs NAME [--time MS] [--allocations]
 // To profile: node --cpu-prof run-case.mjs NAME --time 5000 (or --heap-prof).
 import { parseArgs } from 'node:util';

@@ -1,6 +1,6 @@
-// This script runs a module that imports '@quorate/raft' in a VM context without Node's APIs. The context has only the language, a
-// console and the given browser globals. The library's modules may import each other only by relative paths, as in a browser.
-// Usage: node --experimental-vm-modules scripts/browser.mjs FILE [GLOBAL...]
+// This script runs a module that imports '@quorate/raft' in a VM context without Node's APIs. The context has only the
+// language, a console and the given browser globals. The library's modules may import each other only by relative
+// paths, as in a browser. Usage: node --experimental-vm-modules scripts/browser.mjs FILE [GLOBAL...]
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { fileURLToPath, pathToFileURL } from 'node:url';

@@ -1,6 +1,6 @@
-// This script runs every scenario file in a folder and its subfolders with the built library. It prints `N passed, M failed` (files),
-// with a diff for each failed case. With --rewrite it writes the current outputs into the files instead.
-// Usage: node scripts/conformance.mjs FOLDER [--rewrite]
+// This script runs every scenario file in a folder and its subfolders with the built library. It prints
+// `N passed, M failed` (files), with a diff for each failed case. With --rewrite it writes the current outputs into the
+// files instead. Usage: node scripts/conformance.mjs FOLDER [--rewrite]
 import { readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { join, relative } from 'node:path';
 import { describeFailures, isScenarioName, rewriteScenarioFile, runScenarioFile } from '../dist/testing/suites.js';

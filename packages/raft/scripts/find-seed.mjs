@@ -1,5 +1,6 @@
-// This script runs random clusters of one build of the package until one fails: `node find-seed.mjs DIST SEEDS STEPS`. The script
-// mutations.mjs runs it on each mutated build. It prints a dot for every ten seeds, to show its progress, and the result as JSON.
+// This script runs random clusters of one build of the package until one fails: `node find-seed.mjs DIST SEEDS STEPS`.
+// The script mutations.mjs runs it on each mutated build. It prints a dot for every ten seeds, to show its progress,
+// and the result as JSON.
 import { join, resolve } from 'node:path';
 import { pathToFileURL } from 'node:url';
 

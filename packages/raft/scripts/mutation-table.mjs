@@ -1,8 +1,9 @@
-// This table contains classic mistakes in Raft, each as a change of the built library. The tests must catch every one: see
-// mutations.mjs.
+// This table contains classic mistakes in Raft, each as a change of the built library. The tests must catch every one:
+// see mutations.mjs.
 //
-// `edits` replace text of a file in dist/, which must occur there exactly once. If it does not, the library has changed, and the
-// entry must be changed too. `clustersMayMiss` gives the reason why an ordinary run of the random clusters need not catch it.
+// `edits` replace text of a file in dist/, which must occur there exactly once. If it does not, the library has
+// changed, and the entry must be changed too. `clustersMayMiss` gives the reason why an ordinary run of the random
+// clusters need not catch it.
 
 /** @typedef {{ file: string, from: string, to: string }} Edit */
 /** @typedef {{ name: string, why: string, edits: Edit[], clustersMayMiss?: string }} Mutation */

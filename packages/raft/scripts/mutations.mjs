@@ -1,19 +1,20 @@
-// The mutation check finds out whether the tests of this package detect the classic mistakes in Raft of mutation-table.mjs.
+// The mutation check finds out whether the tests of this package detect the classic mistakes in Raft of
+// mutation-table.mjs.
 //
 //     npm run raft:mutations                    runs all kinds of tests on each mutation (some minutes)
 //     npm run raft:mutations -- --fast          stops at the first test that detects a mutation (under a minute)
 //     npm run raft:mutations -- read lease      runs only the mutations with one of these words in their name
 //
-// Each mutation is applied to a copy of the built library and its tests in a temporary folder, so the sources need no hooks for it.
-// There are four kinds of tests:
+// Each mutation is applied to a copy of the built library and its tests in a temporary folder, so the sources need no
+// hooks for it. There are four kinds of tests:
 //
 // - The random clusters of src/testing/cluster run with the seeds of an ordinary test run.
 // - The scenario files run, with RAFT_TESTDATA also those of that folder.
 // - The tests of the paper's claims are in src/testing/paper.
 // - All other tests form the last kind.
 //
-// The check fails if no test detects a mutation, if the random clusters miss one that they should detect, or if the text to replace
-// does not occur exactly once any more.
+// The check fails if no test detects a mutation, if the random clusters miss one that they should detect, or if the
+// text to replace does not occur exactly once any more.
 import { spawn } from 'node:child_process';
 import { cpSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -32,7 +33,10 @@ const isFast = process.argv.includes('--fast');
 const words = process.argv.slice(2).filter((argument) => !argument.startsWith('-'));
 const chosen = mutations.filter(({ name }) => words.length === 0 || words.some((word) => name.includes(word)));
 
-/** Runs Node. `shouldStop` gets all output so far, and the process is killed when it returns true. Returns the output and the exit. */
+/**
+ * Runs Node. `shouldStop` gets all output so far, and the process is killed when it returns true. Returns the output
+ * and the exit.
+ */
 function runNode(args, shouldStop) {
   return new Promise((resolve) => {
     const child = spawn(process.execPath, args, { stdio: ['ignore', 'pipe', 'pipe'] });
@@ -87,7 +91,10 @@ function testFiles(folder, pattern) {
   return names.filter((name) => name.endsWith('.test.js') && pattern.test(name)).sort();
 }
 
-/** Maps a kind of tests to the function that runs them on a copy of the package. Tests of documents and packaging are left out. */
+/**
+ * Maps a kind of tests to the function that runs them on a copy of the package. Tests of documents and packaging are
+ * left out.
+ */
 const kinds = {
   clusters: (folder) => runClusters(folder, ROUNDS),
   scenarios: (folder) => runTests(folder, testFiles(folder, /^testing\/golden/)),
@@ -115,7 +122,8 @@ function copyOf(edits) {
 }
 
 /**
- * Runs the tests on a mutation. Returns the test or seed that caught it for each kind, or undefined if an edit is stale.
+ * Runs the tests on a mutation. Returns the test or seed that caught it for each kind, or undefined if an edit is
+ * stale.
  * @param {import('./mutation-table.mjs').Mutation} mutation
  */
 async function check({ edits, clustersMayMiss }) {
@@ -147,7 +155,10 @@ async function checkBaseline() {
   rmSync(folder, { recursive: true });
 }
 
-/** Returns a table with one line for each mutation: the number of seeds until one caught it, and the other kinds that caught it. */
+/**
+ * Returns a table with one line for each mutation: the number of seeds until one caught it, and the other kinds that
+ * caught it.
+ */
 function tableOf(results) {
   const cell = (caught, kind) => {
     const by = caught[kind];

@@ -15,8 +15,9 @@ export interface Peer {
 }
 
 /**
- * Starts the log of a new cluster with one committed change for each member, in the given order, which must be the same on all members. The
- * changes are in force at once, so that the node can campaign. The application also gets them as committed entries.
+ * Starts the log of a new cluster with one committed change for each member, in the given order, which must be the same
+ * on all members. The changes are in force at once, so that the node can campaign. The application also gets them as
+ * committed entries.
  * @throws {RaftError} raft/bootstrap without peers, or with a storage that is not empty
  */
 export function bootstrap(raft: Raft, peers: readonly Peer[]): void {

@@ -14,9 +14,9 @@ import { RaftError } from './errors.ts';
 // ConfChangeV2      1: transition enum | 2: changes ConfChangeSingle, repeated | 3: context bytes
 // ConfChangeSingle  1: type enum | 2: node_id uint64
 //
-// The encoders always write the fields that etcd 3.7 sets, even when they are zero. These are all fields except `id` (which releases up to
-// 3.6 write, too) and `context`, which is left out when it is empty. The exact bytes matter because size limits count them. Unknown fields
-// are skipped.
+// The encoders always write the fields that etcd 3.7 sets, even when they are zero. These are all fields except `id`
+// (which releases up to 3.6 write, too) and `context`, which is left out when it is empty. The exact bytes matter
+// because size limits count them. Unknown fields are skipped.
 
 const WIRE_VARINT = 0;
 const WIRE_FIXED64 = 1;
@@ -126,8 +126,8 @@ function readEnum<T extends number>(reader: FieldReader, highest: number, what: 
 }
 
 /**
- * Decodes the bytes of {@link encodeConfChange}. Missing fields are zero and unknown fields are skipped. Empty input gives the empty
- * change, as the protocol requires.
+ * Decodes the bytes of {@link encodeConfChange}. Missing fields are zero and unknown fields are skipped. Empty input
+ * gives the empty change, as the protocol requires.
  * @throws {RaftError} raft/invalid-conf-change for bytes that are not protobuf, or an unknown type
  */
 export function decodeConfChange(bytes: Uint8Array): ConfChange {
@@ -159,8 +159,8 @@ function decodeSingle(bytes: Uint8Array): ConfChangeSingle {
 }
 
 /**
- * Decodes the bytes of {@link encodeConfChangeV2} by the rules of {@link decodeConfChange}. Empty input gives the change that leaves a
- * joint configuration.
+ * Decodes the bytes of {@link encodeConfChangeV2} by the rules of {@link decodeConfChange}. Empty input gives the
+ * change that leaves a joint configuration.
  * @throws {RaftError} raft/invalid-conf-change
  */
 export function decodeConfChangeV2(bytes: Uint8Array): ConfChangeV2 {

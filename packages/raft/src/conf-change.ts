@@ -10,17 +10,23 @@ export const ConfChangeType = {
   RemoveNode: 1,
   /** Changes nothing in raft. The application can use it to change its own data about the node, in `context`. */
   UpdateNode: 2,
-  /** Makes the node a learner, which gets the log but has no vote. It may be a new node or a voter (thesis, section 4.2.1). */
+  /**
+   * Makes the node a learner, which gets the log but has no vote. It may be a new node or a voter (thesis, section
+   * 4.2.1).
+   */
   AddLearnerNode: 3,
 } as const;
 export type ConfChangeType = (typeof ConfChangeType)[keyof typeof ConfChangeType];
 
 /**
- * Selects how a change of several nodes moves from the old configuration to the new one (section 6 of the Raft paper, 4.3 of the thesis).
- * The numbers are those of the protocol's `ConfChangeTransition`.
+ * Selects how a change of several nodes moves from the old configuration to the new one (section 6 of the Raft paper,
+ * 4.3 of the thesis). The numbers are those of the protocol's `ConfChangeTransition`.
  */
 export const ConfChangeTransition = {
-  /** Uses a simple change if at most one voter changes, and otherwise a joint configuration that the leader leaves automatically. */
+  /**
+   * Uses a simple change if at most one voter changes, and otherwise a joint configuration that the leader leaves
+   * automatically.
+   */
   Auto: 0,
   /** Uses a joint configuration that the leader leaves automatically. */
   JointImplicit: 1,
@@ -97,8 +103,9 @@ export function isLeaveJoint(change: ConfChangeV2): boolean {
 }
 
 /**
- * Returns undefined for a simple change. Otherwise the change uses a joint configuration, and the result tells whether the leader leaves it
- * automatically (`autoLeave`). More than one change always needs a joint configuration: each change alone may be safe, but not all at once.
+ * Returns undefined for a simple change. Otherwise the change uses a joint configuration, and the result tells whether
+ * the leader leaves it automatically (`autoLeave`). More than one change always needs a joint configuration: each
+ * change alone may be safe, but not all at once.
  */
 export function jointTransition(change: ConfChangeV2): { autoLeave: boolean } | undefined {
   if (change.transition === ConfChangeTransition.Auto && change.changes.length <= 1) return undefined;
@@ -107,7 +114,10 @@ export function jointTransition(change: ConfChangeV2): { autoLeave: boolean } | 
 
 const changeLetters = ['v', 'r', 'u', 'l'] as const;
 
-/** Describes changes as tokens separated by blanks: `v1` makes a voter, `l1` makes a learner, `r1` removes, `u1` updates. */
+/**
+ * Describes changes as tokens separated by blanks: `v1` makes a voter, `l1` makes a learner, `r1` removes, `u1`
+ * updates.
+ */
 export function describeConfChanges(changes: readonly ConfChangeSingle[]): string {
   return changes.map((change) => `${changeLetters[change.type] ?? 'unknown'}${change.nodeId}`).join(' ');
 }

@@ -18,7 +18,9 @@ import {
   type SoftState,
 } from './state.ts';
 
-/** Formats the data of a normal entry. By default the data is quoted: text stays readable, other bytes become `\x00`. */
+/**
+ * Formats the data of a normal entry. By default the data is quoted: text stays readable, other bytes become `\x00`.
+ */
 export type EntryFormatter = (data: Uint8Array) => string;
 
 /** Returns for example `Term:1 Vote:2 Commit:3`; the vote is left out when there is none. */
@@ -76,8 +78,9 @@ function describeTarget(id: bigint): string {
 }
 
 /**
- * Returns for example `1->2 MsgApp Term:1 Log:1/4 Commit:3 Entries:[…]`. The message is on one line, or on several lines when it has many
- * entries, a snapshot or responses. There is no newline at the end. The ids of nodes are hexadecimal.
+ * Returns for example `1->2 MsgApp Term:1 Log:1/4 Commit:3 Entries:[…]`. The message is on one line, or on several
+ * lines when it has many entries, a snapshot or responses. There is no newline at the end. The ids of nodes are
+ * hexadecimal.
  */
 export function describeMessage(message: Message, format: EntryFormatter = quote): string {
   return describeIndented('', message, format);
@@ -113,7 +116,9 @@ function describeReadStates(states: readonly ReadState[]): string {
   return `[${states.map(({ index, requestContext }) => `{${index} [${requestContext.join(' ')}]}`).join(' ')}]`;
 }
 
-/** Describes all parts of a Ready, each on its own lines with a newline at the end; `<empty Ready>` when there is none. */
+/**
+ * Describes all parts of a Ready, each on its own lines with a newline at the end; `<empty Ready>` when there is none.
+ */
 export function describeReady(ready: Ready, format: EntryFormatter = quote): string {
   let text = '';
   if (ready.softState !== undefined) text += `${describeSoftState(ready.softState)}\n`;

@@ -1,7 +1,8 @@
 /** The content of an entry, with the numbers of the protocol's `EntryType`. */
 export const EntryType = {
   /**
-   * Data of the application. An empty one is the first entry of a leader's term, or replaces a configuration change that was not allowed.
+   * Data of the application. An empty one is the first entry of a leader's term, or replaces a configuration change
+   * that was not allowed.
    */
   Normal: 0,
   /** A change of one node, encoded by `encodeConfChange`. */
@@ -26,7 +27,9 @@ export interface Entry {
   readonly index: number;
   /** The kind of `data`. */
   readonly type: EntryType;
-  /** The data, which raft reads only in configuration changes. The log keeps it without copying, so it must not change. */
+  /**
+   * The data, which raft reads only in configuration changes. The log keeps it without copying, so it must not change.
+   */
   readonly data: Uint8Array;
 }
 
@@ -54,8 +57,8 @@ function varintSize(value: number): number {
 }
 
 /**
- * Returns the size of the entry in protobuf, which all size limits use. Term and index are always written, the type unless it is normal,
- * and the data unless it is empty.
+ * Returns the size of the entry in protobuf, which all size limits use. Term and index are always written, the type
+ * unless it is normal, and the data unless it is empty.
  */
 export function entrySize(entry: Entry): number {
   const length = entry.data.length;
@@ -83,8 +86,8 @@ export function payloadsSize(entries: readonly Entry[]): number {
 }
 
 /**
- * Returns how many entries of `entries[start, end)` fit into `maxSize` bytes. The result is at least 1 unless the range is empty, so that
- * an entry above the limit is still sent alone.
+ * Returns how many entries of `entries[start, end)` fit into `maxSize` bytes. The result is at least 1 unless the range
+ * is empty, so that an entry above the limit is still sent alone.
  */
 export function countWithinSize(entries: readonly Entry[], start: number, end: number, maxSize: number): number {
   if (maxSize === Number.POSITIVE_INFINITY || end <= start) return Math.max(0, end - start);

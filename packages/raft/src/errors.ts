@@ -5,10 +5,10 @@
  * | --- | --- |
  * | `raft/stopped` | the `RaftNode` is stopped |
  * | `raft/aborted` | the signal of a waiting proposal has aborted it |
- * | `raft/proposal-dropped` | a proposal was not accepted: no leader, a running transfer, a reached limit, or forwarding is off |
+ * | `raft/proposal-dropped` | there is no leader, a transfer runs, a limit is reached, or forwarding is off |
  * | `raft/step-local-message` | a message came from outside that only the node itself may step |
  * | `raft/step-peer-not-found` | a response came from a node that is not in the configuration |
- * | `raft/invalid-message` | a message is malformed: its entries have gaps, a term or index is not a safe integer, … |
+ * | `raft/invalid-message` | a message is malformed, for example because its entries have gaps |
  * | `raft/invalid-config` | the options contradict each other |
  * | `raft/invalid-conf-change` | a configuration change is malformed or not allowed |
  * | `raft/bootstrap` | bootstrap was called without peers, or with a log that is not empty |
@@ -46,7 +46,10 @@ export class RaftError extends Error {
   }
 }
 
-/** The proposal was not accepted: there is no leader, a leadership transfer is running, or a limit is reached. Try again later. */
+/**
+ * The proposal was not accepted: there is no leader, a leadership transfer is running, or a limit is reached. Try again
+ * later.
+ */
 export const proposalDropped = new RaftError('raft/proposal-dropped', 'raft proposal dropped');
 /** A message came from outside that only the node itself may step. */
 export const stepLocalMessage = new RaftError('raft/step-local-message', 'raft: cannot step raft local message');

@@ -2,8 +2,8 @@ import { createEntry, type Entry, type EntryInit, EntryType, emptyBytes } from '
 import { NONE, type Snapshot } from './state.ts';
 
 /**
- * The types of messages, with the numbers of the protocol's `MessageType`. Local messages are never sent over a network, and `step` rejects
- * them, except for the responses of storage threads.
+ * The types of messages, with the numbers of the protocol's `MessageType`. Local messages are never sent over a
+ * network, and `step` rejects them, except for the responses of storage threads.
  */
 export const MessageType = {
   /** Local. Starts an election. */
@@ -12,15 +12,24 @@ export const MessageType = {
   MsgBeat: 1,
   /** Proposes `entries`. Followers forward it to the leader. */
   MsgProp: 2,
-  /** Contains the leader's `entries` after the one at `index` and `logTerm`, and its `commit` index (section 5.3 of the Raft paper). */
+  /**
+   * Contains the leader's `entries` after the one at `index` and `logTerm`, and its `commit` index (section 5.3 of the
+   * Raft paper).
+   */
   MsgApp: 3,
-  /** Reports that the log matches up to `index`, or rejects (`reject`) the append at `index` with a hint where to continue. */
+  /**
+   * Reports that the log matches up to `index`, or rejects (`reject`) the append at `index` with a hint where to
+   * continue.
+   */
   MsgAppResp: 4,
   /** Requests a vote for `term`. The sender's log ends at `index` and `logTerm` (sections 5.2 and 5.4.1). */
   MsgVote: 5,
   /** Contains the vote, or a rejection with `reject`. */
   MsgVoteResp: 6,
-  /** Contains a `snapshot` for a node whose next entries are compacted (section 7). It is large: use a separate connection for it. */
+  /**
+   * Contains a `snapshot` for a node whose next entries are compacted (section 7). It is large: use a separate
+   * connection for it.
+   */
   MsgSnap: 7,
   /** The leader is active. The receiver's entries are committed up to `commit`. `context` confirms reads. */
   MsgHeartbeat: 8,
@@ -32,7 +41,10 @@ export const MessageType = {
   MsgSnapStatus: 11,
   /** Local. Makes a leader step down unless a quorum is active. */
   MsgCheckQuorum: 12,
-  /** Requests a transfer of the leadership to the node `from`. Followers forward it to the leader (section 3.10 of the thesis). */
+  /**
+   * Requests a transfer of the leadership to the node `from`. Followers forward it to the leader (section 3.10 of the
+   * thesis).
+   */
   MsgTransferLeader: 13,
   /** Makes the receiver start an election at once, in spite of the lease: the leader transfers its leadership. */
   MsgTimeoutNow: 14,
@@ -44,7 +56,10 @@ export const MessageType = {
   MsgPreVote: 17,
   /** The response to MsgPreVote. */
   MsgPreVoteResp: 18,
-  /** Local, to `LOCAL_APPEND_THREAD`. Stores `snapshot`, `entries` and the hard state durably, then delivers `responses`. */
+  /**
+   * Local, to `LOCAL_APPEND_THREAD`. Stores `snapshot`, `entries` and the hard state durably, then delivers
+   * `responses`.
+   */
   MsgStorageAppend: 19,
   /** Local. Reports that a MsgStorageAppend is done. */
   MsgStorageAppendResp: 20,
@@ -78,7 +93,8 @@ export interface Message {
   /** The sender. */
   readonly from: bigint;
   /**
-   * The term of the sender, or the term of a requested vote. It is 0 in messages that are valid in any term: proposals and read requests.
+   * The term of the sender, or the term of a requested vote. It is 0 in messages that are valid in any term: proposals
+   * and read requests.
    */
   readonly term: number;
   /** The term of the entry at `index`. */
@@ -97,7 +113,10 @@ export interface Message {
   readonly reject: boolean;
   /** In a rejected append: the highest index at which the logs may match. `logTerm` is the term at this index. */
   readonly rejectHint: number;
-  /** In heartbeats and their responses: identifies the reads to confirm. In vote requests: marks an election that the leader requested. */
+  /**
+   * In heartbeats and their responses: identifies the reads to confirm. In vote requests: marks an election that the
+   * leader requested.
+   */
   readonly context: Uint8Array;
   /** Only in messages to storage threads: the messages to deliver when the work is done (and durable). */
   readonly responses: readonly Message[];
@@ -113,8 +132,8 @@ export const noEntries: readonly Entry[] = Object.freeze([]);
 const noResponses: readonly Message[] = Object.freeze([]);
 
 /**
- * Creates a message and adds missing fields. Complete entries are used directly; incomplete ones are copied. The order of the fields is the
- * same as in {@link draftMessage}, so that all messages have the same hidden class.
+ * Creates a message and adds missing fields. Complete entries are used directly; incomplete ones are copied. The order
+ * of the fields is the same as in {@link draftMessage}, so that all messages have the same hidden class.
  */
 export function createMessage(init: MessageInit): Message {
   return {
@@ -162,8 +181,8 @@ function isCompleteMessage(init: MessageInit): init is Message {
 export type MessageDraft = { -readonly [Field in keyof Message]: Message[Field] };
 
 /**
- * Creates a message of this type whose other fields are zero. The caller fills them in. This is the cheapest way to create a {@link
- * Message}.
+ * Creates a message of this type whose other fields are zero. The caller fills them in. This is the cheapest way to
+ * create a {@link Message}.
  */
 export function draftMessage(type: MessageType, to: bigint): MessageDraft {
   return {
@@ -200,7 +219,10 @@ export function completeEntries(entries: readonly EntryInit[]): readonly Entry[]
   );
 }
 
-/** Tells whether only the node itself or its storage threads may step this type. Such messages never come from another node. */
+/**
+ * Tells whether only the node itself or its storage threads may step this type. Such messages never come from another
+ * node.
+ */
 export function isLocalMessage(type: MessageType): boolean {
   switch (type) {
     case MessageType.MsgHup:

@@ -11,7 +11,9 @@ import { isVoter } from './tracker/configuration.ts';
 
 /** Defers work: `setImmediate`, `queueMicrotask`, or the function of a simulation. */
 export interface NodeScheduler {
-  /** Runs `callback` after the code that is running now. Everything that happens until then is combined into one Ready. */
+  /**
+   * Runs `callback` after the code that is running now. Everything that happens until then is combined into one Ready.
+   */
   defer(callback: () => void): void;
 }
 
@@ -28,11 +30,13 @@ export interface NodeDeps {
 /** The options of a {@link RaftNode}. */
 export interface NodeOptions {
   /**
-   * Must have the same value as in the config of the RawNode. If it is true, a Ready may follow before the previous one is done. Default
-   * false.
+   * Must have the same value as in the config of the RawNode. If it is true, a Ready may follow before the previous one
+   * is done. Default false.
    */
   readonly asyncStorageWrites?: boolean;
-  /** Limits the proposals that wait for a leader. Further ones are rejected with raft/proposal-dropped. Default 10000. */
+  /**
+   * Limits the proposals that wait for a leader. Further ones are rejected with raft/proposal-dropped. Default 10000.
+   */
   readonly waitingProposalsMax?: number;
 }
 
@@ -53,9 +57,9 @@ interface WaitingProposal {
 }
 
 /**
- * An event-driven node that uses a {@link RawNode} exclusively. It processes input at once, and {@link ready} returns the resulting work,
- * one Ready at a time. After it is stopped, all methods with input throw raft/stopped. `step` returns this error instead, and promises
- * reject with it.
+ * An event-driven node that uses a {@link RawNode} exclusively. It processes input at once, and {@link ready} returns
+ * the resulting work, one Ready at a time. After it is stopped, all methods with input throw raft/stopped. `step`
+ * returns this error instead, and promises reject with it.
  */
 export class RaftNode {
   private readonly raw: RawNode;
@@ -85,8 +89,8 @@ export class RaftNode {
   // Output.
 
   /**
-   * Yields each Ready until the node is stopped. Unless storage writes are asynchronous, {@link advance} must be called after each one
-   * before the next one comes. Only one consumer is allowed, and it should stop the node when it fails.
+   * Yields each Ready until the node is stopped. Unless storage writes are asynchronous, {@link advance} must be called
+   * after each one before the next one comes. Only one consumer is allowed, and it should stop the node when it fails.
    */
   ready(): AsyncIterableIterator<Ready> {
     const iterator: AsyncIterableIterator<Ready> = {
@@ -182,8 +186,9 @@ export class RaftNode {
   }
 
   /**
-   * Proposes payloads in order. While there is no leader, or this node is not in the configuration, it waits until `signal` aborts it. It
-   * resolves when raft has accepted the payloads. They are not committed at this time, and may never be.
+   * Proposes payloads in order. While there is no leader, or this node is not in the configuration, it waits until
+   * `signal` aborts it. It resolves when raft has accepted the payloads. They are not committed at this time, and may
+   * never be.
    * @throws {RaftError} raft/proposal-dropped, raft/stopped, raft/aborted, as a rejection
    */
   propose(payloads: Uint8Array | readonly Uint8Array[], signal?: AbortSignalLike): Promise<void> {

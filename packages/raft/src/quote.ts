@@ -37,7 +37,10 @@ function quoteCodePoint(codePoint: number): string {
   return codePoint < 0x1_0000 ? `\\u${digits.padStart(4, '0')}` : `\\U${digits.padStart(8, '0')}`;
 }
 
-/** Returns the length of the UTF-8 sequence at `start`; 0 when it is invalid (RFC 3629: no overlong forms, no surrogates). */
+/**
+ * Returns the length of the UTF-8 sequence at `start`; 0 when it is invalid (RFC 3629: no overlong forms, no
+ * surrogates).
+ */
 function sequenceLength(bytes: Uint8Array, start: number): number {
   const first = bytes[start] as number;
   const length = first < 0x80 ? 1 : first < 0xc2 ? 0 : first < 0xe0 ? 2 : first < 0xf0 ? 3 : first < 0xf5 ? 4 : 0;

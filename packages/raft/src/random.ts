@@ -1,6 +1,6 @@
 /**
- * A source of uniformly distributed 32-bit unsigned integers, as a function or an object. The nodes of a cluster must not get the same
- * numbers, because their elections would collide. `Math.random` times 2 ** 32 is sufficient.
+ * A source of uniformly distributed 32-bit unsigned integers, as a function or an object. The nodes of a cluster must
+ * not get the same numbers, because their elections would collide. `Math.random` times 2 ** 32 is sufficient.
  */
 export type RandomSource =
   | {

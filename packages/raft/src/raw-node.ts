@@ -50,8 +50,8 @@ interface AdvancePlan {
 }
 
 /**
- * A Raft node as a plain state machine: it accepts messages, ticks and proposals, and returns a {@link Ready}. It never waits, has no clock
- * and does no I/O. Methods that can fail return a {@link RaftError}, or undefined on success.
+ * A Raft node as a plain state machine: it accepts messages, ticks and proposals, and returns a {@link Ready}. It never
+ * waits, has no clock and does no I/O. Methods that can fail return a {@link RaftError}, or undefined on success.
  */
 export class RawNode {
   private readonly raft: Raft;
@@ -74,9 +74,9 @@ export class RawNode {
   }
 
   /**
-   * Initializes a member of a new cluster. The log begins with a committed change for each member, in the given order, which must be the
-   * same on all members. The changes are in force at once; the application also gets them as committed entries. Do not call it for a node
-   * that joins later or restarts.
+   * Initializes a member of a new cluster. The log begins with a committed change for each member, in the given order,
+   * which must be the same on all members. The changes are in force at once; the application also gets them as
+   * committed entries. Do not call it for a node that joins later or restarts.
    * @throws {RaftError} raft/bootstrap without peers, or with a storage that is not empty
    */
   bootstrap(peers: readonly Peer[]): void {
@@ -98,16 +98,17 @@ export class RawNode {
   }
 
   /**
-   * Starts an election now; with `preVote` it begins with a pre-election. Nothing happens on a leader, on a learner, on a node outside its
-   * own configuration, while a snapshot is being restored, or while a committed configuration change is not applied.
+   * Starts an election now; with `preVote` it begins with a pre-election. Nothing happens on a leader, on a learner, on
+   * a node outside its own configuration, while a snapshot is being restored, or while a committed configuration change
+   * is not applied.
    */
   campaign(): void {
     hup(this.raft, this.raft.settings.preVote ? 'pre-election' : 'election');
   }
 
   /**
-   * Proposes one entry: a leader appends it, and a follower sends it to the leader. The data is not copied. An accepted entry is not
-   * committed yet: it may be lost when the leader changes or when the message is lost.
+   * Proposes one entry: a leader appends it, and a follower sends it to the leader. The data is not copied. An accepted
+   * entry is not committed yet: it may be lost when the leader changes or when the message is lost.
    * @returns raft/proposal-dropped when it was not accepted
    */
   propose(data: Uint8Array): RaftError | undefined {
@@ -115,8 +116,8 @@ export class RawNode {
   }
 
   /**
-   * Does the same as {@link propose} with one entry for each payload, in order. Either all or none are accepted. This is the cheapest way
-   * to propose.
+   * Does the same as {@link propose} with one entry for each payload, in order. Either all or none are accepted. This
+   * is the cheapest way to propose.
    * @returns raft/proposal-dropped when they were not accepted
    */
   proposeBatch(payloads: readonly Uint8Array[]): RaftError | undefined {
@@ -132,8 +133,8 @@ export class RawNode {
   }
 
   /**
-   * Proposes a configuration change. Only one change may be pending. If another one is not applied yet, or the change does not fit the
-   * current joint configuration, the log gets an empty entry instead (chapter 4 of the thesis).
+   * Proposes a configuration change. Only one change may be pending. If another one is not applied yet, or the change
+   * does not fit the current joint configuration, the log gets an empty entry instead (chapter 4 of the thesis).
    * @returns raft/proposal-dropped when it was not accepted
    */
   proposeConfChange(change: AnyConfChange): RaftError | undefined {
@@ -141,8 +142,8 @@ export class RawNode {
   }
 
   /**
-   * Puts a committed change in force. Call it for each change that is applied. If the application ignores a change, it must pass the change
-   * with node ids 0, and all nodes must decide in the same way.
+   * Puts a committed change in force. Call it for each change that is applied. If the application ignores a change, it
+   * must pass the change with node ids 0, and all nodes must decide in the same way.
    * @returns the configuration to store with later snapshots
    * @throws {InvariantError} when the change does not fit the configuration, for example because it removes all voters
    */
@@ -151,10 +152,10 @@ export class RawNode {
   }
 
   /**
-   * Handles a message from another node, or a response from a storage thread, and keeps a reference to it. Late, repeated and outdated
-   * messages are allowed and ignored.
-   * @returns raft/step-local-message, raft/step-peer-not-found, raft/invalid-message, raft/proposal-dropped, raft/invalid-conf-change. All
-   * of them mean that the message had no effect, and that the node still works.
+   * Handles a message from another node, or a response from a storage thread, and keeps a reference to it. Late,
+   * repeated and outdated messages are allowed and ignored.
+   * @returns raft/step-local-message, raft/step-peer-not-found, raft/invalid-message, raft/proposal-dropped,
+   * raft/invalid-conf-change. All of them mean that the message had no effect, and that the node still works.
    * @throws {InvariantError} when the message contradicts committed entries: the node must stop
    */
   step(init: MessageInit): RaftError | undefined {
@@ -181,39 +182,43 @@ export class RawNode {
   }
 
   /**
-   * Reports the result of sending a snapshot to a node. Call it for each MsgSnap. After a success the snapshot may not be applied yet, but
-   * the leader can send entries again.
+   * Reports the result of sending a snapshot to a node. Call it for each MsgSnap. After a success the snapshot may not
+   * be applied yet, but the leader can send entries again.
    */
   reportSnapshot(id: bigint, status: 'finished' | 'failed'): void {
     this.raft.step(createMessage({ type: MessageType.MsgSnapStatus, from: id, reject: status === 'failed' }));
   }
 
   /**
-   * Asks the leader, if necessary through a follower, to transfer its leadership to a voter (section 3.10 of the thesis). The leader drops
-   * proposals meanwhile, and aborts the transfer after an election timeout. `basicStatus` shows the result.
+   * Asks the leader, if necessary through a follower, to transfer its leadership to a voter (section 3.10 of the
+   * thesis). The leader drops proposals meanwhile, and aborts the transfer after an election timeout. `basicStatus`
+   * shows the result.
    */
   transferLeader(transferee: bigint): void {
     this.raft.step(createMessage({ type: MessageType.MsgTransferLeader, from: transferee }));
   }
 
   /**
-   * Tells whether this leader has asked another member to campaign during its term. That member may be elected at any time, although the others
-   * still hear from this leader.
+   * Tells whether this leader has asked another member to campaign during its term. That member may be elected at any
+   * time, although the others still hear from this leader.
    */
   get hasOfferedLeadership(): boolean {
     const { role } = this.raft;
     return role.state === StateType.Leader && role.isLeaseVoid;
   }
 
-  /** Makes a follower forget its leader, so that it can vote at once. Nothing happens without a leader, or with lease-based reads. */
+  /**
+   * Makes a follower forget its leader, so that it can vote at once. Nothing happens without a leader, or with
+   * lease-based reads.
+   */
   forgetLeader(): void {
     this.raft.step(createMessage({ type: MessageType.MsgForgetLeader }));
   }
 
   /**
-   * Requests the index that a linearizable read must wait for (section 6.4 of the thesis). The result is a ReadState with the same context.
-   * It never comes if messages are lost or there is no leader; then repeat the request. One index is valid for all reads that were waiting
-   * when it was requested.
+   * Requests the index that a linearizable read must wait for (section 6.4 of the thesis). The result is a ReadState
+   * with the same context. It never comes if messages are lost or there is no leader; then repeat the request. One
+   * index is valid for all reads that were waiting when it was requested.
    */
   readIndex(context: Uint8Array): void {
     this.raft.step(createMessage({ type: MessageType.MsgReadIndex, entries: [{ data: context }] }));
@@ -238,8 +243,8 @@ export class RawNode {
   }
 
   /**
-   * Returns the work to do now, which counts as accepted. Without asynchronous storage writes, {@link advance} must be called before the
-   * next `ready()`.
+   * Returns the work to do now, which counts as accepted. Without asynchronous storage writes, {@link advance} must be
+   * called before the next `ready()`.
    * @throws {InvariantError} for a second call without `advance`, if the first Ready had something to store or apply
    */
   ready(): Ready {
@@ -324,7 +329,8 @@ export class RawNode {
   }
 
   /**
-   * Reports that everything in the last Ready is stored, sent and applied. The argument is not used; callers may pass the Ready.
+   * Reports that everything in the last Ready is stored, sent and applied. The argument is not used; callers may pass
+   * the Ready.
    * @throws {InvariantError} with asynchronous storage writes, where responses report this
    */
   advance(_ready?: Ready): void {
@@ -333,9 +339,10 @@ export class RawNode {
   }
 
   /**
-   * Reports that everything in the last Ready is stored and sent, while its committed entries are still being applied. The next `ready()`
-   * is allowed.
-   * @returns the message to {@link step} after the entries are applied, in the order of the Readies; undefined when there are none
+   * Reports that everything in the last Ready is stored and sent, while its committed entries are still being applied.
+   * The next `ready()` is allowed.
+   * @returns the message to {@link step} after the entries are applied, in the order of the Readies; undefined when
+   * there are none
    * @throws {InvariantError} as {@link advance}
    */
   advanceStored(): Message | undefined {
@@ -384,7 +391,10 @@ export class RawNode {
     return inspectionOf(this.raft);
   }
 
-  /** Visits the progress of all nodes in ascending order of ids, without copying. The visitor must not keep or change it. */
+  /**
+   * Visits the progress of all nodes in ascending order of ids, without copying. The visitor must not keep or change
+   * it.
+   */
   withProgress(visit: (id: bigint, progress: Progress) => void): void {
     for (const progress of this.raft.tracker.ordered) visit(progress.id, progress);
   }

@@ -12,8 +12,8 @@ import {
 import { bytesOf } from './testing/bytes-of.ts';
 import { LocalCluster } from './testing/local-cluster.ts';
 
-// These tests cover what scenario files cannot express: sizes of messages, reports about snapshots, storage that is not ready, and
-// restarts.
+// These tests cover what scenario files cannot express: sizes of messages, reports about snapshots, storage that is not
+// ready, and restarts.
 
 const base = { electionTick: 10, heartbeatTick: 1, maxInflightMsgs: 8, random: () => 0 };
 const progressOf = (cluster: LocalCluster, id: bigint) => cluster.node(1n).raw.status().progress.get(id)?.toString();
@@ -55,7 +55,10 @@ test('after the limit of bytes in flight is exceeded, the leader sends nothing u
   assert.equal(progressOf(cluster, 2n), 'StateReplicate match=6 next=7');
 });
 
-/** Creates a cluster whose leader must send node 2 a snapshot up to index 3, because its log is compacted. Node 2 gets no messages. */
+/**
+ * Creates a cluster whose leader must send node 2 a snapshot up to index 3, because its log is compacted. Node 2 gets
+ * no messages.
+ */
 function withSnapshotUnderWay(options: Partial<RaftConfig> = {}): LocalCluster {
   const cluster = new LocalCluster(3, options);
   const { raw, storage } = cluster.elect(1n);

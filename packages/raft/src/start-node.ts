@@ -8,8 +8,8 @@ import { RawNode } from './raw-node.ts';
 export type StartOptions = Omit<NodeOptions, 'asyncStorageWrites'>;
 
 /**
- * Starts a member of a new cluster. `peers` are all members, including this one; see {@link RawNode.bootstrap}. If the storage is not
- * empty, it logs a warning and continues with the stored state.
+ * Starts a member of a new cluster. `peers` are all members, including this one; see {@link RawNode.bootstrap}. If the
+ * storage is not empty, it logs a warning and continues with the stored state.
  * @throws {RaftError} raft/bootstrap without peers, raft/invalid-config
  */
 export function startNode(

@@ -12,7 +12,10 @@ export function isLocalTarget(id: bigint): boolean {
   return id === LOCAL_APPEND_THREAD || id === LOCAL_APPLY_THREAD;
 }
 
-/** The state that must be durable before dependent messages are sent (figure 2 of the Raft paper, section 3.8 of the thesis). */
+/**
+ * The state that must be durable before dependent messages are sent (figure 2 of the Raft paper, section 3.8 of the
+ * thesis).
+ */
 export interface HardState {
   /** The current term of the node; 0 before the first one. */
   readonly term: number;
@@ -56,7 +59,10 @@ export interface SoftState {
   readonly state: StateType;
 }
 
-/** A configuration as it is stored and sent. No id is in two lists, except that outgoing voters may also be voters or next learners. */
+/**
+ * A configuration as it is stored and sent. No id is in two lists, except that outgoing voters may also be voters or
+ * next learners.
+ */
 export interface ConfState {
   /** The voters; in a joint configuration, those of the incoming half. */
   readonly voters: readonly bigint[];
@@ -113,7 +119,10 @@ export function isEmptySnapshot(snapshot: Snapshot | undefined): boolean {
   return snapshot === undefined || snapshot.metadata.index === 0;
 }
 
-/** The response to a read-index request. The read is linearizable as soon as `index` is applied (section 6.4 of the thesis). */
+/**
+ * The response to a read-index request. The read is linearizable as soon as `index` is applied (section 6.4 of the
+ * thesis).
+ */
 export interface ReadState {
   /** The commit index of the leader when it received the request. */
   readonly index: number;

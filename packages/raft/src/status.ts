@@ -24,7 +24,10 @@ export interface BasicStatus {
 export interface Status extends BasicStatus {
   /** The configuration in force. */
   readonly config: Configuration;
-  /** The progress of each node, including the leader itself, in ascending order of ids. It is empty on nodes that are not the leader. */
+  /**
+   * The progress of each node, including the leader itself, in ascending order of ids. It is empty on nodes that are
+   * not the leader.
+   */
   readonly progress: ReadonlyMap<bigint, Progress>;
 }
 

@@ -2,7 +2,10 @@ import { type ConfChangeSingle, ConfChangeType } from './conf-change.ts';
 import { type Message, MessageType, messageTypeName } from './message.ts';
 import type { HardState, StateType } from './state.ts';
 
-/** The kind that a message has in a model of raft. Heartbeats and snapshots count as appends, and pre-votes do not exist. */
+/**
+ * The kind that a message has in a model of raft. Heartbeats and snapshots count as appends, and pre-votes do not
+ * exist.
+ */
 export type TraceMessageKind =
   | 'AppendEntriesRequest'
   | 'AppendEntriesResponse'

@@ -1,4 +1,5 @@
-// Measures append messages from one member to another over loopback. Both members run in this process. Build first, then run:
+// Measures append messages from one member to another over loopback. Both members run in this process. Build first,
+// then run:
 //   node packages/rafthttp/bench/peer-streams.mjs
 // The results depend on the machine, so compare only runs on the same one.
 import { noMetrics, silentLogger } from '@quorate/base';

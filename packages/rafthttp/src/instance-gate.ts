@@ -1,6 +1,6 @@
 /*
- * Keeps clusters with equal cluster ids apart. Each request names the instance of its sender, and the receiver checks it. The server and
- * the replica library differ only in how they store their instance.
+ * Keeps clusters with equal cluster ids apart. Each request names the instance of its sender, and the receiver checks
+ * it. The server and the replica library differ only in how they store their instance.
  */
 import { etcdVersion } from '@quorate/api';
 import type { IncomingPeerRequest, PeerDialer, PeerHandler, PeerRequest } from './peer-http.ts';
@@ -14,7 +14,9 @@ export interface PeerSender {
   readonly urls: readonly string[];
 }
 
-/** `later` means that one of the two members may still adopt the instance of the other. The sender then logs no warning. */
+/**
+ * `later` means that one of the two members may still adopt the instance of the other. The sender then logs no warning.
+ */
 export type Admission = 'admitted' | 'later' | 'refused';
 
 export interface InstanceGate {

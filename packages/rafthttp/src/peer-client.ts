@@ -37,13 +37,14 @@ export interface PeerHash {
 }
 
 /**
- * Sends requests to one other member at one of its peer URLs (docs/spec/peer-protocol.md#requests-between-members). Each request rejects
- * with a CodedError `peer/unreachable` (no connection, or no response in time) or `peer/bad-answer` (an unexpected status or body).
+ * Sends requests to one other member at one of its peer URLs (docs/spec/peer-protocol.md#requests-between-members).
+ * Each request rejects with a CodedError `peer/unreachable` (no connection, or no response in time) or
+ * `peer/bad-answer` (an unexpected status or body).
  */
 export interface PeerClient {
   /**
-   * With `skipsNewMember`, the request fails instead of waiting for a member that starts without data. etcd and earlier releases report
-   * no `instance`.
+   * With `skipsNewMember`, the request fails instead of waiting for a member that starts without data. etcd and earlier
+   * releases report no `instance`.
    */
   members(
     url: string,

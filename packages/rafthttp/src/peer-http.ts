@@ -1,6 +1,6 @@
 /*
- * The interface between the peer protocol and the network. `node/` implements it with sockets, and a test or a simulation implements it in
- * memory.
+ * The interface between the peer protocol and the network. `node/` implements it with sockets, and a test or a
+ * simulation implements it in memory.
  */
 
 /** A request to another member over HTTP/1.1. */
@@ -23,7 +23,10 @@ export interface PeerResponse {
 
 /** An active request. */
 export interface PeerExchange {
-  /** Rejects with a CodedError `peer/unreachable` if there is no connection, if it is lost, or if the request is cancelled. */
+  /**
+   * Rejects with a CodedError `peer/unreachable` if there is no connection, if it is lost, or if the request is
+   * cancelled.
+   */
   readonly reply: Promise<PeerResponse>;
   /** Cancels the request, also while its body is being sent. Does nothing after the end. */
   cancel(): void;
@@ -36,8 +39,8 @@ export interface PeerStreamEvents {
   /** A part of the body has arrived. It is a view that is valid only during the call. */
   data(chunk: Uint8Array): void;
   /**
-   * The response has ended. This is the last event, and it occurs once, but not after `cancel`. There is an error unless the body ended
-   * regularly.
+   * The response has ended. This is the last event, and it occurs once, but not after `cancel`. There is an error
+   * unless the body ended regularly.
    */
   ended(error: Error | undefined): void;
 }
@@ -49,8 +52,9 @@ export interface PeerDialer {
   /** Sends a request whose response does not end, on a connection of its own. */
   openStream(request: PeerRequest, events: PeerStreamEvents): { cancel(): void };
   /**
-   * Sends a request with a long body on a connection of its own. It reads the next chunk when the previous one was sent, and stops reading
-   * if the response arrives early. The memory of a chunk can be reused when the next one is requested.
+   * Sends a request with a long body on a connection of its own. It reads the next chunk when the previous one was
+   * sent, and stops reading if the response arrives early. The memory of a chunk can be reused when the next one is
+   * requested.
    */
   upload(request: PeerRequest, body: AsyncIterable<Uint8Array>): PeerExchange;
 }

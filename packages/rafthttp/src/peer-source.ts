@@ -4,8 +4,8 @@ import type { InstanceGate } from './instance-gate.ts';
 import type { PeerHash, PeerLease, PeerPromotion } from './peer-client.ts';
 
 /**
- * A message to another member that is followed by a snapshot of the database, whose bytes are in order. An application whose whole snapshot
- * is in the message sends no database.
+ * A message to another member that is followed by a snapshot of the database, whose bytes are in order. An application
+ * whose whole snapshot is in the message sends no database.
  */
 export interface OutgoingSnapshot {
   /** The MsgSnap. For a member, its data contains the members of the cluster. */
@@ -17,7 +17,9 @@ export interface OutgoingSnapshot {
   close(): void;
 }
 
-/** Returns true if a message is for another member than this one, for example for the previous member on this machine. */
+/**
+ * Returns true if a message is for another member than this one, for example for the previous member on this machine.
+ */
 export function isMisdirected(message: Message, memberId: bigint): boolean {
   return message.to !== memberId;
 }
@@ -30,8 +32,8 @@ export interface RaftPeerSource {
   /** Receives a raft message from another member. The application may drop it. */
   receive(message: Message): void;
   /**
-   * Receives a snapshot. The database is in a file, checked and synced, before raft gets the message. If this rejects with a CodedError,
-   * the sender gets its text, and nothing is kept.
+   * Receives a snapshot. The database is in a file, checked and synced, before raft gets the message. If this rejects
+   * with a CodedError, the sender gets its text, and nothing is kept.
    */
   receiveSnapshot(message: Message, database: AsyncIterable<Uint8Array>): Promise<void>;
   /** Opens the snapshot for a MsgSnap that raft wants to send. */
@@ -44,8 +46,8 @@ export interface RaftPeerSource {
 }
 
 /**
- * The other requests between the members of an etcd cluster (docs/spec/peer-protocol.md#requests-between-members). An application that is
- * not etcd does not need them.
+ * The other requests between the members of an etcd cluster (docs/spec/peer-protocol.md#requests-between-members). An
+ * application that is not etcd does not need them.
  */
 export interface MemberPeerSource {
   /** Returns all members, sorted by id. */
@@ -59,8 +61,8 @@ export interface MemberPeerSource {
   /** @throws CodedError with etcd's text */
   hashKeys(revision: number): Promise<PeerHash & { readonly currentRevision: number }>;
   /**
-   * Waits until all committed entries are applied, renews the lease and returns its TTL in seconds. Rejects with a CodedError
-   * `peer/not-found`, `peer/not-primary` or `peer/lagging`.
+   * Waits until all committed entries are applied, renews the lease and returns its TTL in seconds. Rejects with a
+   * CodedError `peer/not-found`, `peer/not-primary` or `peer/lagging`.
    */
   renewLease(id: bigint): Promise<number>;
   leaseTimeToLive(id: bigint, wantsKeys: boolean): Promise<PeerLease>;
@@ -96,8 +98,8 @@ export interface PeerTransport {
   /** Removes a member and stops everything that is active for it. */
   removePeer(id: bigint): void;
   /**
-   * Adds a sender that is known only by its headers, or a member of a cluster that this one is joining. Messages to it are sent only by
-   * POST.
+   * Adds a sender that is known only by its headers, or a member of a cluster that this one is joining. Messages to it
+   * are sent only by POST.
    */
   addRemote(id: bigint, urls: readonly string[]): void;
   /** Returns the time (`Clock.nowMs`) since which the peer is connected, or undefined if it is not. */

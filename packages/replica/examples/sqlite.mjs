@@ -37,7 +37,8 @@ const machine = {
     return Number(lastInsertRowid);
   },
   *snapshot() {
-    // The replica runs this up to the first `yield` at once. From its first read on, the transaction sees no later commands.
+    // The replica runs this up to the first `yield` at once. From its first read on, the transaction sees no later
+    // commands.
     const reader = new DatabaseSync(file, { readOnly: true });
     try {
       reader.exec('BEGIN');

@@ -1,6 +1,6 @@
 /**
- * This module exports a member without its sockets, and the interfaces that it needs. It is for code that replaces the clock, the disk and
- * the network, like the simulator. Programs use `startMember` and `startQuorate`.
+ * This module exports a member without its sockets, and the interfaces that it needs. It is for code that replaces the
+ * clock, the disk and the network, like the simulator. Programs use `startMember` and `startQuorate`.
  */
 
 export { type Dashboard, dashboardRedirect, isDashboardPath } from '@quorate/gateway';

@@ -61,7 +61,10 @@ export class Network {
     if (kind !== 'delay') this.healedMs.set(link, Math.max(untilMs, this.healedMs.get(link) ?? 0));
   }
 
-  /** Runs an action right after `from` has sent this number of further messages, whether they arrive or not; 0 for the next one. */
+  /**
+   * Runs an action right after `from` has sent this number of further messages, whether they arrive or not; 0 for the
+   * next one.
+   */
   runAfterSends(from: string, messages: number, action: () => void): void {
     const known = this.plannedActions.get(from) ?? [];
     this.plannedActions.set(from, [...known, { left: messages, action }]);
@@ -99,8 +102,8 @@ export class Network {
   }
 
   /**
-   * Sends a packet, which may be lost, duplicated or late. Returns false when it is lost. `arrive` runs outside any process, so it must
-   * check whether the receiver is running.
+   * Sends a packet, which may be lost, duplicated or late. Returns false when it is lost. `arrive` runs outside any
+   * process, so it must check whether the receiver is running.
    */
   sendPacket(from: string, to: string, mayDuplicate: boolean, arrive: () => void): boolean {
     const isSent = this.transfer(from, to, this.quality.loss, arrive, 'packet');
@@ -111,7 +114,10 @@ export class Network {
     return isSent;
   }
 
-  /** Sends a segment of a connection: it arrives once and in order. Returns false when a cut drops it, which ends the connection. */
+  /**
+   * Sends a segment of a connection: it arrives once and in order. Returns false when a cut drops it, which ends the
+   * connection.
+   */
   sendSegment(from: string, to: string, arrive: () => void): boolean {
     return this.transfer(from, to, 0, arrive, 'segment');
   }

@@ -1,8 +1,8 @@
 import { nextBelow, type Random, SeededRandom } from '@quorate/base';
 
 /**
- * Returns an independent random source for one purpose. The numbers that one part draws do not affect another part, so a run with one fault
- * less is otherwise nearly the same.
+ * Returns an independent random source for one purpose. The numbers that one part draws do not affect another part, so
+ * a run with one fault less is otherwise nearly the same.
  *
  * The purpose is part of the seed: another text gives other runs.
  */

@@ -2,8 +2,8 @@ import type { Timer } from '@quorate/base';
 import { EventQueue } from './event-queue.ts';
 
 /**
- * Runs `step` repeatedly until it returns false. All promises that a step settled continue before the next step. The only implementation is
- * in `node/`, because only the event loop of the process can tell that no promise is waiting.
+ * Runs `step` repeatedly until it returns false. All promises that a step settled continue before the next step. The
+ * only implementation is in `node/`, because only the event loop of the process can tell that no promise is waiting.
  */
 export type RunSteps = (step: () => boolean) => Promise<void>;
 
@@ -46,7 +46,10 @@ export class Scheduler {
     });
   }
 
-  /** Runs events until the condition holds, which it checks after each event. Returns false when time reaches `limitMs` first. */
+  /**
+   * Runs events until the condition holds, which it checks after each event. Returns false when time reaches `limitMs`
+   * first.
+   */
   async run(isOver: () => boolean, limitMs: number): Promise<boolean> {
     await this.runSteps(() => !isOver() && this.step(limitMs));
     return isOver();

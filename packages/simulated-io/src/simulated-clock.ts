@@ -1,7 +1,10 @@
 import type { Clock, Timer } from '@quorate/base';
 import type { Scheduler } from './scheduler.ts';
 
-/** The delay of a deferred callback. It is not zero, so that simulated time advances even when callbacks always defer others. */
+/**
+ * The delay of a deferred callback. It is not zero, so that simulated time advances even when callbacks always defer
+ * others.
+ */
 const deferMs = 0.01;
 /** Every simulation begins on 2026-01-01. */
 const epochMs = 1_767_225_600_000;

@@ -5,8 +5,8 @@
 //     node find-violation.mjs NAME --model client|replica|autopilot|backup --seeds N --from S
 //     node find-violation.mjs NAME --test FILE
 //
-// mutations.mjs runs this script. It prints one line before each seed, and finally its result as JSON. With --out it shrinks the failing scenario
-// and writes it to that folder as a regression scenario.
+// mutations.mjs runs this script. It prints one line before each seed, and finally its result as JSON. With --out it
+// shrinks the failing scenario and writes it to that folder as a regression scenario.
 import { spawnSync } from 'node:child_process';
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { register } from 'node:module';
@@ -53,7 +53,8 @@ const { drawScenario, failureFile, readScenarioFile, models, runScenario, shrink
   '../dist/index.js'
 );
 const { makeSimulationDeps } = await import('../dist/node/simulation-deps.js');
-// A mutation may leave a rejected promise without a handler when its node has crashed. That does not count as a detection.
+// A mutation may leave a rejected promise without a handler when its node has crashed. That does not count as a
+// detection.
 process.on('unhandledRejection', (error) => {
   let cause = error;
   while (cause instanceof Error && !hasCode(cause, 'io/stopped')) ({ cause } = cause);

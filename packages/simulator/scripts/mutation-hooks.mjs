@@ -1,4 +1,5 @@
-// Module hooks that change the built product while Node.js loads it. The `file` of an edit is the end of the module's path.
+// Module hooks that change the built product while Node.js loads it. The `file` of an edit is the end of the module's
+// path.
 import { applyEdit } from './mutation-table.mjs';
 
 let edits = [];

@@ -1,8 +1,8 @@
-// Realistic bugs, each as a change of the built product. The simulator must detect each of them within its number of seeds; see
-// mutations.mjs.
+// Realistic bugs, each as a change of the built product. The simulator must detect each of them within its number of
+// seeds; see mutations.mjs.
 //
-// `edits` replace text in a module of the build. The text must occur exactly once. When it does not, the product has changed and the
-// mutation needs an update.
+// `edits` replace text in a module of the build. The text must occur exactly once. When it does not, the product has
+// changed and the mutation needs an update.
 import { autopilotModel } from './mutations/autopilot-model.mjs';
 import { backupModel } from './mutations/backup-model.mjs';
 import { client } from './mutations/client.mjs';

@@ -1,6 +1,6 @@
 // Checks whether the simulator detects the bugs of mutation-table.mjs.
 //
-//     npm run sim:mutations                  runs each with its seed in MUTATIONS.md, and then with seeds from 1 on, until one fails
+//     npm run sim:mutations                  runs each with its seed in MUTATIONS.md, then with seeds from 1 on
 //     npm run sim:mutations -- lease watch   only those with one of these words in their name
 //     npm run sim:mutations -- --from 1000   starts with another seed
 //     npm run sim:mutations -- --open        those that no known seed detects
@@ -8,9 +8,9 @@
 //     npm run sim:mutations -- --out FOLDER  shrinks each failing scenario and writes it there
 //     npm run sim:mutations -- --markdown    prints the results as a table
 //
-// Each mutation changes the built product while it is loaded, in its own process; the sources contain no hooks for it. The command fails
-// when a mutation is not detected within its number of seeds, when its edits do not match the build, or when a seed fails without a
-// mutation.
+// Each mutation changes the built product while it is loaded, in its own process; the sources contain no hooks for it.
+// The command fails when a mutation is not detected within its number of seeds, when its edits do not match the build,
+// or when a seed fails without a mutation.
 import { spawn } from 'node:child_process';
 import { readdirSync, readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';

@@ -13,8 +13,8 @@ export function withoutFaults(scenario: Scenario): Scenario {
 }
 
 /**
- * Yields the scenario again and again. Each time one node crashes at its next disk operation or after its next message, and again while it
- * recovers.
+ * Yields the scenario again and again. Each time one node crashes at its next disk operation or after its next message,
+ * and again while it recovers.
  *
  * @param activity of a run of `scenario`, which has no faults
  * @param stride uses only every n-th crash point

@@ -65,7 +65,10 @@ export interface NodeActivity {
 const startLimitMs = 30_000;
 /** The time limit for the work of all clients and faults. */
 const workLimitMs = 600_000;
-/** The time limit after the faults end for a leader, for all members to catch up, and for all watches to receive all events. */
+/**
+ * The time limit after the faults end for a leader, for all members to catch up, and for all watches to receive all
+ * events.
+ */
 const healLimitMs = 60_000;
 const leaseSoakLimitMs = 10_000_000;
 /** The number of attempts to save a snapshot after the faults end. */
@@ -268,10 +271,12 @@ class Run {
     void client.run(() => this.isWorkOver || this.hasViolation).then(() => this.backgroundClients--);
   }
 
-  /** Checks the cluster after the faults ended: all members have the same state, and watches have received all events. */
+  /**
+   * Checks the cluster after the faults ended: all members have the same state, and watches have received all events.
+   */
   private async checkFinalState(): Promise<void> {
-    // Leases may still expire, and a leader whose disk stalled may still commit old requests. So the check compares a revision that all
-    // members have, not their newest one.
+    // Leases may still expire, and a leader whose disk stalled may still commit old requests. So the check compares a
+    // revision that all members have, not their newest one.
     const newest = await this.requestHashes(0);
     const revision = Math.min(...newest.map(({ header }) => header?.revision ?? 0));
     const hashes = await this.requestHashes(revision);
@@ -299,7 +304,10 @@ class Run {
     await this.until(() => cluster.isSettled(), healLimitMs, 'no healthy cluster');
   }
 
-  /** Restores a new cluster from the first saved snapshot, or from one that is saved now. The old cluster is stopped before. */
+  /**
+   * Restores a new cluster from the first saved snapshot, or from one that is saved now. The old cluster is stopped
+   * before.
+   */
   private async restore(): Promise<void> {
     const { scenario, cluster, nemesis } = this;
     const { restore } = scenario;

@@ -8,7 +8,8 @@ export interface ScenarioFile {
   /** The mutation of the mutation table that makes the scenario fail again. */
   readonly mutation?: string;
   /**
-   * The origin of the scenario: its seed, its number of operations, and its violation after shrinking. Some scenarios were edited by hand.
+   * The origin of the scenario: its seed, its number of operations, and its violation after shrinking. Some scenarios
+   * were edited by hand.
    */
   readonly found: Violation & { readonly seed: number; readonly operations: number };
   readonly scenario: Scenario;
@@ -17,8 +18,8 @@ export interface ScenarioFile {
 const columnsMax = 260;
 
 /**
- * Returns the defaults for the fields of a scenario. They are neutral, so that a new feature of the simulator does not change old files.
- * The compiler requires every new field of {@link Scenario} here.
+ * Returns the defaults for the fields of a scenario. They are neutral, so that a new feature of the simulator does not
+ * change old files. The compiler requires every new field of {@link Scenario} here.
  */
 export function defaultScenario(members: number): Omit<Scenario, 'seed' | 'members'> {
   const each = <Value>(value: Value): Value[] => Array.from({ length: members }, () => value);
@@ -53,7 +54,9 @@ export function readScenarioFile(text: string): ScenarioFile {
     throw new Error('no scenario with a seed and a number of members');
   const { why = '', found = { seed: scenario.seed, operations: scenario.operations, checker: '', text: '' } } = file;
   const { seed, members } = scenario;
-  return { ...file, why, found, scenario: { seed, members, ...defaultScenario(members), ...scenario } };
+  // A rewritten file begins with these two fields.
+  const first: Partial<Scenario> = { seed, members };
+  return { ...file, why, found, scenario: { ...first, ...defaultScenario(members), ...scenario } };
 }
 
 /** Returns the file for a failed scenario and the shrunk one that violates the same checker. */

@@ -34,8 +34,8 @@ export type Fault = Timing &
         readonly forMs: number;
       }
     /**
-     * Separates the leader from all other nodes; its clients still reach it. With `sendCutDelayMs` it can send for a while after it stops
-     * receiving.
+     * Separates the leader from all other nodes; its clients still reach it. With `sendCutDelayMs` it can send for a
+     * while after it stops receiving.
      */
     | {
         readonly kind: 'isolate-leader';
@@ -46,7 +46,10 @@ export type Fault = Timing &
     /** Separates a node from all clients. */
     | { readonly kind: 'clients-cut'; readonly node: number; readonly how: CutKind; readonly forMs: number }
     | { readonly kind: 'crash'; readonly node: number; readonly mode: CrashMode; readonly downMs: number }
-    /** Crashes the node during a disk operation, counted from now or from the first one on a file whose path ends with `pathSuffix`. */
+    /**
+     * Crashes the node during a disk operation, counted from now or from the first one on a file whose path ends with
+     * `pathSuffix`.
+     */
     | {
         readonly kind: 'crash-at';
         readonly node: number;
@@ -65,8 +68,8 @@ export type Fault = Timing &
       }
     | { readonly kind: 'crash-all'; readonly mode: CrashMode; readonly downMs: number }
     /**
-     * Crashes the node, replaces its disk with an empty one, and starts it with the same flags. With `joins`, or once the member has
-     * refused these, its cluster state is `existing`.
+     * Crashes the node, replaces its disk with an empty one, and starts it with the same flags. With `joins`, or once
+     * the member has refused these, its cluster state is `existing`.
      */
     | { readonly kind: 'wipe'; readonly node: number; readonly downMs: number; readonly joins: boolean }
     /** Makes the next such operation fail. */
@@ -102,9 +105,9 @@ export type Fault = Timing &
     /** Compares the hashes of all members at one revision. */
     | { readonly kind: 'compare-hashes' }
     /**
-     * Removes the member, wipes its disk and adds a new member. With `restartsRemoved` the removed member first restarts with its old data,
-     * for `removedRunMs`; if that time is long enough it must detect its removal. With `isAddedTwice` the new member is first added twice
-     * and removed again.
+     * Removes the member, wipes its disk and adds a new member. With `restartsRemoved` the removed member first
+     * restarts with its old data, for `removedRunMs`; if that time is long enough it must detect its removal. With
+     * `isAddedTwice` the new member is first added twice and removed again.
      */
     | {
         readonly kind: 'replace';
@@ -115,17 +118,18 @@ export type Fault = Timing &
         readonly isAddedTwice?: boolean;
       }
     /**
-     * Crashes the node and inverts bits of a log segment or snapshot file. The member must detect the corruption, unless it has no effect.
+     * Crashes the node and inverts bits of a log segment or snapshot file. The member must detect the corruption,
+     * unless it has no effect.
      */
     | { readonly kind: 'corrupt-file'; readonly node: number; readonly bits: number }
     /**
-     * Does the same with the database. The member may not detect it, so the others find it or an administrator replaces the member after a
-     * while.
+     * Does the same with the database. The member may not detect it, so the others find it or an administrator replaces
+     * the member after a while.
      */
     | { readonly kind: 'corrupt-database'; readonly node: number; readonly bits: number; readonly forMs: number }
     /**
-     * Stores a write on a file with this path ending `byBytes` away from its position, or in another file (`log` is the first log segment),
-     * and soon crashes the node. `skip` writes succeed before. The member may not detect it.
+     * Stores a write on a file with this path ending `byBytes` away from its position, or in another file (`log` is the
+     * first log segment), and soon crashes the node. `skip` writes succeed before. The member may not detect it.
      */
     | {
         readonly kind: 'misdirect-write';
@@ -203,7 +207,10 @@ export interface Scenario {
   readonly clockRates: readonly number[];
   /** The size of a log segment on each node. */
   readonly walSegmentBytes: readonly number[];
-  /** The number of entries after which each node truncates its in-memory log. A member that lags further needs a snapshot. */
+  /**
+   * The number of entries after which each node truncates its in-memory log. A member that lags further needs a
+   * snapshot.
+   */
   readonly compactEveryEntries: readonly number[];
   /** The flags of each member. */
   readonly flags: readonly (readonly string[])[];

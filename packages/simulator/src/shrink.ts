@@ -16,9 +16,9 @@ const runsMax = 60;
 export type RunScenario = (scenario: Scenario) => Promise<readonly Violation[]>;
 
 /**
- * Shrinks a failing scenario while the same checker reports a violation: fewer operations, fewer faults (first halves, then single ones),
- * no lease soak and no restore, fewer kinds of clients. Returns undefined when the scenario does not fail again, because then the run
- * depends on more than the seed.
+ * Shrinks a failing scenario while the same checker reports a violation: fewer operations, fewer faults (first halves,
+ * then single ones), no lease soak and no restore, fewer kinds of clients. Returns undefined when the scenario does not
+ * fail again, because then the run depends on more than the seed.
  */
 export async function shrink(failing: Scenario, checker: string, run: RunScenario): Promise<Shrunk | undefined> {
   let best: Shrunk | undefined;

@@ -1,6 +1,6 @@
 // node packages/state-machine/bench/long-entries.mjs [keys]
-// Measures the longest log entries with a backend on disk. It reports the processor time of a delete of all keys, of the revocation of one
-// lease and of a transaction of puts.
+// Measures the longest log entries with a backend on disk. It reports the processor time of a delete of all keys, of
+// the revocation of one lease and of a transaction of puts.
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';

@@ -1,6 +1,6 @@
 // node --expose-gc packages/state-machine/bench/restore.mjs DIRECTORY [keys]
-// Measures the store with a backend on disk. It fills the store (20-byte keys, 256-byte values), closes and reopens it, and then reads from
-// cold pages. It reports time, memory and the longest time that the event loop was blocked.
+// Measures the store with a backend on disk. It fills the store (20-byte keys, 256-byte values), closes and reopens it,
+// and then reads from cold pages. It reports time, memory and the longest time that the event loop was blocked.
 import { etcdserverpb } from '@quorate/api';
 import { latin1ToBytes, SeededRandom, silentLogger } from '@quorate/base';
 import { NodeClock } from '@quorate/base/node';

@@ -1,5 +1,6 @@
 // node --expose-gc packages/state-machine/bench/store.mjs [keys]
-// Measures the state machine with a backend in memory. Keys have 20 bytes and values 256 bytes. The entries are equal to those of a member.
+// Measures the state machine with a backend in memory. Keys have 20 bytes and values 256 bytes. The entries are equal
+// to those of a member.
 import { etcdserverpb } from '@quorate/api';
 import { latin1ToBytes, noMetrics, SeededRandom, silentLogger } from '@quorate/base';
 import { NodeClock } from '@quorate/base/node';
@@ -38,8 +39,8 @@ function putEntry(i) {
 }
 
 /**
- * Returns the processor time of this process in milliseconds, including the garbage collector's threads. Other processes on the machine do
- * not change it.
+ * Returns the processor time of this process in milliseconds, including the garbage collector's threads. Other
+ * processes on the machine do not change it.
  */
 function cpuMs() {
   const { user, system } = process.cpuUsage();

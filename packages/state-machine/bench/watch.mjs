@@ -1,5 +1,6 @@
 // node packages/state-machine/bench/watch.mjs
-// Measures writes with no watcher of the key, with many watchers of one key and with ranges, and the catch-up from the history.
+// Measures writes with no watcher of the key, with many watchers of one key and with ranges, and the catch-up from the
+// history.
 import { SeededRandom } from '@quorate/base';
 import { NodeClock } from '@quorate/base/node';
 import { EventType, makeHeaderWriter, WatchHub } from '@quorate/state-machine';

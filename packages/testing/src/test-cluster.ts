@@ -71,8 +71,8 @@ export class TestMember {
   }
 
   /**
-   * Starts the member, for the first time or after a stop. Resolves when it serves clients, or at once if it cannot reach a quorum. The
-   * start that completes the quorum waits for the earlier ones.
+   * Starts the member, for the first time or after a stop. Resolves when it serves clients, or at once if it cannot
+   * reach a quorum. The start that completes the quorum waits for the earlier ones.
    */
   async start(): Promise<void> {
     if (!this.isRunning)
@@ -106,7 +106,10 @@ export class TestMember {
     await this.end(false);
   }
 
-  /** Separates the member from its clients and from the other members. Nobody is notified: connections stay open and transfer nothing. */
+  /**
+   * Separates the member from its clients and from the other members. Nobody is notified: connections stay open and
+   * transfer nothing.
+   */
   cutOff(): void {
     this.proxy.block();
     this.cutOffFromMembers();

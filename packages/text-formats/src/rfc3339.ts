@@ -1,8 +1,8 @@
 const dayMs = 86_400_000;
 
 /**
- * Returns the number of days from 1970-01-01 to a date of the Gregorian calendar. The calculation uses years that start in March, so that
- * leap days are at their end.
+ * Returns the number of days from 1970-01-01 to a date of the Gregorian calendar. The calculation uses years that start
+ * in March, so that leap days are at their end.
  */
 function daysOf(year: number, month: number, day: number): number {
   const shifted = month <= 2 ? year - 1 : year;

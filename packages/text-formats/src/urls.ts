@@ -60,7 +60,10 @@ function splitPath(rest: string): { readonly authority: string; readonly path: s
   return match ? { authority: match[1] as string, path: match[2] as string } : { authority: '', path: '' };
 }
 
-/** Splits an authority into the host (an IPv6 address with its brackets) and the port, which is undefined without a colon. */
+/**
+ * Splits an authority into the host (an IPv6 address with its brackets) and the port, which is undefined without a
+ * colon.
+ */
 function splitHost(url: string, authority: string): { readonly host: string; readonly port: string | undefined } {
   const failWith = (reason: string) => fail(`parse ${JSON.stringify(url)}: ${reason}`);
   const end = authority.startsWith('[') ? authority.indexOf(']') + 1 : authority.lastIndexOf(':');
@@ -76,7 +79,8 @@ function splitHost(url: string, authority: string): { readonly host: string; rea
 }
 
 /**
- * Parses a comma-separated list of URLs. As in etcd, the result is sorted and has no duplicates. An empty text gives an empty list.
+ * Parses a comma-separated list of URLs. As in etcd, the result is sorted and has no duplicates. An empty text gives an
+ * empty list.
  * @throws CodedError config/url
  */
 export function parseMemberUrls(text: string): MemberUrl[] {
@@ -98,8 +102,8 @@ export function isBindable(url: MemberUrl): boolean {
 }
 
 /**
- * Returns one spelling for each IP address: `::1` for `0:0:0:0:0:0:0:1`, and `127.0.0.1` for `::ffff:127.0.0.1`. Other texts stay as they
- * are. Use it only for comparison, since ids are hashes of the URLs as the user has written them.
+ * Returns one spelling for each IP address: `::1` for `0:0:0:0:0:0:0:1`, and `127.0.0.1` for `::ffff:127.0.0.1`. Other
+ * texts stay as they are. Use it only for comparison, since ids are hashes of the URLs as the user has written them.
  */
 export function canonicalAddress(host: string): string {
   if (isIP(host) !== 6) return host;

@@ -1,6 +1,6 @@
 /**
- * The TLS settings of a member for its clients or for its peers. They apply to the connections that it accepts and to those that it opens.
- * A path is empty if there is no file.
+ * The TLS settings of a member for its clients or for its peers. They apply to the connections that it accepts and to
+ * those that it opens. A path is empty if there is no file.
  */
 export interface TlsSettings {
   /** The certificate of the member, in PEM. */
@@ -10,7 +10,8 @@ export interface TlsSettings {
   readonly clientCertFile: string;
   readonly clientKeyFile: string;
   /**
-   * The trusted authorities, in PEM. If it is set, clients must send a certificate. If it is empty, the system's authorities are trusted.
+   * The trusted authorities, in PEM. If it is set, clients must send a certificate. If it is empty, the system's
+   * authorities are trusted.
    */
   readonly trustedCaFile: string;
   readonly clientCertAuth: boolean;
@@ -22,7 +23,10 @@ export interface TlsSettings {
   readonly allowedHostnames: readonly string[];
   /** The name that the certificates of other members must have, if it is not the host of their URLs. */
   readonly serverName: string;
-  /** Disables the comparison of a client certificate with the address of the client. Only the certificates of peers are compared. */
+  /**
+   * Disables the comparison of a client certificate with the address of the client. Only the certificates of peers are
+   * compared.
+   */
   readonly skipClientSanVerification: boolean;
   /** Uses a self-signed certificate, which the other members do not verify. */
   readonly autoTls: boolean;
@@ -56,7 +60,9 @@ export const noTls: TlsSettings = {
 
 const versions: readonly string[] = ['TLS1.2', 'TLS1.3'];
 
-/** Returns etcd's error text if the versions are invalid. As in etcd, all other settings are checked when they are used. */
+/**
+ * Returns etcd's error text if the versions are invalid. As in etcd, all other settings are checked when they are used.
+ */
 export function problemWithVersions({ minVersion, maxVersion, cipherSuites }: TlsSettings): string | undefined {
   const unknown = [minVersion, maxVersion].find((version) => version !== '' && !versions.includes(version));
   if (unknown !== undefined) return `unexpected TLS version "${unknown}" (must be one of: TLS1.2, TLS1.3)`;

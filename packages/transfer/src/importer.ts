@@ -19,7 +19,9 @@ interface Write extends StoredKey {
   readonly returning?: { readonly record: KeyRecord; readonly current: StoredKey | undefined };
 }
 
-/** Members accept this by default: `--max-txn-ops` and `--max-request-bytes`, which also covers the names of the keys. */
+/**
+ * Members accept this by default: `--max-txn-ops` and `--max-request-bytes`, which also covers the names of the keys.
+ */
 const operationsMax = 128;
 const requestBytesMax = 1.5 * 1024 * 1024;
 const batchBytesMax = 1_000_000;
@@ -155,8 +157,8 @@ export class Importer {
   }
 
   /**
-   * Returns true if a key must go to its original lease even if it has its value. The owner may have chosen the present lease itself, so
-   * only the word of the user replaces that lease.
+   * Returns true if a key must go to its original lease even if it has its value. The owner may have chosen the present
+   * lease itself, so only the word of the user replaces that lease.
    */
   private async isMoved({ key, lease }: KeyRecord, current: StoredKey | undefined): Promise<boolean> {
     if (this.options.originalLeases !== 'trusted' || lease === undefined || current === undefined) return false;

@@ -7,7 +7,10 @@ export class IncompleteJson extends FileError {}
 
 const literal = /^(?:true|false|null|-?(?:0|[1-9]\d*)(?:\.\d+)?(?:[eE][+-]?\d+)?)$/;
 
-/** Parses JSON from the start of a text. `JSON.parse` reads only the strings, because it rounds numbers, drops repeated names and has no lines. */
+/**
+ * Parses JSON from the start of a text. `JSON.parse` reads only the strings, because it rounds numbers, drops repeated
+ * names and has no lines.
+ */
 export class JsonParser {
   position = 0;
   private readonly text: string;

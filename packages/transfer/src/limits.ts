@@ -1,6 +1,7 @@
 import { FileError } from './file-error.ts';
 
-// A list of keys is streamed and can have any length. These limits apply to what is parsed as a whole: one entry of a list, or another document.
+// A list of keys is streamed and can have any length. These limits apply to what is parsed as a whole: one entry of a
+// list, or another document.
 
 export const jsonMebibytesMax = 16;
 export const yamlEntryMebibytesMax = 16;

@@ -16,7 +16,10 @@ export type LeaseMatch =
   | { readonly kind: 'uncertain' }
   | { readonly kind: 'none' };
 
-/** Servers and libraries generate larger ids, which do not repeat. A program that chooses a smaller id does so in every cluster. */
+/**
+ * Servers and libraries generate larger ids, which do not repeat. A program that chooses a smaller id does so in every
+ * cluster.
+ */
 const generatedIdMin = 2n ** 32n;
 const verifiedLeasesMax = 10_000;
 
@@ -45,7 +48,9 @@ export class OriginalLeases {
     return { kind: 'original', id };
   }
 
-  /** Clusters that start with the same flags have the same id, so the history decides as long as the destination has it. */
+  /**
+   * Clusters that start with the same flags have the same id, so the history decides as long as the destination has it.
+   */
   private async isOriginal(key: Uint8Array, id: bigint, { clusterId, revision }: LeaseOrigin): Promise<boolean> {
     if (clusterId !== (await this.destination.clusterId(key))) return false;
     const earlier = await this.destination.leaseAt(key, revision);

@@ -5,7 +5,10 @@ import type { MapNode, Part, SyntaxNode } from './syntax-node.ts';
 import { treeRecords } from './tree.ts';
 import type { Warnings } from './warnings.ts';
 
-/** Output of etcdctl that begins with so many keys without values is rejected. It is less than a batch, so that nothing is written from a pipe. */
+/**
+ * Output of etcdctl that begins with so many keys without values is rejected. It is less than a batch, so that nothing
+ * is written from a pipe.
+ */
 const keysWithoutValueMax = 100;
 
 /** Recognizes the kind of a file and converts its parts to records. */

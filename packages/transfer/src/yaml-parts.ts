@@ -11,7 +11,10 @@ import {
 import { addField, emptyMap, type Part, type SyntaxNode } from './syntax-node.ts';
 import type { TextBuffer } from './text-buffer.ts';
 
-/** The entries of a list are parsed in groups of about this size, which the garbage collector frees while they are young. */
+/**
+ * The entries of a list are parsed in groups of about this size, which the garbage collector frees while they are
+ * young.
+ */
 const groupCharacters = 4_096;
 
 /** Where a block list begins: the offset of its first line, and the spaces before each dash. */
@@ -20,7 +23,9 @@ export interface ListStart {
   readonly indent: string;
 }
 
-/** Reads YAML. All other lines of an entry are indented more than its dash, so a list can be split without parsing it. */
+/**
+ * Reads YAML. All other lines of an entry are indented more than its dash, so a list can be split without parsing it.
+ */
 export async function* yamlParts(buffer: TextBuffer, list: ListStart | undefined): AsyncGenerator<Part> {
   const parser = new YamlParser();
   if (list === undefined) {

@@ -1,6 +1,9 @@
 import type { AnyMessageCodec, Field } from '../codec.ts';
 
-/** A simple reference for the generated encoders, with arrays of bytes and bigint arithmetic. It shares no code with them. */
+/**
+ * A simple reference for the generated encoders, with arrays of bytes and bigint arithmetic. It shares no code with
+ * them.
+ */
 
 const proto2Types = /^(?:raftpb|walpb|snappb)\.|^etcdserverpb\.(?:Metadata|Request)$/;
 const packedFields = new Set(['filters']);

@@ -14,7 +14,10 @@ export interface CorruptAlarmsDeps {
   readonly isStopped: () => boolean;
 }
 
-/** A comparison reads all keys on every voter, so a member pauses after one. A follower first leaves this time to the leader. */
+/**
+ * A comparison reads all keys on every voter, so a member pauses after one. A follower first leaves this time to the
+ * leader.
+ */
 const pauseElections = 10;
 const advice = 'run `quorate ctl doctor`, and `quorate ctl alarm disarm` once the data is right';
 

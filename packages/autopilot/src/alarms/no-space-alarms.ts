@@ -5,17 +5,24 @@ import { isFull } from '../space/decide-compaction.ts';
 import { largestPrefixes } from '../space/largest-prefixes.ts';
 import type { SpaceKeeperDeps } from '../space/space-keeper.ts';
 
-/** A member has this time to end its own alarm, also across a restart. It limits how often an unsteady member makes the alarm flap. */
+/**
+ * A member has this time to end its own alarm, also across a restart. It limits how often an unsteady member makes the
+ * alarm flap.
+ */
 const patienceElections = 5;
 
 /**
- * Ends NOSPACE alarms when this member has space. A member that runs decides about its own alarm, because only it knows its size and its
- * quota. The leader decides for a member that is down, which raises the alarm again if it returns and is still full.
+ * Ends NOSPACE alarms when this member has space. A member that runs decides about its own alarm, because only it knows
+ * its size and its quota. The leader decides for a member that is down, which raises the alarm again if it returns and
+ * is still full.
  */
 export class NoSpaceAlarms {
   private readonly deps: SpaceKeeperDeps;
   private readonly options: AutopilotOptions;
-  /** Holds the other members with an alarm while this member leads, and the time since which each is connected or is not. */
+  /**
+   * Holds the other members with an alarm while this member leads, and the time since which each is connected or is
+   * not.
+   */
   private others = new Map<bigint, { readonly isConnected: boolean; readonly sinceMs: number }>();
   private hasReportedPrefixes = false;
 

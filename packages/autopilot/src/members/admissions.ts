@@ -20,7 +20,10 @@ export interface AdmissionsOptions extends AutopilotOptions {
 
 const later = (reason: string): ChangeResponse => ({ kind: 'later', reason });
 
-/** Carries out, on the leader, the changes that other members request for themselves. It keeps nothing between two requests. */
+/**
+ * Carries out, on the leader, the changes that other members request for themselves. It keeps nothing between two
+ * requests.
+ */
 export class Admissions {
   private readonly deps: AdmissionsDeps;
   private readonly options: AdmissionsOptions;
@@ -67,7 +70,9 @@ export class Admissions {
     }
   }
 
-  /** A mistyped URL must not reach the log, and a second process with the flags of a running member must not remove it. */
+  /**
+   * A mistyped URL must not reach the log, and a second process with the flags of a running member must not remove it.
+   */
   private async isSenderAtUrls(request: ChangeRequest): Promise<boolean> {
     if (request.kind !== 'admit') return false;
     const ask = (url: string) => this.deps.client.status(url, 2 * this.options.electionMs).catch(() => undefined);

@@ -14,7 +14,9 @@ export interface PromotionDeps extends AdmissionsDeps {
 /** A learner must keep up for this number of election timeouts. */
 const steadyElections = 3;
 
-/** Asks for the promotion of this member once it has kept up for a while. Resolves when it is a voter, or has stopped. */
+/**
+ * Asks for the promotion of this member once it has kept up for a while. Resolves when it is a voter, or has stopped.
+ */
 export async function awaitPromotion(deps: PromotionDeps, options: AutopilotOptions): Promise<void> {
   const { clock, member, log } = deps;
   const { electionMs } = options;

@@ -23,7 +23,10 @@ export type ChangeDecision =
 const later = (reason: string): ChangeDecision => ({ kind: 'later', reason });
 const nameOf = ({ id, peerUrls }: MemberInfo): string => `${memberIdText(id)} at ${peerUrls}`;
 
-/** Returns the next step for a request. A member is removed only when its own successor asks for that, never because it is silent. */
+/**
+ * Returns the next step for a request. A member is removed only when its own successor asks for that, never because it
+ * is silent.
+ */
 export function decideChange(view: LeaderView, request: ChangeRequest): ChangeDecision {
   const { members } = view;
   const present = members.find(({ id }) => id === request.id);

@@ -50,7 +50,10 @@ export class HashComparison {
     });
   }
 
-  /** Lets {@link passed} wait for a majority with the keys of this member. Returns false in a cluster that cannot compare. */
+  /**
+   * Lets {@link passed} wait for a majority with the keys of this member. Returns false in a cluster that cannot
+   * compare.
+   */
   demandMajority(): boolean {
     this.needsMajority = true;
     return this.canCompare;
@@ -82,7 +85,10 @@ export class HashComparison {
     this.dueMs = clock.nowMs() + pauseMs;
   }
 
-  /** @throws CodedError member/inconsistent if a majority has other keys twice; its data is `ahead` if this member has more revisions */
+  /**
+   * @throws CodedError member/inconsistent if a majority has other keys twice; its data is `ahead` if this member has
+   * more revisions
+   */
   async check(): Promise<Verdict> {
     const { clock, log } = this.deps;
     let { verdict, details } = await this.compare();
@@ -159,7 +165,10 @@ export class HashComparison {
     return 'unknown';
   }
 
-  /** The other member has caught up after this one, and this one catches up again. So equal members have their revisions in that order. */
+  /**
+   * The other member has caught up after this one, and this one catches up again. So equal members have their revisions
+   * in that order.
+   */
   private async findingOf(theirs: PeerHash | Finding, own: KeyHashResult | undefined): Promise<Finding> {
     const { member } = this.deps;
     if (typeof theirs === 'string') return theirs;

@@ -32,8 +32,8 @@ export const freeShare = 0.02;
 export const isFull = (inUseBytes: number, quotaBytes: number): boolean => inUseBytes >= (1 - freeShare) * quotaBytes;
 
 /**
- * Near the quota, history may take half of the space that the live data leaves, and is then cut to a quarter of it. While a client
- * compacts, history may take all of that space, and is then cut to three quarters.
+ * Near the quota, history may take half of the space that the live data leaves, and is then cut to a quarter of it.
+ * While a client compacts, history may take all of that space, and is then cut to three quarters.
  */
 export function decideCompaction(view: SpaceView): Compaction | undefined {
   const { samples, superseded, inUseBytes, quotaBytes, clientCompacts } = view;

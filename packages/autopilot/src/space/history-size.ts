@@ -26,7 +26,10 @@ export class HistorySize {
     return this.clients.isActive(this.clock.nowMs());
   }
 
-  /** Estimates the pages of the live data. It errs low, because a record can take twice its bytes in pages. Every put calls it. */
+  /**
+   * Estimates the pages of the live data. It errs low, because a record can take twice its bytes in pages. Every put
+   * calls it.
+   */
   liveBytes(inUseBytes: number): number {
     return inUseBytes - 2 * this.bytes();
   }
@@ -48,7 +51,10 @@ export class HistorySize {
     while (now.timeMs - (samples[1]?.timeMs ?? now.timeMs) >= retentionMs) samples.shift();
   }
 
-  /** The compaction at this revision has freed its pages. @param compactedBytes the count of the store at that compaction */
+  /**
+   * The compaction at this revision has freed its pages.
+   * @param compactedBytes the count of the store at that compaction
+   */
   settle(revision: number, compactedBytes: number): void {
     this.settled = { store: this.currentStore(), revision, bytes: compactedBytes };
   }

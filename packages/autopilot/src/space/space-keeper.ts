@@ -77,7 +77,10 @@ export class SpaceKeeper {
     return decideCompaction({ samples, clientCompacts, compactRevision, superseded, ...sizes });
   }
 
-  /** Waits until the last compaction, whoever has requested it, shows in the size. Open snapshots keep the freed pages in use. */
+  /**
+   * Waits until the last compaction, whoever has requested it, shows in the size. Open snapshots keep the freed pages
+   * in use.
+   */
   private async settle(history: HistorySize): Promise<void> {
     const { clock, member, quota, isStopped } = this.deps;
     const store = member.store();

@@ -44,7 +44,9 @@ export type StartDecision =
   | Resume
   /** The member asks the leader for a new id. */
   | { readonly kind: 'ask'; readonly leader: MemberPeer; readonly replaces: bigint }
-  /** `clusterUrls` are the peer URLs of a cluster that has this member, if only its requests have led to that cluster. */
+  /**
+   * `clusterUrls` are the peer URLs of a cluster that has this member, if only its requests have led to that cluster.
+   */
   | { readonly kind: 'wait'; readonly reason: string; readonly clusterUrls?: readonly string[] };
 
 export const lostMajorityAdvice =

@@ -33,7 +33,9 @@ export interface FailedMember {
   readonly hasForked: (urls: readonly string[]) => Promise<boolean>;
 }
 
-/** A crash during the first start can leave a database of up to this size half written. The next start writes it again. */
+/**
+ * A crash during the first start can leave a database of up to this size half written. The next start writes it again.
+ */
 const newDatabaseBytes = 16 * 1024;
 
 /** Finds out what is wrong with the files of a member, and in which state the others are. It changes nothing. */

@@ -14,7 +14,10 @@ const urlOf = (id: number): string => `http://m${id}:2380`;
 const instanceId = 'a'.repeat(16);
 const damage = new CodedError('member/inconsistent', 'the keys differ');
 
-/** Member 1 has founded a cluster alone, so its flags name no peer. The members 2 and 3 have joined since, and member 2 leads. */
+/**
+ * Member 1 has founded a cluster alone, so its flags name no peer. The members 2 and 3 have joined since, and member 2
+ * leads.
+ */
 class Fixture {
   readonly disk = new MemoryDisk({ onOperation: () => (this.operationsLeft-- === 0 ? 'crash' : undefined) });
   /** The disk crashes after this number of operations. */

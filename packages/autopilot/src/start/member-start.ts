@@ -88,8 +88,9 @@ export class MemberStart {
   }
 
   /**
-   * Returns the damage to mark. Files that are ahead need the mark, because the evidence ends as the others write on. Files that merely may
-   * be the right ones get none, so that they open again once the others have their right directories too.
+   * Returns the damage to mark. Files that are ahead need the mark, because the evidence ends as the others write on.
+   * Files that merely may be the right ones get none, so that they open again once the others have their right
+   * directories too.
    */
   private async prove(damage: Damage, { knownUrls, hasForked }: FailedMember, cause: unknown): Promise<Damage> {
     if (damage.kind !== 'different') return damage;

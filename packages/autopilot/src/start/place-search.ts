@@ -34,7 +34,10 @@ export interface PlaceSearchOptions extends DiagnosisOptions {
   readonly flags: ClusterFlags;
   readonly hasPeerPort: boolean;
   readonly isFounder: boolean;
-  /** Tells why the flags cannot found a cluster although they ask for that. They still do for a member that a cluster knows. */
+  /**
+   * Tells why the flags cannot found a cluster although they ask for that. They still do for a member that a cluster
+   * knows.
+   */
   readonly flagsError?: unknown;
 }
 
@@ -101,7 +104,10 @@ export class PlaceSearch {
     }
   }
 
-  /** The others would form an empty cluster if this member said that it has no data while a restore writes its directory. */
+  /**
+   * The others would form an empty cluster if this member said that it has no data while a restore writes its
+   * directory.
+   */
   private async checkStillEmpty(): Promise<void> {
     const { deps, options } = this;
     if (this.damage !== undefined) return;

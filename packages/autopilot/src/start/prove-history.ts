@@ -17,7 +17,10 @@ export function membersOfOwnHistory(
   );
 }
 
-/** Returns why the running members may not replace the content of a directory; undefined if they may. Equal cluster ids prove nothing. */
+/**
+ * Returns why the running members may not replace the content of a directory; undefined if they may. Equal cluster ids
+ * prove nothing.
+ */
 export function objectToReplacement(
   own: Provenance | undefined,
   damage: Damage | undefined,

@@ -27,7 +27,10 @@ export interface RecognitionView {
   readonly keepsId: boolean;
 }
 
-/** Returns why a process without a past in the running cluster is not meant for it; undefined if it is. An address proves nothing. */
+/**
+ * Returns why a process without a past in the running cluster is not meant for it; undefined if it is. An address
+ * proves nothing.
+ */
 export function objectAsStranger({ flags, namedUrls, running, listed, keepsId }: RecognitionView): string | undefined {
   const hasOwnId = running.some(({ clusterId }) => clusterId === flags.clusterId);
   const urls = running.flatMap(({ url, members }) => [url, ...members.flatMap(({ peerUrls }) => peerUrls)]);

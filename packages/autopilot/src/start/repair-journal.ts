@@ -113,8 +113,8 @@ export class RepairJournal {
   }
 
   /**
-   * Renames the directories of the database and the log, or finishes that. Then it deletes those of the repair before, if they are of the
-   * same instance.
+   * Renames the directories of the database and the log, or finishes that. Then it deletes those of the repair before,
+   * if they are of the same instance.
    * @returns the ending of the new names
    */
   async moveAside(): Promise<string> {

@@ -31,7 +31,9 @@ export class WaitingPeer implements WaitingPeerSource {
     }
   }
 
-  /** Returns the URLs of members that have sent raft requests lately. They may have joined after the flags were written. */
+  /**
+   * Returns the URLs of members that have sent raft requests lately. They may have joined after the flags were written.
+   */
   contacts(): string[] {
     for (const [url, timeMs] of this.contactedMs) {
       if (this.clock.nowMs() - timeMs > contactMs) this.contactedMs.delete(url);

@@ -5,7 +5,10 @@ import type { Snapshot } from './timeline.ts';
 /** A restore to a time has no later change, and all changes that are older by this much. */
 export const precisionMs = 2_000;
 
-/** A part of a period that one job has saved while its wall clock did not jump. Times can be compared only within a stretch. */
+/**
+ * A part of a period that one job has saved while its wall clock did not jump. Times can be compared only within a
+ * stretch.
+ */
 export interface Stretch {
   readonly period: Period;
   readonly job: string;
@@ -61,8 +64,8 @@ export function stretchesOf(period: Period): Stretch[] {
 }
 
 /**
- * Returns the stretches that may know the revision of a time. If no job ran then, it joins the stretches before and after the time,
- * because the cluster may have been idle.
+ * Returns the stretches that may know the revision of a time. If no job ran then, it joins the stretches before and
+ * after the time, because the cluster may have been idle.
  */
 export function stretchesAt(period: Period, timeMs: number): Stretch[] {
   const all = stretchesOf(period);

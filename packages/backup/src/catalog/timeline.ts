@@ -53,7 +53,10 @@ export const lastSegmentOf = (segments: readonly SegmentFile[]): SegmentFile | u
 export const hasData = ({ stored, hashes }: Timeline): boolean =>
   stored.snapshots.length + stored.segments.length + hashes.length > 0;
 
-/** Sorts the files of a timeline, and ignores foreign ones. @param damaged the names of files that a restore has found unusable */
+/**
+ * Sorts the files of a timeline, and ignores foreign ones.
+ * @param damaged the names of files that a restore has found unusable
+ */
 export function timelineOf(
   id: string,
   files: readonly StoredFile[],

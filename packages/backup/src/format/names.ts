@@ -1,7 +1,7 @@
 /*
- * The names of the files and the manifests tell enough to plan a restore and the retention, so that neither needs a key. Revisions have 16
- * digits. Times are milliseconds since 1970 on the wall clock of the job. A run time has 15 digits: it counts the milliseconds for which
- * jobs have written the timeline, on their monotonic clocks.
+ * The names of the files and the manifests tell enough to plan a restore and the retention, so that neither needs a
+ * key. Revisions have 16 digits. Times are milliseconds since 1970 on the wall clock of the job. A run time has 15
+ * digits: it counts the milliseconds for which jobs have written the timeline, on their monotonic clocks.
  *
  *     20261226T045127Z-CLUSTER-RANDOM/snapshots/LOW-HIGH-TIME-USERS-JOB.db[.age]
  *                                    /changes/AFTER-LAST-FROM-UNTIL-JOB-FIRSTRUN-LASTRUN.seg
@@ -36,7 +36,9 @@ export interface SegmentFields {
   readonly untilMs: number;
   /** A job has a random id, and adds one to it when its wall clock jumps. */
   readonly job: string;
-  /** A job numbers its segments by the run time. A merged segment replaces all from its first number to its last one. */
+  /**
+   * A job numbers its segments by the run time. A merged segment replaces all from its first number to its last one.
+   */
   readonly firstNumber: number;
   readonly lastNumber: number;
 }

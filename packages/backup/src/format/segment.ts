@@ -3,7 +3,8 @@
  *
  *     "quorate-changes 1\n" | header in JSON, "\n" | content | CRC-32C of all that
  *
- *     content, a file of age if the backup is encrypted:   | length | block, compressed by deflate | length | block | …
+ *     content, a file of age if the backup is encrypted:
+ *     | length | block, compressed by deflate | length | block | …
  */
 import {
   CodedError,
@@ -31,7 +32,10 @@ export interface Position {
   /** The same sum for the last revision alone. It is missing if the job has not seen that revision. */
   readonly lastSum?: number | undefined;
   readonly raftTerm: number;
-  /** The raft index has exceeded the revision by at least this. An entry adds at most one revision, so only a restore lowers it. */
+  /**
+   * The raft index has exceeded the revision by at least this. An entry adds at most one revision, so only a restore
+   * lowers it.
+   */
   readonly indexLead?: number | undefined;
 }
 
@@ -66,7 +70,10 @@ export function encodeSegment(header: SegmentHeader, content: Uint8Array): Uint8
   return concatBytes([head, content, uint32(crc32c(crc32c(0, head), content))]);
 }
 
-/** Reads and checks a segment, which needs no key. @throws CodedError backup/damaged, backup/version, and those of the store */
+/**
+ * Reads and checks a segment, which needs no key. @throws CodedError backup/damaged, backup/version, and those of the
+ * store
+ */
 export async function loadSegment(
   store: BackupStore,
   { name }: SegmentFile,

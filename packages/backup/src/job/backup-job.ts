@@ -47,8 +47,8 @@ function longDuration(ms: number): string {
 }
 
 /**
- * Saves a cluster until it is stopped. Every file has a name of its own and never changes, so jobs that share a target need no lock, and a
- * job that is killed leaves nothing to repair.
+ * Saves a cluster until it is stopped. Every file has a name of its own and never changes, so jobs that share a target
+ * need no lock, and a job that is killed leaves nothing to repair.
  */
 export class BackupJob {
   /** Resolves when the job has a timeline. Rejects if the target or the credentials are wrong. */
@@ -110,7 +110,10 @@ export class BackupJob {
     this.deps.report.showStatus(healthy, savedRevision, lagSeconds);
   }
 
-  /** Resolves when all changes before the call can be restored, also those of users. @throws Error after the timeout, or if the job has ended */
+  /**
+   * Resolves when all changes before the call can be restored, also those of users.
+   * @throws Error after the timeout, or if the job has ended
+   */
   flush(timeoutMs = Infinity): Promise<void> {
     const endMs = this.deps.clock.nowMs() + timeoutMs;
     return this.flushUntil(() => endMs);

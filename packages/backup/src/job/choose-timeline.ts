@@ -34,7 +34,10 @@ const mayBeOf = ({ clusterId, manifest }: Timeline, cluster: ClusterIdentity): b
 const isEncrypted = ({ manifest, stored }: Timeline): boolean =>
   manifest.isEncrypted || stored.snapshots.some((snapshot) => snapshot.isEncrypted);
 
-/** Returns the timelines that the cluster may continue, the most likely first. A cluster may return to an earlier one with its volume. */
+/**
+ * Returns the timelines that the cluster may continue, the most likely first. A cluster may return to an earlier one
+ * with its volume.
+ */
 export function candidatesOf(succession: Succession, cluster: ClusterIdentity): Timeline[] {
   const continued = new Set(
     succession.latest.flatMap((one) =>
@@ -55,8 +58,8 @@ export function isTargetEncrypted({ latest }: Succession, cluster: ClusterIdenti
 }
 
 /**
- * Returns the latest timelines that the chosen one follows. If several could be meant, it returns none of them, so that a restore asks the
- * user and the retention keeps them.
+ * Returns the latest timelines that the chosen one follows. If several could be meant, it returns none of them, so that
+ * a restore asks the user and the retention keeps them.
  */
 function followedBy({ succession, cluster, previous, verdicts }: Findings, own: string): Timeline[] {
   const { timelines, latest } = succession;

@@ -48,8 +48,8 @@ interface CheckDeps {
 }
 
 /**
- * Compares the ids, the revision, the term and the raft index of the cluster with those that a timeline has saved. Its methods throw a
- * CodedError backup/timeline-end or backup/corrupt, and those of the client.
+ * Compares the ids, the revision, the term and the raft index of the cluster with those that a timeline has saved. Its
+ * methods throw a CodedError backup/timeline-end or backup/corrupt, and those of the client.
  */
 export class ClusterCheck {
   /** The revision of the cluster at the last check. */
@@ -86,7 +86,10 @@ export class ClusterCheck {
     return status;
   }
 
-  /** Makes all checks. A restore begins a new raft log, which shows it even if the cluster has repeated the last saved change. */
+  /**
+   * Makes all checks. A restore begins a new raft log, which shows it even if the cluster has repeated the last saved
+   * change.
+   */
   async checkAll(): Promise<MemberStatus> {
     this.isProxy = await checkEndpoint(this.deps.reads);
     // The alarms come first, because a corrupt member may look restored.

@@ -115,7 +115,10 @@ export class ClusterReads {
     return { revision: hashRevision || (header?.revision ?? 0), compactRevision: Math.max(0, compactRevision), hash };
   }
 
-  /** Returns a checksum of the users and roles, and the number of calls for it. With etcd 3.4 it does not change with a password. */
+  /**
+   * Returns a checksum of the users and roles, and the number of calls for it. With etcd 3.4 it does not change with a
+   * password.
+   */
   async users(): Promise<{ readonly checksum: string; readonly calls: number; readonly areCounted: boolean }> {
     const responses = await this.call(AuthStatus, {}).then(
       ({ enabled, authRevision }) => [[enabled, authRevision]],

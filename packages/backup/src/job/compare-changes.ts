@@ -5,7 +5,9 @@ import { checksumOf, type RevisionWatch } from './revision-watch.ts';
 import { timelineEnd } from './timeline-end.ts';
 import type { TimelineWriter } from './timeline-writer.ts';
 
-/** A cluster that was rolled back may repeat the last change, so a proof also reads this much of the changes before it. */
+/**
+ * A cluster that was rolled back may repeat the last change, so a proof also reads this much of the changes before it.
+ */
 export const provenRevisionsMax = 1_000;
 export const provenBytesMax = 1024 * 1024;
 
@@ -24,7 +26,10 @@ export async function countUncompacted(
   return count;
 }
 
-/** Compares the last changes that a writer has received with those of the cluster. @throws CodedError backup/timeline-end */
+/**
+ * Compares the last changes that a writer has received with those of the cluster.
+ * @throws CodedError backup/timeline-end
+ */
 export async function compareReceived(
   watch: RevisionWatch,
   reads: ClusterReads,

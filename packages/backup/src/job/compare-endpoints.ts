@@ -5,8 +5,8 @@ const timeoutMs = 5_000;
 const remedy = 'give only the members of one cluster as --endpoints';
 
 /**
- * Asks each endpoint for its cluster id and its leader. An address that another cluster has taken over would otherwise keep the job for
- * ever. A cluster that `--force-new-cluster` has split has one id, but two leaders.
+ * Asks each endpoint for its cluster id and its leader. An address that another cluster has taken over would otherwise
+ * keep the job for ever. A cluster that `--force-new-cluster` has split has one id, but two leaders.
  * @param settleMs the time in which all members learn the result of an election
  * @throws Error if the endpoints that respond belong to several clusters
  */

@@ -3,7 +3,8 @@ import type { ClusterReads } from './cluster-reads.ts';
 import { timelineEnd } from './timeline-end.ts';
 
 /**
- * Asks the member for a saved hash again. It differs if the cluster has another history, or if this member or the earlier one is corrupt.
+ * Asks the member for a saved hash again. It differs if the cluster has another history, or if this member or the
+ * earlier one is corrupt.
  * @returns false if a compaction has made the comparison impossible @throws CodedError backup/timeline-end
  */
 export async function compareHash(reads: ClusterReads, saved: HashFields): Promise<boolean> {

@@ -5,7 +5,10 @@ import type { Encoding } from '../coding.ts';
 import type { WallClock } from './clocks.ts';
 import type { JobReport } from './job-report.ts';
 
-/** Without `avoidEndpoint` the job cannot leave a member with a CORRUPT alarm. The other optional parts let it compare the endpoints. */
+/**
+ * Without `avoidEndpoint` the job cannot leave a member with a CORRUPT alarm. The other optional parts let it compare
+ * the endpoints.
+ */
 export type JobClient = Pick<Client, 'call' | 'stream'> &
   Partial<Pick<Client, 'avoidEndpoint' | 'endpoints' | 'maintenance'>>;
 

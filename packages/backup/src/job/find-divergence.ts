@@ -12,8 +12,8 @@ interface FinderDeps extends Pick<JobContext, 'store' | 'wall'> {
 }
 
 /**
- * Compares the segments of other jobs with the history that this job sees. Two copies of one cluster both pass the proof for its timeline,
- * and differ only later.
+ * Compares the segments of other jobs with the history that this job sees. Two copies of one cluster both pass the
+ * proof for its timeline, and differ only later.
  */
 export class DivergenceFinder {
   private readonly deps: FinderDeps;
@@ -26,7 +26,10 @@ export class DivergenceFinder {
     this.firstRevision = deps.writer.savedRevision;
   }
 
-  /** Returns the jobs whose files leave the timeline. It stays with the job that was the first to write after the common revision. */
+  /**
+   * Returns the jobs whose files leave the timeline. It stays with the job that was the first to write after the common
+   * revision.
+   */
   async find({ segments }: Timeline): Promise<Manifest['diverged']> {
     const { wall } = this.deps;
     const later = segments.filter(({ last }) => last > this.firstRevision);

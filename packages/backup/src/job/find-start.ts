@@ -20,7 +20,10 @@ export interface Previous {
   readonly savedUntilMs: number;
 }
 
-/** Finds the timeline that the cluster continues, or describes a new one. @throws CodedError backup/target, backup/corrupt */
+/**
+ * Finds the timeline that the cluster continues, or describes a new one.
+ * @throws CodedError backup/target, backup/corrupt
+ */
 export async function findStart(
   deps: JobContext,
   options: JobOptions,

@@ -40,7 +40,8 @@ export class HashKeeper {
   }
 
   /**
-   * After a new connection, the job may see another member, or a member whose data was repaired. That member must confirm the last hash.
+   * After a new connection, the job may see another member, or a member whose data was repaired. That member must
+   * confirm the last hash.
    * @param onUnconfirmed is called if the member cannot give the hash
    */
   async compareIfDue(session: Session, onUnconfirmed: () => void): Promise<void> {

@@ -8,7 +8,10 @@ export interface BackupStatus {
   readonly timeline: string;
   /** The last revision that can be restored. It is 0 while the timeline has no snapshot. */
   readonly savedRevision: number;
-  /** The age of the last moment up to which all changes are saved. It does not grow while a cluster that responds is idle. */
+  /**
+   * The age of the last moment up to which all changes are saved. It does not grow while a cluster that responds is
+   * idle.
+   */
   readonly lagSeconds: number;
   readonly problem?: string;
 }

@@ -54,7 +54,8 @@ export class ManifestKeeper {
     const unknown = listed.stored.snapshots.filter(({ name }) => !entered.has(name));
     const snapshots = unknown.map(({ name, high, bytes }) => ({ name, high, bytes, runMs: run.next(), members: [] }));
     const all = mergeManifests(known, { snapshots });
-    // An expired snapshot stays in the manifest until it is gone, because it would otherwise count as the newest of its revision.
+    // An expired snapshot stays in the manifest until it is gone, because it would otherwise count as the newest of its
+    // revision.
     const content = {
       ...all,
       snapshots: all.snapshots.filter((one) => stored.has(one.name) || comparePlaces(one, all.keptFrom) >= 0),

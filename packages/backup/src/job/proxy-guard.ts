@@ -6,8 +6,8 @@ import type { Scope } from './scope.ts';
 const resetMs = 60_000;
 
 /**
- * A gRPC proxy continues a watch after a restart of the members, whose disks may have been rolled back meanwhile. So behind a proxy, each
- * sign of a restart ends the session, and the next session proves the history again.
+ * A gRPC proxy continues a watch after a restart of the members, whose disks may have been rolled back meanwhile. So
+ * behind a proxy, each sign of a restart ends the session, and the next session proves the history again.
  */
 export class ProxyGuard {
   private readonly clock: Clock;

@@ -15,8 +15,9 @@ const replacedMs = 60_000;
 /** The search for a time reads the probes of these seconds before it. */
 const marginMs = 10_000;
 /**
- * Only the wall clock measures a pause of the job. Each pause counts for at most this share of the retention, and pauses make a file expire
- * only at twice the retention. So a few jumps cannot do that, and a job that runs for seconds every hour still prunes its target.
+ * Only the wall clock measures a pause of the job. Each pause counts for at most this share of the retention, and
+ * pauses make a file expire only at twice the retention. So a few jumps cannot do that, and a job that runs for seconds
+ * every hour still prunes its target.
  */
 const pauseShare = 1 / 4;
 
@@ -45,7 +46,10 @@ const namesOf = (files: readonly { readonly name: string }[]): string[] => files
 export const believedPauseMs = (wallMs: number, retentionMs: number): number | undefined =>
   wallMs < 0 ? undefined : Math.min(wallMs, retentionMs * pauseShare);
 
-/** Decides what a job removes. It prunes only its own timeline and those that it follows, and the last state of each history stays. */
+/**
+ * Decides what a job removes. It prunes only its own timeline and those that it follows, and the last state of each
+ * history stays.
+ */
 export function planRetention(succession: Succession, options: RetentionOptions): Pruning[] {
   const { own, runMs } = options;
   const cutoffMs = cutoffOf(options);

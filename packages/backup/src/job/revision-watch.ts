@@ -25,8 +25,8 @@ const fragmentSilenceMs = 5_000;
 const skipsMax = 3;
 
 /**
- * How the job asks for events. Large values need `fragments`, and many small events need `whole` responses. A job that is behind does not
- * know which come, so it first asks for whole responses up to a `limited` size.
+ * How the job asks for events. Large values need `fragments`, and many small events need `whole` responses. A job that
+ * is behind does not know which come, so it first asks for whole responses up to a `limited` size.
  */
 type Mode = 'whole' | 'limited' | 'fragments';
 
@@ -37,7 +37,10 @@ export interface RevisionPart {
 }
 
 export interface WatchBatch {
-  /** The checksum of the revision with which the watch began, once that revision has arrived or is known to have no events. */
+  /**
+   * The checksum of the revision with which the watch began, once that revision has arrived or is known to have no
+   * events.
+   */
   readonly first: { readonly lastSum: number | undefined } | undefined;
   /** The parts of later revisions, without a gap. */
   readonly parts: readonly RevisionPart[];
@@ -106,8 +109,9 @@ class RevisionReader {
 }
 
 /**
- * Reads the revisions after a position. A restored cluster has the same id and uses the same revisions for other changes. So each watch
- * begins with the last saved revision, which must be the same. The client's own watch would continue without this check.
+ * Reads the revisions after a position. A restored cluster has the same id and uses the same revisions for other
+ * changes. So each watch begins with the last saved revision, which must be the same. The client's own watch would
+ * continue without this check.
  */
 export class RevisionWatch {
   private readonly deps: WatchDeps;
@@ -123,7 +127,10 @@ export class RevisionWatch {
     if (this.mode === 'whole') this.mode = 'limited';
   }
 
-  /** Opens a watch. It ends when another watch is needed. @throws CodedError backup/timeline-end, and the errors of the client */
+  /**
+   * Opens a watch. It ends when another watch is needed.
+   * @throws CodedError backup/timeline-end, and the errors of the client
+   */
   async *open(start: Position): AsyncGenerator<WatchBatch> {
     this.mode ??= this.deps.check.headRevision - start.revision > nearRevisions ? 'limited' : 'whole';
     const reader = new RevisionReader(start);

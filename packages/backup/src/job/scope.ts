@@ -32,7 +32,10 @@ export class Scope {
     this.wake();
   }
 
-  /** Waits until the condition holds, but at most `timeoutMs`. It is checked at each {@link wake}. @throws the reason of the end */
+  /**
+   * Waits until the condition holds, but at most `timeoutMs`. It is checked at each {@link wake}.
+   * @throws the reason of the end
+   */
   async until(condition: () => boolean, timeoutMs = Infinity): Promise<void> {
     this.signal.throwIfAborted();
     if (condition() || timeoutMs <= 0) return;

@@ -4,7 +4,10 @@ import type { ClusterHead, ClusterReads, MemberStatus } from './cluster-reads.ts
 import type { Scope } from './scope.ts';
 import { isTimelineEnd } from './timeline-end.ts';
 
-/** Holds what the tasks of one watch share. They end together, so that no snapshot of a replaced cluster enters the timeline. */
+/**
+ * Holds what the tasks of one watch share. They end together, so that no snapshot of a replaced cluster enters the
+ * timeline.
+ */
 export interface Session {
   readonly scope: Scope;
   readonly reads: ClusterReads;
@@ -30,8 +33,8 @@ export function sessionOf(scope: Scope, reads: ClusterReads, check: ClusterCheck
 const memberReads = 8;
 
 /**
- * Returns the revision that each member behind the connection has applied at least, and these members. There are several behind a proxy,
- * and a snapshot or a hash does not name its own.
+ * Returns the revision that each member behind the connection has applied at least, and these members. There are
+ * several behind a proxy, and a snapshot or a hash does not name its own.
  */
 export async function readMembers({
   checkHead,

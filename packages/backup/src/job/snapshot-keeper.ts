@@ -13,7 +13,10 @@ import type { Session } from './session.ts';
 import type { TimelineWriter } from './timeline-writer.ts';
 import { UserPoller, type UsersPoll } from './user-poller.ts';
 
-/** Changes of the size of the last snapshot cause the next one, which limits the work of a restore. Less than this never does. */
+/**
+ * Changes of the size of the last snapshot cause the next one, which limits the work of a restore. Less than this never
+ * does.
+ */
 const changeBytesMin = 256 * 1024 * 1024;
 /** Changes of users cause snapshots in at most this share of the time, unless a caller waits for them. */
 const usersShare = 0.1;
@@ -41,7 +44,9 @@ export class SnapshotKeeper {
   /** The count of the writer at the last snapshot. */
   private changeBytes = 0;
   private unconfirmed: Snapshot | undefined;
-  /** The last snapshot from before the present connection. A cluster that was rolled back since may have other users. */
+  /**
+   * The last snapshot from before the present connection. A cluster that was rolled back since may have other users.
+   */
   private beforeConnection: Snapshot | undefined;
   private durationMs = 0;
   private failures = 0;
@@ -59,7 +64,10 @@ export class SnapshotKeeper {
     return this.deps.writer.savedRevision >= this.firstRevision && !this.isLastSuspect();
   }
 
-  /** Takes the period that reaches the last saved revision from a listing. Without one, only a new snapshot makes later changes useful. */
+  /**
+   * Takes the period that reaches the last saved revision from a listing. Without one, only a new snapshot makes later
+   * changes useful.
+   */
   takePeriod(period: Period | undefined): void {
     const last = period?.snapshots.at(-1);
     if (last?.name === this.last?.name) return;

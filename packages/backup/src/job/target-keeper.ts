@@ -151,7 +151,8 @@ export class TargetKeeper {
 
   private async prune(succession: Succession, own: Timeline): Promise<void> {
     const { store, logger, report, run } = this.deps;
-    // The snapshots from before the corruption may be the only good ones, and the job may have moved to a wrong cluster.
+    // The snapshots from before the corruption may be the only good ones, and the job may have moved to a wrong
+    // cluster.
     if (report.problems.has('member') || report.problems.has('endpoints')) return;
     const { retentionMs } = this.options;
     for (const pruning of planRetention(succession, { own, runMs: run.next(), retentionMs })) {
@@ -189,7 +190,10 @@ export class TargetKeeper {
     }
   }
 
-  /** Two jobs that begin at once write two timelines of one cluster. When one job has stopped, the other one takes over its timeline. */
+  /**
+   * Two jobs that begin at once write two timelines of one cluster. When one job has stopped, the other one takes over
+   * its timeline.
+   */
   private async followSilentRivals(succession: Succession, own: Timeline): Promise<void> {
     const { clock, clusterId, manifest, run, logger } = this.deps;
     const { timing } = this.options;

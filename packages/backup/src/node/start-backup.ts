@@ -72,8 +72,8 @@ const warningLogger: Logger = {
 };
 
 /**
- * Saves a cluster continuously, as `quorate backup run` does. Resolves when the job has reached the target and the cluster; `flush` waits
- * for the first snapshot too.
+ * Saves a cluster continuously, as `quorate backup run` does. Resolves when the job has reached the target and the
+ * cluster; `flush` waits for the first snapshot too.
  *
  * ```ts
  * await using backup = await startBackup({ client: member.client(), to: 'backup' });

@@ -6,7 +6,8 @@ import { type Timeline, withArchivedFiles } from '../catalog/timeline.ts';
 import type { Moment, ReadDeps } from './contract.ts';
 
 /**
- * Chooses the timeline of a moment, and for the latest moment the revision. The result has no timeline if none has the moment.
+ * Chooses the timeline of a moment, and for the latest moment the revision. The result has no timeline if none has the
+ * moment.
  * @throws CodedError backup/moment if the user must choose
  */
 export function pinMoment(

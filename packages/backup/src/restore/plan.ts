@@ -25,7 +25,10 @@ interface Target {
   readonly isEarlyEnough: (snapshot: Snapshot) => boolean;
 }
 
-/** Lists the timelines, each after its predecessors, or only the chosen one. @throws CodedError backup/empty, backup/moment */
+/**
+ * Lists the timelines, each after its predecessors, or only the chosen one.
+ * @throws CodedError backup/empty, backup/moment
+ */
 export async function loadTimelines(
   { store }: ReadDeps,
   chosen: string | undefined,
@@ -44,8 +47,8 @@ export async function loadTimelines(
 }
 
 /**
- * Runs `work` with a plan for the moment. If a file proves damaged, it plans again without that file: an earlier snapshot or the segments of
- * a second job may do.
+ * Runs `work` with a plan for the moment. If a file proves damaged, it plans again without that file: an earlier
+ * snapshot or the segments of a second job may do.
  * @throws CodedError backup/moment, which names the nearest moments that the backup has
  */
 export async function withPlan<Result>(

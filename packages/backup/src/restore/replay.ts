@@ -25,7 +25,8 @@ export interface ChangeVisitor {
 }
 
 /**
- * Visits each change of segments without a gap once, also where those of two jobs overlap. It checks that they are of one history.
+ * Visits each change of segments without a gap once, also where those of two jobs overlap. It checks that they are of
+ * one history.
  * @throws CodedError backup/damaged, backup/diverged, also after the visit of wrong changes
  */
 export async function replay(deps: ReadDeps, files: readonly SegmentFile[], visitor: ChangeVisitor): Promise<void> {

@@ -23,14 +23,17 @@ export async function loadRestores(store: BackupStore): Promise<RestoreFields[]>
   return (await store.list(restoresFolder)).files.flatMap((file) => parseRestore(file) ?? []);
 }
 
-/** Leaves a record in the target, because no job may save the revisions of the restored cluster before the next restore. */
+/**
+ * Leaves a record in the target, because no job may save the revisions of the restored cluster before the next restore.
+ */
 export function recordRestore(store: BackupStore, fields: RestoreFields): Promise<void> {
   const { revision, bump, restore, member } = fields;
   return store.write(restoreName(fields), utf8ToBytes(`${JSON.stringify({ revision, bump, restore, member })}\n`));
 }
 
 /**
- * Returns a bump that leads far above every revision that clients may have seen. The other members of the last restore get its bump.
+ * Returns a bump that leads far above every revision that clients may have seen. The other members of the last restore
+ * get its bump.
  * @param highestSaved the highest revision of all timelines
  */
 export function chooseBump(own: PlannedRestore, records: readonly RestoreFields[], highestSaved: number): number {

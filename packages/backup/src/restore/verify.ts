@@ -22,8 +22,8 @@ export interface Verdict extends Omit<Gap, 'problem'> {
 }
 
 /**
- * Restores snapshots into the file at `path`, compares each with the last hash that the cluster gave after it, and reads the segments up to
- * the next one. It also reports the revisions that the timelines have lost.
+ * Restores snapshots into the file at `path`, compares each with the last hash that the cluster gave after it, and
+ * reads the segments up to the next one. It also reports the revisions that the timelines have lost.
  * @param isAll checks everything, not only the newest snapshot of the latest timelines
  */
 export async function* verify(

@@ -29,7 +29,8 @@ export const bucketOf = (transaction: WriteTransaction, id: BucketId): WriteBuck
   transaction.createBucketIfMissing(bucketNameBytes[id] as Uint8Array);
 
 /**
- * Writes the database that a member had at the revision of a plan, with the history since its snapshot. It replaces the file.
+ * Writes the database that a member had at the revision of a plan, with the history since its snapshot. It replaces the
+ * file.
  * @throws CodedError backup/damaged, backup/key
  */
 export async function writeDatabase(deps: RestoreDeps, plan: Plan, path: string): Promise<WrittenDatabase> {
@@ -116,8 +117,9 @@ async function applyChanges(deps: RestoreDeps, plan: Plan, database: Database): 
 }
 
 /**
- * Returns the segments that lead from the revision of the snapshot to that of the plan. Another job may have saved a copy of the cluster.
- * If its segment comes first, a segment of the snapshot's job goes before it, so that the replay compares the two histories.
+ * Returns the segments that lead from the revision of the snapshot to that of the plan. Another job may have saved a
+ * copy of the cluster. If its segment comes first, a segment of the snapshot's job goes before it, so that the replay
+ * compares the two histories.
  */
 function segmentsAfter(first: number, { period, snapshot, revision }: Plan): SegmentFile[] {
   const from = (start: number) => period.segments.filter(({ after, last }) => last > start && after < revision);

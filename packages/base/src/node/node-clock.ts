@@ -7,7 +7,10 @@ const delayMsMax = 2 ** 31 - 1;
 
 const { now } = Date;
 
-/** Uses the clock and the event loop of the machine. It avoids the global functions, which the fake timers of a test replace. */
+/**
+ * Uses the clock and the event loop of the machine. It avoids the global functions, which the fake timers of a test
+ * replace.
+ */
 export class NodeClock implements Clock {
   nowMs(): number {
     return performance.now();

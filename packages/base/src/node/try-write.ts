@@ -12,8 +12,8 @@ export interface WritableSocket {
 }
 
 /**
- * Writes as much of `bytes[0, length)` as the system takes at once, without Node's stream layer, which costs more than a short write. It
- * writes nothing to a socket that has TLS, a timeout or queued data.
+ * Writes as much of `bytes[0, length)` as the system takes at once, without Node's stream layer, which costs more than
+ * a short write. It writes nothing to a socket that has TLS, a timeout or queued data.
  * @returns the number of written bytes. The caller passes the rest to `socket.write`, which also reports any error.
  */
 export function tryWrite(socket: WritableSocket, bytes: Uint8Array, length = bytes.length): number {

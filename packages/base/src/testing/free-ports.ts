@@ -2,7 +2,8 @@ import { randomInt } from 'node:crypto';
 import { once } from 'node:events';
 import { createServer, type Server } from 'node:net';
 
-// The system takes no port of this range for an outgoing connection or for `listen(0)`. `@quorate/testing` uses the range below it.
+// The system takes no port of this range for an outgoing connection or for `listen(0)`. `@quorate/testing` uses the
+// range below it.
 const firstPort = 28_000;
 const pairCount = 2_000;
 
@@ -14,7 +15,10 @@ async function tryListen(port: number): Promise<Server | undefined> {
   );
 }
 
-/** Returns a free loopback port. A listener on the port before it keeps other tests from taking it until this process ends. */
+/**
+ * Returns a free loopback port. A listener on the port before it keeps other tests from taking it until this process
+ * ends.
+ */
 export async function freePort(): Promise<number> {
   const start = randomInt(pairCount);
   for (let i = 0; i < pairCount; i++) {

@@ -6,8 +6,8 @@ interface PendingTimer {
 }
 
 /**
- * A clock that advances only when the test advances it. `advance` and `settle` run synchronous code; `advanceAsync`, `settleAsync` and
- * `turnAsync` also wait for the promises that the callbacks resolve.
+ * A clock that advances only when the test advances it. `advance` and `settle` run synchronous code; `advanceAsync`,
+ * `settleAsync` and `turnAsync` also wait for the promises that the callbacks resolve.
  */
 export class ManualClock implements Clock {
   /** Each call of `nowMs` advances the time by this much, so that slices of work end. */
@@ -17,7 +17,10 @@ export class ManualClock implements Clock {
   private deferred: (() => void)[] = [];
   private readonly turnsAutomatically: boolean;
 
-  /** With `turns: 'automatic'`, deferred callbacks run in the next turn of the real event loop; otherwise the test runs them. */
+  /**
+   * With `turns: 'automatic'`, deferred callbacks run in the next turn of the real event loop; otherwise the test runs
+   * them.
+   */
   constructor({ turns = 'manual' }: { turns?: 'manual' | 'automatic' } = {}) {
     this.turnsAutomatically = turns === 'automatic';
   }

@@ -78,7 +78,10 @@ function warnOfOtherHistories({ note }: Source, timelines: readonly Timeline[], 
 const hasPeers = ({ flags }: Invocation): boolean =>
   new Set(flags.list('initial-cluster').map((member) => member.split('=')[0])).size > 1;
 
-/** Clients may have seen the revisions of an earlier restore. @returns the bump, and a function that records it for later restores */
+/**
+ * Clients may have seen the revisions of an earlier restore.
+ * @returns the bump, and a function that records it for later restores
+ */
 async function bumpOf(
   { flags }: Invocation,
   { store, note }: Source,

@@ -54,7 +54,8 @@ export function parseMomentMs(text: string, nowMs: number): number {
   throw badArguments(`cannot read the time ${JSON.stringify(text)}: ${result}`);
 }
 
-// Each of these functions returns the moment, or the reason why the text has none, or undefined for a text of another form.
+// Each of these functions returns the moment, or the reason why the text has none, or undefined for a text of another
+// form.
 
 function relativeMs(text: string, nowMs: number): number | string | undefined {
   if (/^now$/i.test(text)) return nowMs;

@@ -40,7 +40,10 @@ const datePatterns = [
 
 const half = String.raw` ?(?<half>[ap])\.?m\b\.?`;
 const fraction = String.raw`(?:[.,](?<fraction>\d+))?`;
-/** Each pattern matches the time of day at the start of a text. Names of files have it with hyphens or without separators. */
+/**
+ * Each pattern matches the time of day at the start of a text. Names of files have it with hyphens or without
+ * separators.
+ */
 const clockPatterns = [
   String.raw`(?<hour>\d\d?)([:.h])(?<minute>\d\d)(?:\2(?<second>\d\d)${fraction})?(?:${half})?`,
   String.raw`(?<hour>\d\d?)${half}`,
@@ -53,7 +56,10 @@ const zonePattern = new RegExp(
   String.raw`^(?:z|utc|gmt|(?:utc|gmt)? ?(?<sign>[+-])(?<hours>\d\d?)(?::?(?<minutes>\d\d))?)${zoneName}$`,
 );
 
-/** Splits a text in lower case with single spaces. @returns the parts, or the reason why the text has no single meaning */
+/**
+ * Splits a text in lower case with single spaces.
+ * @returns the parts, or the reason why the text has no single meaning
+ */
 export function readWrittenTime(text: string): WrittenTime | string {
   const [, dayName = '', afterName = ''] = /^([a-z]{3,})\.?,?(?: (.*))?$/.exec(text) ?? [];
   const weekday = dayName === '' ? -1 : weekdays.findIndex((name) => name.toLowerCase().startsWith(dayName));

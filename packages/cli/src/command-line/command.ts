@@ -7,7 +7,10 @@ export interface Program {
   readonly stdout: Writable & { readonly isTTY?: boolean; readonly columns?: number };
   readonly stderr: Writable & { readonly isTTY?: boolean; readonly columns?: number };
   readonly env: NodeJS.ProcessEnv;
-  /** `stdout` is a terminal, even if a program may read it, as with `kubectl exec -it`. It must get no control characters of users. */
+  /**
+   * `stdout` is a terminal, even if a program may read it, as with `kubectl exec -it`. It must get no control
+   * characters of users.
+   */
   readonly hasTerminal?: boolean;
   /** Sets the exit code for uncaught errors, such as a failed write to `stdout`. */
   readonly setCrashCode?: (code: number) => void;
@@ -57,7 +60,10 @@ export interface Command {
   readonly examples?: string;
   /** The heading above the command in the help of its parent. */
   readonly group?: string;
-  /** Only older versions of etcd's tool have the command. It does not make the abbreviation of another command ambiguous. */
+  /**
+   * Only older versions of etcd's tool have the command. It does not make the abbreviation of another command
+   * ambiguous.
+   */
   readonly isLegacy?: boolean;
   readonly flags?: readonly Flag[];
   /** These flags belong to the subcommands too. */

@@ -18,7 +18,10 @@ export interface FoundCommand {
   readonly isRoot: boolean;
 }
 
-/** Finds the command like the library cobra: names may be shortened as long as they are unique, and flags may stand before them. */
+/**
+ * Finds the command like the library cobra: names may be shortened as long as they are unique, and flags may stand
+ * before them.
+ */
 export function findCommand(root: Command, program: string, args: readonly string[]): FoundCommand {
   const rootFlags = root.sharedFlags ?? [];
   let command = root;

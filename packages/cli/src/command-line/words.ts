@@ -1,8 +1,8 @@
 import { isUtf8 } from 'node:buffer';
 import { existsSync, readFileSync } from 'node:fs';
 
-// Keys and values are bytes, and the words of a command are strings. In a word that is not UTF-8, the lone surrogates U+DC80 to U+DCFF, which
-// no text contains, stand for the bytes 0x80 to 0xff.
+// Keys and values are bytes, and the words of a command are strings. In a word that is not UTF-8, the lone surrogates
+// U+DC80 to U+DCFF, which no text contains, stand for the bytes 0x80 to 0xff.
 
 const surrogateBase = 0xdc00;
 const argumentsFile = '/proc/self/cmdline';

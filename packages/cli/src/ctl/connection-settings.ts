@@ -27,7 +27,8 @@ export async function connectionSettings(invocation: Invocation): Promise<Connec
       keepaliveMs: Math.max(1_000, flags.durationMs('keepalive-time')),
       connectTimeoutMs: flags.durationMs('dial-timeout') || noTimeoutMs,
       responseBytesMax: responseBytesMax(flags),
-      // Scripts get the output of etcdctl, which has no such warnings. The exception explains why `lock` or `elect` may wait for ever.
+      // Scripts get the output of etcdctl, which has no such warnings. The exception explains why `lock` or `elect` may
+      // wait for ever.
       onWarning: (message) => {
         if (program.stderr.isTTY === true || message.includes(' blocks the lock or election '))
           program.stderr.write(`Warning: ${message}\n`);

@@ -9,8 +9,9 @@ const { Check } = services.Health.methods;
 const defaultTimeoutMs = 20_000;
 
 /**
- * Detects that the member of a stream has stopped responding, for streams that no other member can continue. It sends a probe after
- * `--keepalive-time` without data, and waits `--keepalive-timeout` for the response. A member that is only slow responds to the probe.
+ * Detects that the member of a stream has stopped responding, for streams that no other member can continue. It sends a
+ * probe after `--keepalive-time` without data, and waits `--keepalive-timeout` for the response. A member that is only
+ * slow responds to the probe.
  */
 export class Keepalive {
   private readonly session: Session;

@@ -15,8 +15,9 @@ export interface CompiledModule {
 type Wrapper = (exports: unknown, require: NodeJS.Require, module: object, file: string, folder: string) => void;
 
 /**
- * Loads a module with the code that an earlier process has compiled, and keeps what this process compiles. Where the user may not write, it
- * compiles the module each time. The cache of Node.js itself exists only from version 22.8 on, and needs 40 ms more for `quorate ctl put`.
+ * Loads a module with the code that an earlier process has compiled, and keeps what this process compiles. Where the
+ * user may not write, it compiles the module each time. The cache of Node.js itself exists only from version 22.8 on,
+ * and needs 40 ms more for `quorate ctl put`.
  */
 export function loadCompiled({ path, tag, cacheFolder }: CompiledModule): unknown {
   const cacheFile = join(cacheFolder, `${tag}-${process.version}-${process.arch}`);

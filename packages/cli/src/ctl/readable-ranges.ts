@@ -9,7 +9,10 @@ const zeroByte = Buffer.from([0]);
 const isBefore = (key: Uint8Array, end: Uint8Array): boolean => zeroByte.equals(end) || Buffer.compare(key, end) < 0;
 const endsEarlier = (end: Uint8Array, other: Uint8Array): boolean => !zeroByte.equals(end) && isBefore(end, other);
 
-/** Returns the ranges that the roles of the user may read, sorted and without overlaps. There are none if the name of the user is unknown. */
+/**
+ * Returns the ranges that the roles of the user may read, sorted and without overlaps. There are none if the name of
+ * the user is unknown.
+ */
 export async function readableRanges(session: Session): Promise<KeyRange[]> {
   const user = userOf(session);
   if (user === undefined) return [];
@@ -37,7 +40,9 @@ export function within(ranges: readonly KeyRange[], bounds: KeyRange): KeyRange[
     .filter(({ key, rangeEnd }) => isBefore(key, rangeEnd));
 }
 
-/** etcd has no call that tells who the caller is. The name comes from the credentials, a JWT or the client certificate. */
+/**
+ * etcd has no call that tells who the caller is. The name comes from the credentials, a JWT or the client certificate.
+ */
 function userOf({ settings, flags }: Session): string | undefined {
   const { credentials } = settings.options;
   if (credentials !== undefined && 'user' in credentials) return credentials.user;

@@ -3,8 +3,8 @@ import { isIP } from 'node:net';
 import { hostname } from 'node:os';
 
 /**
- * Returns why a request must not be served. Another web page may send requests to this computer, under its own name or under one that it has
- * made to point here. Both would use the connection to the cluster.
+ * Returns why a request must not be served. Another web page may send requests to this computer, under its own name or
+ * under one that it has made to point here. Both would use the connection to the cluster.
  */
 export function refusal({ headers }: Pick<IncomingMessage, 'headers'>): string | undefined {
   const { host = '', origin } = headers;

@@ -20,8 +20,8 @@ export const isForwarded = (url: string): boolean =>
   forwarded.test(url) && forwarded.test(new URL(url, 'http://member').pathname);
 
 /**
- * Passes requests to one of the members, and their responses back as they arrive. `?endpoint=N` in an address asks for the endpoint with that
- * number.
+ * Passes requests to one of the members, and their responses back as they arrive. `?endpoint=N` in an address asks for
+ * the endpoint with that number.
  */
 export class Forwarder {
   private readonly endpoints: readonly URL[];
@@ -33,7 +33,10 @@ export class Forwarder {
   /** The endpoint that gets the next request. */
   private current = 0;
 
-  /** @param silentMs an endpoint gets a probe if a request has waited for this time, and has twice the time to respond to it */
+  /**
+   * @param silentMs an endpoint gets a probe if a request has waited for this time, and has twice the time to respond
+   * to it
+   */
   constructor(endpoints: readonly URL[], tls: RequestOptions, log: (line: string) => void, silentMs = 1_500) {
     this.log = log;
     this.silentMs = silentMs;

@@ -4,11 +4,15 @@ import type { DiscoveredServer } from '../discover-servers.ts';
 /** The gateway forwards connections to this server. */
 export type Endpoint = DiscoveredServer;
 
-/** If some servers have a weight, one in this many connections goes to a server without one. RFC 2782 asks for a very small chance. */
+/**
+ * If some servers have a weight, one in this many connections goes to a server without one. RFC 2782 asks for a very
+ * small chance.
+ */
 const unweightedOneIn = 100;
 
 /**
- * Chooses the server of each connection. It uses reachable servers with the best priority, by their weight, or in turn if they have none.
+ * Chooses the server of each connection. It uses reachable servers with the best priority, by their weight, or in turn
+ * if they have none.
  */
 export class EndpointPicker {
   readonly endpoints: readonly Endpoint[];

@@ -76,7 +76,10 @@ export async function startForwarder(
   };
 }
 
-/** Forwards data in both directions, as fast as the receiver reads it. If one connection closes, the other one closes too. */
+/**
+ * Forwards data in both directions, as fast as the receiver reads it. If one connection closes, the other one closes
+ * too.
+ */
 function pipeBothWays(a: Socket, b: Socket): void {
   for (const [from, to] of [
     [a, b],

@@ -18,8 +18,8 @@ const headersTimeoutMs = 10_000;
 const metricsType = 'text/plain; version=0.0.4; charset=utf-8';
 
 /**
- * Serves metrics and health over HTTP/1.1. `/metrics` and `/health` come from a server, and the same paths below `/proxy` are those of the
- * proxy. It may also serve profiles of this process.
+ * Serves metrics and health over HTTP/1.1. `/metrics` and `/health` come from a server, and the same paths below
+ * `/proxy` are those of the proxy. It may also serve profiles of this process.
  */
 export function makePages(deps: PagesDeps): Server {
   const serve = (request: IncomingMessage, response: ServerResponse) => {

@@ -17,7 +17,10 @@ export interface RegistryOptions {
 
 const retryMs = 1_000;
 
-/** Registers this proxy under the key `<prefix>/<address>` with a lease, and follows the keys of the others. The key of a stopped proxy expires. */
+/**
+ * Registers this proxy under the key `<prefix>/<address>` with a lease, and follows the keys of the others. The key of
+ * a stopped proxy expires.
+ */
 export class ProxyRegistry {
   private readonly client: Client;
   private readonly options: RegistryOptions;

@@ -6,8 +6,8 @@ import { localTime } from '../local-time.ts';
 const clearLine = '\r\x1b[K';
 
 /**
- * Creates a log on stderr with the columns of etcdutl, which tabs separate: the time, the level, the part of the program, the message, and
- * the fields as JSON.
+ * Creates a log on stderr with the columns of etcdutl, which tabs separate: the time, the level, the part of the
+ * program, the message, and the fields as JSON.
  *
  *     2026-11-20T12:59:01Z	info	utl/restore	restored snapshot	{"path": "backup.db", "data-dir": "a.etcd"}
  */

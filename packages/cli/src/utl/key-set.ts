@@ -3,9 +3,9 @@ import { crc32c } from '@quorate/base';
 const slotsMin = 1 << 12;
 
 /**
- * A set of keys that stores 8 bytes for each: two independent 32-bit hashes. A `Set` of texts would need ten times the memory, and cannot
- * have more than 2^24 elements. Two of a hundred million keys have equal hashes in one of several thousand databases; the size of the set is
- * then too small by one.
+ * A set of keys that stores 8 bytes for each: two independent 32-bit hashes. A `Set` of texts would need ten times the
+ * memory, and cannot have more than 2^24 elements. Two of a hundred million keys have equal hashes in one of several
+ * thousand databases; the size of the set is then too small by one.
  */
 export class KeySet {
   /** Two numbers for each slot. A slot is empty if its second number is 0. */

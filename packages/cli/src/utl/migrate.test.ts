@@ -4,7 +4,10 @@ import { test } from 'node:test';
 import { utl } from './testing/run-utl.ts';
 import { createSnapshot, temporaryDirectory } from './testing/sample-store.ts';
 
-/** The steps of one directory, which begins with version 3.7: the flags, the exit code, and the last message with its fields. */
+/**
+ * The steps of one directory, which begins with version 3.7: the flags, the exit code, and the last message with its
+ * fields.
+ */
 const steps: readonly (readonly [flags: string, code: number, last: string])[] = [
   ['3.7', 0, 'storage version up-to-date {"storage-version": "3.7"}'],
   ['3.5', 0, 'updated storage version {"new-storage-version": "3.5.0"}'],

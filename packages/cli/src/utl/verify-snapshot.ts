@@ -6,7 +6,8 @@ import { sha256 } from '../sha256.ts';
 import { type LockedDatabase, openDatabase } from './database-file.ts';
 
 /**
- * Opens a snapshot for reading, after it has checked the checksum and the structure of the database. This reads the file twice.
+ * Opens a snapshot for reading, after it has checked the checksum and the structure of the database. This reads the
+ * file twice.
  * @throws ExitError or CodedError if no member can be restored from the file
  */
 export async function openVerifiedSnapshot(

@@ -85,7 +85,10 @@ export class MaintenanceCalls {
     });
   }
 
-  /** Releases the unused parts of a member's database. The member is slow or does not respond meanwhile, so do one after the other. */
+  /**
+   * Releases the unused parts of a member's database. The member is slow or does not respond meanwhile, so do one after
+   * the other.
+   */
   async defragment(options: MemberCallOptions = {}): Promise<void> {
     requireOptions('defragment', options);
     // A second attempt could block a second member.
@@ -146,7 +149,10 @@ export class MaintenanceCalls {
     throw new UnavailableError('none of the endpoints is the leader');
   }
 
-  /** Prepares the cluster for members of the previous minor version, or ends that. @returns the current version of the cluster */
+  /**
+   * Prepares the cluster for members of the previous minor version, or ends that.
+   * @returns the current version of the cluster
+   */
   async downgrade(action: 'validate' | 'enable' | 'cancel', version = '', options?: CallOptions): Promise<string> {
     const request = { action: choose('the action', action, DowngradeAction), version };
     return (await this.caller.checkedCall(methods.Downgrade, request, callPolicies.write, options)).version;

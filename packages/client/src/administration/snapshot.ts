@@ -9,8 +9,8 @@ import { interruptible } from '../interruptible.ts';
 const method = services.Maintenance.methods.Snapshot;
 
 /**
- * The database of a member, with a checksum at its end: the content of a file that `etcdutl snapshot restore` accepts. Iterate over its chunks
- * once. A lost connection ends it with an error, because no other member has the same bytes.
+ * The database of a member, with a checksum at its end: the content of a file that `etcdutl snapshot restore` accepts.
+ * Iterate over its chunks once. A lost connection ends it with an error, because no other member has the same bytes.
  */
 export class Snapshot implements AsyncIterable<Uint8Array> {
   private readonly caller: Caller;
@@ -28,7 +28,9 @@ export class Snapshot implements AsyncIterable<Uint8Array> {
     return this.remaining;
   }
 
-  /** The storage version of the database, for example `3.6.0`; empty before the first chunk and for etcd 3.5 and older. */
+  /**
+   * The storage version of the database, for example `3.6.0`; empty before the first chunk and for etcd 3.5 and older.
+   */
   get version(): string {
     return this.storageVersion;
   }

@@ -29,8 +29,8 @@ export interface Waiter {
 }
 
 /**
- * Keeps one connection to one of the endpoints. If it fails or stops responding, the balancer connects to the others, and the first one that
- * responds replaces it.
+ * Keeps one connection to one of the endpoints. If it fails or stops responding, the balancer connects to the others,
+ * and the first one that responds replaces it.
  */
 export class Balancer {
   private readonly deps: ClientDeps;
@@ -124,7 +124,10 @@ export class Balancer {
     this.connect();
   }
 
-  /** An endpoint may stand for several members, so a new connection can help. The pauses grow, because the whole cluster may be down. */
+  /**
+   * An endpoint may stand for several members, so a new connection can help. The pauses grow, because the whole cluster
+   * may be down.
+   */
   private admitReconnect(connection: EndpointConnection, problem: string): boolean {
     const { retryMsMin, retryMsMax, keepaliveMs } = this.options;
     const ageMs = this.clock.nowMs() - this.usedSinceMs;
@@ -191,7 +194,9 @@ export class Balancer {
     this.addAttempt(endpoint).channel.connect();
   }
 
-  /** While an attempt gets no response, its endpoint may lead to another member, and the other endpoints may recover. */
+  /**
+   * While an attempt gets no response, its endpoint may lead to another member, and the other endpoints may recover.
+   */
   private tryExtra(number: number): void {
     const { endpoints, extraAttempts, options } = this;
     const [oldest] = extraAttempts;
@@ -225,7 +230,10 @@ export class Balancer {
     this.closeIfSilent(suspect);
   }
 
-  /** Ends the writes on a connection that has been replaced, if its server remains silent. Their outcome is unknown then. */
+  /**
+   * Ends the writes on a connection that has been replaced, if its server remains silent. Their outcome is unknown
+   * then.
+   */
   private closeIfSilent(connection: EndpointConnection): void {
     const { lastReadMs } = connection.channel;
     const timer = this.clock.setTimer(this.options.silentWritesMs, () => {
@@ -310,7 +318,10 @@ export class Balancer {
     this.use(suspect);
   }
 
-  /** Lets the calls of the connection end, and closes it then. Its streams end at once and continue on another connection. */
+  /**
+   * Lets the calls of the connection end, and closes it then. Its streams end at once and continue on another
+   * connection.
+   */
   private retire(connection: EndpointConnection): void {
     this.retired.add(connection);
     connection.whenFinished(() => {

@@ -9,7 +9,10 @@ import type { TokenSource } from './token-source.ts';
 export interface CallOptions {
   /** The time until the call fails, in which the client may try it several times. The default is that of the client. */
   readonly timeoutMs?: number | undefined;
-  /** Cancels the call, which then rejects with the reason of the signal. A server may have processed a write nevertheless. */
+  /**
+   * Cancels the call, which then rejects with the reason of the signal. A server may have processed a write
+   * nevertheless.
+   */
   readonly signal?: CancelSignal | undefined;
 }
 
@@ -25,16 +28,19 @@ export interface CallPolicy {
   readonly isWrite: boolean;
   /** The request may be processed twice, so that the client can send it again after a lost response. */
   readonly isRepeatable: boolean;
-  /** A member without a leader rejects the call at once. Otherwise the call would wait there, while another member may have one. */
+  /**
+   * A member without a leader rejects the call at once. Otherwise the call would wait there, while another member may
+   * have one.
+   */
   readonly needsLeader: boolean;
   /**
-   * Any error of a server ends the call, also one that another server, or the same one a moment later, might not have. Only learners are
-   * passed over, as etcd's client does.
+   * Any error of a server ends the call, also one that another server, or the same one a moment later, might not have.
+   * Only learners are passed over, as etcd's client does.
    */
   readonly acceptsErrors?: true;
   /**
-   * The client sends the request again after this time, and then after twice the time. A member that has lost the leader lets a write wait for
-   * several seconds, even if there is a new leader.
+   * The client sends the request again after this time, and then after twice the time. A member that has lost the
+   * leader lets a write wait for several seconds, even if there is a new leader.
    */
   readonly repeatMs?: number;
 }

@@ -29,7 +29,10 @@ const rejectedToken: ReadonlySet<ErrorSymbol | undefined> = new Set<ErrorSymbol>
 /** The gRPC client reports REFUSED_STREAM with this text (RFC 9113 section 8.7). */
 const refusedStream = 'stream terminated by RST_STREAM with error code: 7';
 
-/** Tells whether the endpoint itself has failed, for example a proxy that responds with status 502 because its member is down. */
+/**
+ * Tells whether the endpoint itself has failed, for example a proxy that responds with status 502 because its member is
+ * down.
+ */
 export function isEndpointFailure(code: number, message: string): boolean {
   const isBroken = code === GrpcStatus.Unavailable || code === GrpcStatus.Internal || code === GrpcStatus.Unknown;
   return isBroken && errorSymbolOf(message) === undefined && failureOf(code, message) !== 'final';

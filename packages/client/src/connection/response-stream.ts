@@ -15,7 +15,9 @@ export interface ResponseStreamOptions {
   readonly signal?: CancelSignal | undefined;
   /** Only a member with a leader accepts the call. */
   readonly needsLeader?: boolean | undefined;
-  /** The client does not tell the server that the request was its last one. etcd's gRPC proxy would then end a watch. */
+  /**
+   * The client does not tell the server that the request was its last one. etcd's gRPC proxy would then end a watch.
+   */
   readonly staysOpen?: boolean | undefined;
   /** A larger response ends the stream with the status ResourceExhausted, before it takes memory. */
   readonly responseBytesMax?: number | undefined;

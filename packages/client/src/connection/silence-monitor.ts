@@ -21,12 +21,18 @@ interface SilenceEvents {
   onUnusable(connection: EndpointConnection, problem: string): void;
 }
 
-/** All servers respond to this method, without authentication. It is no HTTP/2 PING, of which etcd accepts one in five seconds. */
+/**
+ * All servers respond to this method, without authentication. It is no HTTP/2 PING, of which etcd accepts one in five
+ * seconds.
+ */
 const probePath = services.Health.methods.Check.path;
 const emptyRequest = new Uint8Array(0);
 const requireLeader = [['hasleader', 'true']] as const;
 
-/** Detects that a server no longer responds although its connection is open: its machine or the network failed, or it is suspended. */
+/**
+ * Detects that a server no longer responds although its connection is open: its machine or the network failed, or it is
+ * suspended.
+ */
 export class SilenceMonitor {
   private readonly clock: Clock;
   private readonly options: SilenceOptions;

@@ -89,7 +89,10 @@ export class StreamCall implements Waiter, Movable {
     this.handlers.onOpen();
   }
 
-  /** The server has rejected the token of this stream, so the next stream needs another one. @returns false if there is none */
+  /**
+   * The server has rejected the token of this stream, so the next stream needs another one.
+   * @returns false if there is none
+   */
   rejectToken(): boolean {
     const { tokens } = this.parts;
     if (!tokens.canRenew || this.metadata === undefined) return false;

@@ -4,8 +4,9 @@ import type { EndpointConnection } from './endpoint-connection.ts';
 const responseWaitMs = 1_000;
 
 /**
- * Notices a token that a member neither accepts nor rejects. A simple token contains an index of the log, and a restored cluster, whose log
- * is short, waits for that index. A login after every lost connection would instead flood a cluster with password checks at a failover.
+ * Notices a token that a member neither accepts nor rejects. A simple token contains an index of the log, and a
+ * restored cluster, whose log is short, waits for that index. A login after every lost connection would instead flood a
+ * cluster with password checks at a failover.
  */
 export class TokenMonitor {
   private readonly clock: Clock;

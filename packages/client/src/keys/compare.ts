@@ -38,7 +38,9 @@ const numberCondition =
     operand,
   });
 
-/** Makes the conditions of transactions. A key that does not exist has the version and the revisions 0, and no value. */
+/**
+ * Makes the conditions of transactions. A key that does not exist has the version and the revisions 0, and no value.
+ */
 export const compare = {
   /** Holds if the key exists. */
   exists: (selector: KeySelector): Condition<never> => ({ selector, field: 'version', operator: '>', operand: 0 }),
@@ -62,7 +64,10 @@ export const compare = {
   }),
 } as const;
 
-/** The condition of a lock has finished comparisons under this symbol, so that it means the same keys in every namespace. */
+/**
+ * The condition of a lock has finished comparisons under this symbol, so that it means the same keys in every
+ * namespace.
+ */
 export const fixedComparisons: unique symbol = Symbol.for('quorate.fixedComparisons');
 
 /** Returns the comparisons of a transaction. @throws InvalidRequestError */

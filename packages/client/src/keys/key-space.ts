@@ -45,8 +45,8 @@ const { Range, Put, DeleteRange } = services.KV.methods;
 /** The options of `put`. */
 export interface PutOptions extends CallOptions, PutSettings {
   /**
-   * Writes only if the key's last change has this revision; 0 means that the key must not exist. The client may then send the put again
-   * after a lost response, because the cluster executes it at most once.
+   * Writes only if the key's last change has this revision; 0 means that the key must not exist. The client may then
+   * send the put again after a lost response, because the cluster executes it at most once.
    */
   readonly ifRevision?: number | undefined;
 }
@@ -141,8 +141,8 @@ export class KeySpace<Value = string> {
   }
 
   /**
-   * Reads a key and writes what `change` returns for its value, which is undefined for a missing key. If another client writes the key in
-   * between, `change` runs again. The key keeps its lease unless the options say otherwise.
+   * Reads a key and writes what `change` returns for its value, which is undefined for a missing key. If another client
+   * writes the key in between, `change` runs again. The key keeps its lease unless the options say otherwise.
    * @throws ConflictError if the conflicts last until the timeout
    */
   async update(
@@ -206,10 +206,11 @@ export class KeySpace<Value = string> {
   }
 
   /**
-   * Reports the changes of keys, from now on or from a revision. The watch reports all changes that this client makes after the call.
+   * Reports the changes of keys, from now on or from a revision. The watch reports all changes that this client makes
+   * after the call.
    *
    * ```ts
-   * for await (const event of client.watch({ prefix: 'config/' })) console.log(event.type, event.key, event.current?.value);
+   * for await (const event of client.watch({ prefix: 'config/' })) console.log(event.key, event.current?.value);
    * ```
    */
   watch(selector: KeySelector, options: SnapshotWatchOptions): Watch<KeyEvent<Value> | ResetEvent>;
@@ -267,8 +268,9 @@ export class KeySpace<Value = string> {
   }
 
   /**
-   * Runs a task while this client has the lock. The task should end soon after `lock.signal` is aborted, because another client may have the
-   * lock then. If that happens, this method rejects with a LeaseLostError, even if the task has succeeded.
+   * Runs a task while this client has the lock. The task should end soon after `lock.signal` is aborted, because
+   * another client may have the lock then. If that happens, this method rejects with a LeaseLostError, even if the task
+   * has succeeded.
    *
    * ```ts
    * await client.withLock('report', async (lock) => upload(report, { token: lock.token, signal: lock.signal }));
@@ -295,8 +297,8 @@ export class KeySpace<Value = string> {
   }
 
   /**
-   * Resolves when this client is the leader among those that use the same name. `value` tells the observers who it is. This is the same as
-   * `election(name).campaign(value)`.
+   * Resolves when this client is the leader among those that use the same name. `value` tells the observers who it is.
+   * This is the same as `election(name).campaign(value)`.
    */
   elect(name: string, value: Value, options?: QueueOptions): Promise<Leadership<Value>> {
     return this.election(name).campaign(value, options);
@@ -308,7 +310,8 @@ export class KeySpace<Value = string> {
   }
 
   /**
-   * Returns a coordinator that gives each run of a scheduled job to at most one copy of the program. Its keys begin with `prefix`.
+   * Returns a coordinator that gives each run of a scheduled job to at most one copy of the program. Its keys begin
+   * with `prefix`.
    *
    * ```ts
    * cron.setRunCoordinator(client.runCoordinator('runs/')); // node-cron

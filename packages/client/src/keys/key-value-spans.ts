@@ -1,5 +1,5 @@
-// Decodes the responses with many keys. The generated decoders make two views for each key, which text does not need. `npm run bench --
-// --client` measures this in its row `events`.
+// Decodes the responses with many keys. The generated decoders make two views for each key, which text does not need.
+// `npm run bench -- --client` measures this in its row `events`.
 import { cursor, etcdserverpb, mvccpb, readInt64, readLength, readTag, skipField, view } from '@quorate/api';
 import { concatBytes } from '@quorate/base';
 

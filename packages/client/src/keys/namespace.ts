@@ -7,8 +7,8 @@ import { decodeText } from './decode-text.ts';
 export type Key = string | Uint8Array;
 
 /**
- * Selects one key, all keys that begin with a prefix, or all from one key up to another one, which is excluded. `{ prefix: '' }` selects all
- * keys.
+ * Selects one key, all keys that begin with a prefix, or all from one key up to another one, which is excluded.
+ * `{ prefix: '' }` selects all keys.
  */
 export type KeySelector = Key | { readonly prefix: Key } | { readonly from: Key; readonly to?: Key | undefined };
 

@@ -26,7 +26,10 @@ export interface RangeFilters {
 
 /** The settings of a put, also in a transaction. */
 export interface PutSettings {
-  /** The key expires after this time, unless it is put again. The shortest time is one second or more, depending on the cluster. */
+  /**
+   * The key expires after this time, unless it is put again. The shortest time is one second or more, depending on the
+   * cluster.
+   */
   readonly ttlSeconds?: number | undefined;
   /** The key expires with this lease. Without it, the key does not expire. */
   readonly lease?: bigint | { readonly id: bigint } | undefined;

@@ -45,7 +45,9 @@ const pageKeysMax = 10_000;
 const pageBytes = 1024 * 1024;
 const zeroByte = Uint8Array.of(0);
 
-/** The keys of a range, as they were at one revision. Iterate over it, which reads a page at a time, or call `toArray`. */
+/**
+ * The keys of a range, as they were at one revision. Iterate over it, which reads a page at a time, or call `toArray`.
+ */
 export class RangeQuery<Value> implements AsyncIterable<KeyValue<Value>> {
   private readonly caller: Caller;
   private readonly reader: KeyValueReader<Value>;
@@ -61,7 +63,10 @@ export class RangeQuery<Value> implements AsyncIterable<KeyValue<Value>> {
     this.readRevision = Math.max(0, Number(options.revision) || 0);
   }
 
-  /** The revision at which the keys are read. It is known after the first key. A watch from the next revision misses nothing. */
+  /**
+   * The revision at which the keys are read. It is known after the first key. A watch from the next revision misses
+   * nothing.
+   */
   get revision(): number {
     return this.readRevision;
   }

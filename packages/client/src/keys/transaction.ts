@@ -91,16 +91,17 @@ export type TransactionResult<Value, Then extends readonly unknown[], Else exten
 /** The options of `commit`. */
 export interface CommitOptions extends RepeatableCallOptions {
   /**
-   * The client may send the transaction again after a lost response. Set it if a second execution cannot do harm: usually because a condition
-   * compares the revision of a key that the transaction writes, and `else` only reads. If the first execution has succeeded, the result of
-   * the second one is then that of `else`.
+   * The client may send the transaction again after a lost response. Set it if a second execution cannot do harm:
+   * usually because a condition compares the revision of a key that the transaction writes, and `else` only reads. If
+   * the first execution has succeeded, the result of the second one is then that of `else`.
    */
   readonly idempotent?: boolean | undefined;
 }
 
 /**
- * A transaction: if all conditions hold, the cluster executes the operations of `do`, or else those of `else`, all at one revision. The
- * builder is immutable. Its second step is not called `then`, because JavaScript takes every object with such a method for a promise.
+ * A transaction: if all conditions hold, the cluster executes the operations of `do`, or else those of `else`, all at
+ * one revision. The builder is immutable. Its second step is not called `then`, because JavaScript takes every object
+ * with such a method for a promise.
  */
 export class Transaction<
   Value,

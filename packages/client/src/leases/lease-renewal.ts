@@ -101,7 +101,10 @@ export class LeaseRenewal {
     this.schedule();
   }
 
-  /** Decides by the monotonic clock. If only the wall clock says so, it may have been set, or the machine has slept: the cluster decides. */
+  /**
+   * Decides by the monotonic clock. If only the wall clock says so, it may have been set, or the machine has slept: the
+   * cluster decides.
+   */
   private isExpired(renewal: Renewal, nowMs: number): boolean {
     const { lease } = renewal;
     if (lease.isAlive) {

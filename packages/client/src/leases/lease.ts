@@ -14,8 +14,9 @@ export interface LeaseOwner {
 /**
  * A lease that the client renews until it is revoked or lost. Keys that were put with it exist as long as the lease.
  *
- * The lease counts as lost when the time to live has passed since the last successful renewal was sent, or when the cluster no longer knows
- * it. So the client notices it before the cluster deletes the keys, also if the process was suspended.
+ * The lease counts as lost when the time to live has passed since the last successful renewal was sent, or when the
+ * cluster no longer knows it. So the client notices it before the cluster deletes the keys, also if the process was
+ * suspended.
  */
 export class Lease implements AsyncDisposable {
   readonly id: bigint;

@@ -33,7 +33,9 @@ export class Leases implements LeaseOwner {
   private readonly random: Random;
   private readonly caller: Caller;
   private readonly renewal: LeaseRenewal;
-  /** Leases that the client no longer renews and that may still exist. A new leader gives them their whole time again. */
+  /**
+   * Leases that the client no longer renews and that may still exist. A new leader gives them their whole time again.
+   */
   private readonly abandoned = new Map<bigint, 'revoking' | 'waiting'>();
   private isClosed = false;
 

@@ -95,13 +95,17 @@ export class Election<Value> {
     return leader;
   }
 
-  /** A foreign key counts as the leader, as it does for etcd's clients, because no candidate can lead while it exists. */
+  /**
+   * A foreign key counts as the leader, as it does for etcd's clients, because no candidate can lead while it exists.
+   */
   private checkLeader(leader: KeyValue<Value> | undefined): void {
     if (leader !== undefined && isForeignKey(leader))
       this.parts.warnings.once(describeForeignKey(this.reader.namespace, this.name, leader));
   }
 
-  /** Reports the current leader, and every change of the leader or its value. It reports undefined while there is none. */
+  /**
+   * Reports the current leader, and every change of the leader or its value. It reports undefined while there is none.
+   */
   observe(options: MirrorOptions = {}): AsyncGenerator<KeyValue<Value> | undefined, void, undefined> {
     return interruptible((ending) => this.leaders(options, ending));
   }

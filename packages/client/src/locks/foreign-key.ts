@@ -6,8 +6,8 @@ import type { Namespace } from '../keys/namespace.ts';
 export type QueueKey = Pick<KeyValue, 'key' | 'keyBytes' | 'lease'>;
 
 /**
- * Tells whether a key in a queue was written by something other than a lock or a campaign. Their keys end with the id of their lease: in hex,
- * or in decimal for the elections of the package etcd3.
+ * Tells whether a key in a queue was written by something other than a lock or a campaign. Their keys end with the id
+ * of their lease: in hex, or in decimal for the elections of the package etcd3.
  */
 export function isForeignKey({ key, lease }: QueueKey): boolean {
   return lease === 0n || !(key.endsWith(`/${lease.toString(16)}`) || key.endsWith(`/${lease}`));

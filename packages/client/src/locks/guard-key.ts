@@ -5,8 +5,8 @@ import type { KeyEvent } from '../watch/key-event.ts';
 import { type ResetEvent, Watch } from '../watch/watch.ts';
 
 /**
- * Ends the lease when its key disappears, by a delete or a restore. The cluster goes on renewing such a lease, while the next client gets the
- * lock. Resolves when the server has created the watch.
+ * Ends the lease when its key disappears, by a delete or a restore. The cluster goes on renewing such a lease, while
+ * the next client gets the lock. Resolves when the server has created the watch.
  */
 export function guardKey(
   parts: ClientParts,

@@ -20,14 +20,17 @@ export class Lock implements AsyncDisposable {
   }
 
   /**
-   * The fencing token: each holder has a larger one than those before it. Send it with every write to the protected resource, which must
-   * reject tokens that are smaller than the largest one that it has seen.
+   * The fencing token: each holder has a larger one than those before it. Send it with every write to the protected
+   * resource, which must reject tokens that are smaller than the largest one that it has seen.
    */
   get token(): number {
     return this.owned.createRevision;
   }
 
-  /** Is aborted with a LeaseLostError when the lock is lost, because its lease could not be renewed in time or its key was deleted, and after `release`. */
+  /**
+   * Is aborted with a LeaseLostError when the lock is lost, because its lease could not be renewed in time or its key
+   * was deleted, and after `release`.
+   */
   get signal(): CancelSignal {
     return this.owned.lease.signal;
   }
@@ -38,8 +41,8 @@ export class Lock implements AsyncDisposable {
   }
 
   /**
-   * The condition that this client still has the lock, for transactions in any namespace. With it the cluster itself does the fencing:
-   * `client.transaction().if(lock.condition).do(…)`.
+   * The condition that this client still has the lock, for transactions in any namespace. With it the cluster itself
+   * does the fencing: `client.transaction().if(lock.condition).do(…)`.
    */
   get condition(): Condition<never> {
     const fixed = { [fixedComparisons]: this.owned.comparisons };

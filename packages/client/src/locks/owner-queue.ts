@@ -17,7 +17,10 @@ import { guardKey } from './guard-key.ts';
 
 /** The options of locks and campaigns. */
 export interface QueueOptions {
-  /** The time after which the cluster passes the ownership on, when the client has stopped without releasing it. The default is 10. */
+  /**
+   * The time after which the cluster passes the ownership on, when the client has stopped without releasing it. The
+   * default is 10.
+   */
   readonly ttlSeconds?: number | undefined;
   /** The client leaves the queue after this time. By default it waits without a limit. */
   readonly waitMs?: number | undefined;
@@ -45,8 +48,8 @@ type Holder = Pick<KeyValue, 'createRevision' | 'lease'>;
 const defaultTtlSeconds = 10;
 
 /**
- * The queue of a lock or an election: keys `<name>/<lease id in hex>` in the order of their create revisions. The first key is the owner.
- * etcd's own clients and `etcdctl lock` use the same keys.
+ * The queue of a lock or an election: keys `<name>/<lease id in hex>` in the order of their create revisions. The first
+ * key is the owner. etcd's own clients and `etcdctl lock` use the same keys.
  */
 export class OwnerQueue {
   private readonly parts: ClientParts;
@@ -95,7 +98,8 @@ export class OwnerQueue {
       const conditions = keys.map((one) => compare.createRevision(one.key, '=', one.createRevision));
       return { key, createRevision, lease, comparisons: compareRequests(this.reader.namespace, bytes, conditions) };
     } catch (error) {
-      // The key must leave the queue, or it would block the others until the lease expires. The caller does not wait for that.
+      // The key must leave the queue, or it would block the others until the lease expires. The caller does not wait
+      // for that.
       this.parts.leases.abandon(lease, 'the client has left the queue');
       throw withCallerStack(error);
     } finally {
@@ -108,7 +112,9 @@ export class OwnerQueue {
     return new LockTimeoutError(`the client did not get ${JSON.stringify(this.name)} in the given time${reason}`);
   }
 
-  /** Warns of a foreign key at once, because `tryLock` and a wait without a limit have no error that could name the key. */
+  /**
+   * Warns of a foreign key at once, because `tryLock` and a wait without a limit have no error that could name the key.
+   */
   private noteObstacle(entry: QueueKey, isForeign: boolean): void {
     const { namespace } = this.reader;
     this.obstacle = isForeign

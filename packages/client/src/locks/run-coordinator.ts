@@ -11,19 +11,23 @@ import { knownOptions } from '../known-options.ts';
 /** The options of `runCoordinator`. */
 export interface RunCoordinatorOptions {
   /**
-   * The time for which the cluster keeps the claim of a run. It must exceed the difference between the clocks of the copies, plus the time by
-   * which a copy can be late. The default is one hour.
+   * The time for which the cluster keeps the claim of a run. It must exceed the difference between the clocks of the
+   * copies, plus the time by which a copy can be late. The default is one hour.
    */
   readonly retentionSeconds?: number | undefined;
   /** The time until `shouldRun` fails. The default is the timeout of the client. */
   readonly timeoutMs?: number | undefined;
 }
 
-/** A new leader may give every lease its whole time again, so a much longer default might never pass in a cluster that is deployed daily. */
+/**
+ * A new leader may give every lease its whole time again, so a much longer default might never pass in a cluster that
+ * is deployed daily.
+ */
 const defaultRetentionSeconds = 3_600;
 
 /**
- * Gives each run of a scheduled job to at most one of several copies of a program. It fits the interface `RunCoordinator` of node-cron.
+ * Gives each run of a scheduled job to at most one of several copies of a program. It fits the interface
+ * `RunCoordinator` of node-cron.
  *
  * A claim outlives the job and its client, and there is no `onComplete`: a copy that is late must still find the claim.
  */

@@ -24,7 +24,10 @@ export interface MirrorOptions {
   readonly signal?: CancelSignal | undefined;
 }
 
-/** Receives changes in their order. `changes` contains all changes of a revision together. If it throws, the mirror ends with this error. */
+/**
+ * Receives changes in their order. `changes` contains all changes of a revision together. If it throws, the mirror ends
+ * with this error.
+ */
 export type ChangeListener<Value> = (changes: readonly KeyEvent<Value>[], revision: number) => void;
 
 const waitMsDefault = 10_000;
@@ -44,7 +47,10 @@ function orderOf(key: Key): string {
   return ascii.test(key) ? key : latin1FromBytes(utf8ToBytes(key));
 }
 
-/** A copy of keys in memory, which follows the changes in the cluster. Reads are synchronous. Iterate over it in the order of the keys. */
+/**
+ * A copy of keys in memory, which follows the changes in the cluster. Reads are synchronous. Iterate over it in the
+ * order of the keys.
+ */
 export class Mirror<Value> implements Iterable<KeyValue<Value>>, AsyncDisposable {
   private readonly parts: ClientParts;
   private readonly reader: KeyValueReader<Value>;
@@ -113,7 +119,9 @@ export class Mirror<Value> implements Iterable<KeyValue<Value>>, AsyncDisposable
     return this.entries.size;
   }
 
-  /** Is aborted when the mirror no longer follows the changes: after `close`, or with the error if it cannot continue. */
+  /**
+   * Is aborted when the mirror no longer follows the changes: after `close`, or with the error if it cannot continue.
+   */
   get signal(): CancelSignal {
     return this.source.signal;
   }
@@ -147,8 +155,8 @@ export class Mirror<Value> implements Iterable<KeyValue<Value>>, AsyncDisposable
   }
 
   /**
-   * Yields the revision of the mirror at once and after changes. Changes that happen while the program does not wait count as one. The
-   * iteration ends when the program ends the mirror, and throws if the mirror fails.
+   * Yields the revision of the mirror at once and after changes. Changes that happen while the program does not wait
+   * count as one. The iteration ends when the program ends the mirror, and throws if the mirror fails.
    *
    * ```ts
    * for await (const _revision of mirror.updates()) configure(mirror);
@@ -185,7 +193,8 @@ export class Mirror<Value> implements Iterable<KeyValue<Value>>, AsyncDisposable
   }
 
   /**
-   * Resolves when the mirror contains all changes up to a revision, for example that of a put. Then the program reads its own writes.
+   * Resolves when the mirror contains all changes up to a revision, for example that of a put. Then the program reads
+   * its own writes.
    * @throws UnavailableError if that takes too long
    */
   async waitFor(revision: number, options: CallOptions = {}): Promise<void> {
@@ -215,7 +224,10 @@ export class Mirror<Value> implements Iterable<KeyValue<Value>>, AsyncDisposable
     }
   }
 
-  /** The client has a new connection and the watch has not continued yet, so a revision may be one of a restored cluster. */
+  /**
+   * The client has a new connection and the watch has not continued yet, so a revision may be one of a restored
+   * cluster.
+   */
   private isRevisionUnverified(): boolean {
     return this.loading === undefined
       ? this.watch.isInterrupted && this.parts.caller.parts.balancer.current !== undefined

@@ -49,7 +49,10 @@ export class SortedEntries<Entry> {
     return undefined;
   }
 
-  /** The keys of a listing arrive in order and need no search. @returns false if the key does not fit at the end of the last chunk */
+  /**
+   * The keys of a listing arrive in order and need no search.
+   * @returns false if the key does not fit at the end of the last chunk
+   */
   private append(key: string, entry: Entry): boolean {
     const last = this.chunks.at(-1);
     if (last === undefined || last.keys.length === chunkLengthMax || key <= (last.keys.at(-1) as string)) return false;
@@ -73,7 +76,10 @@ export class SortedEntries<Entry> {
     return entry;
   }
 
-  /** Returns the entries from `from` on, up to `end`, which is excluded; undefined means no end. The map must not change meanwhile. */
+  /**
+   * Returns the entries from `from` on, up to `end`, which is excluded; undefined means no end. The map must not change
+   * meanwhile.
+   */
   *range(from = '', end?: string): IterableIterator<Entry> {
     for (let index = this.chunkOf(from); index < this.chunks.length; index++) {
       const { keys, entries } = this.chunks[index] as Chunk<Entry>;

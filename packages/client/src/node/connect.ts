@@ -111,7 +111,10 @@ function nodeDeps({ tls, connectTimeoutMs = 5_000, responseBytesMax }: ConnectOp
   };
 }
 
-/** Each attempt begins with another address of the name, because the member at the first one may accept connections and not work. */
+/**
+ * Each attempt begins with another address of the name, because the member at the first one may accept connections and
+ * not work.
+ */
 function rotatedLookup(attempt: number): LookupFunction {
   return (host, options, callback) =>
     dns.lookup(host, { ...options, all: true }, (error, found) => {

@@ -1,6 +1,6 @@
 /**
- * Lets writes wait until the servers have created the watches that the program has begun before. So a watch reports every change that the
- * same client makes after it.
+ * Lets writes wait until the servers have created the watches that the program has begun before. So a watch reports
+ * every change that the same client makes after it.
  */
 export class Beginnings {
   /** The numbers of the watches that are not created yet, in ascending order. */

@@ -6,10 +6,15 @@ const { Status } = services.Maintenance.methods;
 const { WatchRequest } = etcdserverpb;
 const request = WatchRequest.encode(WatchRequest.create({ progressRequest: {} }));
 
-/** Idle watches learn the current revision this often. Otherwise they would continue from a revision that is compacted by then. */
+/**
+ * Idle watches learn the current revision this often. Otherwise they would continue from a revision that is compacted
+ * by then.
+ */
 const intervalMs = 60_000;
 
-/** The first patch release of a minor version that does not confirm a revision before it has sent all events up to it. */
+/**
+ * The first patch release of a minor version that does not confirm a revision before it has sent all events up to it.
+ */
 const reliableSince: Readonly<Record<string, number>> = { '3.4': 25, '3.5': 8 };
 
 function isReliable(version: string): boolean {
@@ -48,7 +53,9 @@ export class ProgressRequests {
     this.timer = undefined;
   }
 
-  /** @returns false if the server does not respond reliably. A server does not respond at all while a watch is behind. */
+  /**
+   * @returns false if the server does not respond reliably. A server does not respond at all while a watch is behind.
+   */
   send(): boolean {
     this.write?.(request);
     return this.write !== undefined;

@@ -33,8 +33,8 @@ function changeOf({ key, modRevision, version, value }: mvccpb.KeyValue): SeenCh
 }
 
 /**
- * Remembers enough of what a watch has received to tell whether a cluster still has this history. A restored or new cluster uses the same
- * revisions for other changes, and it has the same id if its members have the same URLs.
+ * Remembers enough of what a watch has received to tell whether a cluster still has this history. A restored or new
+ * cluster uses the same revisions for other changes, and it has the same id if its members have the same URLs.
  */
 export class SeenHistory {
   private readonly caller: Caller;
@@ -85,7 +85,10 @@ export class SeenHistory {
     if (deleted !== undefined) this.lastDelete = changeOf(deleted);
   }
 
-  /** Compares the id, the revision and the last changes. The reads are linearizable, so a member that lags makes no difference. */
+  /**
+   * Compares the id, the revision and the last changes. The reads are linearizable, so a member that lags makes no
+   * difference.
+   */
   async isInCluster(): Promise<boolean> {
     let response: etcdserverpb.RangeResponse | undefined;
     try {
@@ -105,7 +108,9 @@ export class SeenHistory {
     );
   }
 
-  /** Compares the number of keys at a revision, and looks for unknown puts. The server reads the whole range for this. */
+  /**
+   * Compares the number of keys at a revision, and looks for unknown puts. The server reads the whole range for this.
+   */
   async hasSameKeys(revision: number): Promise<boolean> {
     if (this.keys === undefined || this.isPartial) return true;
     const minModRevision = (this.lastPut?.modRevision ?? 0) + 1;

@@ -14,7 +14,10 @@ const { path } = services.Watch.methods.Watch;
 
 /** A watch on the common stream. */
 export interface MultiplexedWatch {
-  /** Finds out whether the cluster has the history that the watch continues. @returns undefined if no check is needed */
+  /**
+   * Finds out whether the cluster has the history that the watch continues.
+   * @returns undefined if no check is needed
+   */
   checkHistory(): Promise<boolean> | undefined;
   /** Returns the request that creates the watch, or creates it again after the last received event. */
   createRequest(): WatchCreateRequest;
@@ -55,8 +58,8 @@ const spansBytesMin = 1024;
 const statusText = /^rpc error: code = \w+ desc = /;
 
 /**
- * Carries all watches of a client on one stream. If the stream ends, the client opens another one, possibly at another member, and every watch
- * continues after its last event.
+ * Carries all watches of a client on one stream. If the stream ends, the client opens another one, possibly at another
+ * member, and every watch continues after its last event.
  */
 export class WatchMultiplexer {
   private readonly caller: Caller;
@@ -189,7 +192,10 @@ export class WatchMultiplexer {
     }
   }
 
-  /** Creates a watch after the check of its history. The result is valid only for the stream that was open during the whole check. */
+  /**
+   * Creates a watch after the check of its history. The result is valid only for the stream that was open during the
+   * whole check.
+   */
   private admit(attachment: Attachment): void {
     const { stream } = this;
     const isCurrent = () => this.stream === stream && attachment.state === 'unsent';

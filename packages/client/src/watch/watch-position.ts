@@ -1,8 +1,8 @@
 import type { mvccpb } from '@quorate/api';
 
 /**
- * Knows which events of a watch have arrived, so that it continues on another stream exactly after them. The server may split the events of
- * one revision into several responses, and the stream may end between them.
+ * Knows which events of a watch have arrived, so that it continues on another stream exactly after them. The server may
+ * split the events of one revision into several responses, and the stream may end between them.
  */
 export class WatchPosition {
   /** The first revision that is still missing, at least in part; 0 before the watch has begun. */

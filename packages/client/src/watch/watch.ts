@@ -27,9 +27,14 @@ export interface WatchOptions {
   readonly previous?: boolean | undefined;
   /** Reports only puts or only deletes. */
   readonly only?: 'put' | 'delete' | undefined;
-  /** Also reports when the server confirms that there are no further changes: `batches` then returns a batch without events. */
+  /**
+   * Also reports when the server confirms that there are no further changes: `batches` then returns a batch without
+   * events.
+   */
   readonly progress?: boolean | undefined;
-  /** The watch fails with an UnavailableError if no server has created it after this time. By default it keeps trying. */
+  /**
+   * The watch fails with an UnavailableError if no server has created it after this time. By default it keeps trying.
+   */
   readonly timeoutMs?: number | undefined;
   /** Ends the watch. */
   readonly signal?: CancelSignal | undefined;
@@ -38,8 +43,9 @@ export interface WatchOptions {
 /** The options of a watch that begins with the existing keys. */
 export interface SnapshotWatchOptions extends Omit<WatchOptions, 'fromRevision' | 'only'> {
   /**
-   * The watch begins with the keys that exist: an event `reset`, and one `put` for each key. It does so again if a compaction has removed
-   * changes that it has not reported yet, or if the cluster was restored, instead of failing with a CompactedError.
+   * The watch begins with the keys that exist: an event `reset`, and one `put` for each key. It does so again if a
+   * compaction has removed changes that it has not reported yet, or if the cluster was restored, instead of failing
+   * with a CompactedError.
    */
   readonly snapshot: true;
 }
@@ -74,8 +80,8 @@ const listAgainMs = 100;
 const done = { done: true, value: undefined } as const;
 
 /**
- * The changes of keys, in their order and without gaps or repetitions, also across lost connections. Iterate over it once, or pass a callback
- * to `forEach`.
+ * The changes of keys, in their order and without gaps or repetitions, also across lost connections. Iterate over it
+ * once, or pass a callback to `forEach`.
  */
 export class Watch<Event> implements AsyncIterable<Event>, AsyncDisposable, MultiplexedWatch {
   private readonly parts: ClientParts;
@@ -163,8 +169,8 @@ export class Watch<Event> implements AsyncIterable<Event>, AsyncDisposable, Mult
   }
 
   /**
-   * The program has taken all changes up to this revision, so a new watch can continue after it. A transaction counts when the program has
-   * taken its last event.
+   * The program has taken all changes up to this revision, so a new watch can continue after it. A transaction counts
+   * when the program has taken its last event.
    */
   get revision(): number {
     return this.takenRevision;
@@ -192,8 +198,8 @@ export class Watch<Event> implements AsyncIterable<Event>, AsyncDisposable, Mult
   }
 
   /**
-   * Calls `callback` with each event, and waits for the promise that it may return. Resolves when the watch was closed. Rejects when the
-   * watch or the callback has failed.
+   * Calls `callback` with each event, and waits for the promise that it may return. Resolves when the watch was closed.
+   * Rejects when the watch or the callback has failed.
    */
   async forEach(callback: (event: Event) => unknown): Promise<void> {
     // The callback never runs before this method returns.
@@ -292,7 +298,10 @@ export class Watch<Event> implements AsyncIterable<Event>, AsyncDisposable, Mult
     });
   }
 
-  /** Wakes the program if it waits. If so, its batch leaves the queue at once, so that a large one does not pause the watch. */
+  /**
+   * Wakes the program if it waits. If so, its batch leaves the queue at once, so that a large one does not pause the
+   * watch.
+   */
   private deliver(): void {
     const { onBatch } = this;
     if (onBatch === undefined) return;
@@ -431,7 +440,8 @@ export class Watch<Event> implements AsyncIterable<Event>, AsyncDisposable, Mult
         if (this.end === undefined) this.attach();
       },
       (error: unknown) => {
-        // Only the first listing fails without a cluster, because the endpoints may be wrong. Later ones wait, as the watch does.
+        // Only the first listing fails without a cluster, because the endpoints may be wrong. Later ones wait, as the
+        // watch does.
         const canWait = isOutage(error) && this.position.revision > 0;
         // A restore between two pages may remove the revision of the listing.
         const isGone = error instanceof CompactedError || isFutureRevision(error);

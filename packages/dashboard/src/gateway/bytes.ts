@@ -1,6 +1,6 @@
 /**
- * Bytes as a string with one character for each byte. Keys and values are held in this form: it compares like bytes, works as a key of a Map, and
- * `atob` and `btoa` convert it.
+ * Bytes as a string with one character for each byte. Keys and values are held in this form: it compares like bytes,
+ * works as a key of a Map, and `atob` and `btoa` convert it.
  */
 export type ByteString = string;
 
@@ -43,7 +43,10 @@ export function displayName(string: ByteString): string {
   );
 }
 
-/** Returns the bytes of a name that the user has made from the display name of `original`. Escapes count only if that name needed them. */
+/**
+ * Returns the bytes of a name that the user has made from the display name of `original`. Escapes count only if that
+ * name needed them.
+ */
 export function fromEditedName(name: string, original: ByteString): ByteString {
   const bytes = fromText(name);
   if (toText(original) !== undefined) return bytes;
@@ -57,7 +60,10 @@ export function preview(string: ByteString, bytesMax: number): string {
   return displayName(string.slice(0, end)) + (end < string.length ? '…' : '');
 }
 
-/** Returns the first key after all keys with this prefix. For an empty prefix it is `\0`, which means the end of all keys. */
+/**
+ * Returns the first key after all keys with this prefix. For an empty prefix it is `\0`, which means the end of all
+ * keys.
+ */
 export function prefixEnd(prefix: ByteString): ByteString {
   for (let i = prefix.length - 1; i >= 0; i--) {
     const byte = prefix.charCodeAt(i);

@@ -15,8 +15,8 @@ export interface GatewayDeps {
 export interface CallOptions {
   readonly signal?: AbortSignal | undefined;
   /**
-   * The number of the endpoint that shall answer, if a proxy has several. A member ignores it, so the caller must look at the `member_id` in the
-   * header of the response.
+   * The number of the endpoint that shall answer, if a proxy has several. A member ignores it, so the caller must look
+   * at the `member_id` in the header of the response.
    */
   readonly endpoint?: number | undefined;
 }
@@ -27,7 +27,9 @@ interface ErrorBody {
   readonly error?: string | { readonly code?: number; readonly grpc_code?: number; readonly message?: string };
 }
 
-/** The gRPC codes of responses that are no JSON. They come from proxies, and for calls that the server does not know. */
+/**
+ * The gRPC codes of responses that are no JSON. They come from proxies, and for calls that the server does not know.
+ */
 const codes: Readonly<Record<number, number>> = { 404: 12, 502: 14, 503: 14, 504: 14 };
 
 function errorOf(status: number, body: string): GatewayError {

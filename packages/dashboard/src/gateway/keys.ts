@@ -51,7 +51,10 @@ export interface SaveOptions {
   readonly lease?: string | undefined;
 }
 
-/** Writes a key if nobody has changed it since `baseRevision`. Otherwise nothing is written, and the current key is returned. */
+/**
+ * Writes a key if nobody has changed it since `baseRevision`. Otherwise nothing is written, and the current key is
+ * returned.
+ */
 export async function saveKey(
   gateway: Gateway,
   key: ByteString,
@@ -69,7 +72,10 @@ export async function saveKey(
   return { saved: false, current: current && keyValueOf(current) };
 }
 
-/** Writes the value and the lease of `source` to a new key, in one transaction that fails if the source has changed or the target exists. */
+/**
+ * Writes the value and the lease of `source` to a new key, in one transaction that fails if the source has changed or
+ * the target exists.
+ */
 export async function copyKey(
   gateway: Gateway,
   source: KeyValue,

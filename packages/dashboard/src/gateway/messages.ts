@@ -1,5 +1,5 @@
-// The messages of the JSON gateway, with the fields that the page uses. 64-bit numbers are strings, bytes are base64, and zero values are
-// left out.
+// The messages of the JSON gateway, with the fields that the page uses. 64-bit numbers are strings, bytes are base64,
+// and zero values are left out.
 
 export interface Header {
   readonly cluster_id?: string;

@@ -22,7 +22,10 @@ const firstPageKeys = 16;
 const pageKeysMax = 10_000;
 const pageBytes = 2 * 1024 * 1024;
 
-/** Reads all keys with a prefix at one revision. The size of the values in a page determines the number of keys in the next one. */
+/**
+ * Reads all keys with a prefix at one revision. The size of the values in a page determines the number of keys in the
+ * next one.
+ */
 export async function* readPages(
   gateway: Gateway,
   prefix: ByteString,

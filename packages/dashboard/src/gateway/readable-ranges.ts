@@ -34,7 +34,10 @@ export function rangesWithin(ranges: readonly KeyRange[], bounds: KeyRange): rea
   return merged;
 }
 
-/** Returns the ranges that the user's roles allow to read, or undefined if no restriction is known. Users may read their own roles. */
+/**
+ * Returns the ranges that the user's roles allow to read, or undefined if no restriction is known. Users may read their
+ * own roles.
+ */
 export async function readableRanges(gateway: Gateway, signal?: AbortSignal): Promise<readonly KeyRange[] | undefined> {
   const name = gateway.currentUser;
   const user = name === '' ? undefined : await ifPermitted(gateway.call('auth/user/get', { name }, { signal }));
@@ -52,7 +55,10 @@ export async function readableRanges(gateway: Gateway, signal?: AbortSignal): Pr
 
 type PageRequest = Calls['kv/range'][0] & { range_end: string; limit: number };
 
-/** Returns a function that reads a range as if the cluster had only the keys that the user may read. It fails if the user may read none of the first range. */
+/**
+ * Returns a function that reads a range as if the cluster had only the keys that the user may read. It fails if the
+ * user may read none of the first range.
+ */
 export function permittedReader(
   gateway: Gateway,
   signal?: AbortSignal,

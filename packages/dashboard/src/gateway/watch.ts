@@ -32,7 +32,10 @@ export interface WatchOptions {
 const retryMsMin = 250;
 const retryMsMax = 5_000;
 
-/** Watches keys and resumes after a lost connection without missing a change. Returns when the signal aborts, and throws errors that stay. */
+/**
+ * Watches keys and resumes after a lost connection without missing a change. Returns when the signal aborts, and throws
+ * errors that stay.
+ */
 export async function watch(gateway: Gateway, key: ByteString, options: WatchOptions): Promise<void> {
   const { signal, onInterrupted = () => {} } = options;
   const position = { next: options.startRevision ?? 0 };

@@ -36,8 +36,8 @@ export interface SuiteOptions<Tested extends Cluster> {
 const stepMs = 20_000;
 
 /**
- * Defines tests that use the dashboard in a browser. A single member of Quorate serves the page itself; for other clusters `quorate dashboard`
- * does. Each test has a page of its own, and fails if the page logs an error.
+ * Defines tests that use the dashboard in a browser. A single member of Quorate serves the page itself; for other
+ * clusters `quorate dashboard` does. Each test has a page of its own, and fails if the page logs an error.
  */
 export function dashboardSuite<Tested extends Cluster>(name: string, options: SuiteOptions<Tested>): void {
   const executable = findChromium();

@@ -14,14 +14,17 @@ const pollMs = 50;
 const staleMs = 5_000;
 
 export interface FlockMarker {
-  /** Throws if another program has taken this one for crashed. It uses the disk only after the process was suspended or blocked. */
+  /**
+   * Throws if another program has taken this one for crashed. It uses the disk only after the process was suspended or
+   * blocked.
+   */
   readonly confirm: () => void;
   readonly release: () => void;
 }
 
 /**
- * Shows a flock(2) to programs that cannot test for one, by a file whose time changes. A socket would be more exact, but many programs fail
- * to copy a directory that has one.
+ * Shows a flock(2) to programs that cannot test for one, by a file whose time changes. A socket would be more exact,
+ * but many programs fail to copy a directory that has one.
  */
 export async function markFlock(target: LockTarget, exclusive: boolean): Promise<FlockMarker> {
   // The caller has the flock, so the owners of these markers have ended.
@@ -62,7 +65,10 @@ export async function markFlock(target: LockTarget, exclusive: boolean): Promise
   };
 }
 
-/** Tells whether a running program has marked a conflicting flock. After a crash of that program this takes a few seconds. */
+/**
+ * Tells whether a running program has marked a conflicting flock. After a crash of that program this takes a few
+ * seconds.
+ */
 export async function hasFlockMarker(target: LockTarget, exclusive: boolean): Promise<boolean> {
   for (const marker of await conflictingMarkers(target, exclusive)) {
     if (await isTouched(marker)) return true;

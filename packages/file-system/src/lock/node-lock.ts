@@ -23,7 +23,10 @@ export interface NodeLock {
 export interface NodeLockOptions {
   /** The program `flock` of util-linux or busybox, which calls flock(2) on an inherited descriptor. */
   readonly flockProgram: string;
-  /** The file in which Linux lists the locks. It omits those of flock(2) that a process outside of our namespace has taken. */
+  /**
+   * The file in which Linux lists the locks. It omits those of flock(2) that a process outside of our namespace has
+   * taken.
+   */
   readonly procLocks: string;
 }
 
@@ -48,7 +51,8 @@ export async function acquireLock(
     lock.release();
     return undefined;
   }
-  // flock(2) ignores the locks of fcntl(2). These protect segments of etcd's log, which are never empty. The list takes up to 50 ms.
+  // flock(2) ignores the locks of fcntl(2). These protect segments of etcd's log, which are never empty. The list takes
+  // up to 50 ms.
   const listed = fs.fstatSync(target.fd).size === 0 ? [] : await listedLocks(target, options);
   if (!listed.some((lock) => lock.kind !== 'FLOCK' && (exclusive || lock.exclusive))) {
     const marker = options.isLockFile ? await markFlock(target, exclusive) : { release() {} };
@@ -106,8 +110,8 @@ async function listedLocks({ dev, ino }: LockTarget, options: NodeLockOptions): 
 }
 
 /**
- * A flock(2) belongs to the open file description, which a child shares when it inherits our descriptor. So the lock stays with us when the
- * program ends.
+ * A flock(2) belongs to the open file description, which a child shares when it inherits our descriptor. So the lock
+ * stays with us when the program ends.
  * @returns the id of the process that took the lock
  */
 function runFlock(program: string, how: '-x' | '-s' | '-u', fd: number): Promise<number | 'locked' | 'unsupported'> {

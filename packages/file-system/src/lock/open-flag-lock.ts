@@ -10,8 +10,8 @@ const bsdFlags = { exclusive: 0x20, shared: 0x10 };
 export const hasOpenFlagLocks = ['win32', 'darwin', 'freebsd', 'netbsd', 'openbsd'].includes(process.platform);
 
 /**
- * Locks a file by a second descriptor. On macOS and BSD that takes a flock(2). Windows denies all other opens instead, so there the lock is
- * on a file beside the target.
+ * Locks a file by a second descriptor. On macOS and BSD that takes a flock(2). Windows denies all other opens instead,
+ * so there the lock is on a file beside the target.
  */
 export function lockByOpenFlag(target: LockTarget, exclusive: boolean): LockAttempt {
   const { O_CREAT, O_NONBLOCK } = fs.constants;
@@ -26,7 +26,8 @@ export function lockByOpenFlag(target: LockTarget, exclusive: boolean): LockAtte
     return () => fs.closeSync(fd);
   } catch (error) {
     const { code } = error as NodeJS.ErrnoException;
-    // Windows reports EPERM while it deletes the file of a previous holder, but also to a reader who may not create the file.
+    // Windows reports EPERM while it deletes the file of a previous holder, but also to a reader who may not create the
+    // file.
     return code === 'EBUSY' || code === 'EAGAIN' || (code === 'EPERM' && exclusive) ? 'locked' : 'unsupported';
   }
 }

@@ -5,18 +5,21 @@ import { setTimeout } from 'node:timers';
 import { removeLockFile, uniqueLockPrefix } from './lock-files.ts';
 import type { LockAttempt, LockTarget } from './lock-target.ts';
 
-/** A socket is named `.INODE-RANDOM-KIND.lock`. The kind is `x` (exclusive), `s` (shared) or `n` (new, may not listen yet). */
+/**
+ * A socket is named `.INODE-RANDOM-KIND.lock`. The kind is `x` (exclusive), `s` (shared) or `n` (new, may not listen
+ * yet).
+ */
 const namePattern = /^\.(\d+)-[0-9a-f]+-([xsn])\.lock$/;
 const addressBytesMax = 103;
 const collisionsMax = 8;
 const collisionPauseMsMax = 20;
 
 /**
- * Locks a file by a Unix socket that listens in its directory. The kernel refuses connections as soon as the owner has ended, and accepts
- * them while it is suspended. That holds across containers and needs no process id.
+ * Locks a file by a Unix socket that listens in its directory. The kernel refuses connections as soon as the owner has
+ * ended, and accepts them while it is suspended. That holds across containers and needs no process id.
  *
- * Each contender publishes its own socket and then looks for others, so that of two at least one sees the other. No name is used twice,
- * so anyone may remove a socket that refuses connections.
+ * Each contender publishes its own socket and then looks for others, so that of two at least one sees the other. No
+ * name is used twice, so anyone may remove a socket that refuses connections.
  */
 export async function lockBySocket(target: LockTarget, exclusive: boolean): Promise<LockAttempt> {
   const directory = path.dirname(target.path);
@@ -37,14 +40,20 @@ export async function lockBySocket(target: LockTarget, exclusive: boolean): Prom
   return 'locked';
 }
 
-/** Locks by one of Linux's sockets without a file, where the directory cannot hold one. Only the same network namespace sees it. */
+/**
+ * Locks by one of Linux's sockets without a file, where the directory cannot hold one. Only the same network namespace
+ * sees it.
+ */
 export async function lockByAbstractSocket({ dev, ino }: LockTarget, exclusive: boolean): Promise<LockAttempt> {
   const address = `\0quorate-${dev}-${ino}`;
   if (exclusive) return listen(address);
   return (await isListening(address)) ? 'locked' : 'unsupported';
 }
 
-/** Tells whether a socket other than `ownName` conflicts with the lock. It removes the sockets of programs that have ended. */
+/**
+ * Tells whether a socket other than `ownName` conflicts with the lock. It removes the sockets of programs that have
+ * ended.
+ */
 export async function isLockedBySocket(target: LockTarget, exclusive: boolean, ownName?: string): Promise<boolean> {
   const directory = path.dirname(target.path);
   // A user may be allowed to read a file, and not to list its directory.

@@ -29,8 +29,8 @@ interface SplitMessage {
 }
 
 /**
- * Returns the JSON text of an encoded message in pieces of some ten KiB. The message may be large or have very many messages in it, for
- * example keys. It is converted in slices, so that it does not block the event loop.
+ * Returns the JSON text of an encoded message in pieces of some ten KiB. The message may be large or have very many
+ * messages in it, for example keys. It is converted in slices, so that it does not block the event loop.
  * @param escapeText escapes characters of the text
  * @throws DecodeError (as a rejection)
  */
@@ -144,7 +144,10 @@ class JsonWriter {
   }
 }
 
-/** Tells whether the messages of a field are written one by one. A small single message is written with the other fields. */
+/**
+ * Tells whether the messages of a field are written one by one. A small single message is written with the other
+ * fields.
+ */
 function isWrittenSeparately(field: Field, bytes: number): boolean {
   return field.label === 'repeated' || (field.label === undefined && bytes > unslicedBytesMax);
 }

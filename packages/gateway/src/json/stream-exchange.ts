@@ -24,7 +24,10 @@ export function serveStream(call: GatewayCall, request: HttpRequest, response: H
   });
 }
 
-/** Opens the call and sends its messages as the response. If the call fails at once, it sends the error and returns undefined. */
+/**
+ * Opens the call and sends its messages as the response. If the call fails at once, it sends the error and returns
+ * undefined.
+ */
 function openStream(call: GatewayCall, response: HttpResponse): LocalStream | undefined {
   const { method, client, slices, metadata, timeoutMs } = call;
   const lines = new ResponseLines(response);
@@ -81,7 +84,10 @@ class ResponseLines {
   }
 }
 
-/** Sends each JSON object of the body to the call when it is complete. A malformed one ends the requests without an error, as in etcd. */
+/**
+ * Sends each JSON object of the body to the call when it is complete. A malformed one ends the requests without an
+ * error, as in etcd.
+ */
 function sendRequests(call: GatewayCall, body: RequestBody, stream: LocalStream): void {
   const splitter = new ValueSplitter(call.jsonBytesMax);
   let hasEnded = false;

@@ -24,8 +24,8 @@ export interface SplitValues {
 }
 
 /**
- * Splits a stream of bytes into JSON objects. It returns an object after its last brace, and leaves errors inside it to the parser. It
- * reads every byte once, however small the chunks are.
+ * Splits a stream of bytes into JSON objects. It returns an object after its last brace, and leaves errors inside it to
+ * the parser. It reads every byte once, however small the chunks are.
  */
 export class ValueSplitter {
   private readonly valueBytesMax: number;

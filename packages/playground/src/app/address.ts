@@ -13,7 +13,10 @@ const updateMs = 400;
 
 export const lessonLink = ({ id }: Lesson): string => `#lesson=${id}`;
 
-/** Keeps the player and the address of the page in step: `#lesson=NAME`, `#lesson=NAME/SCENE`, `#lesson=NAME@STEP`, `#free` or `#run=…`. */
+/**
+ * Keeps the player and the address of the page in step: `#lesson=NAME`, `#lesson=NAME/SCENE`, `#lesson=NAME@STEP`,
+ * `#free` or `#run=…`.
+ */
 export class Address {
   readonly player: Player;
   /** Why the link that the user has opened does not work. */

@@ -4,8 +4,8 @@ import type { RunSteps } from '@quorate/simulated-io';
 const stepsPerBatchMax = 64;
 
 /**
- * Runs each step in a task of its own, because a browser settles all promises between two tasks. Messages are the only tasks without a
- * minimum delay.
+ * Runs each step in a task of its own, because a browser settles all promises between two tasks. Messages are the only
+ * tasks without a minimum delay.
  */
 export const runSteps: RunSteps = (step) =>
   new Promise((resolve, reject) => {

@@ -73,7 +73,9 @@ export async function openFiles({ clock, disk, random }: ProcessDeps): Promise<N
   return { isNew, snapshots, snapshot, ...(await Wal.open(deps, walOptions, record)) };
 }
 
-/** One process of a node, from its start to its crash: the replica of the server with the playground's state machine. */
+/**
+ * One process of a node, from its start to its crash: the replica of the server with the playground's state machine.
+ */
 export class NodeProcess {
   readonly raft: ObservedRaft;
   readonly wal: ObservedWal;

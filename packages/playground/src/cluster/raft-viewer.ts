@@ -70,7 +70,9 @@ export class RaftViewer {
     };
   }
 
-  /** Logs with the same last entry are equal (Raft paper, section 5.3), so the view is built again only for another one. */
+  /**
+   * Logs with the same last entry are equal (Raft paper, section 5.3), so the view is built again only for another one.
+   */
   private logView({ unstableSnapshot: snapshot, unstableEntries, unstableOffset }: Inspection, last: string): LogView {
     const snapshotIndex = snapshot?.metadata.index ?? this.storage.firstIndex() - 1;
     const key = `${snapshotIndex} ${last}`;

@@ -118,7 +118,10 @@ export class Register implements StateMachine<true>, AppliedEntries {
     return { id: 0n, result: true, confState };
   }
 
-  /** Another change may have been applied since this one was proposed. All nodes decide alike, because they have the same state. */
+  /**
+   * Another change may have been applied since this one was proposed. All nodes decide alike, because they have the
+   * same state.
+   */
   private isValid({ changes }: ConfChangeV2): boolean {
     const voters = new Set(this.confState.voters);
     for (const { type, nodeId } of changes) {

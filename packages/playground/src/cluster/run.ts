@@ -16,7 +16,9 @@ export interface TimedAction extends Position {
   readonly action: Action;
 }
 
-/** A cluster with its history. The settings and the actions determine every frame. Only one method may run at a time. */
+/**
+ * A cluster with its history. The settings and the actions determine every frame. Only one method may run at a time.
+ */
 export class Run {
   readonly settings: Settings;
   readonly frames: Frame[] = [];
@@ -112,8 +114,8 @@ export class Run {
   }
 
   /**
-   * Takes an action at an earlier or the last frame, instead of everything after it. A node finishes the steps of its event before it gets
-   * another input; only a crash interrupts them.
+   * Takes an action at an earlier or the last frame, instead of everything after it. A node finishes the steps of its
+   * event before it gets another input; only a crash interrupts them.
    * @returns the run with the action, which may be this one, and the action's first frame; undefined at the limits
    */
   async actAt(index: number, atMs: number, action: Action): Promise<{ run: Run; frame: number } | undefined> {

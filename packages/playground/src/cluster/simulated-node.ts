@@ -60,7 +60,8 @@ export class SimulatedNode {
   async start(settings: Settings): Promise<void> {
     const { scheduler, send, onStep, onRemoved, onFatal } = this.deps;
     const { crashes } = this;
-    // After a crash in the middle of an event, the code of the process runs to the end of that event. It must have no effect.
+    // After a crash in the middle of an event, the code of the process runs to the end of that event. It must have no
+    // effect.
     const whileUp =
       <Value>(effect: (value: Value) => void) =>
       (value: Value) => {

@@ -33,7 +33,9 @@ export function explainCampaign(effect: Effect, cause: string): Explanation | un
   return { by: 'Raft.becomePreCandidate', text };
 }
 
-/** Explains what a leader has concluded from a new acknowledgement, if anything. `cause` follows the name of the node. */
+/**
+ * Explains what a leader has concluded from a new acknowledgement, if anything. `cause` follows the name of the node.
+ */
 export function explainCommit({ before, after }: Effect, cause: string): Explanation | undefined {
   if (before.role !== 'leader' || after.role !== 'leader') return undefined;
   const start = `${nameOf(after.id)} ${cause}`;

@@ -1,4 +1,5 @@
-// Tests the page of an installed package in Chromium. `npm run package` runs this file with the path of the installed command.
+// Tests the page of an installed package in Chromium. `npm run package` runs this file with the path of the installed
+// command.
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
 import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';

@@ -42,7 +42,8 @@ export class ClientWatcher implements Receiver {
     this.parameters = watch.parameters;
     this.fromRevision = start.fromRevision;
     this.header = start.header;
-    // This field precedes the encoded shared response, which has no watch id. The fields of a message may have any order.
+    // This field precedes the encoded shared response, which has no watch id. The fields of a message may have any
+    // order.
     this.watchIdField = AnyIdWatchResponse.encode(AnyIdWatchResponse.create({ watchId: id }));
   }
 

@@ -48,8 +48,8 @@ export type Created =
   | { readonly rejection: etcdserverpb.WatchResponse };
 
 /**
- * Distributes the events of one watch at the servers to any number of receivers. If its stream fails, it continues on a new stream after
- * the last delivered revision, possibly on another server.
+ * Distributes the events of one watch at the servers to any number of receivers. If its stream fails, it continues on a
+ * new stream after the last delivered revision, possibly on another server.
  */
 export class SharedWatch {
   readonly parameters: WatchParameters;
@@ -100,7 +100,9 @@ export class SharedWatch {
     if (this.receivers.size === 0 && this.creationCallbacks.length === 0) this.end();
   }
 
-  /** Calls `callback` when the servers confirm that they have sent all events up to a revision. This may never happen. */
+  /**
+   * Calls `callback` when the servers confirm that they have sent all events up to a revision. This may never happen.
+   */
   requestProgress(callback: (header: etcdserverpb.ResponseHeader) => void): void {
     this.progressCallbacks.push(callback);
     this.stream?.write(WatchRequest.encode(WatchRequest.create({ progressRequest: {} })));

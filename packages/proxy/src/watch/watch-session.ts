@@ -11,7 +11,10 @@ type ResponseHeader = etcdserverpb.ResponseHeader;
 /** A session uses the shared watches, and reads the current revision. */
 export interface WatchSessionDeps {
   readonly pool: WatchPool;
-  /** Reads the response header of a server with the permissions of the caller. The header is undefined if the read fails. */
+  /**
+   * Reads the response header of a server with the permissions of the caller. The header is undefined if the read
+   * fails.
+   */
   readonly readHeader: (parameters: WatchParameters, onHeader: (header: ResponseHeader | undefined) => void) => void;
 }
 
@@ -19,9 +22,9 @@ export interface WatchSessionDeps {
 const queuedMax = 64;
 
 /**
- * Serves the watch stream of one client. It handles the requests one by one, so that the responses have the same order. While the client
- * does not read fast enough, its watchers leave the shared watches. Later they continue on private watches after the last revision that
- * they sent.
+ * Serves the watch stream of one client. It handles the requests one by one, so that the responses have the same order.
+ * While the client does not read fast enough, its watchers leave the shared watches. Later they continue on private
+ * watches after the last revision that they sent.
  */
 export class WatchSession {
   readonly call: StreamCall;

@@ -30,8 +30,9 @@ function refuse(text: string): never {
 }
 
 /**
- * Computes the membership that results from a change, without modifying the current one (chapter 4 of the thesis). All three methods throw
- * a `RaftError` raft/invalid-conf-change when the change is not allowed, and check the invariants of their result.
+ * Computes the membership that results from a change, without modifying the current one (chapter 4 of the thesis). All
+ * three methods throw a `RaftError` raft/invalid-conf-change when the change is not allowed, and check the invariants
+ * of their result.
  */
 export class Changer {
   private readonly base: Membership;
@@ -39,8 +40,8 @@ export class Changer {
   private readonly newInflights: () => Inflights;
 
   /**
-   * `lastIndex` is the last index of the log. The leader probes a new node from there, because the node will most likely get a snapshot
-   * with all earlier entries. `newInflights` creates the window of a new node.
+   * `lastIndex` is the last index of the log. The leader probes a new node from there, because the node will most
+   * likely get a snapshot with all earlier entries. `newInflights` creates the window of a new node.
    */
   constructor(base: Membership, lastIndex: number, newInflights: () => Inflights) {
     this.base = base;
@@ -59,7 +60,10 @@ export class Changer {
     return finish(draft);
   }
 
-  /** Enters a joint configuration: the current voters become the outgoing half, and the changes create the incoming half. */
+  /**
+   * Enters a joint configuration: the current voters become the outgoing half, and the changes create the incoming
+   * half.
+   */
   enterJoint(autoLeave: boolean, changes: readonly ConfChangeSingle[]): Membership {
     const draft = this.createDraft();
     if (draft.config.outgoing.size > 0) refuse('config is already joint');

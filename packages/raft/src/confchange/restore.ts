@@ -5,15 +5,15 @@ import type { Inflights } from '../tracker/inflights.ts';
 import { Changer, type Membership } from './changer.ts';
 
 /**
- * Returns the membership of a stored configuration. It applies the changes that could have led to this configuration, so that the result
- * satisfies their invariants. {@link Changer} explains `lastIndex` and `newInflights`.
+ * Returns the membership of a stored configuration. It applies the changes that could have led to this configuration,
+ * so that the result satisfies their invariants. {@link Changer} explains `lastIndex` and `newInflights`.
  * @throws {RaftError} raft/invalid-conf-change
  */
 export function restoreMembership(stored: ConfState, lastIndex: number, newInflights: () => Inflights): Membership {
   const change = (type: ConfChangeType) => (nodeId: bigint) => ({ type, nodeId });
   const outgoing = stored.votersOutgoing.map(change(ConfChangeType.AddNode));
-  // The first changes remove all outgoing voters, and the next ones add the incoming voters. Learners come last. Those in `learnersNext`
-  // are still outgoing voters, so the changer keeps them in that list.
+  // The first changes remove all outgoing voters, and the next ones add the incoming voters. Learners come last. Those
+  // in `learnersNext` are still outgoing voters, so the changer keeps them in that list.
   const incoming = [
     ...stored.votersOutgoing.map(change(ConfChangeType.RemoveNode)),
     ...stored.voters.map(change(ConfChangeType.AddNode)),

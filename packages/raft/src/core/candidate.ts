@@ -28,8 +28,8 @@ export function stepCandidate(raft: RaftState, message: Message): RaftError | un
       if (!isPreCandidate) handleVoteResponse(raft, message);
       return undefined;
     case MessageType.MsgPreVoteResp:
-      // A grant has the term of the request. A late grant for the previous campaign, which led to the current term, is not valid for the
-      // next term. A rejection has the term of the node that rejects.
+      // A grant has the term of the request. A late grant for the previous campaign, which led to the current term, is
+      // not valid for the next term. A rejection has the term of the node that rejects.
       if (isPreCandidate && (message.reject || message.term === raft.term + 1)) handleVoteResponse(raft, message);
       return undefined;
     case MessageType.MsgTimeoutNow:

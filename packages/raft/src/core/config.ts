@@ -5,71 +5,82 @@ import type { RandomSource } from '../random.ts';
 import { isLocalTarget, NONE } from '../state.ts';
 import type { RaftTracer } from '../trace.ts';
 
-/** Selects how a leader makes sure that it is still the leader before it confirms a read (section 6.4 of the thesis). */
+/**
+ * Selects how a leader makes sure that it is still the leader before it confirms a read (section 6.4 of the thesis).
+ */
 export const ReadOnlyOption = {
   /** A quorum confirms each batch of reads with its responses to a heartbeat. */
   Safe: 'safe',
   /**
-   * Reads depend on the leader's lease, and therefore on clocks that run at the same speed. If they do not, a read may be stale. This
-   * option needs `checkQuorum` (section 6.4.1 of the thesis).
+   * Reads depend on the leader's lease, and therefore on clocks that run at the same speed. If they do not, a read may
+   * be stale. This option needs `checkQuorum` (section 6.4.1 of the thesis).
    */
   LeaseBased: 'lease-based',
 } as const;
 export type ReadOnlyOption = (typeof ReadOnlyOption)[keyof typeof ReadOnlyOption];
 
 /**
- * The configuration of a node. Times are in ticks, which the application generates. Sizes are in bytes as `entrySize` counts them, unless
- * stated otherwise; Infinity means no limit. All nodes of a cluster should have the same ticks, `checkQuorum` and `preVote`.
+ * The configuration of a node. Times are in ticks, which the application generates. Sizes are in bytes as `entrySize`
+ * counts them, unless stated otherwise; Infinity means no limit. All nodes of a cluster should have the same ticks,
+ * `checkQuorum` and `preVote`.
  */
 export interface RaftConfig {
   /** The id of this node. It is not 0 and not one of the two highest ids. */
   readonly id: bigint;
   /**
-   * The number of ticks without a message from the leader after which a node starts an election. Each time, the node adds a random number
-   * of up to as many ticks, so that not all nodes start an election at once (section 5.2 of the Raft paper). It must be greater than
-   * `heartbeatTick`.
+   * The number of ticks without a message from the leader after which a node starts an election. Each time, the node
+   * adds a random number of up to as many ticks, so that not all nodes start an election at once (section 5.2 of the
+   * Raft paper). It must be greater than `heartbeatTick`.
    */
   readonly electionTick: number;
-  /** The number of ticks between heartbeats of a leader. It must be greater than 0; a tenth of `electionTick` is usual. */
+  /**
+   * The number of ticks between heartbeats of a leader. It must be greater than 0; a tenth of `electionTick` is usual.
+   */
   readonly heartbeatTick: number;
   /** The stored log. The constructor reads the state, and the node reads entries, terms and snapshots later. */
   readonly storage: Storage;
   /** The source of random numbers for election timeouts. */
   readonly random: RandomSource;
   /**
-   * The last index that was applied before a restart. Entries up to this index are not returned again. The value must be between
-   * `firstIndex() - 1` of the storage, which is the default, and the stored commit index.
+   * The last index that was applied before a restart. Entries up to this index are not returned again. The value must
+   * be between `firstIndex() - 1` of the storage, which is the default, and the stored commit index.
    */
   readonly applied?: number;
   /**
-   * The application stores and applies asynchronously. `Ready.messages` then contains messages to local threads with this work, and
-   * `advance` is not called. Default false.
+   * The application stores and applies asynchronously. `Ready.messages` then contains messages to local threads with
+   * this work, and `advance` is not called. Default false.
    */
   readonly asyncStorageWrites?: boolean;
-  /** Limits the entries of one append message; one entry is always sent. With 0 each message has one entry. Default Infinity. */
+  /**
+   * Limits the entries of one append message; one entry is always sent. With 0 each message has one entry. Default
+   * Infinity.
+   */
   readonly maxSizePerMsg?: number;
-  /** Limits the committed entries that are returned but not applied yet; one is always returned. Default: `maxSizePerMsg`. */
+  /**
+   * Limits the committed entries that are returned but not applied yet; one is always returned. Default:
+   * `maxSizePerMsg`.
+   */
   readonly maxCommittedSizePerReady?: number;
   /**
-   * Limits the payload (only the data) that a leader has accepted and not applied yet. Proposals above the limit are dropped. When nothing
-   * is pending, one proposal of any size is accepted. 0 and the default mean Infinity.
+   * Limits the payload (only the data) that a leader has accepted and not applied yet. Proposals above the limit are
+   * dropped. When nothing is pending, one proposal of any size is accepted. 0 and the default mean Infinity.
    */
   readonly maxUncommittedEntriesSize?: number;
   /** Limits the append messages that a follower has not acknowledged. It must be greater than 0; 256 is usual. */
   readonly maxInflightMsgs: number;
   /**
-   * Limits the payload (only the data) that a follower has not acknowledged. The message that exceeds the limit is still sent. It must not
-   * be less than `maxSizePerMsg`, which must be set too. 0 and the default mean Infinity.
+   * Limits the payload (only the data) that a follower has not acknowledged. The message that exceeds the limit is
+   * still sent. It must not be less than `maxSizePerMsg`, which must be set too. 0 and the default mean Infinity.
    */
   readonly maxInflightBytes?: number;
   /**
-   * A leader steps down when it has no contact with a quorum for an election timeout (section 6.2 of the thesis), and followers of an
-   * active leader ignore vote requests (section 4.2.3). Default false.
+   * A leader steps down when it has no contact with a quorum for an election timeout (section 6.2 of the thesis), and
+   * followers of an active leader ignore vote requests (section 4.2.3). Default false.
    */
   readonly checkQuorum?: boolean;
   /**
-   * Before an election, a node asks whether it could win, so that a node that was partitioned does not disrupt the cluster (section 9.6 of
-   * the thesis). Default false.
+   * Before an election, a node asks whether it could win, so that a node that was partitioned does not disrupt the
+   * cluster (section 9.6 of the thesis). Default false.
    */
   readonly preVote?: boolean;
   /** Selects how the leader confirms reads. Default `Safe`. */
@@ -79,23 +90,24 @@ export interface RaftConfig {
   /** Followers drop proposals and do not forward them to the leader. Default false. */
   readonly disableProposalForwarding?: boolean;
   /**
-   * Accepts configuration changes that do not fit the current configuration. Set it only if the application checks them itself. Default
-   * false.
+   * Accepts configuration changes that do not fit the current configuration. Set it only if the application checks them
+   * itself. Default false.
    */
   readonly disableConfChangeValidation?: boolean;
   /**
-   * A leader steps down when it applies a change that removes it or makes it a learner. By default it continues without counting itself
-   * until another leader is elected (section 4.2.2 of the thesis).
+   * A leader steps down when it applies a change that removes it or makes it a learner. By default it continues without
+   * counting itself until another leader is elected (section 4.2.2 of the thesis).
    */
   readonly stepDownOnRemoval?: boolean;
   /**
-   * A follower does not acknowledge an append message that only raises its commit index. To every leader, this looks like a lost message
-   * that it did not need. Default false.
+   * A follower does not acknowledge an append message that only raises its commit index. To every leader, this looks
+   * like a lost message that it did not need. Default false.
    */
   readonly skipCommitAcks?: boolean;
   /**
-   * A follower adds its term to its read index requests. If it forms a quorum with the leader of that term, as two of three voters do, the
-   * leader responds without a round of heartbeats. Leaders of etcd's raft ignore the term. Default false.
+   * A follower adds its term to its read index requests. If it forms a quorum with the leader of that term, as two of
+   * three voters do, the leader responds without a round of heartbeats. Leaders of etcd's raft ignore the term. Default
+   * false.
    */
   readonly confirmOwnReads?: boolean;
   /** Receives internal events, which can be checked against a model; see {@link traceEventToJson}. */

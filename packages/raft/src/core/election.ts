@@ -53,7 +53,8 @@ function hasUnappliedConfChange(raft: RaftState): boolean {
 
 function campaign(raft: RaftState, campaignType: CampaignType): void {
   if (!raft.isPromotable()) {
-    // The callers have checked this already. Only a change that was applied since the pre-election can make a difference.
+    // The callers have checked this already. Only a change that was applied since the pre-election can make a
+    // difference.
     raft.logger.warn?.(`${hex(raft.id)} is unpromotable; campaign() should have been called`);
   }
   const isPreElection = campaignType === 'pre-election';
@@ -138,7 +139,8 @@ export function handleVoteResponse(raft: RaftState, message: Message): void {
       }
       return;
     case VoteResult.Lost:
-      // In a pre-election the response may have a higher term. The node does not use it, because that term may never begin.
+      // In a pre-election the response may have a higher term. The node does not use it, because that term may never
+      // begin.
       raft.becomeFollower(raft.term, NONE);
       return;
     case VoteResult.Pending:

@@ -105,7 +105,8 @@ export function handleAppend(raft: RaftState, message: Message): void {
   const { committed } = log;
   const lastNew = log.maybeAppend(message.logTerm, message.index, message.entries, message.commit);
   if (lastNew !== undefined) {
-    // A leader that needs the response repeats the message after the next heartbeat, when it no longer raises the commit index.
+    // A leader that needs the response repeats the message after the next heartbeat, when it no longer raises the
+    // commit index.
     if (raft.settings.skipCommitAcks && message.entries.length === 0 && log.committed > committed) return;
     response.index = lastNew;
     raft.send(response);
@@ -115,8 +116,8 @@ export function handleAppend(raft: RaftState, message: Message): void {
     `${hex(raft.id)} [logterm: ${log.termOrZero(message.index)}, index: ${message.index}] rejected MsgApp ` +
       `[logterm: ${message.logTerm}, index: ${message.index}] from ${hex(message.from)}`,
   );
-  // The logs can match only up to the last entry here whose term is not higher than the leader's term at that index. The hint lets the
-  // leader skip all entries after it at once.
+  // The logs can match only up to the last entry here whose term is not higher than the leader's term at that index.
+  // The hint lets the leader skip all entries after it at once.
   const hint = log.findConflictByTerm(Math.min(message.index, log.lastIndex()), message.logTerm);
   response.index = message.index;
   response.reject = true;

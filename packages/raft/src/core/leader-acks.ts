@@ -36,9 +36,9 @@ export function handleAppendResponse(raft: RaftState, leader: LeaderRole, from: 
 }
 
 /**
- * Moves back to the index at which the logs can match. The follower's hint is its last entry whose term is not higher than the term at the
- * rejected index. The leader then also skips all its entries with a higher term than the hint. So it needs one round for each term in which
- * the logs differ, and not one for each entry.
+ * Moves back to the index at which the logs can match. The follower's hint is its last entry whose term is not higher
+ * than the term at the rejected index. The leader then also skips all its entries with a higher term than the hint. So
+ * it needs one round for each term in which the logs differ, and not one for each entry.
  */
 function handleRejection(raft: RaftState, from: Progress, message: Message): void {
   raft.logger.debug?.(

@@ -12,7 +12,8 @@ import { broadcastAppend, maybeSendAppend } from './replication.ts';
 export function applyConfChange(raft: RaftState, change: ConfChangeV2): ConfState {
   const { superseded } = raft;
   if (superseded !== undefined) {
-    // The application is still applying entries from before a snapshot. The configuration of the snapshot is in force already.
+    // The application is still applying entries from before a snapshot. The configuration of the snapshot is in force
+    // already.
     const next = changeMembership(raft, superseded, change);
     raft.superseded = next;
     return toConfState(next.config);
@@ -44,8 +45,8 @@ export function switchToMembership(raft: RaftState, membership: Membership): Con
   raft.isLearner = own?.isLearner === true;
   if (role.state !== StateType.Leader) return confState;
   if (own === undefined || own.isLearner) {
-    // The leader may continue without counting itself until the change is committed and another leader is elected, or it
-    // steps down now.
+    // The leader may continue without counting itself until the change is committed and another leader is elected, or
+    // it steps down now.
     if (raft.settings.stepDownOnRemoval) raft.becomeFollower(raft.term, NONE);
     return confState;
   }

@@ -80,7 +80,10 @@ function rejectProposals(raft: RaftState, leader: LeaderRole): RaftError | undef
   return proposalDropped;
 }
 
-/** Does the same as {@link propose} with normal entries, but a leader creates only the final entries. Most proposals use this path. */
+/**
+ * Does the same as {@link propose} with normal entries, but a leader creates only the final entries. Most proposals use
+ * this path.
+ */
 export function proposePayloads(raft: RaftState, payloads: readonly Uint8Array[]): RaftError | undefined {
   const { role } = raft;
   if (role.state !== StateType.Leader) {
@@ -146,8 +149,8 @@ function traceConfChange(raft: RaftState, change: AnyConfChange): void {
 }
 
 /**
- * Returns why a change is not allowed now. Only one change may be pending, and a joint configuration must be left before the next one is
- * entered.
+ * Returns why a change is not allowed now. Only one change may be pending, and a joint configuration must be left
+ * before the next one is entered.
  */
 function reasonToReject(raft: RaftState, leader: LeaderRole, change: ConfChangeV2): string | undefined {
   const { applied } = raft.log;
@@ -183,8 +186,9 @@ export function appendOwnEntries(
 }
 
 /**
- * Counts proposed bytes and drops proposals above the limit. A proposal that is larger than the limit is accepted when nothing else is
- * pending. Entries without payload are always accepted: a new leader needs its first entry, and a joint configuration must be left.
+ * Counts proposed bytes and drops proposals above the limit. A proposal that is larger than the limit is accepted when
+ * nothing else is pending. Entries without payload are always accepted: a new leader needs its first entry, and a joint
+ * configuration must be left.
  */
 function countUncommitted(raft: RaftState, leader: LeaderRole, size: number): RaftError | undefined {
   const { uncommittedBytes } = leader;

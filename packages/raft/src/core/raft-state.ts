@@ -8,7 +8,9 @@ import type { ProgressTracker } from '../tracker/progress-tracker.ts';
 import type { Settings } from './config.ts';
 import type { Role } from './role.ts';
 
-/** Describes the part of a node that the message handlers use. The class `Raft` implements it and documents its members. */
+/**
+ * Describes the part of a node that the message handlers use. The class `Raft` implements it and documents its members.
+ */
 export interface RaftState {
   readonly id: bigint;
   readonly settings: Settings;

@@ -34,8 +34,8 @@ import { candidate, follower, type LeaderRole, preCandidate, type Role } from '.
 import { step } from './step.ts';
 
 /**
- * The state of one node and its role changes. The functions in the other files of this folder handle the messages. Applications use
- * `RawNode`.
+ * The state of one node and its role changes. The functions in the other files of this folder handle the messages.
+ * Applications use `RawNode`.
  */
 export class Raft implements RaftState {
   readonly id: bigint;
@@ -49,7 +49,10 @@ export class Raft implements RaftState {
   lead = NONE;
   role: Role = follower;
   isLearner = false;
-  /** The membership for entries from before a snapshot that the application is still applying, while the snapshot is being stored. */
+  /**
+   * The membership for entries from before a snapshot that the application is still applying, while the snapshot is
+   * being stored.
+   */
   superseded: Membership | undefined = undefined;
   /** The messages to send. */
   messages: Message[] = [];
@@ -130,7 +133,9 @@ export class Raft implements RaftState {
     return { leader: this.lead, state: this.role.state };
   }
 
-  /** Tells whether the node may become leader: it is a voter of its own configuration and is not restoring a snapshot. */
+  /**
+   * Tells whether the node may become leader: it is a voter of its own configuration and is not restoring a snapshot.
+   */
   isPromotable(): boolean {
     const own = this.tracker.find(this.id);
     return own !== undefined && !own.isLearner && !this.log.hasPendingSnapshot();
@@ -138,7 +143,9 @@ export class Raft implements RaftState {
 
   // Messages out.
 
-  /** Completes a message and queues it. If it depends on data that is not durable yet, it is sent after the next append. */
+  /**
+   * Completes a message and queues it. If it depends on data that is not durable yet, it is sent after the next append.
+   */
   send(message: MessageDraft): void {
     if (message.from === NONE) message.from = this.id;
     const { type } = message;
@@ -160,7 +167,8 @@ export class Raft implements RaftState {
         message.term = this.term;
     }
     if (type === MessageType.MsgAppResp || type === MessageType.MsgVoteResp || type === MessageType.MsgPreVoteResp) {
-      // The message acknowledges entries or contains a vote. Both must survive a crash of this node (section 3.8 of the thesis).
+      // The message acknowledges entries or contains a vote. Both must survive a crash of this node (section 3.8 of the
+      // thesis).
       this.messagesAfterAppend.push(message);
     } else {
       if (message.to === this.id) {
@@ -235,7 +243,10 @@ export class Raft implements RaftState {
     this.trace('BecomeFollower');
   }
 
-  /** Starts a pre-election. Term and vote do not change, so the other nodes are not affected until the node knows that it can win. */
+  /**
+   * Starts a pre-election. Term and vote do not change, so the other nodes are not affected until the node knows that
+   * it can win.
+   */
   becomePreCandidate(): void {
     assert(this.role.state !== StateType.Leader, 'invalid transition [leader -> pre-candidate]');
     this.tracker.resetVotes();
@@ -260,7 +271,8 @@ export class Raft implements RaftState {
       state: StateType.Leader,
       transferee: NONE,
       isLeaseVoid: false,
-      // A scan of the log would find the exact index of an unapplied change. The last index is simpler and never too low.
+      // A scan of the log would find the exact index of an unapplied change. The last index is simpler and never too
+      // low.
       pendingConfIndex: this.log.lastIndex(),
       uncommittedBytes: 0,
       reads: new ReadOnlyQueue(),
@@ -299,14 +311,18 @@ export class Raft implements RaftState {
     return advanced;
   }
 
-  /** Records that the entries up to `index` are applied. `bytes` is their size as it was counted when they were returned. */
+  /**
+   * Records that the entries up to `index` are applied. `bytes` is their size as it was counted when they were
+   * returned.
+   */
   appliedTo(index: number, bytes: number): void {
     const applied = Math.max(index, this.log.applied);
     this.log.appliedTo(applied, bytes);
     const { role } = this;
     const { config } = this.tracker;
     if (!config.autoLeave || role.state !== StateType.Leader || applied < role.pendingConfIndex) return;
-    // The leader has applied the joint configuration and can leave it. If this fails, it tries again after the next entries.
+    // The leader has applied the joint configuration and can leave it. If this fails, it tries again after the next
+    // entries.
     const failed = this.propose([{ type: EntryType.ConfChangeV2 }]);
     if (failed === undefined) {
       this.logger.info?.(`initiating automatic transition out of joint configuration ${describeConfiguration(config)}`);

@@ -26,8 +26,8 @@ function hasCommittedInTerm(raft: RaftState): boolean {
 
 function startRead(raft: RaftState, leader: LeaderRole, request: Message): void {
   const index = raft.log.committed;
-  // A single voter needs no confirmation, and a leader with a lease has one. A removed leader may also see a configuration with one voter,
-  // but that voter is another node, which may be the leader by now.
+  // A single voter needs no confirmation, and a leader with a lease has one. A removed leader may also see a
+  // configuration with one voter, but that voter is another node, which may be the leader by now.
   const isSoleVoter = raft.tracker.isSingleton() && raft.tracker.config.incoming.has(raft.id);
   const hasLease = raft.settings.readOnlyOption === ReadOnlyOption.LeaseBased && !leader.isLeaseVoid;
   if (isSoleVoter || hasLease || isConfirmedBySender(raft, request)) {
@@ -42,8 +42,8 @@ function startRead(raft: RaftState, leader: LeaderRole, request: Message): void 
 }
 
 /**
- * Tells whether the request itself proves what a heartbeat response would: that its sender was in this term after the read began. If the
- * sender and this leader are a quorum, no later leader was elected before the read.
+ * Tells whether the request itself proves what a heartbeat response would: that its sender was in this term after the
+ * read began. If the sender and this leader are a quorum, no later leader was elected before the read.
  */
 function isConfirmedBySender(raft: RaftState, { from, logTerm: senderTerm }: Message): boolean {
   if (senderTerm !== raft.term) return false;

@@ -12,12 +12,13 @@ interface PendingRead {
 export const PENDING_READS_MAX = 100_000;
 
 /**
- * The safe read requests of one leader, oldest first (section 6.4 of Ongaro's thesis). Each request gets a token that is never used again.
- * The heartbeats that confirm the request contain the token, and so do the responses. The context of the request cannot be used instead: a
- * request may be repeated with the same context, and a late response to the first request would confirm the second one.
+ * The safe read requests of one leader, oldest first (section 6.4 of Ongaro's thesis). Each request gets a token that
+ * is never used again. The heartbeats that confirm the request contain the token, and so do the responses. The context
+ * of the request cannot be used instead: a request may be repeated with the same context, and a late response to the
+ * first request would confirm the second one.
  *
- * A response to a heartbeat confirms all requests from before that heartbeat. So it is valid for its token and all lower ones. As with log
- * entries, a quorum has confirmed the highest token that enough voters have acknowledged.
+ * A response to a heartbeat confirms all requests from before that heartbeat. So it is valid for its token and all
+ * lower ones. As with log entries, a quorum has confirmed the highest token that enough voters have acknowledged.
  */
 export class ReadOnlyQueue {
   private pending: PendingRead[] = [];
@@ -48,7 +49,9 @@ export class ReadOnlyQueue {
     return this.pending.length === 0 ? emptyBytes : encodeToken(this.lastToken());
   }
 
-  /** Records the response to a heartbeat with this context, and removes and returns the reads that are now confirmed. */
+  /**
+   * Records the response to a heartbeat with this context, and removes and returns the reads that are now confirmed.
+   */
   acknowledge(from: bigint, context: Uint8Array, voters: JointVoters): readonly PendingRead[] {
     // A node cannot acknowledge a token that was not sent yet.
     const token = Math.min(decodeToken(context), this.lastToken());

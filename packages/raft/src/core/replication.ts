@@ -24,7 +24,8 @@ export function maybeSendAppend(raft: RaftState, to: Progress, sendIfEmpty: bool
   const previousIndex = to.next - 1;
   const previousTerm = log.term(previousIndex);
   if (previousTerm < 0) return maybeSendSnapshot(raft, to);
-  // When the window is full, only an empty message is sent. A node responds to it even if all earlier messages were lost.
+  // When the window is full, only an empty message is sent. A node responds to it even if all earlier messages were
+  // lost.
   const throttled = to.state === ProgressState.Replicate && to.inflights.isFull();
   const entries = throttled ? noEntries : log.entriesFrom(to.next, raft.settings.maxSizePerMsg);
   if (entries === undefined) return sendIfEmpty && maybeSendSnapshot(raft, to);

@@ -19,11 +19,14 @@ export interface LeaderRole {
   readonly state: typeof StateType.Leader;
   /** The target of a running leadership transfer; 0 when there is none. Proposals are dropped meanwhile. */
   transferee: bigint;
-  /** A node was told to campaign, and followers vote for it at once. So another leader may exist before this leader's lease ends. */
+  /**
+   * A node was told to campaign, and followers vote for it at once. So another leader may exist before this leader's
+   * lease ends.
+   */
   isLeaseVoid: boolean;
   /**
-   * No configuration change is proposed until this index is applied. It is the index of the last proposed change. When the leadership
-   * begins, it is the end of the log, because there may be a change before it.
+   * No configuration change is proposed until this index is applied. It is the index of the last proposed change. When
+   * the leadership begins, it is the end of the log, because there may be a change before it.
    */
   pendingConfIndex: number;
   /** The payload bytes that were proposed in this term and are not committed yet. */

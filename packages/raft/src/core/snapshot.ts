@@ -24,7 +24,8 @@ function restore(raft: RaftState, snapshot: Snapshot): boolean {
   const { index, term, confState } = snapshot.metadata;
   if (index <= log.committed) return false;
   if (raft.role.state !== StateType.Follower) {
-    // Only the leader of a term sends snapshots in it, and all other nodes follow it. Stepping down is the safe reaction.
+    // Only the leader of a term sends snapshots in it, and all other nodes follow it. Stepping down is the safe
+    // reaction.
     logger.warn?.(`${hex(raft.id)} attempted to restore snapshot as leader; should never happen`);
     raft.becomeFollower(raft.term + 1, NONE);
     return false;

@@ -52,12 +52,16 @@ function stepRole(raft: RaftState, message: Message): RaftError | undefined {
   }
 }
 
-/** Handles a message with a higher term, which usually makes the node a follower. Returns false when the message must be ignored. */
+/**
+ * Handles a message with a higher term, which usually makes the node a follower. Returns false when the message must be
+ * ignored.
+ */
 function handleHigherTerm(raft: RaftState, message: Message): boolean {
   const { type } = message;
   const { electionTick, checkQuorum: hasLease } = raft.settings;
   if (type === MessageType.MsgVote || type === MessageType.MsgPreVote) {
-    // A node with an active leader does not vote for another one (section 4.2.3 of the thesis), unless the leader has requested it.
+    // A node with an active leader does not vote for another one (section 4.2.3 of the thesis), unless the leader has
+    // requested it.
     const inLease = hasLease && raft.lead !== NONE && raft.electionElapsed < electionTick;
     if (inLease && !isCampaignTransfer(message.context)) {
       const remaining = electionTick - raft.electionElapsed;
@@ -76,25 +80,30 @@ function handleHigherTerm(raft: RaftState, message: Message): boolean {
   return true;
 }
 
-/** Ignores a message with a lower term, or responds with the current term when the sender would not learn it otherwise. */
+/**
+ * Ignores a message with a lower term, or responds with the current term when the sender would not learn it otherwise.
+ */
 function handleLowerTerm(raft: RaftState, message: Message): void {
   const { type } = message;
   const { checkQuorum: hasLease, preVote } = raft.settings;
   const fromLeader = type === MessageType.MsgHeartbeat || type === MessageType.MsgApp;
   if (fromLeader && (hasLease || preVote)) {
-    // While this node was partitioned, it may have raised its term. Now it neither follows the leader, whose term is lower, nor gets votes,
-    // because of the leases. This response makes the leader step down, and a normal election follows.
+    // While this node was partitioned, it may have raised its term. Now it neither follows the leader, whose term is
+    // lower, nor gets votes, because of the leases. This response makes the leader step down, and a normal election
+    // follows.
     raft.send(draftMessage(MessageType.MsgAppResp, message.from));
   } else if (type === MessageType.MsgPreVote) {
-    // Without a response, pre-candidates with an older term could ask forever, and could deadlock with the nodes of this term.
+    // Without a response, pre-candidates with an older term could ask forever, and could deadlock with the nodes of
+    // this term.
     logVote(raft, message, 'rejected');
     const response = draftMessage(MessageType.MsgPreVoteResp, message.from);
     response.term = raft.term;
     response.reject = true;
     raft.send(response);
   } else if (type === MessageType.MsgStorageAppendResp) {
-    // Entries that were stored in an older term may have been overwritten since, and then stored again with the same content. The same
-    // entry would count as stable while it is being written for the second time. A snapshot cannot be overwritten.
+    // Entries that were stored in an older term may have been overwritten since, and then stored again with the same
+    // content. The same entry would count as stable while it is being written for the second time. A snapshot cannot be
+    // overwritten.
     if (message.index !== 0) {
       raft.logger.info?.(
         `${hex(raft.id)} [term: ${raft.term}] ignored entry appends from a ${messageTypeName(type)} message ` +

@@ -5,7 +5,10 @@ import type { Raft } from './raft.ts';
 
 type ReadyParts = Pick<Ready, 'hardState' | 'entries' | 'snapshot' | 'committedEntries'>;
 
-/** Returns the message with the work of the append thread, and the responses to deliver when it is durable; undefined without work. */
+/**
+ * Returns the message with the work of the append thread, and the responses to deliver when it is durable; undefined
+ * without work.
+ */
 export function storageAppendMessage(raft: Raft, ready: ReadyParts): Message | undefined {
   const { hardState, entries, snapshot } = ready;
   const hasSnapshot = !isEmptySnapshot(snapshot);
@@ -28,9 +31,9 @@ export function storageAppendMessage(raft: Raft, ready: ReadyParts): Message | u
 }
 
 /**
- * Returns the message which reports that all current entries and the snapshot are durable; undefined when nothing is unstable. It has the
- * term in which it was created, as step() explains. At this time the log contains only entries that this Ready or earlier ones have
- * returned. So the last entry is the last one that is being stored.
+ * Returns the message which reports that all current entries and the snapshot are durable; undefined when nothing is
+ * unstable. It has the term in which it was created, as step() explains. At this time the log contains only entries
+ * that this Ready or earlier ones have returned. So the last entry is the last one that is being stored.
  */
 export function storageAppendResponse(raft: Raft, ready: ReadyParts): Message | undefined {
   const hasEntries = raft.log.unstable.count > 0;

@@ -10,7 +10,8 @@ const context = Uint8Array.of(7);
 test('a leader does not use its lease after it has told another node to campaign', () => {
   const cluster = new LocalCluster(3, options);
   const old = cluster.elect(1n);
-  // From here on the old leader gets no messages. The others elect the new leader at once, because a transfer ignores leases.
+  // From here on the old leader gets no messages. The others elect the new leader at once, because a transfer ignores
+  // leases.
   cluster.filter = ({ to }) => to === 1n;
   old.raw.transferLeader(2n);
   cluster.settle();

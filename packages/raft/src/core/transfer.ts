@@ -5,7 +5,10 @@ import type { RaftState } from './raft-state.ts';
 import { sendAppend, sendTimeoutNow } from './replication.ts';
 import type { LeaderRole } from './role.ts';
 
-/** Transfers the leadership to a node: it sends missing entries, then tells the node to start an election (section 3.10 of the thesis). */
+/**
+ * Transfers the leadership to a node: it sends missing entries, then tells the node to start an election (section 3.10
+ * of the thesis).
+ */
 export function handleTransfer(raft: RaftState, leader: LeaderRole, to: Progress): void {
   const { logger } = raft;
   const self = hex(raft.id);

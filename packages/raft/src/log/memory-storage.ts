@@ -15,10 +15,11 @@ import type { Storage } from './storage.ts';
 const COMPACT_BATCH = 1024;
 
 /**
- * A {@link Storage} in memory, for tests and for servers that keep the recent log in memory next to a write-ahead log. It keeps references
- * to its input. Wrong calls (gaps, indexes after the end) throw an `InvariantError`.
+ * A {@link Storage} in memory, for tests and for servers that keep the recent log in memory next to a write-ahead log.
+ * It keeps references to its input. Wrong calls (gaps, indexes after the end) throw an `InvariantError`.
  *
- * The entry at `index` is `log[head + index - offset - 1]`; `offset` and `offsetTerm` belong to the entry before the first one.
+ * The entry at `index` is `log[head + index - offset - 1]`; `offset` and `offsetTerm` belong to the entry before the
+ * first one.
  */
 export class MemoryStorage implements Storage {
   private hardState: HardState = emptyHardState;
@@ -82,8 +83,8 @@ export class MemoryStorage implements Storage {
   }
 
   /**
-   * Replaces everything except the hard state with a snapshot: with `Ready.snapshot`, or to initialize a node. A snapshot of index 0 only
-   * sets the ConfState of a new storage.
+   * Replaces everything except the hard state with a snapshot: with `Ready.snapshot`, or to initialize a node. A
+   * snapshot of index 0 only sets the ConfState of a new storage.
    * @throws {RaftError} raft/snapshot-out-of-date
    */
   applySnapshot(snapshot: Snapshot): void {
@@ -97,8 +98,9 @@ export class MemoryStorage implements Storage {
   }
 
   /**
-   * Creates the snapshot at an applied index. The log does not change, see {@link compact}. `data` is the state machine at this index.
-   * `confState` is the last result of `applyConfChange`; when it is undefined, the configuration of the previous snapshot is used.
+   * Creates the snapshot at an applied index. The log does not change, see {@link compact}. `data` is the state machine
+   * at this index. `confState` is the last result of `applyConfChange`; when it is undefined, the configuration of the
+   * previous snapshot is used.
    * @throws {RaftError} raft/snapshot-out-of-date
    */
   createSnapshot(index: number, confState: ConfState | undefined, data: Uint8Array): Snapshot {
@@ -114,8 +116,8 @@ export class MemoryStorage implements Storage {
   }
 
   /**
-   * Removes the entries up to and including `index`. They must be applied and not newer than the snapshot, which nodes that need them get
-   * instead.
+   * Removes the entries up to and including `index`. They must be applied and not newer than the snapshot, which nodes
+   * that need them get instead.
    * @throws {RaftError} raft/compacted
    */
   compact(index: number): void {
@@ -134,7 +136,8 @@ export class MemoryStorage implements Storage {
   }
 
   /**
-   * Appends `Ready.entries` and replaces all existing entries from the first new index on. Entries that are already compacted are skipped.
+   * Appends `Ready.entries` and replaces all existing entries from the first new index on. Entries that are already
+   * compacted are skipped.
    */
   append(entries: readonly Entry[]): void {
     if (entries.length === 0) return;

@@ -104,7 +104,9 @@ export class RaftLog {
     return term > last.term || (term === last.term && index >= last.index);
   }
 
-  /** Appends entries after the last one. A leader uses it for the entries of its own term. Returns the new last index. */
+  /**
+   * Appends entries after the last one. A leader uses it for the entries of its own term. Returns the new last index.
+   */
   append(entries: readonly Entry[], start = 0): number {
     if (start >= entries.length) return this.lastIndex();
     const after = (entries[start] as Entry).index - 1;
@@ -156,8 +158,8 @@ export class RaftLog {
   }
 
   /**
-   * Returns the last entry up to `index` whose term is not higher than `term`. Another log with that term at `index` can match this log at
-   * most up to this entry. Its term is 0 when it is not known.
+   * Returns the last entry up to `index` whose term is not higher than `term`. Another log with that term at `index`
+   * can match this log at most up to this entry. Its term is 0 when it is not known.
    */
   findConflictByTerm(index: number, term: number): EntryId {
     for (let i = index; i > 0; i--) {
@@ -180,7 +182,10 @@ export class RaftLog {
     this.committed = index;
   }
 
-  /** Commits up to an entry that a quorum has stored, if it has this term. It also commits all older entries (section 5.4.2). */
+  /**
+   * Commits up to an entry that a quorum has stored, if it has this term. It also commits all older entries (section
+   * 5.4.2).
+   */
   maybeCommit(term: number, index: number): boolean {
     if (index <= this.committed || !this.matchTerm(index, term)) return false;
     this.commitTo(index);
@@ -200,7 +205,8 @@ export class RaftLog {
   }
 
   /**
-   * Returns the entries to apply next, within the byte limit. It includes entries that are not stored yet only if `allowUnstable` is true.
+   * Returns the entries to apply next, within the byte limit. It includes entries that are not stored yet only if
+   * `allowUnstable` is true.
    */
   nextCommitted(allowUnstable: boolean): readonly Entry[] {
     if (!this.hasNextCommitted(allowUnstable)) return noEntries;
@@ -231,7 +237,10 @@ export class RaftLog {
     this.applyingPaused = this.applyingBytes >= this.applyingBytesMax || index < this.maxAppliable(allowUnstable);
   }
 
-  /** Records that the entries up to `index` are applied. `bytes` is the size that {@link acceptApplying} has counted for them. */
+  /**
+   * Records that the entries up to `index` are applied. `bytes` is the size that {@link acceptApplying} has counted for
+   * them.
+   */
   appliedTo(index: number, bytes: number): void {
     if (this.committed < index || index < this.applied) {
       fatal(

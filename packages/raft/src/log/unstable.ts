@@ -9,8 +9,8 @@ import type { Snapshot } from '../state.ts';
 const TRIM_BATCH = 256;
 
 /**
- * The part of the log that is not stored yet: a snapshot, and the entries after it or after the stored log. A part of it is in progress,
- * which means that it was returned to be stored.
+ * The part of the log that is not stored yet: a snapshot, and the entries after it or after the stored log. A part of
+ * it is in progress, which means that it was returned to be stored.
  *
  *     stored log          | in progress          | not returned yet
  *     ... offset - 1      | offset ...           | offsetInProgress ... lastIndex
@@ -80,8 +80,8 @@ export class Unstable {
   }
 
   /**
-   * Records that the entries up to this one are stored. The call is ignored when the entry at this index has another term: the log has
-   * changed during the write, and the new entry is not stored yet.
+   * Records that the entries up to this one are stored. The call is ignored when the entry at this index has another
+   * term: the log has changed during the write, and the new entry is not stored yet.
    */
   stableTo(index: number, term: number): void {
     const ours = this.term(index);

@@ -18,7 +18,10 @@ export function describeIndex(index: number): string {
   return index === Number.POSITIVE_INFINITY ? '∞' : String(index);
 }
 
-/** Draws a line for each voter. The length of its bar is the number of voters that it is ahead of; `?` means that its index is unknown. */
+/**
+ * Draws a line for each voter. The length of its bar is the number of voters that it is ahead of; `?` means that its
+ * index is unknown.
+ */
 export function describeProgressBars(voters: JointVoters, acked: AckedIndex): string {
   const ids = jointIds(voters);
   if (ids.length === 0) return '<empty majority quorum>';

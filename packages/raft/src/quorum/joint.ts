@@ -2,8 +2,8 @@ import { type AckedIndex, type CastVote, majorityCommittedIndex, majorityVoteRes
 import { VoteResult } from './vote-result.ts';
 
 /**
- * The voters of a configuration. In a joint configuration both majorities must agree (section 6 of the Raft paper); otherwise `outgoing` is
- * empty.
+ * The voters of a configuration. In a joint configuration both majorities must agree (section 6 of the Raft paper);
+ * otherwise `outgoing` is empty.
  */
 export interface JointVoters {
   /** The ids of the voters; in a joint configuration, those of the new half. */

@@ -9,8 +9,9 @@ export type CastVote = (id: bigint) => boolean | undefined;
 const scratch: number[] = [];
 
 /**
- * Returns the highest index that a majority of the voters has stored. The voters are ids or other objects; a voter without known index
- * counts as 0. Without voters the result is Infinity, so that the empty half of a joint configuration has no effect.
+ * Returns the highest index that a majority of the voters has stored. The voters are ids or other objects; a voter
+ * without known index counts as 0. Without voters the result is Infinity, so that the empty half of a joint
+ * configuration has no effect.
  */
 export function majorityCommittedIndex<Voter>(voters: Iterable<Voter>, acked: AckedIndex<Voter>): number {
   let count = 0;

@@ -9,7 +9,9 @@ export interface ScenarioCase {
   readonly input: string;
   /** Ends with a newline unless it is empty. */
   readonly expected: string;
-  /** All lines before the directive (comments, blank lines), and the directive and the input as they are in the file. */
+  /**
+   * All lines before the directive (comments, blank lines), and the directive and the input as they are in the file.
+   */
   readonly leading: string;
   readonly directive: string;
 }
@@ -26,7 +28,10 @@ export interface ScenarioRun {
   readonly failures: readonly CaseFailure[];
 }
 
-/** Returns the output of a case. It is called for all cases of a file in order. The message of a thrown error is the output, too. */
+/**
+ * Returns the output of a case. It is called for all cases of a file in order. The message of a thrown error is the
+ * output, too.
+ */
 export type ScenarioHandler = (scenario: ScenarioCase) => string;
 
 /**
@@ -39,8 +44,8 @@ export type ScenarioHandler = (scenario: ScenarioCase) => string;
  *     expected output
  *     <blank line>
  *
- * Output with blank lines is enclosed in two `----` lines on each side. A directive line that ends in `\` continues on the next line. Lines
- * may end in CRLF. `subtest` lines, which group cases for some readers, count as comments.
+ * Output with blank lines is enclosed in two `----` lines on each side. A directive line that ends in `\` continues on
+ * the next line. Lines may end in CRLF. `subtest` lines, which group cases for some readers, count as comments.
  * @throws {Error} with the number of a malformed line.
  */
 export function parseScenario(text: string): { cases: ScenarioCase[]; trailing: string } {

@@ -11,7 +11,8 @@ export interface Directive {
 }
 
 /**
- * Parses a directive line. Quotes have no special meaning: a value ends at the next blank, or at its closing parenthesis.
+ * Parses a directive line. Quotes have no special meaning: a value ends at the next blank, or at its closing
+ * parenthesis.
  * @throws {Error} with the line and column of a syntax error.
  */
 export function parseDirective(text: string, line: number): Directive {
@@ -84,7 +85,10 @@ export function listOf({ args }: Directive, key: string): readonly string[] {
   });
 }
 
-/** Returns the single value of `key`; undefined when it is missing. The last one is used if it is repeated. @throws {Error} for a list */
+/**
+ * Returns the single value of `key`; undefined when it is missing. The last one is used if it is repeated.
+ * @throws {Error} for a list
+ */
 export function optionOf(directive: Directive, key: string): string | undefined {
   const matching = directive.args.filter((arg) => arg.key === key);
   if (matching.some(({ values }) => values !== undefined && values.length !== 1)) throw new Error(`${key} is no list`);

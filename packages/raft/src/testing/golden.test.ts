@@ -5,8 +5,8 @@ import { test } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { describeFailures, isScenarioName, rewriteScenarioFile, runScenarioFile } from './suites.ts';
 
-// Runs the scenarios of this package and those in the folder RAFT_TESTDATA. QUORATE_REWRITE=1 updates the expected output of this package's
-// files.
+// Runs the scenarios of this package and those in the folder RAFT_TESTDATA. QUORATE_REWRITE=1 updates the expected
+// output of this package's files.
 const own = fileURLToPath(new URL('../../testdata', import.meta.url));
 const foreign = process.env.RAFT_TESTDATA;
 

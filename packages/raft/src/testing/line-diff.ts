@@ -2,8 +2,9 @@
 const CONTEXT_LINES = 3;
 
 /**
- * Returns the lines in which two texts differ, with some lines around them. `-` marks expected lines and `+` actual ones. The cost is the
- * product of the lengths of the differing parts, so it is suitable for texts of some thousand lines.
+ * Returns the lines in which two texts differ, with some lines around them. `-` marks expected lines and `+` actual
+ * ones. The cost is the product of the lengths of the differing parts, so it is suitable for texts of some thousand
+ * lines.
  */
 export function lineDiff(expected: string, actual: string): string {
   const a = expected.trimEnd().split('\n');

@@ -37,7 +37,10 @@ export function rewriteScenarioFile(text: string): string {
   return rewriteScenario(text, handlerFor(text));
 }
 
-/** Tells whether a file in a scenario folder is a scenario, and not a table, a description, a hidden file or an editor's backup. */
+/**
+ * Tells whether a file in a scenario folder is a scenario, and not a table, a description, a hidden file or an editor's
+ * backup.
+ */
 export function isScenarioName(path: string): boolean {
   return !/(?:^|\/)\.|~$|(?:^|\/)#[^/]*#$|\.(?:md|tsv)$/.test(path.replaceAll('\\', '/'));
 }

@@ -1,11 +1,15 @@
 import { assert } from '../assert.ts';
 
-/** All unused windows share this array, for example those of followers. The first message replaces it, so it never changes. */
+/**
+ * All unused windows share this array, for example those of followers. The first message replaces it, so it never
+ * changes.
+ */
 const noNumbers: number[] = [];
 
 /**
- * The window of append messages that were sent to a follower and are not acknowledged yet. It stores the last index and the payload size of
- * each message in a ring buffer, which grows up to the limit as needed (pipelining, section 10.2.2 of the thesis).
+ * The window of append messages that were sent to a follower and are not acknowledged yet. It stores the last index and
+ * the payload size of each message in a ring buffer, which grows up to the limit as needed (pipelining, section 10.2.2
+ * of the thesis).
  */
 export class Inflights {
   private head = 0;

@@ -34,7 +34,10 @@ export class ProgressTracker {
   /** The voters of the two halves of the configuration. */
   private incoming: readonly Progress[] = [];
   private outgoing: readonly Progress[] = [];
-  /** The votes of the current election. The map exists only during an election, because few of many raft groups have one. */
+  /**
+   * The votes of the current election. The map exists only during an election, because few of many raft groups have
+   * one.
+   */
   private votes: Map<bigint, boolean> | undefined = undefined;
   private readonly inflightMessagesMax: number;
   private readonly inflightBytesMax: number;

@@ -12,7 +12,10 @@ export const ProgressState = {
 } as const;
 export type ProgressState = (typeof ProgressState)[keyof typeof ProgressState];
 
-/** The progress that a leader has recorded for one node, including itself: how far its log matches, and what may be sent. */
+/**
+ * The progress that a leader has recorded for one node, including itself: how far its log matches, and what may be
+ * sent.
+ */
 export class Progress {
   /** The id of the node. */
   readonly id: bigint;
@@ -44,7 +47,10 @@ export class Progress {
     this.inflights = inflights;
   }
 
-  /** Returns a copy with another role, which shares the window. It is used when a configuration change changes the role of a node. */
+  /**
+   * Returns a copy with another role, which shares the window. It is used when a configuration change changes the role
+   * of a node.
+   */
   withRole(isLearner: boolean): Progress {
     return this.copyInto(new Progress(this.id, this.match, this.next, isLearner, this.inflights));
   }

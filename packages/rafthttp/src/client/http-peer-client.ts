@@ -25,7 +25,9 @@ const notReadyText = 'etcdserver: can only promote a learner member which is in 
 const notLearnerText = 'membership: can only promote a learner member';
 const leaseNotFoundText = 'lease not found';
 
-/** Creates the client for the requests between members, over HTTP (docs/spec/peer-protocol.md#requests-between-members). */
+/**
+ * Creates the client for the requests between members, over HTTP (docs/spec/peer-protocol.md#requests-between-members).
+ */
 export function makePeerClient(deps: PeerClientDeps): PeerClient {
   return new HttpPeerClient(deps);
 }

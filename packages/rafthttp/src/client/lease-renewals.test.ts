@@ -12,7 +12,10 @@ const respond = (status: number, body: Uint8Array = emptyBytes): PeerResponse =>
   body,
 });
 
-/** Renewals at a member that knows all leases, with a TTL of ten times their id, except lease 4. `log` lists the leases of each request. */
+/**
+ * Renewals at a member that knows all leases, with a TTL of ten times their id, except lease 4. `log` lists the leases
+ * of each request.
+ */
 function makeRenewals(respondTo = (ids: readonly bigint[]) => respond(200, ttlsOf(ids))) {
   const clock = new ManualClock();
   const log: string[] = [];

@@ -26,8 +26,8 @@ const sharedMax = 1000;
 const unsupportedMs = 60_000;
 
 /**
- * Renews leases at other members. Renewals that arrive while a request is active share the next one, because each request costs much more than
- * a renewal. etcd does not support this, so its members get a request for each lease.
+ * Renews leases at other members. Renewals that arrive while a request is active share the next one, because each
+ * request costs much more than a renewal. etcd does not support this, so its members get a request for each lease.
  */
 export class LeaseRenewals {
   private readonly deps: LeaseRenewalsDeps;

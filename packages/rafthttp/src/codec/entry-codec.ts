@@ -3,7 +3,8 @@ import type { Entry } from '@quorate/raft';
 import { badMessage } from './bad-message.ts';
 
 /**
- * Reads an entry that `writeEntry` of `@quorate/api` or another encoder wrote. A missing field is zero. The data is a view of `bytes`.
+ * Reads an entry that `writeEntry` of `@quorate/api` or another encoder wrote. A missing field is zero. The data is a
+ * view of `bytes`.
  * @throws BadMessage, DecodeError
  */
 export function readEntry(bytes: Uint8Array, start: number, end: number): Entry {
@@ -15,8 +16,8 @@ function skipInEntry(bytes: Uint8Array, position: number, end: number, tag: numb
 }
 
 /**
- * Skips a field whose number is above `knownMax`, the highest known one, and leaves the position after it in the cursor. A known field with
- * another wire type is an error.
+ * Skips a field whose number is above `knownMax`, the highest known one, and leaves the position after it in the
+ * cursor. A known field with another wire type is an error.
  * @throws BadMessage, DecodeError
  */
 export function skipUnknown(bytes: Uint8Array, position: number, end: number, tag: number, knownMax: number): void {

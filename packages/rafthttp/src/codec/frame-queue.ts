@@ -14,9 +14,9 @@ const readChunksMax = 1024;
 /**
  * Splits chunks of any size into bytes, integers and frames. A frame has a length (u64 big-endian) and as many bytes.
  *
- * The content of frames is kept for a long time, as entries of the log, while the chunks are reused buffers of a socket. Therefore frames
- * are copied. All frames that lie in one chunk are copied together, since an allocation costs more than the copy. A frame that spans
- * several chunks is copied part by part.
+ * The content of frames is kept for a long time, as entries of the log, while the chunks are reused buffers of a
+ * socket. Therefore frames are copied. All frames that lie in one chunk are copied together, since an allocation costs
+ * more than the copy. A frame that spans several chunks is copied part by part.
  */
 export class FrameQueue {
   private readonly frameBytesMax: number;
@@ -26,7 +26,9 @@ export class FrameQueue {
   /** The number of bytes that were read from the chunk at `head`. */
   private offset = 0;
   private bytes = 0;
-  /** The memory for a frame that has arrived only in part, the length of the frame, and the number of received bytes. */
+  /**
+   * The memory for a frame that has arrived only in part, the length of the frame, and the number of received bytes.
+   */
   private partial: Uint8Array | undefined;
   private length = 0;
   private filled = 0;

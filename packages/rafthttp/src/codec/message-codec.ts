@@ -29,9 +29,9 @@ import { readSnapshot } from './snapshot-fields.ts';
  *   08 type  10 to  18 from  20 term  28 logTerm  30 index  (3a length entry)*  40 commit
  *   4a length snapshot (MsgSnap only)  50 reject  58 rejectHint  62 length context (unless empty)
  *
- * The encoding is that of etcd 3.6, which all versions read: every scalar is present, even if it is zero. The fields vote (13) and
- * responses (14) are never present, since they have a meaning only inside one member. The decoder accepts every form: a missing field is
- * zero, and it skips unknown fields, vote and responses.
+ * The encoding is that of etcd 3.6, which all versions read: every scalar is present, even if it is zero. The fields
+ * vote (13) and responses (14) are never present, since they have a meaning only inside one member. The decoder accepts
+ * every form: a missing field is zero, and it skips unknown fields, vote and responses.
  */
 
 /** The highest field number that the decoder uses. It skips 13 and 14. */
@@ -112,8 +112,8 @@ export function encodeMessage(message: Message): Uint8Array {
 }
 
 /**
- * Decodes a message. The data of entries, the context and the data of a snapshot are views of `bytes`, which must not change afterwards.
- * The type may be unknown to this version.
+ * Decodes a message. The data of entries, the context and the data of a snapshot are views of `bytes`, which must not
+ * change afterwards. The type may be unknown to this version.
  * @throws BadMessage
  */
 export function decodeMessage(bytes: Uint8Array, start = 0, end: number = bytes.length): Message {

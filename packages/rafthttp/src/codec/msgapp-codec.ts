@@ -15,8 +15,8 @@ import type { StreamDecoder, StreamEncoder } from './stream-codec.ts';
  *   AppEntries   01   count   (size  Entry)*   commit
  *   MsgApp       02   size  Message
  *
- * Both ends remember the term and the index of the last entry that was sent. A message that continues from there consists only of its
- * entries and its commit index. Any other message is sent completely.
+ * Both ends remember the term and the index of the last entry that was sent. A message that continues from there
+ * consists only of its entries and its commit index. Any other message is sent completely.
  */
 
 const Kind = { heartbeat: 0, appEntries: 1, msgApp: 2 } as const;

@@ -134,7 +134,10 @@ async function readResponse(response: IncomingMessage): Promise<PeerResponse> {
   return { status: response.statusCode ?? 0, header: (name) => headerOf(response, name), body };
 }
 
-/** Writes the chunks one after the other, each when the previous one was sent. Stops if there is a response or the connection is lost. */
+/**
+ * Writes the chunks one after the other, each when the previous one was sent. Stops if there is a response or the
+ * connection is lost.
+ */
 async function writeBody(
   sent: ClientRequest,
   body: AsyncIterable<Uint8Array>,

@@ -18,7 +18,9 @@ export interface PeerListenOptions {
   /** The certificates for `https` and `unixs` URLs. */
   readonly tls?: TlsMaterial;
   readonly resolver?: Resolver;
-  /** The member starts without data. Until it serves, it refuses the requests that ask not to wait for such a member. */
+  /**
+   * The member starts without data. Until it serves, it refuses the requests that ask not to wait for such a member.
+   */
   readonly isNewMember?: boolean;
 }
 
@@ -166,7 +168,8 @@ function toPeerRequest(request: IncomingMessage): IncomingPeerRequest {
       const value = request.headers[name];
       return Array.isArray(value) ? value.join(', ') : value;
     },
-    // If the handler does not read the whole body, the connection must stay open, since the response still has to be sent.
+    // If the handler does not read the whole body, the connection must stay open, since the response still has to be
+    // sent.
     body: { [Symbol.asyncIterator]: () => request.iterator({ destroyOnReturn: false }) as AsyncIterator<Uint8Array> },
   };
 }
@@ -208,8 +211,8 @@ function respond(request: IncomingMessage, response: ServerResponse, result: Han
 }
 
 /**
- * Returns true if the rest of the body is so short that the connection can be used again. The limit is the number of bytes that Go reads
- * and drops.
+ * Returns true if the rest of the body is so short that the connection can be used again. The limit is the number of
+ * bytes that Go reads and drops.
  */
 function isSoonComplete(request: IncomingMessage): boolean {
   return request.complete || Number(request.headers['content-length']) <= droppedBodyBytesMax;

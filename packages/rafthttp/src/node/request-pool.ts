@@ -16,8 +16,8 @@ export const responseBytesMax = 16 * 1024 * 1024;
 const readBuffer = allocateUnsafe(64 * 1024);
 
 /**
- * Sends short requests to other members, one at a time on each connection, and uses the connections again. Node's HTTP client would take
- * several times as long for each request.
+ * Sends short requests to other members, one at a time on each connection, and uses the connections again. Node's HTTP
+ * client would take several times as long for each request.
  */
 export class RequestPool {
   private readonly options: PeerConnectOptions;
@@ -42,8 +42,8 @@ export class RequestPool {
         const exchange: Exchange = {
           resolve,
           reject: (error, isStale) => {
-            // The other end has closed the idle connection while this request was being sent. This does not mean that the member is
-            // unreachable.
+            // The other end has closed the idle connection while this request was being sent. This does not mean that
+            // the member is unreachable.
             if (isStale && idle !== undefined) send(undefined);
             else reject(unreachable(error));
           },

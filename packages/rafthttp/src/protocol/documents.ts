@@ -3,8 +3,8 @@ import { formatTime, parseTime } from '@quorate/text-formats';
 import type { PeerHash, PeerVersion } from '../peer-client.ts';
 
 /*
- * The JSON documents that members exchange. Their form is that of Go: the order of the fields, and which zero fields are missing. The state
- * machine encodes lists of members (`membersJson`), since they are also written into the log.
+ * The JSON documents that members exchange. Their form is that of Go: the order of the fields, and which zero fields
+ * are missing. The state machine encodes lists of members (`membersJson`), since they are also written into the log.
  */
 
 /** The version of the cluster until it is decided. */

@@ -1,4 +1,7 @@
-/** The headers of requests and responses between members, in the spelling that Go sends (docs/spec/peer-protocol.md#headers). */
+/**
+ * The headers of requests and responses between members, in the spelling that Go sends
+ * (docs/spec/peer-protocol.md#headers).
+ */
 export const PeerHeader = {
   from: 'X-Server-From',
   serverVersion: 'X-Server-Version',
@@ -10,7 +13,9 @@ export const PeerHeader = {
   instance: 'x-replica-instance',
 } as const;
 
-/** The value of the header `Prefer` (RFC 7240) with which a member asks not to wait for another that has no data yet. */
+/**
+ * The value of the header `Prefer` (RFC 7240) with which a member asks not to wait for another that has no data yet.
+ */
 export const withoutWaiting = 'wait=0';
 
 /** The oldest cluster version with which members of any release work. */

@@ -4,8 +4,8 @@ import type { PeerLease } from '../peer-client.ts';
 import { badResponse } from './documents.ts';
 
 /*
- * The requests of a member to the leader about leases (docs/spec/peer-protocol.md#leases). Renewals use the messages of the client API
- * without a header. Requests for the time to live are wrapped in another message.
+ * The requests of a member to the leader about leases (docs/spec/peer-protocol.md#leases). Renewals use the messages of
+ * the client API without a header. Requests for the time to live are wrapped in another message.
  */
 
 function decoded<Value>(decode: () => Value): Value | undefined {

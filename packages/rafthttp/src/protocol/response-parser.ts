@@ -17,12 +17,14 @@ export interface ResponseEvents {
 }
 
 /**
- * Reads one HTTP/1.1 response (RFC 9112) in parts of any size. Node's HTTP client would allocate a buffer for each part, which is most of
- * the cost of long entries.
+ * Reads one HTTP/1.1 response (RFC 9112) in parts of any size. Node's HTTP client would allocate a buffer for each
+ * part, which is most of the cost of long entries.
  */
 export class ResponseParser {
   private readonly events: ResponseEvents;
-  /** What the next bytes are. `rest` is a body that ends with the connection, `separator` the line break after a chunk. */
+  /**
+   * What the next bytes are. `rest` is a body that ends with the connection, `separator` the line break after a chunk.
+   */
   private expected: 'head' | 'body' | 'rest' | 'size' | 'chunk' | 'separator' | 'trailer' | 'nothing' = 'head';
   private readonly headLines: string[] = [];
   private headBytes = 0;
@@ -64,7 +66,10 @@ export class ResponseParser {
     return end;
   }
 
-  /** Reads the line before or after a chunk without strings, if it is complete and has the usual form. Each message has two of them. */
+  /**
+   * Reads the line before or after a chunk without strings, if it is complete and has the usual form. Each message has
+   * two of them.
+   */
   private readPlainLine(bytes: Uint8Array, start: number): number | undefined {
     if (this.line !== '') return undefined;
     let size = 0;

@@ -1,8 +1,8 @@
 import { type Clock, CodedError, concatBytes } from '@quorate/base';
 
 /**
- * Returns the chunks of a body. Throws `peer/stalled` if the next chunk does not arrive in time. The time that the receiver needs does not
- * count.
+ * Returns the chunks of a body. Throws `peer/stalled` if the next chunk does not arrive in time. The time that the
+ * receiver needs does not count.
  */
 export async function* withStallTimeout(
   clock: Clock,

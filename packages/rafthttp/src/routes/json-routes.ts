@@ -32,7 +32,10 @@ export async function serveJson(
   }
 }
 
-/** Creates the handler of the peer port for the time before a process is a member. Others repeat the requests that it refuses. */
+/**
+ * Creates the handler of the peer port for the time before a process is a member. Others repeat the requests that it
+ * refuses.
+ */
 export function makeWaitingHandler(clock: Clock, source: WaitingPeerSource): PeerHandler {
   return {
     async handle(request) {

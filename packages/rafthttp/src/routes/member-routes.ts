@@ -193,7 +193,10 @@ function protobufResponse(body: Uint8Array): HandlerResponse {
   return { kind: 'whole', status: 200, headers: { 'Content-Type': 'application/protobuf' }, body };
 }
 
-/** @param otherwise the status for other errors than a missing lease or a late member; etcd uses different ones for its paths */
+/**
+ * @param otherwise the status for other errors than a missing lease or a late member; etcd uses different ones for its
+ * paths
+ */
 function leaseError(error: unknown, otherwise: number): WholeResponse {
   if (hasCode(error, 'peer/not-found')) return plainError(404, 'lease not found');
   if (hasCode(error, 'peer/lagging'))

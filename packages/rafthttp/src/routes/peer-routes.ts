@@ -35,8 +35,8 @@ const memberPaths = (member: MemberRoutes): Routes => [
 ];
 
 /**
- * Creates the handler for the paths of the peer port (docs/spec/peer-protocol.md#endpoints). Without `member` it serves only those for
- * raft.
+ * Creates the handler for the paths of the peer port (docs/spec/peer-protocol.md#endpoints). Without `member` it serves
+ * only those for raft.
  */
 export function makePeerRoutes(
   context: PeerContext,

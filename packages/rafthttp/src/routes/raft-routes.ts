@@ -14,7 +14,10 @@ import { BodyReader, readWhole, withStallTimeout } from './body.ts';
 /** The label for snapshots whose sender is unknown. */
 const unknownSender = 'UNKNOWN_SNAPSHOT_SENDER';
 
-/** Serves the paths that carry raft messages. The order of the checks is etcd's (docs/spec/peer-protocol.md#checks-of-the-receiver). */
+/**
+ * Serves the paths that carry raft messages. The order of the checks is etcd's
+ * (docs/spec/peer-protocol.md#checks-of-the-receiver).
+ */
 export class RaftRoutes {
   private readonly context: PeerContext;
   private readonly registry: PeerRegistry;
@@ -142,7 +145,10 @@ export class RaftRoutes {
     return decodeMessage(await reader.read(length));
   }
 
-  /** Receives the database of a snapshot. Returns undefined if it is on disk and raft has the message, else the error response. */
+  /**
+   * Receives the database of a snapshot. Returns undefined if it is on disk and raft has the message, else the error
+   * response.
+   */
   private async receiveSnapshot(
     message: Message,
     reader: BodyReader,

@@ -25,8 +25,8 @@ export interface RaftMemberOptions {
 }
 
 /**
- * A minimal member for tests of the transport: raft with its log in memory. It can vote, lead and follow, and collects committed entries in
- * a list.
+ * A minimal member for tests of the transport: raft with its log in memory. It can vote, lead and follow, and collects
+ * committed entries in a list.
  */
 export class RaftMember extends RecordingSource {
   readonly applied: Entry[] = [];

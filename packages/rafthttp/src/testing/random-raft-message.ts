@@ -51,8 +51,8 @@ export function randomRaftMessage(random: Random, type = nextBelow(random, 24) a
 }
 
 /**
- * Returns messages that a leader may send to one follower on the append stream: runs of entries that continue each other, with elections,
- * earlier indexes and empty messages in between.
+ * Returns messages that a leader may send to one follower on the append stream: runs of entries that continue each
+ * other, with elections, earlier indexes and empty messages in between.
  */
 export function randomAppends(random: Random, from: bigint, to: bigint, count: number): Message[] {
   let term = 1;

@@ -18,8 +18,8 @@ interface Connection {
 }
 
 /**
- * The writing end of a stream. While the buffer of the socket is full, messages wait here without being encoded. The number of waiting
- * messages is limited, and so is the number of bytes in the buffer.
+ * The writing end of a stream. While the buffer of the socket is full, messages wait here without being encoded. The
+ * number of waiting messages is limited, and so is the number of bytes in the buffer.
  */
 export class OutgoingStream {
   private readonly context: PeerContext;
@@ -90,8 +90,9 @@ export class OutgoingStream {
   }
 
   /**
-   * Returns true if the message repeats the last one with entries while bytes are still waiting. Raft sends the same entries with each
-   * heartbeat until a probed peer responds. With large entries, their copies would soon occupy the connection for minutes.
+   * Returns true if the message repeats the last one with entries while bytes are still waiting. Raft sends the same
+   * entries with each heartbeat until a probed peer responds. With large entries, their copies would soon occupy the
+   * connection for minutes.
    */
   private isAlreadyQueued({ type, term, index, entries }: Message, { sink }: Connection): boolean {
     if (type !== MessageType.MsgApp) return false;
@@ -148,8 +149,8 @@ export class OutgoingStream {
   }
 
   /**
-   * Sends a heartbeat if nothing is waiting, so that the reader keeps the connection open. If the reader reads nothing for too long, it
-   * closes the connection.
+   * Sends a heartbeat if nothing is waiting, so that the reader keeps the connection open. If the reader reads nothing
+   * for too long, it closes the connection.
    */
   private sendHeartbeat(): void {
     const { connection } = this;

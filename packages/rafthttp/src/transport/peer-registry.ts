@@ -13,8 +13,9 @@ export interface PeerRegistry {
 }
 
 /**
- * Returns true if raft may receive the message from another member. Some types are only for messages inside a node, and later releases may
- * add unknown types. A snapshot arrives only with its database: without it, raft would treat the snapshot as complete.
+ * Returns true if raft may receive the message from another member. Some types are only for messages inside a node, and
+ * later releases may add unknown types. A snapshot arrives only with its database: without it, raft would treat the
+ * snapshot as complete.
  */
 export function isForRaft(message: Message): boolean {
   const { type } = message;

@@ -24,7 +24,10 @@ export interface PeerTransportDeps {
 
 /** The options of `makePeerTransport`. */
 export interface PeerTransportOptions {
-  /** The version that this member reports to others, by default `etcdVersion`. It must not be below the version of the cluster. */
+  /**
+   * The version that this member reports to others, by default `etcdVersion`. It must not be below the version of the
+   * cluster.
+   */
   readonly serverVersion?: string;
   /** The URLs at which other members reach this one. */
   readonly peerUrls: readonly string[];
@@ -38,7 +41,8 @@ export interface ListeningPeerTransport extends PeerTransport {
 }
 
 /**
- * Creates the transport of rafthttp (docs/spec/peer-protocol.md), which both sends to and receives from the other members.
+ * Creates the transport of rafthttp (docs/spec/peer-protocol.md), which both sends to and receives from the other
+ * members.
  * @param member serves etcd's other requests; without it their paths do not exist
  */
 export function makePeerTransport(
@@ -190,7 +194,10 @@ class RaftHttp implements ListeningPeerTransport, PeerRegistry {
     return isMisdirected(message, local.memberId) ? 'cannot process message to mismatch member' : undefined;
   }
 
-  /** Returns the remote for a message. A POST cannot carry a snapshot. Raft waits for its result, so the failure is reported. */
+  /**
+   * Returns the remote for a message. A POST cannot carry a snapshot. Raft waits for its result, so the failure is
+   * reported.
+   */
   private remoteFor(message: Message): Remote | undefined {
     if (message.type !== MessageType.MsgSnap) return this.remotes.get(message.to);
     this.context.reports.reportSnapshot(message.to, 'failed');

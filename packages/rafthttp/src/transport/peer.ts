@@ -49,7 +49,8 @@ export class Peer {
   }
 
   /**
-   * Changes the URLs for the next attempts. Active requests and streams continue at the old URLs. Returns false if the URLs are the same.
+   * Changes the URLs for the next attempts. Active requests and streams continue at the old URLs. Returns false if the
+   * URLs are the same.
    */
   update(urls: readonly string[]): boolean {
     if (!this.picker.update(urls)) return false;
@@ -115,8 +116,8 @@ function newProbers(context: PeerContext, id: bigint, urls: readonly string[]): 
 }
 
 /**
- * A sender that is not a member here. It is known by its headers, or because this member is joining its cluster. Messages to it are sent
- * only by POST.
+ * A sender that is not a member here. It is known by its headers, or because this member is joining its cluster.
+ * Messages to it are sent only by POST.
  */
 export class Remote {
   private readonly context: PeerContext;

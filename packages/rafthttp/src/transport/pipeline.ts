@@ -8,7 +8,10 @@ import type { Activity } from './activity.ts';
 import type { PeerContext } from './peer-context.ts';
 import type { UrlPicker } from './url-picker.ts';
 
-/** Sends messages by POST, a few at the same time. It is used while no stream is open, and for remotes, which have no streams. */
+/**
+ * Sends messages by POST, a few at the same time. It is used while no stream is open, and for remotes, which have no
+ * streams.
+ */
 export class Pipeline {
   private readonly context: PeerContext;
   private readonly id: bigint;
@@ -76,7 +79,8 @@ export class Pipeline {
 }
 
 /**
- * Returns the reason why a POST has failed, or undefined if it was successful. Reports it if the peer says that this member was removed.
+ * Returns the reason why a POST has failed, or undefined if it was successful. Reports it if the peer says that this
+ * member was removed.
  */
 export function failureOf(context: PeerContext, id: bigint, reply: PeerResponse): string | undefined {
   const text = errorText(reply.body);

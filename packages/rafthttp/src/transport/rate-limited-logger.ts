@@ -5,8 +5,8 @@ const repeatMs = 10_000;
 const keysMax = 256;
 
 /**
- * Logs warnings about other members, which may cause the same one ten times per second. Each warning is logged at most once within
- * `repeatMs`.
+ * Logs warnings about other members, which may cause the same one ten times per second. Each warning is logged at most
+ * once within `repeatMs`.
  */
 export class RateLimitedLogger {
   private readonly clock: Pick<Clock, 'nowMs'>;

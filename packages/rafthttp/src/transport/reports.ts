@@ -2,8 +2,8 @@ import type { Clock } from '@quorate/base';
 import type { RaftPeerSource } from '../peer-source.ts';
 
 /**
- * Reports about peers for raft. They are delivered in a later turn, because the raft node may be sending messages when they are created. If
- * a whole batch cannot be sent to a peer, there is only one report.
+ * Reports about peers for raft. They are delivered in a later turn, because the raft node may be sending messages when
+ * they are created. If a whole batch cannot be sent to a peer, there is only one report.
  */
 export class Reports {
   private readonly clock: Clock;

@@ -10,8 +10,8 @@ import { failureOf } from './pipeline.ts';
 import type { UrlPicker } from './url-picker.ts';
 
 /**
- * Sends a snapshot, which consists of the message and the database, in one request (docs/spec/peer-protocol.md#snapshots). It sends one at
- * a time.
+ * Sends a snapshot, which consists of the message and the database, in one request
+ * (docs/spec/peer-protocol.md#snapshots). It sends one at a time.
  */
 export class SnapshotSender {
   private readonly context: PeerContext;

@@ -1,7 +1,10 @@
 import type { Gauge, Metrics } from '@quorate/base';
 import { idText } from '../protocol/headers.ts';
 
-/** Shows whether the peer URLs in the member list work. etcd's metrics do not: open streams outlast a change of the URLs. */
+/**
+ * Shows whether the peer URLs in the member list work. etcd's metrics do not: open streams outlast a change of the
+ * URLs.
+ */
 export class UrlMetrics {
   private readonly metrics: Metrics;
 

@@ -39,13 +39,16 @@ export interface Machine<Command = unknown, Result = unknown, Snapshot = unknown
    * @param instance is the id of the cluster, for {@link storedPosition}
    */
   apply(command: Command, position: number, version: number, instance: string): Result;
-  /** Returns the state as one value, or as {@link Records}. Records are read while later commands are applied, and must not show those. */
+  /**
+   * Returns the state as one value, or as {@link Records}. Records are read while later commands are applied, and must
+   * not show those.
+   */
   snapshot(info: SnapshotInfo): Snapshot;
   /** Replaces the whole state. */
   restore(snapshot: Restored<Snapshot>, info: SnapshotInfo & StoredPosition): unknown;
   /**
-   * A machine that stores its state returns the position and the instance that its last `apply` or `restore` has got, so that a start need
-   * not restore and replay that state. It stores both together with each change.
+   * A machine that stores its state returns the position and the instance that its last `apply` or `restore` has got,
+   * so that a start need not restore and replay that state. It stores both together with each change.
    */
   storedPosition?(): StoredPosition;
 }
@@ -81,7 +84,10 @@ export interface AddMemberOptions extends CallOptions {
   readonly learner?: boolean | undefined;
 }
 
-/** The PEM files for mutual TLS. The certificate must be valid for the host of the node's URL, as a server and as a client. */
+/**
+ * The PEM files for mutual TLS. The certificate must be valid for the host of the node's URL, as a server and as a
+ * client.
+ */
 export interface TlsOptions {
   readonly certFile: string;
   readonly keyFile: string;
@@ -127,7 +133,10 @@ export interface RecoveryOptions<Command = unknown, Result = unknown, Snapshot =
   readonly from: string;
 }
 
-/** A node is `leader` once it has applied all acknowledged commands. It is `joining` until it knows that it was added, and `recovering` from the loss of its directory until it has the data again. */
+/**
+ * A node is `leader` once it has applied all acknowledged commands. It is `joining` until it knows that it was added,
+ * and `recovering` from the loss of its directory until it has the data again.
+ */
 export type Role = 'leader' | 'follower' | 'learner' | 'joining' | 'recovering' | 'removed' | 'stopped';
 
 /** A member of the cluster, as this node sees it. */
@@ -160,7 +169,10 @@ export interface ReplicaStatus {
 /** The part of the status that has changed. */
 export type ReplicaEvent = 'role' | 'leader' | 'members' | 'version';
 
-/** A change of the state of this node: a command, or a snapshot from the leader that stands for all commands up to its position. */
+/**
+ * A change of the state of this node: a command, or a snapshot from the leader that stands for all commands up to its
+ * position.
+ */
 export type Applied<Command = unknown, Result = unknown> =
   | {
       readonly kind: 'command';
@@ -176,13 +188,18 @@ export interface Replica<Command = unknown, Result = unknown> extends AsyncDispo
   propose(command: Command, options?: ProposeOptions): Promise<Result>;
   /** Calls `read` once the machine has every command that was acknowledged before, on any node. */
   read<Value>(read: () => Value, options?: CallOptions): Promise<Awaited<Value>>;
-  /** Adds a node as a learner, and resolves when it has caught up and votes. It changes nothing until the node responds at `url`. */
+  /**
+   * Adds a node as a learner, and resolves when it has caught up and votes. It changes nothing until the node responds
+   * at `url`.
+   */
   addMember(id: NodeId, url: string, options?: AddMemberOptions): Promise<void>;
   /** Removes a node, which then stops. Its id cannot be used again. */
   removeMember(id: NodeId, options?: CallOptions): Promise<void>;
   /** Resolves when this voter is the leader. */
   transferLeadership(id: NodeId, options?: CallOptions): Promise<void>;
-  /** Writes all acknowledged commands to a file for `recoverReplica`. The timeout limits only the wait for the leader. */
+  /**
+   * Writes all acknowledged commands to a file for `recoverReplica`. The timeout limits only the wait for the leader.
+   */
   backup(path: string, options?: CallOptions): Promise<SnapshotInfo>;
   status(): ReplicaStatus;
   /** Returns the metrics in the text format of Prometheus. */
@@ -191,6 +208,8 @@ export interface Replica<Command = unknown, Result = unknown> extends AsyncDispo
   on(event: ReplicaEvent, listener: (status: ReplicaStatus) => void): () => void;
   /** Calls the listener for each later change of the state, in their order. @returns a function that removes it */
   on(event: 'applied', listener: (applied: Applied<Command, Result>) => void): () => void;
-  /** Transfers the leadership, fails the waiting calls, and closes sockets and files. The options limit the transfer. */
+  /**
+   * Transfers the leadership, fails the waiting calls, and closes sockets and files. The options limit the transfer.
+   */
   stop(options?: CallOptions): Promise<void>;
 }

@@ -12,9 +12,9 @@ const indexBytes = 8;
 const fileBytes = 12;
 
 /**
- * Stores an index that the log has reached on disk. Damage in the middle of a log can look like a write that a crash has interrupted, and
- * this index tells the two apart. The server uses the index of its database for that. An old or lost value is only a weaker check, so the
- * file is never synced.
+ * Stores an index that the log has reached on disk. Damage in the middle of a log can look like a write that a crash
+ * has interrupted, and this index tells the two apart. The server uses the index of its database for that. An old or
+ * lost value is only a weaker check, so the file is never synced.
  *
  *     | 8: index, big-endian | 4: CRC-32C |
  */
@@ -36,7 +36,10 @@ export class AppliedIndexFile {
     return new AppliedIndexFile(file, isValid ? readUint64BE(bytes, 0) : 0);
   }
 
-  /** Stores the index if it is higher. While a write is in flight, it returns at once and the newest index follows that write. */
+  /**
+   * Stores the index if it is higher. While a write is in flight, it returns at once and the newest index follows that
+   * write.
+   */
   async raise(index: number): Promise<void> {
     if (index <= this.index) return;
     this.index = index;

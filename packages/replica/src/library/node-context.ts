@@ -15,7 +15,10 @@ export interface NodeSockets {
   close(): Promise<void>;
 }
 
-/** Everything that a node needs from its environment: the operating system's in a program, simulated parts in a simulation. */
+/**
+ * Everything that a node needs from its environment: the operating system's in a program, simulated parts in a
+ * simulation.
+ */
 export interface NodeDeps {
   readonly clock: Clock;
   readonly disk: Disk;

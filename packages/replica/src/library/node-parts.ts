@@ -54,7 +54,10 @@ export class NodeParts {
   private readonly onChange: () => void;
   /** The members that the transport knows; undefined while the node replays its log. */
   private connected: Membership | undefined;
-  /** The members that a restart would find. Only their removals disconnect a node, because until then its vote may be needed. */
+  /**
+   * The members that a restart would find. Only their removals disconnect a node, because until then its vote may be
+   * needed.
+   */
   private durable = new Membership([]);
   private isFlushDue = false;
   private sessionCount = 0;
@@ -140,7 +143,10 @@ export class NodeParts {
     await this.monitor.start();
   }
 
-  /** A program without `storedPosition` changes the state of the machine, but leaves the position that another program has stored. */
+  /**
+   * A program without `storedPosition` changes the state of the machine, but leaves the position that another program
+   * has stored.
+   */
   private async loadState(): Promise<void> {
     const { start, isEmpty, raftStorage, snapshots } = this.files;
     const storesPosition = typeof this.context.user.machine.storedPosition === 'function';
@@ -189,7 +195,10 @@ export class NodeParts {
     this.snapshotter.dropThrough(this.state.instanceIndex, this.state, this.loop);
   }
 
-  /** A commit index is synced only with the next entry. This adds one, so that a restart knows which nodes have run or were removed. */
+  /**
+   * A commit index is synced only with the next entry. This adds one, so that a restart knows which nodes have run or
+   * were removed.
+   */
   private flush(): void {
     const { membership } = this.state.cluster;
     this.isFlushDue = false;

@@ -46,7 +46,9 @@ export interface NodeFiles {
 /** Earlier releases remove a file with this name at their start, and their machines store no position. */
 const positionMark = 'tmp-stored-position';
 
-/** `INDEX.snap.db` is the state itself here, so it is removed only when a newer one is in force, and never by its age. */
+/**
+ * `INDEX.snap.db` is the state itself here, so it is removed only when a newer one is in force, and never by its age.
+ */
 export class StateFiles extends SnapshotStore {
   private readonly fileDeps: SnapshotStoreDeps;
 
@@ -168,8 +170,8 @@ async function openOrCreate(context: NodeContext, opened: CleanupStack): Promise
 }
 
 /**
- * Opens the log after its newest snapshot. If the directory has only one snapshot, this function tries that snapshot first, because a
- * search would read the whole log a second time.
+ * Opens the log after its newest snapshot. If the directory has only one snapshot, this function tries that snapshot
+ * first, because a search would read the whole log a second time.
  */
 async function openLog(
   deps: WalDeps & SnapshotStoreDeps,

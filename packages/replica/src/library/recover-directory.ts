@@ -20,7 +20,10 @@ export type RecoveryDeps = Pick<NodeDeps, 'clock' | 'disk' | 'random' | 'logger'
 
 const storeDepsOf = (deps: RecoveryDeps) => ({ ...deps, logger: deps.detailLogger, metrics: noMetrics });
 
-/** Creates the directory of a founder whose initial state is that of a backup, or of another directory. @throws ReplicaError */
+/**
+ * Creates the directory of a founder whose initial state is that of a backup, or of another directory.
+ * @throws ReplicaError
+ */
 export async function recoverDirectory(deps: RecoveryDeps, settings: Settings, from: string): Promise<SnapshotInfo> {
   const { disk, sizes } = deps;
   const { id, url, cluster, peers, dataDir } = settings;
@@ -62,7 +65,10 @@ async function loadBackup(user: SnapshotDeps, path: string): Promise<ClusterStat
   return (await restoreSnapshot(user, path, () => true)).cluster;
 }
 
-/** Applies the whole log, because the last entries may be acknowledged although this node does not know that they are committed. */
+/**
+ * Applies the whole log, because the last entries may be acknowledged although this node does not know that they are
+ * committed.
+ */
 async function loadDirectory(
   deps: RecoveryDeps,
   user: SnapshotDeps,
@@ -72,7 +78,8 @@ async function loadDirectory(
   const layout = layoutOf(root);
   opened.add(await DataDirectory.open({ disk: deps.disk, logger: silentLogger }, layout, { use: 'read' }));
   const snapshots = new StateFiles(storeDepsOf(deps), layout.snap);
-  // The copy of a running node has its files from different times, so the newest state may be ahead of the log, or behind it.
+  // The copy of a running node has its files from different times, so the newest state may be ahead of the log, or
+  // behind it.
   const index = Math.max(...(await snapshots.statesExcept(-1)).map((name) => Number.parseInt(name, 16)));
   if (index < 0) throw new ReplicaError('replica/storage', `${layout.snap} has no snapshot`);
   const { entries, damage } = await salvageEntries(storeDepsOf(deps), layout.wal, index);

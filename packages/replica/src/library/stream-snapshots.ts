@@ -25,7 +25,10 @@ const entryOverheadBytes = 256;
 /** A snapshot is due after either. */
 const dueCommands = 100_000;
 const dueBytes = 32 * mebibyte;
-/** A large state is written only when the log has half its size, or this size, because a restart reads the log into memory. */
+/**
+ * A large state is written only when the log has half its size, or this size, because a restart reads the log into
+ * memory.
+ */
 const dueBytesMax = 128 * mebibyte;
 /** The log in memory has the first size, and up to the second while a connected follower needs it. */
 const catchUpBytes = 8 * mebibyte;
@@ -100,7 +103,10 @@ export class StreamSnapshots implements SnapshotPolicy {
     return kept;
   }
 
-  /** Takes a new snapshot for a follower. The one on disk may be older than the log in memory, or than the follower's membership. */
+  /**
+   * Takes a new snapshot for a follower. The one on disk may be older than the log in memory, or than the follower's
+   * membership.
+   */
   open(message: Message): Promise<OutgoingSnapshot> {
     return this.betweenEntries(() => {
       try {

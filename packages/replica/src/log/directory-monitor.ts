@@ -14,8 +14,8 @@ export interface DirectoryMonitorDeps {
 const intervalMs = 1_000;
 
 /**
- * Stops the member when its open files lose their paths. Writes to such files succeed, but the next start does not find them. It checks
- * regularly, and before each change that names a path.
+ * Stops the member when its open files lose their paths. Writes to such files succeed, but the next start does not find
+ * them. It checks regularly, and before each change that names a path.
  */
 export class DirectoryMonitor {
   private readonly deps: DirectoryMonitorDeps;

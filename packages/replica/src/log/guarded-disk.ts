@@ -1,8 +1,8 @@
 import type { Disk, DiskFile, OpenOptions } from '@quorate/base';
 
 /**
- * Runs a check before each change that names a path. Once an operator has replaced the directory of a running member, its paths name the
- * files of another one, which a rename or a removal would damage.
+ * Runs a check before each change that names a path. Once an operator has replaced the directory of a running member,
+ * its paths name the files of another one, which a rename or a removal would damage.
  */
 export class GuardedDisk implements Disk {
   readonly isWindows: boolean;

@@ -17,8 +17,9 @@ interface Block {
 }
 
 /**
- * A log in memory that can move applied entries into blocks, which it uses again after a compaction. Only a slow follower reads them. As
- * objects they would reach the old generation of the heap, and their memory would be freed long after the compaction.
+ * A log in memory that can move applied entries into blocks, which it uses again after a compaction. Only a slow
+ * follower reads them. As objects they would reach the old generation of the heap, and their memory would be freed long
+ * after the compaction.
  *
  *     firstIndex()   blocks   |   entries of MemoryStorage   lastIndex()
  */
@@ -27,7 +28,10 @@ export class PackedStorage extends MemoryStorage {
   private readonly free: Uint8Array[] = [];
   /** The entries of the blocks that are long or change the configuration, in ascending order. */
   private readonly whole = new Map<number, Entry>();
-  /** Raft reads the same entries for each heartbeat response of a probed follower, and thousands of those arrive after a partition. */
+  /**
+   * Raft reads the same entries for each heartbeat response of a probed follower, and thousands of those arrive after a
+   * partition.
+   */
   private readonly unpacked = new Map<Block, readonly Entry[]>();
   /** The last compacted entry. It is valid only while there are blocks. */
   private compacted = { index: 0, term: 0 };
@@ -37,7 +41,9 @@ export class PackedStorage extends MemoryStorage {
     return super.firstIndex() - 1;
   }
 
-  /** Moves the entries up to `index` into blocks. They must be committed, because nothing can replace them afterwards. */
+  /**
+   * Moves the entries up to `index` into blocks. They must be committed, because nothing can replace them afterwards.
+   */
   pack(index: number): void {
     const { packedIndex } = this;
     if (index <= packedIndex) return;

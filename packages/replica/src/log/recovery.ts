@@ -18,8 +18,8 @@ export interface Snapshots {
 }
 
 /**
- * Finds the snapshots for a restart. The newest ones are at the end of the log, so it first reads only the last segments, and more of them
- * until it has found a record with its file.
+ * Finds the snapshots for a restart. The newest ones are at the end of the log, so it first reads only the last
+ * segments, and more of them until it has found a record with its file.
  */
 export async function findSnapshots(
   deps: Pick<WalDeps, 'disk' | 'clock' | 'logger'>,

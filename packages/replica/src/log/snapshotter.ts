@@ -29,7 +29,10 @@ export interface SnapshotterDeps {
 }
 
 export interface SnapshotterOptions {
-  /** The log in memory is compacted after this number of applied entries, or after this size of them, and with each snapshot on disk. */
+  /**
+   * The log in memory is compacted after this number of applied entries, or after this size of them, and with each
+   * snapshot on disk.
+   */
   readonly compactEveryEntries?: number | undefined;
   readonly compactEveryBytes?: number;
   /** The time between two searches for old files. Without it they are removed after each snapshot. */
@@ -84,7 +87,8 @@ export class Snapshotter {
         this.running = undefined;
       },
       (error) => {
-        // A stop closes the files while a snapshot may be in progress. That loses nothing, because the log still has all entries.
+        // A stop closes the files while a snapshot may be in progress. That loses nothing, because the log still has
+        // all entries.
         if (!this.stopped) this.deps.onFatal(error);
       },
     );
@@ -126,13 +130,13 @@ export class Snapshotter {
   }
 
   /**
-   * Makes a snapshot from the leader durable, with the hard state and the entries of the same `Ready`, in etcd's order. The member makes no
-   * snapshot of its own until {@link snapshotInstalled}.
+   * Makes a snapshot from the leader durable, with the hard state and the entries of the same `Ready`, in etcd's order.
+   * The member makes no snapshot of its own until {@link snapshotInstalled}.
    */
   async saveReceived({ metadata, data }: Snapshot, ready: Ready): Promise<void> {
     const { wal, snapshots } = this.deps;
-    // A snapshot of an older index that is in progress would release files that are needed, and refer to a state that is about to be
-    // replaced.
+    // A snapshot of an older index that is in progress would release files that are needed, and refer to a state that
+    // is about to be replaced.
     this.isReceiving = true;
     await this.running;
     await snapshots.save({ data, metadata });
@@ -162,8 +166,8 @@ export class Snapshotter {
     this.compactedIndex = applied.appliedIndex;
     this.compactedBytes = applied.appliedBytes;
     raftStorage.createSnapshot(applied.appliedIndex, confState, emptyBytes);
-    // Raft learns what is applied only when the batch is durable, and a tick may come earlier. A member that starts an election reads all
-    // entries after the index that raft knows.
+    // Raft learns what is applied only when the batch is durable, and a tick may come earlier. A member that starts an
+    // election reads all entries after the index that raft knows.
     const keepFrom = Math.min(policy.keepAfter(applied, confState), this.deps.raftApplied());
     if (keepFrom <= raftStorage.firstIndex()) return;
     raftStorage.compact(keepFrom);

@@ -13,7 +13,10 @@ export interface ApplyQueueDeps<Result> {
   readonly proposer: Pick<Proposer<Result, unknown, never>, 'complete' | 'completeConfChange'>;
   /** Raft has a new configuration. */
   readonly onConfState: (confState: ConfState) => void;
-  /** The queue calls it after it has applied entries. `term` is the term of the last one; undefined when no entry was finished. */
+  /**
+   * The queue calls it after it has applied entries. `term` is the term of the last one; undefined when no entry was
+   * finished.
+   */
   readonly onApplied: (term: number | undefined) => void;
   /** All queued entries are applied, in a later turn of the event loop than the one that added them. */
   readonly onCaughtUp: () => void;
@@ -21,8 +24,9 @@ export interface ApplyQueueDeps<Result> {
 }
 
 /**
- * Applies committed entries and the leader's snapshots in order. It applies entries synchronously as long as that takes no longer than one
- * slice. The rest is queued and applied slice by slice, so that messages, heartbeats and reads are processed in between.
+ * Applies committed entries and the leader's snapshots in order. It applies entries synchronously as long as that takes
+ * no longer than one slice. The rest is queued and applied slice by slice, so that messages, heartbeats and reads are
+ * processed in between.
  */
 export class ApplyQueue<Result> {
   /** Tells whether a snapshot is replacing the state. */

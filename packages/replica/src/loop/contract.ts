@@ -24,8 +24,9 @@ export interface StateMachine<Result> {
   /** The index of the last applied entry. */
   readonly appliedIndex: number;
   /**
-   * Applies a committed entry of type `EntryNormal` and returns its result; undefined when it has none. When the slice ends before a long
-   * entry is done, the entry stays unfinished: {@link resume} continues it, and no other entry is applied before it is done.
+   * Applies a committed entry of type `EntryNormal` and returns its result; undefined when it has none. When the slice
+   * ends before a long entry is done, the entry stays unfinished: {@link resume} continues it, and no other entry is
+   * applied before it is done.
    */
   apply(entry: Entry, slice: Slice): Result | undefined;
   readonly isUnfinished: boolean;
@@ -36,15 +37,22 @@ export interface StateMachine<Result> {
   readonly idLow: number;
   /** The time (`Clock.nowMs`) when the last entry of the current batch was applied; undefined before the first one. */
   readonly lastAppliedMs: number | undefined;
-  /** Applies a membership change to raft and to the member list. Returns undefined when the state machine already contains it. */
+  /**
+   * Applies a membership change to raft and to the member list. Returns undefined when the state machine already
+   * contains it.
+   */
   applyConfChange(entry: Entry): AppliedConfChange<Result> | undefined;
-  /** Replaces the state with a snapshot from the leader, which is durable. No entry is applied until the promise resolves. */
+  /**
+   * Replaces the state with a snapshot from the leader, which is durable. No entry is applied until the promise
+   * resolves.
+   */
   restore(snapshot: Snapshot): Promise<void>;
   /** The replica calls it after each batch of entries, and after a snapshot. */
   batchApplied(): void;
   /**
-   * Returns undefined unless the state machine has too many changes in memory that are not on disk yet. Then the promise resolves once the disk
-   * has caught up. It rejects when the disk has failed; the state machine reports that failure itself.
+   * Returns undefined unless the state machine has too many changes in memory that are not on disk yet. Then the
+   * promise resolves once the disk has caught up. It rejects when the disk has failed; the state machine reports that
+   * failure itself.
    */
   whenDiskCaughtUp(): Promise<void> | undefined;
 }
@@ -90,13 +98,19 @@ export interface ReplicaLimits {
   /** Linearizable reads that wait for their read index, or until it is applied. */
   readonly waitingReadsMax: number;
   /**
-   * Raft messages from other members that are not processed yet. The replica drops further ones, which raft tolerates. The figure is
-   * etcd's.
+   * Raft messages from other members that are not processed yet. The replica drops further ones, which raft tolerates.
+   * The figure is etcd's.
    */
   readonly receivedMessagesMax: number;
-  /** Entries that are committed and not applied. Above this number the replica rejects proposals. The value is the same as in etcd. */
+  /**
+   * Entries that are committed and not applied. Above this number the replica rejects proposals. The value is the same
+   * as in etcd.
+   */
   readonly applyGapMax: number;
-  /** Bytes of the entries that arrive while a snapshot is installed. The replica drops further ones, and the leader repeats them. */
+  /**
+   * Bytes of the entries that arrive while a snapshot is installed. The replica drops further ones, and the leader
+   * repeats them.
+   */
   readonly installBacklogBytesMax: number;
   /** The longest time in milliseconds that entries are applied in one turn of the event loop. */
   readonly sliceMs: number;

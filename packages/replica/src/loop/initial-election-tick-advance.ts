@@ -20,12 +20,15 @@ export interface InitialElectionTickAdvanceOptions {
 }
 
 const checkIntervalMs = 50;
-/** The ticks are advanced only if at least two other members are connected within this time. The value is the same as in etcd. */
+/**
+ * The ticks are advanced only if at least two other members are connected within this time. The value is the same as in
+ * etcd.
+ */
 const peerWaitMs = 5_000;
 
 /**
- * Skips most of the first election timeout once at least two other members are connected. If the cluster has a leader, its heartbeat has
- * arrived by then; otherwise the election need not wait. Two ticks remain for messages in flight.
+ * Skips most of the first election timeout once at least two other members are connected. If the cluster has a leader,
+ * its heartbeat has arrived by then; otherwise the election need not wait. Two ticks remain for messages in flight.
  */
 export class InitialElectionTickAdvance {
   private readonly deps: InitialElectionTickAdvanceDeps;

@@ -8,8 +8,8 @@ export interface LinearizableReads<Failure> {
 }
 
 /**
- * Resolves once this member has applied everything that was committed before this call, or has failed to find that out, with its error if
- * there is one.
+ * Resolves once this member has applied everything that was committed before this call, or has failed to find that out,
+ * with its error if there is one.
  */
 export function readBarrier<Failure>(
   reads: Pick<LinearizableReads<Failure>, 'linearizableRead'>,

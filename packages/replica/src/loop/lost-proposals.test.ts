@@ -2,7 +2,10 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { LostProposals } from './lost-proposals.ts';
 
-/** Returns the time at which a proposal counts as lost, if its leader is replaced at time 0 and is connected as `activeSince` says. */
+/**
+ * Returns the time at which a proposal counts as lost, if its leader is replaced at time 0 and is connected as
+ * `activeSince` says.
+ */
 function lostAtMs(activeSince: (nowMs: number) => number | undefined): number {
   let nowMs = -100;
   const lost = new LostProposals(() => activeSince(nowMs), 200);

@@ -23,10 +23,10 @@ export interface LogProgress {
 const forwardingMs = 5_000;
 
 /**
- * Finds the proposals that a failed leader has most likely lost, so that their callers need not wait for the timeout. No entry of an
- * earlier term follows the first entry of a new leader. But a former leader that still runs, as after a transfer, forwards what it has not
- * appended. So the proposals wait until its connection is lost, then for a grace period, and then until the entries that have arrived
- * meanwhile are applied. Their outcome stays unknown.
+ * Finds the proposals that a failed leader has most likely lost, so that their callers need not wait for the timeout.
+ * No entry of an earlier term follows the first entry of a new leader. But a former leader that still runs, as after a
+ * transfer, forwards what it has not appended. So the proposals wait until its connection is lost, then for a grace
+ * period, and then until the entries that have arrived meanwhile are applied. Their outcome stays unknown.
  */
 export class LostProposals {
   private readonly activeSince: (id: bigint) => number | undefined;

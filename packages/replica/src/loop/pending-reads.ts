@@ -10,8 +10,8 @@ interface Batch<Failure> {
 }
 
 /**
- * Linearizable reads that wait for a read index from the leader, then until that index is applied. All reads of one turn of the event loop
- * share one ReadIndex request.
+ * Linearizable reads that wait for a read index from the leader, then until that index is applied. All reads of one
+ * turn of the event loop share one ReadIndex request.
  */
 export class PendingReads<Failure> {
   private queued: Batch<Failure> | undefined;
@@ -24,8 +24,8 @@ export class PendingReads<Failure> {
   private readonly onFailed: (batches: number, failure: Failure) => void;
 
   /**
-   * @param options `nextContext` returns ascending contexts for the ReadIndex requests; `onFailed` is called with the number of requests
-   * that failed.
+   * @param options `nextContext` returns ascending contexts for the ReadIndex requests; `onFailed` is called with the
+   * number of requests that failed.
    */
   constructor(options: {
     timeoutMs: number;
@@ -62,7 +62,8 @@ export class PendingReads<Failure> {
   }
 
   /**
-   * Sets the read index of all requests up to `context`. Earlier requests may use the later index, because it is never lower than theirs.
+   * Sets the read index of all requests up to `context`. Earlier requests may use the later index, because it is never
+   * lower than theirs.
    */
   confirm(context: number, index: number): void {
     for (const [earlier, batch] of this.requested) {

@@ -21,8 +21,8 @@ export interface LeaderProposal {
 }
 
 /**
- * Proposals that raft does not have yet: those of this turn of the event loop, and earlier ones while there is no leader or the disk is
- * behind.
+ * Proposals that raft does not have yet: those of this turn of the event loop, and earlier ones while there is no
+ * leader or the disk is behind.
  */
 export class ProposalQueue {
   private entries: Uint8Array[] = [];
@@ -56,7 +56,10 @@ export class ProposalQueue {
     return first !== undefined && sequence >= first;
   }
 
-  /** Removes all entries and returns those whose callers still wait. A call that was reported as failed must have no effect. */
+  /**
+   * Removes all entries and returns those whose callers still wait. A call that was reported as failed must have no
+   * effect.
+   */
   drainEntries(isAwaited: (sequence: number) => boolean): Batch {
     let batch: Batch = { entries: this.entries, sequences: this.sequences };
     // Calls expire in the order they came, so it is usually enough to check the first one.

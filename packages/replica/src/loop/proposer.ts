@@ -6,7 +6,10 @@ import type { ReplicaMetrics } from './replica-metrics.ts';
 import type { RequestIds } from './request-ids.ts';
 import { WaitingCalls } from './waiting-calls.ts';
 
-/** Builds the entries of an application. The replica does not interpret the `kind` of a request, below 65536, or its `author`. */
+/**
+ * Builds the entries of an application. The replica does not interpret the `kind` of a request, below 65536, or its
+ * `author`.
+ */
 export interface EntryEncoder<Author> {
   /** Returns the data of a new entry. The state machine must find the id in it. */
   encode(kind: number, request: Uint8Array, idHigh: number, idLow: number, author: Author | undefined): Uint8Array;
@@ -33,7 +36,9 @@ export interface ProposerOptions {
 
 const defaultLimits = { waitingCallsMax: 100_000, queuedBytesMax: 256 * 1024 * 1024 };
 
-/** The limit of waiting calls for membership changes. Such a call has no timeout of its own, only that of its client. */
+/**
+ * The limit of waiting calls for membership changes. Such a call has no timeout of its own, only that of its client.
+ */
 const waitingChangesMax = 1000;
 
 /** The proposals of this member, from the call that makes one until its entry is applied. */
@@ -76,8 +81,8 @@ export class Proposer<Result, Failure, Author> {
   }
 
   /**
-   * Queues a request, whose bytes are copied, or fails the call. Returns false when the call has failed. With `term`, raft receives the
-   * proposal only while this member is the leader in that term.
+   * Queues a request, whose bytes are copied, or fails the call. Returns false when the call has failed. With `term`,
+   * raft receives the proposal only while this member is the leader in that term.
    */
   add(
     kind: number,
@@ -108,8 +113,8 @@ export class Proposer<Result, Failure, Author> {
   }
 
   /**
-   * Queues an entry that `encode` builds around the request id, or fails the call. Returns false when the call has failed. Such entries are
-   * few and small, so their size has no limit.
+   * Queues an entry that `encode` builds around the request id, or fails the call. Returns false when the call has
+   * failed. Such entries are few and small, so their size has no limit.
    */
   addEntry(encode: (id: bigint) => Uint8Array, call: ProposalOutcome<Result, Failure>, nowMs: number): boolean {
     if (this.isFull(0)) {
@@ -208,7 +213,8 @@ export class Proposer<Result, Failure, Author> {
   }
 
   /**
-   * Reports the duration of the completed requests. Called once after each batch of entries, because all its responses are sent together.
+   * Reports the duration of the completed requests. Called once after each batch of entries, because all its responses
+   * are sent together.
    */
   reportCompleted(nowMs: number): void {
     const { completedKinds: kinds, completedSinceMs: sinceMs } = this;

@@ -1,7 +1,10 @@
 import type { Logger } from '@quorate/base';
 import type { RaftLogger } from '@quorate/raft';
 
-/** Writes raft's messages to the member's log under the logger name `raft`. Debug messages are written only at the debug level. */
+/**
+ * Writes raft's messages to the member's log under the logger name `raft`. Debug messages are written only at the debug
+ * level.
+ */
 export function raftLogger(logger: Logger, debug: boolean): RaftLogger {
   const fields = { logger: 'raft' };
   return {

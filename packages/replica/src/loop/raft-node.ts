@@ -6,14 +6,15 @@ const heartbeatTick = 1;
 /** The size of the entries in one append message. */
 const messageBytesMax = 512 * 1024;
 /**
- * The size of the committed entries in one `Ready`. Under load each `Ready` waits for a sync of the log, so a low limit would delay long
- * entries by many syncs. The replica applies them in slices, and does not block the event loop.
+ * The size of the committed entries in one `Ready`. Under load each `Ready` waits for a sync of the log, so a low limit
+ * would delay long entries by many syncs. The replica applies them in slices, and does not block the event loop.
  */
 const applyBytesMax = 16 * 1024 * 1024;
 const inflightMessagesMax = 512;
 /**
- * The size of the entries that are sent to a member and not acknowledged. etcd limits only the number of messages: up to 512, of up to 1.5
- * MiB each, may wait for a member that does not respond. This limit is far above what a network with a round trip of 100 ms can use.
+ * The size of the entries that are sent to a member and not acknowledged. etcd limits only the number of messages: up
+ * to 512, of up to 1.5 MiB each, may wait for a member that does not respond. This limit is far above what a network
+ * with a round trip of 100 ms can use.
  */
 const inflightBytesMax = 64 * 1024 * 1024;
 /** The size of the entries that are proposed and not committed. */

@@ -74,8 +74,8 @@ export class ReplicaRole implements RoleStatus {
   }
 
   /**
-   * Returns whether leadership moves from this member to another one, so that raft would drop proposals. This ends when the member knows
-   * the new leader, after an election timeout at the latest.
+   * Returns whether leadership moves from this member to another one, so that raft would drop proposals. This ends when
+   * the member knows the new leader, after an election timeout at the latest.
    */
   isTransferring(): boolean {
     const { leadTransferee, softState } = this.deps.node.basicStatus();
@@ -84,8 +84,9 @@ export class ReplicaRole implements RoleStatus {
   }
 
   /**
-   * Returns whether this follower has lost the connection to the leader a short time ago. A proposal would then be lost, and its client would
-   * wait for the timeout. Most likely the leader has stopped, and the proposal can wait for the next one.
+   * Returns whether this follower has lost the connection to the leader a short time ago. A proposal would then be
+   * lost, and its client would wait for the timeout. Most likely the leader has stopped, and the proposal can wait for
+   * the next one.
    */
   isLeaderDisconnected(): boolean {
     const nowMs = this.deps.clock.nowMs();
@@ -98,8 +99,8 @@ export class ReplicaRole implements RoleStatus {
   }
 
   /**
-   * Starts an election without waiting for the election timeout when this member is the only voter. It does so once. Returns whether it
-   * did.
+   * Starts an election without waiting for the election timeout when this member is the only voter. It does so once.
+   * Returns whether it did.
    */
   campaignIfSoleVoter(): boolean {
     if (this.hasCampaigned || this.leader !== 0n || !this.isSoleVoter()) return false;
@@ -113,7 +114,10 @@ export class ReplicaRole implements RoleStatus {
     return voters.length === 1 && votersOutgoing.length === 0 && voters[0] === this.deps.node.basicStatus().id;
   }
 
-  /** Returns whether this member has been connected since `sinceMs` without a break: a leader to a quorum, a follower to its leader. */
+  /**
+   * Returns whether this member has been connected since `sinceMs` without a break: a leader to a quorum, a follower to
+   * its leader.
+   */
   private isConnectedSince(sinceMs: number): boolean {
     const isActive = (id: bigint) => (this.deps.activeSince(id) ?? Number.POSITIVE_INFINITY) <= sinceMs;
     if (!this.isLeader) return isActive(this.leader);

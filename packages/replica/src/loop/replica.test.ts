@@ -22,7 +22,10 @@ import { proposerDeps } from './testing/proposer-deps.ts';
 
 const heartbeatMs = 10;
 
-/** A replica with a log that is durable at once and a state machine that only counts entries. It has one voter by default. */
+/**
+ * A replica with a log that is durable at once and a state machine that only counts entries. It has one voter by
+ * default.
+ */
 function makeReplica(limits: Partial<ReplicaLimits> = {}, voters: readonly bigint[] = [1n], checkQuorum = false) {
   const clock = new ManualClock();
   const raftStorage = new MemoryStorage();

@@ -27,8 +27,9 @@ const readRetryMs = 500;
 const resolved = Promise.resolve();
 
 /**
- * Drives raft. All requests and messages of one turn of the event loop form one batch. `turn` then processes raft's `Ready`: persist, send,
- * apply, in the order that safety needs. While a sync is in flight, the next batch is collected.
+ * Drives raft. All requests and messages of one turn of the event loop form one batch. `turn` then processes raft's
+ * `Ready`: persist, send, apply, in the order that safety needs. While a sync is in flight, the next batch is
+ * collected.
  */
 export class Replica<Result, Failure, Author = never> {
   /** While this is false, raft gets no ticks and starts no election. */
@@ -43,7 +44,10 @@ export class Replica<Result, Failure, Author = never> {
   private readonly lostProposals: LostProposals;
   private readonly turnTime: TurnTime;
   private readonly watchdog: Watchdog;
-  /** A read runs only when `machine.appliedIndex` has reached its read index, and never during the installation of a snapshot. */
+  /**
+   * A read runs only when `machine.appliedIndex` has reached its read index, and never during the installation of a
+   * snapshot.
+   */
   private readonly reads: PendingReads<Failure>;
   /** Only this queue changes the state machine. Everything in it is committed, and durable on this member. */
   private readonly applying: ApplyQueue<Result>;
@@ -52,8 +56,8 @@ export class Replica<Result, Failure, Author = never> {
   private readonly restore: SnapshotRestore;
   private readonly successors: Successors;
   /**
-   * While `scheduled`, one turn is deferred. While `persisting`, one `Ready` is being written and no other is taken. `stopped` is final:
-   * nothing is sent or applied after it.
+   * While `scheduled`, one turn is deferred. While `persisting`, one `Ready` is being written and no other is taken.
+   * `stopped` is final: nothing is sent or applied after it.
    */
   private state: 'idle' | 'scheduled' | 'persisting' | 'stopped' = 'idle';
   private persistingSinceMs = 0;
@@ -61,7 +65,10 @@ export class Replica<Result, Failure, Author = never> {
   private received: Message[] = [];
   /** The commit index of the last `Ready`. It never decreases, and no entry after it is in {@link applying}. */
   private commitIndex: number;
-  /** The term of the last applied entry. Once it is a leader's term, {@link commitIndex} covers all acknowledged entries. */
+  /**
+   * The term of the last applied entry. Once it is a leader's term, {@link commitIndex} covers all acknowledged
+   * entries.
+   */
   private appliedTerm = 0;
   /** True while proposals wait for the disk to catch up. */
   private isWaitingForDisk = false;
@@ -171,7 +178,10 @@ export class Replica<Result, Failure, Author = never> {
     return this.role.isLeader;
   }
 
-  /** Tells whether this member leads and has applied an entry of its own term, and with it all entries that earlier leaders have committed. */
+  /**
+   * Tells whether this member leads and has applied an entry of its own term, and with it all entries that earlier
+   * leaders have committed.
+   */
   get isEstablishedLeader(): boolean {
     return this.role.isLeader && this.appliedTerm === this.role.term;
   }
@@ -181,7 +191,10 @@ export class Replica<Result, Failure, Author = never> {
     return this.restore.isActive;
   }
 
-  /** Returns those of these voters that can take over the leadership, the best first. Only the leader knows which followers restore. */
+  /**
+   * Returns those of these voters that can take over the leadership, the best first. Only the leader knows which
+   * followers restore.
+   */
   successorsAmong(voters: readonly bigint[]): bigint[] {
     return this.successors.among(voters);
   }
@@ -209,8 +222,9 @@ export class Replica<Result, Failure, Author = never> {
   }
 
   /**
-   * Proposes a request that this member makes by itself as the leader. It fails when this member is no longer the leader, or leads in
-   * another term, by the time raft receives it: a leader that was blocked by its disk must not forward old decisions to the next leader.
+   * Proposes a request that this member makes by itself as the leader. It fails when this member is no longer the
+   * leader, or leads in another term, by the time raft receives it: a leader that was blocked by its disk must not
+   * forward old decisions to the next leader.
    */
   proposeAsLeader(kind: number, request: Uint8Array, call: ProposalOutcome<Result, Failure>, author?: Author): void {
     const { isLeader, term } = this.role;
@@ -241,8 +255,8 @@ export class Replica<Result, Failure, Author = never> {
   }
 
   /**
-   * Proposes a membership change. It has no timeout here, and no result when raft ignores it because another change is pending. With
-   * `term` it fails unless this member leads in that term when raft receives it.
+   * Proposes a membership change. It has no timeout here, and no result when raft ignores it because another change is
+   * pending. With `term` it fails unless this member leads in that term when raft receives it.
    * @returns a function that stops waiting for the result.
    */
   proposeConfChange(change: Omit<ConfChange, 'id'>, call: ProposalOutcome<Result, Failure>, term?: number): () => void {
@@ -274,9 +288,9 @@ export class Replica<Result, Failure, Author = never> {
   }
 
   /**
-   * Returns whether a linearizable read may run at once. A leader that is the only voter is its own quorum, so its commit index is the read
-   * index. After a restart that index may be lower than what was acknowledged before, until an entry of the new term is committed (Raft
-   * thesis, section 6.4).
+   * Returns whether a linearizable read may run at once. A leader that is the only voter is its own quorum, so its
+   * commit index is the read index. After a restart that index may be lower than what was acknowledged before, until an
+   * entry of the new term is committed (Raft thesis, section 6.4).
    */
   isReadable(): boolean {
     return (
@@ -339,16 +353,17 @@ export class Replica<Result, Failure, Author = never> {
   }
 
   /**
-   * Advances raft's logical clock. Queued messages are processed first, so that a blocked member does not count unread heartbeats as
-   * missing. But a leader whose disk is stalled processes none: it then counts its followers as lost and steps down.
+   * Advances raft's logical clock. Queued messages are processed first, so that a blocked member does not count unread
+   * heartbeats as missing. But a leader whose disk is stalled processes none: it then counts its followers as lost and
+   * steps down.
    */
   private tickRaft(intervals: number): void {
     const { isLeader } = this.role;
     const isPersisting = this.state === 'persisting';
     if (isPersisting && !(isLeader && this.watchdog.isDiskStalled)) this.stepReceivedMessages();
     if (!this.mayCampaign) return;
-    // After the event loop was blocked, the followers may have elected another leader. So the blocked time counts too, up to the point
-    // where this leader steps down.
+    // After the event loop was blocked, the followers may have elected another leader. So the blocked time counts too,
+    // up to the point where this leader steps down.
     const { electionMs, heartbeatMs } = this.options;
     if (isLeader && intervals > 2 && !this.role.isSoleVotingLeader) this.deps.metrics.heartbeatsLate();
     const ticks = isLeader ? Math.min(intervals, 2 * Math.ceil(electionMs / heartbeatMs)) : 1;
@@ -358,8 +373,8 @@ export class Replica<Result, Failure, Author = never> {
   }
 
   /**
-   * Processes one turn: gives raft the queued messages and proposals, then persists, sends and applies until raft has no more work or a
-   * sync is in flight.
+   * Processes one turn: gives raft the queued messages and proposals, then persists, sends and applies until raft has
+   * no more work or a sync is in flight.
    */
   private turn(): void {
     if (this.state !== 'scheduled') return;
@@ -377,7 +392,10 @@ export class Replica<Result, Failure, Author = never> {
     }
   }
 
-  /** Returns whether raft has a `Ready`. The only voter starts its election here, once all configuration changes are applied. */
+  /**
+   * Returns whether raft has a `Ready`. The only voter starts its election here, once all configuration changes are
+   * applied.
+   */
   private hasWork(): boolean {
     const { node } = this.deps;
     return node.hasReady() || (this.mayCampaign && this.role.campaignIfSoleVoter() && node.hasReady());
@@ -413,8 +431,8 @@ export class Replica<Result, Failure, Author = never> {
       if (message.type === MessageType.MsgProp && this.role.isTransferring()) this.received.push(message);
       else this.stepMessage(message);
     }
-    // The messages may have ended the leader's term. Without this, raft would reject the next proposals instead of the replica queueing
-    // them.
+    // The messages may have ended the leader's term. Without this, raft would reject the next proposals instead of the
+    // replica queueing them.
     this.role.refresh();
   }
 
@@ -423,8 +441,9 @@ export class Replica<Result, Failure, Author = never> {
   }
 
   /**
-   * Returns whether proposals must wait: for long entries that are being applied, or for the disk, because changes that are applied and not
-   * yet on disk take memory. Messages and ticks are still processed. Clients see a higher latency, and beyond `queuedBytesMax` an error.
+   * Returns whether proposals must wait: for long entries that are being applied, or for the disk, because changes that
+   * are applied and not yet on disk take memory. Messages and ticks are still processed. Clients see a higher latency,
+   * and beyond `queuedBytesMax` an error.
    */
   private isThrottled(): boolean {
     if (this.isWaitingForDisk || this.applying.isBusy) return true;
@@ -453,8 +472,10 @@ export class Replica<Result, Failure, Author = never> {
 
   /**
    * Persists, sends and applies, in the order that raft's guarantees need:
-   * - A leader may send before its own write is durable (Raft thesis, section 10.2.1). A follower's responses wait for the write.
-   * - An entry is applied only when it is committed. An entry or a snapshot of this same `Ready` must also be durable on this member first.
+   * - A leader may send before its own write is durable (Raft thesis, section 10.2.1). A follower's responses wait for
+   *   the write.
+   * - An entry is applied only when it is committed. An entry or a snapshot of this same `Ready` must also be durable
+   *   on this member first.
    */
   private processReady(ready: Ready): void {
     const { snapshot } = ready;
@@ -535,7 +556,10 @@ export class Replica<Result, Failure, Author = never> {
     if (sequence >= 0) this.reads.confirm(sequence, index);
   }
 
-  /** Completes reads and responses after entries were applied. `term` is the term of the last one; undefined when no entry was finished. */
+  /**
+   * Completes reads and responses after entries were applied. `term` is the term of the last one; undefined when no
+   * entry was finished.
+   */
   private handleApplied(term: number | undefined): void {
     const { machine } = this.deps;
     if (term !== undefined) {

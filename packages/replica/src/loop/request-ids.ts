@@ -7,8 +7,8 @@ import { assertCount } from '@quorate/base';
  * | 2 bytes: member id | 6 bytes: start time in ms × 256, counted up |
  * ```
  *
- * For speed an id is handled as two 32-bit halves, never as one bigint. `sequence` counts the ids from 0 and is the key of the waiting
- * calls.
+ * For speed an id is handled as two 32-bit halves, never as one bigint. `sequence` counts the ids from 0 and is the key
+ * of the waiting calls.
  */
 export class RequestIds {
   private readonly prefix: number;

@@ -8,8 +8,8 @@ export interface SnapshotRestoreDeps extends Pick<ReplicaDeps<unknown, unknown, 
 }
 
 /**
- * Keeps a follower in the cluster while a snapshot of the leader replaces its state, which may take minutes. The follower responds to
- * heartbeats and votes, but does not campaign.
+ * Keeps a follower in the cluster while a snapshot of the leader replaces its state, which may take minutes. The
+ * follower responds to heartbeats and votes, but does not campaign.
  */
 export class SnapshotRestore {
   private readonly deps: SnapshotRestoreDeps;
@@ -18,8 +18,8 @@ export class SnapshotRestore {
   /** The size of the entries that have arrived during the installation of the last snapshot. */
   private backlogBytes = 0;
   /**
-   * The newest MsgSnap that cannot be saved yet. Raft does not get it earlier, because the `Ready` with the snapshot would wait, and with it
-   * all later votes and responses.
+   * The newest MsgSnap that cannot be saved yet. Raft does not get it earlier, because the `Ready` with the snapshot
+   * would wait, and with it all later votes and responses.
    */
   private queued: Message | undefined;
 

@@ -6,12 +6,18 @@ const restoringHint = 1;
 const isAcknowledgement = ({ type, reject }: Message): boolean =>
   type === MessageType.MsgHeartbeatResp || (type === MessageType.MsgAppResp && !reject);
 
-/** Returns the messages of a follower, with acknowledgements which tell the leader that the follower restores a snapshot. */
+/**
+ * Returns the messages of a follower, with acknowledgements which tell the leader that the follower restores a
+ * snapshot.
+ */
 export function markRestoring(messages: readonly Message[]): Message[] {
   return messages.map((message) => (isAcknowledgement(message) ? { ...message, rejectHint: restoringHint } : message));
 }
 
-/** Tells a leader which followers can take over. A follower that restores a snapshot has the whole log, but ignores the request. */
+/**
+ * Tells a leader which followers can take over. A follower that restores a snapshot has the whole log, but ignores the
+ * request.
+ */
 export class Successors {
   private readonly node: RawNode;
   private readonly restoring = new Set<bigint>();
@@ -32,7 +38,10 @@ export class Successors {
     this.restoring.clear();
   }
 
-  /** Returns the voters that neither receive nor restore a snapshot, as far as this member knows. Those that keep up come first. */
+  /**
+   * Returns the voters that neither receive nor restore a snapshot, as far as this member knows. Those that keep up
+   * come first.
+   */
   among(voters: readonly bigint[]): bigint[] {
     const { progress } = this.node.status();
     const stateOf = (id: bigint) => progress.get(id)?.state;

@@ -1,7 +1,8 @@
 import type { Clock } from '@quorate/base';
 
 /**
- * Caches the time for one turn of the event loop. Reading the clock takes about 60 ns, and one turn may need the time for many requests.
+ * Caches the time for one turn of the event loop. Reading the clock takes about 60 ns, and one turn may need the time
+ * for many requests.
  */
 export class TurnTime {
   private readonly clock: Pick<Clock, 'nowMs' | 'defer'>;

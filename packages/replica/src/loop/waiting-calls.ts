@@ -4,9 +4,9 @@ import type { ProposalOutcome } from './outcomes.ts';
 const capacityMin = 1024;
 
 /**
- * Waiting calls by the sequence of their proposal, in a ring buffer. Sequences only grow, and calls complete almost in order. So the slot
- * is the sequence modulo the capacity, without hashing and without an object for each call. All calls have the same timeout: each tick
- * checks the oldest call, and no call needs a timer.
+ * Waiting calls by the sequence of their proposal, in a ring buffer. Sequences only grow, and calls complete almost in
+ * order. So the slot is the sequence modulo the capacity, without hashing and without an object for each call. All
+ * calls have the same timeout: each tick checks the oldest call, and no call needs a timer.
  */
 export class WaitingCalls<Result, Failure> {
   private calls: (ProposalOutcome<Result, Failure> | undefined)[] = new Array(capacityMin).fill(undefined);

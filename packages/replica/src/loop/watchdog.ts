@@ -1,6 +1,9 @@
 export interface WatchdogOptions {
   readonly heartbeatMs: number;
-  /** Anything that takes longer than an election timeout is a stall: the other members may have elected a new leader meanwhile. */
+  /**
+   * Anything that takes longer than an election timeout is a stall: the other members may have elected a new leader
+   * meanwhile.
+   */
   readonly electionMs: number;
   /** All members run in this process, so that a blocked event loop delays them alike. */
   readonly sharesProcess?: boolean | undefined;
@@ -21,7 +24,8 @@ export class Watchdog {
 
   /**
    * @param syncSinceMs when the sync in flight started; undefined when there is none.
-   * @returns the number of heartbeat intervals to count: one, or all that other members may have counted while the event loop was blocked
+   * @returns the number of heartbeat intervals to count: one, or all that other members may have counted while the
+   * event loop was blocked
    */
   tick(nowMs: number, syncSinceMs: number | undefined): number {
     const { heartbeatMs, electionMs, sharesProcess = false, onStall } = this.options;

@@ -15,7 +15,9 @@ export type LogStatus =
   /** The log is shorter than the member has told the leader. It may be an old copy. */
   | { readonly kind: 'stale' };
 
-/** Stores the status as one line, such as `lost` or `recovering 7`. A complete log has no file, like every log of etcd. */
+/**
+ * Stores the status as one line, such as `lost` or `recovering 7`. A complete log has no file, like every log of etcd.
+ */
 export class LogStatusFile {
   readonly path: string;
   private readonly disk: Disk;

@@ -44,7 +44,10 @@ export interface LostLogGuardOptions {
   readonly conflictAdvice: string;
   /** Returns the error for a log that lacks acknowledged entries. */
   readonly staleLogError: (finding: string) => Error;
-  /** Returns the error for a restored log that meets the cluster from before the restore. Only an application with restores has it. */
+  /**
+   * Returns the error for a restored log that meets the cluster from before the restore. Only an application with
+   * restores has it.
+   */
   readonly oldClusterError?: () => Error;
 }
 
@@ -63,8 +66,8 @@ const isFromLeader = ({ type }: Message): boolean => type === MsgApp || type ===
 const isTermProbe = ({ type, index }: Message): boolean => type === MsgPreVote && index === 0;
 
 /**
- * Stands between the network and raft, and keeps a member that has lost its log out of elections and quorums until that is safe.
- * docs/decisions/0023 has the argument.
+ * Stands between the network and raft, and keeps a member that has lost its log out of elections and quorums until that
+ * is safe. docs/decisions/0023 has the argument.
  *
  *     unverified ------------------------------------------------------------> complete ----> stale
  *         '----> lost ----(all others have told their term)----> recovering -----^
@@ -104,7 +107,10 @@ export class LostLogGuard {
     );
   }
 
-  /** The member records that it has served only when this is true, so that until then such a record proves an earlier run. */
+  /**
+   * The member records that it has served only when this is true, so that until then such a record proves an earlier
+   * run.
+   */
   get isComplete(): boolean {
     return this.status.kind === 'complete';
   }
@@ -177,8 +183,8 @@ export class LostLogGuard {
   }
 
   /**
-   * A follower acknowledges only entries of its leader, unless it has committed them in another history. That happens after a majority has
-   * gone back to old disks. Raft would crash, and neither side is known to be right.
+   * A follower acknowledges only entries of its leader, unless it has committed them in another history. That happens
+   * after a majority has gone back to old disks. Raft would crash, and neither side is known to be right.
    */
   private rejectUnknownEntries({ type, reject, index, term, from }: Message): boolean {
     const { replica } = this.deps;
@@ -220,7 +226,10 @@ export class LostLogGuard {
     return false;
   }
 
-  /** Tells whether the message shows that its sender has no entry of any leader, and so knows of no member that has served. */
+  /**
+   * Tells whether the message shows that its sender has no entry of any leader, and so knows of no member that has
+   * served.
+   */
   private isFirstElection(message: Message): boolean {
     if (isVoteRequest(message)) return message.logTerm <= bootstrapTerm;
     return isVoteResponse(message) && !message.reject && this.hasOnlyBootstrapEntries();

@@ -31,7 +31,10 @@ export class MemberLists {
     this.configuredUrls = configuredUrls;
   }
 
-  /** Returns the other members, once for each list that has them. A list in which no member has served may only repeat old flags. */
+  /**
+   * Returns the other members, once for each list that has them. A list in which no member has served may only repeat
+   * old flags.
+   */
   others(): ListedMember[] {
     return this.withoutSelf([...this.lists.values()].filter((list) => list.some(({ hasServed }) => hasServed)).flat());
   }

@@ -12,7 +12,10 @@ export function loggersOf(id: string, user: Logger | undefined): Pick<NodeDeps, 
   return { logger, detailLogger: user === undefined ? silentLogger : logger };
 }
 
-/** Converts raft's ids of type bigint, for which `JSON.stringify` throws, and keeps errors of the logger out of the node. */
+/**
+ * Converts raft's ids of type bigint, for which `JSON.stringify` throws, and keeps errors of the logger out of the
+ * node.
+ */
 function guarded(logger: Logger): Logger {
   const at = (level: LogLevel) => (message: string, fields?: LogFields) => {
     const entries = Object.entries(fields ?? {}).map(([name, value]) => [

@@ -17,7 +17,8 @@ import { loggersOf } from './loggers.ts';
 const runningMachines = new WeakSet<object>();
 
 /**
- * Starts one node of a replicated state machine. Resolves when the machine has the state of the directory; calls wait for a leader.
+ * Starts one node of a replicated state machine. Resolves when the machine has the state of the directory; calls wait
+ * for a leader.
  * @throws ReplicaError
  */
 export async function startReplica<Command, Result, Snapshot>(
@@ -46,8 +47,8 @@ export async function startReplica<Command, Result, Snapshot>(
 }
 
 /**
- * Creates the directory of a node of a new cluster that continues the state of a backup, or of the directory of a surviving node. Then
- * start the node with the same options.
+ * Creates the directory of a node of a new cluster that continues the state of a backup, or of the directory of a
+ * surviving node. Then start the node with the same options.
  * @throws ReplicaError
  */
 export async function recoverReplica<Command, Result, Snapshot>(

@@ -15,8 +15,9 @@ import {
 const quickDepthMax = 32;
 
 /**
- * Stores the data types of JavaScript that `structuredClone` copies, such as `Map`, `Set`, `Date` and `bigint`. It rejects values that would
- * not come back, such as a `Blob`, a `URL` or more than 1,000 levels. An older Node.js may not read what a newer one writes.
+ * Stores the data types of JavaScript that `structuredClone` copies, such as `Map`, `Set`, `Date` and `bigint`. It
+ * rejects values that would not come back, such as a `Blob`, a `URL` or more than 1,000 levels. An older Node.js may
+ * not read what a newer one writes.
  */
 export const structuredCodec: Codec = {
   encode(value) {
@@ -40,8 +41,9 @@ function rejectLoss(value: unknown): void {
 }
 
 /**
- * Visits one value in the order of V8's serializer. An exact search visits a shared object once, at the level at which V8 writes it. A quick
- * search saves the set of visited objects: it misses no loss in a value that V8 has written, but may take shared objects for one.
+ * Visits one value in the order of V8's serializer. An exact search visits a shared object once, at the level at which
+ * V8 writes it. A quick search saves the set of visited objects: it misses no loss in a value that V8 has written, but
+ * may take shared objects for one.
  */
 class LossFinder {
   private readonly visited: Set<object> | undefined;

@@ -97,7 +97,10 @@ export class MachineChecker {
     };
   }
 
-  /** Restores some of the states in their order into one machine. The faults alone do not always make a node that has a state get a later one. */
+  /**
+   * Restores some of the states in their order into one machine. The faults alone do not always make a node that has a
+   * state get a later one.
+   */
   async restoreInOrder(node: string, machine: Machine): Promise<void> {
     const step = Math.ceil(this.first.size / checkedRestoresMax);
     for (let position = 1; position <= this.first.size; position += step) {

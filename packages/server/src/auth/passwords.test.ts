@@ -31,8 +31,8 @@ test('a password may have up to 72 bytes, and may be empty or contain a zero byt
     assert.equal(await passwords.verify('u', password, hash), true);
     assert.equal(await passwords.verify('u', `${password.slice(0, -1)}?`, hash), false);
   }
-  // As in etcd, anything after the first 72 bytes is ignored when a client authenticates. That must hold at 256 bytes too, where old
-  // versions of bcrypt started again.
+  // As in etcd, anything after the first 72 bytes is ignored when a client authenticates. That must hold at 256 bytes
+  // too, where old versions of bcrypt started again.
   const hash = await hashOf(passwords, 'x'.repeat(72));
   assert.equal(await passwords.verify('u', 'x'.repeat(300), hash), true);
   assert.equal(await passwords.verify('u', 'x'.repeat(71), hash), false);

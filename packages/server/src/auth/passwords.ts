@@ -1,8 +1,8 @@
 import { utf8ToBytes } from '@quorate/base';
 
 /**
- * Hashes passwords with bcrypt, which is slow. All methods except `hashNow` run outside the event loop. Only the first 72 bytes of a
- * password count.
+ * Hashes passwords with bcrypt, which is slow. All methods except `hashNow` run outside the event loop. Only the first
+ * 72 bytes of a password count.
  */
 export interface PasswordHashing {
   hash(password: string): Promise<string>;

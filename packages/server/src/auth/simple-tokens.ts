@@ -12,8 +12,8 @@ interface TokenRecord {
 }
 
 /**
- * Tokens of sixteen random letters and the index of a log entry. Every member that has applied the entry stores them in memory, until they
- * have not been used there for the configured time.
+ * Tokens of sixteen random letters and the index of a log entry. Every member that has applied the entry stores them in
+ * memory, until they have not been used there for the configured time.
  */
 export class SimpleTokens implements TokenProvider {
   private readonly deps: { readonly clock: Clock; readonly random: Random };

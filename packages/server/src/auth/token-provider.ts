@@ -17,7 +17,10 @@ export interface TokenProvider extends TokenObserver {
   /** Returns the random part of a simple token. It is generated before the entry is proposed and is part of it. */
   generatePrefix(): string;
   issue(granted: AuthenticatedUser): IssueResult;
-  /** Returns the index of the log entry that created the token, or of the entry before it; 0 when the token depends on no entry. */
+  /**
+   * Returns the index of the log entry that created the token, or of the entry before it; 0 when the token depends on
+   * no entry.
+   */
   entryIndexOf(token: string): number;
   /** Returns the identity that a valid token belongs to. `authRevision` is the current auth revision. */
   identify(token: string, authRevision: number): Identity | undefined;

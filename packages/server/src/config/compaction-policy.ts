@@ -10,8 +10,8 @@ export type CompactionPolicy =
 const hourMs = 3_600_000;
 
 /**
- * Reads `--auto-compaction-retention`. A number without a unit is a number of hours, or of revisions to keep. In mode `revision` a duration
- * is a number of revisions, one for each nanosecond, as in etcd.
+ * Reads `--auto-compaction-retention`. A number without a unit is a number of hours, or of revisions to keep. In mode
+ * `revision` a duration is a number of revisions, one for each nanosecond, as in etcd.
  * @returns undefined when automatic compaction is off
  */
 export function parseCompactionPolicy(

@@ -14,7 +14,9 @@ import { checkValue } from './values.ts';
 
 /** Finds the keys of a configuration file in its text. */
 export interface FileSource {
-  /** Returns the line of a key, and its value as written in the file. Returns undefined if the position is not known. */
+  /**
+   * Returns the line of a key, and its value as written in the file. Returns undefined if the position is not known.
+   */
   at(path: readonly string[]): { readonly line: number; readonly written?: string } | undefined;
 }
 
@@ -36,7 +38,8 @@ const fileKeys: ReadonlySet<string> = new Set(fileFlags.map(({ fileKey }) => fil
 type Hint = { readonly hint: string };
 
 /**
- * Converts a parsed YAML or JSON file to settings. The case of keys is ignored. An unknown key has no effect and gets a warning.
+ * Converts a parsed YAML or JSON file to settings. The case of keys is ignored. An unknown key has no effect and gets a
+ * warning.
  * @throws UsageError on a wrong type or value
  */
 export function settingsFromFile(tree: unknown, source: FileSource = { at: () => undefined }): RawSettings {
@@ -80,7 +83,10 @@ interface FoundValue {
   readonly path: readonly string[];
 }
 
-/** Finds the value of a key. Of several keys that differ only in case, the last one in byte order takes effect, as in etcd. */
+/**
+ * Finds the value of a key. Of several keys that differ only in case, the last one in byte order takes effect, as in
+ * etcd.
+ */
 function findValue(tree: FileMap, dottedKey: string): FoundValue | undefined {
   let value: FileValue = tree;
   const path: string[] = [];

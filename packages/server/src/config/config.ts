@@ -87,11 +87,18 @@ export interface MemberConfig extends HttpSettings {
   readonly autoCompactionProblem: string;
   /** At this interval the leader compares the hashes of the keys on all members. 0 means never. */
   readonly corruptCheckMs: number;
-  /** At this interval the leader compares the hashes that compactions store. This needs the feature gate `CompactHashCheck`. */
+  /**
+   * At this interval the leader compares the hashes that compactions store. This needs the feature gate
+   * `CompactHashCheck`.
+   */
   readonly compactHashCheckMs: number;
-  /** A member disarms its own NOSPACE alarm, and those of former members, when its database has enough free space again. */
+  /**
+   * A member disarms its own NOSPACE alarm, and those of former members, when its database has enough free space again.
+   */
   readonly autoDisarmNoSpace: boolean;
-  /** This file gets an entry for each request while authentication is enabled. If it is empty, there is no audit log. */
+  /**
+   * This file gets an entry for each request while authentication is enabled. If it is empty, there is no audit log.
+   */
   readonly auditLog: string;
   /** The settings of tracing, or undefined if it is off. */
   readonly tracing: TracingConfig | undefined;
@@ -136,7 +143,10 @@ export function parseInitialCluster(text: string): Map<string, string[]> {
   return members;
 }
 
-/** Reads the initial cluster. If only the name of the member is set, the cluster is this member with the URLs that it advertises. */
+/**
+ * Reads the initial cluster. If only the name of the member is set, the cluster is this member with the URLs that it
+ * advertises.
+ */
 function readInitialCluster(
   read: SettingReader,
   name: string,
@@ -162,7 +172,9 @@ function initialClusterText(read: SettingReader): string {
   return isDiscovered && !read.isSet('initial-cluster') ? '' : read.text('initial-cluster');
 }
 
-/** Returns the URLs to advertise. A member that listens on all addresses advertises `host` instead of the default URL. */
+/**
+ * Returns the URLs to advertise. A member that listens on all addresses advertises `host` instead of the default URL.
+ */
 function advertisedUrls(read: SettingReader, flag: string, listen: readonly MemberUrl[], host?: string): MemberUrl[] {
   const urls = read.urls(flag);
   const [first] = listen;
@@ -185,7 +197,10 @@ function readCompaction(read: SettingReader): Pick<MemberConfig, 'autoCompaction
     : { autoCompaction: policy, autoCompactionProblem: '' };
 }
 
-/** Returns 0 only if the command line sets it, which fails when the certificate is generated. In a file 0 is the same as an unset value. */
+/**
+ * Returns 0 only if the command line sets it, which fails when the certificate is generated. In a file 0 is the same as
+ * an unset value.
+ */
 function readSelfSignedValidity(read: SettingReader, settings: RawSettings): number {
   const isFromFile = settings.sources.get('self-signed-cert-validity') === 'file';
   return read.number('self-signed-cert-validity', isFromFile ? 1 : 0);

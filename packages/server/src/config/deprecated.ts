@@ -16,7 +16,10 @@ export function deprecationWarnings(settings: RawSettings): SettingNote[] {
 
 const raftTimeoutMinMs = 5_000;
 
-/** Raises the timeouts of peer connections to at least five seconds. As in etcd, this does not apply with a configuration file. */
+/**
+ * Raises the timeouts of peer connections to at least five seconds. As in etcd, this does not apply with a
+ * configuration file.
+ */
 export function raiseRaftTimeouts(settings: RawSettings): void {
   for (const flag of ['raft-read-timeout', 'raft-write-timeout']) {
     const given = parseDurationMs(settings.values.get(flag) ?? '5s');

@@ -16,7 +16,8 @@ export const environmentName = (flag: Flag): string => `ETCD_${flag.name.toUpper
 const settableFlags = flags.filter((flag) => flag.name !== 'version').sort((a, b) => (a.name < b.name ? -1 : 1));
 
 /**
- * Adds the settings in environment variables. The notes of the settings name each variable, even if this function throws.
+ * Adds the settings in environment variables. The notes of the settings name each variable, even if this function
+ * throws.
  * @param exists tells whether a file or directory exists
  * @throws UsageError when a flag and its variable are both set, or a value is invalid
  */
@@ -74,8 +75,8 @@ function applyVariables(
 }
 
 /**
- * Removes the quotes and line ends that `docker --env-file` and similar tools copy from a file. They stay if a directory has them in its
- * name, so that a member finds the data that it already has.
+ * Removes the quotes and line ends that `docker --env-file` and similar tools copy from a file. They stay if a
+ * directory has them in its name, so that a member finds the data that it already has.
  */
 function withoutQuotes({ notes }: RawSettings, flag: Flag, given: string, exists: (path: string) => boolean): string {
   const line = given.replace(/[\r\n]+$/, '');
@@ -97,7 +98,8 @@ function withoutQuotes({ notes }: RawSettings, flag: Flag, given: string, exists
 }
 
 /**
- * Checks the variables that were not applied. If a flag overrides a variable, even an empty one, that is an error. Others get a warning.
+ * Checks the variables that were not applied. If a flag overrides a variable, even an empty one, that is an error.
+ * Others get a warning.
  */
 function checkOtherVariables(settings: RawSettings, environment: Environment, used: ReadonlySet<string>): void {
   const shadowed = new Set(

@@ -9,7 +9,9 @@ export function isMap(value: FileValue): value is FileMap {
   return value !== null && typeof value === 'object' && !Array.isArray(value);
 }
 
-/** The file has either the value in the syntax of the flag, or another type, which `found` names like Go's JSON decoder. */
+/**
+ * The file has either the value in the syntax of the flag, or another type, which `found` names like Go's JSON decoder.
+ */
 export type FileValueResult = { readonly text: string } | { readonly found: string; readonly inList?: true };
 
 const integerTypes: Readonly<Record<string, string>> = {

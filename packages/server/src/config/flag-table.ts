@@ -1,15 +1,17 @@
 import { legacyFlags } from './legacy-flags.ts';
 
 /**
- * The parser, the environment, the configuration file, `--help` and the tests use this table. It has all flags of etcd 3.4 to 3.7, and those
- * that only Quorate has. The environment variable of a flag is `ETCD_` and its name in capitals with `_` for `-`. Defaults are in the
- * syntax of the flag.
+ * The parser, the environment, the configuration file, `--help` and the tests use this table. It has all flags of etcd
+ * 3.4 to 3.7, and those that only Quorate has. The environment variable of a flag is `ETCD_` and its name in capitals
+ * with `_` for `-`. Defaults are in the syntax of the flag.
  */
 export type FlagKind = 'string' | 'bool' | 'int' | 'uint' | 'uint32' | 'duration' | 'urls' | 'origins' | 'list' | 'enum' | 'ignored';
 
 export interface Flag {
   readonly name: string;
-  /** It has the groups and the key in the configuration file, joined by dots. It is empty if the file has no such key. */
+  /**
+   * It has the groups and the key in the configuration file, joined by dots. It is empty if the file has no such key.
+   */
   readonly fileKey: string;
   readonly kind: FlagKind;
   readonly values?: readonly string[];

@@ -80,7 +80,8 @@ export const legacyFlags: readonly LegacyFlag[] = [
   unused('proxy-write-timeout', 'uint'),
   { name: 'enable-v2', kind: 'bool', effect: { ...v2Api, off: 'false' } },
   { name: 'experimental-enable-v2v3', kind: 'string', effect: { ...v2Api, off: '' } },
-  // A new member that ignored the next two would form a cluster of its own, and accept the writes that are meant for another one.
+  // A new member that ignored the next two would form a cluster of its own, and accept the writes that are meant for
+  // another one.
   {
     name: 'proxy',
     kind: 'enum',

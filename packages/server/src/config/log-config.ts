@@ -10,7 +10,10 @@ function refuse(message: string): never {
 const streams = ['default', 'stderr', 'stdout'];
 export const logLevels = ['debug', 'info', 'warn', 'error', 'dpanic', 'panic', 'fatal'];
 
-/** Reads the settings of the logger. They are checked first, because all other errors go through this logger. @throws UsageError */
+/**
+ * Reads the settings of the logger. They are checked first, because all other errors go through this logger.
+ * @throws UsageError
+ */
 export function readLogConfig(settings: RawSettings): LoggerOptions {
   translateLegacySettings(settings);
   const read = new SettingReader(settings);

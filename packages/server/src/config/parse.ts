@@ -10,7 +10,8 @@ export interface RawSettings {
   readonly values: Map<string, string>;
   readonly sources: Map<string, 'flag' | 'environment' | 'file'>;
   /**
-   * These messages describe the sources of the settings. The program may log them before it creates the logger that the settings describe.
+   * These messages describe the sources of the settings. The program may log them before it creates the logger that the
+   * settings describe.
    */
   readonly notes: SettingNote[];
   /** The logger that the settings describe gets these warnings about the settings themselves. */
@@ -95,7 +96,8 @@ function parseFlag(settings: RawSettings, args: readonly string[], position: num
 }
 
 /**
- * Reads flags in Go's syntax: `-flag` or `--flag`, with `=value` or the value as the next word. A boolean value needs `=`.
+ * Reads flags in Go's syntax: `-flag` or `--flag`, with `=value` or the value as the next word. A boolean value needs
+ * `=`.
  * @throws UsageError
  */
 export function parseArguments(args: readonly string[]): RawSettings {

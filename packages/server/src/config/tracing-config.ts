@@ -7,7 +7,10 @@ export interface TracingConfig {
   readonly serviceName: string;
   /** If it is empty, spans do not have this attribute. */
   readonly instanceId: string;
-  /** Of a million traces that begin at this member, this number is recorded. With 0 only traces that the caller records are recorded. */
+  /**
+   * Of a million traces that begin at this member, this number is recorded. With 0 only traces that the caller records
+   * are recorded.
+   */
   readonly samplesPerMillion: number;
 }
 

@@ -1,7 +1,8 @@
 import type { RawSettings } from './parse.ts';
 
 /**
- * This server cannot support these flags, for the reason beside them. Turning one on is an error, because the user relies on its effect.
+ * This server cannot support these flags, for the reason beside them. Turning one on is an error, because the user
+ * relies on its effect.
  */
 export const unsupportedFlags: ReadonlyMap<string, string> = new Map([
   [

@@ -24,8 +24,8 @@ const retryMs = 1_000;
 const equal: UrlMatch = { isEqual: true };
 
 /**
- * Compares sets of peer URLs. It first compares their texts, with one spelling for each IP address. If they differ, it compares the IP
- * addresses of their host names. The timeout covers all lookups of one object.
+ * Compares sets of peer URLs. It first compares their texts, with one spelling for each IP address. If they differ, it
+ * compares the IP addresses of their host names. The timeout covers all lookups of one object.
  */
 export class UrlMatcher {
   private readonly deps: UrlMatcherDeps;

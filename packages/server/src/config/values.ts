@@ -5,7 +5,10 @@ import type { Flag } from './flag-table.ts';
 /** The value in canonical form, or the reason why it is invalid. */
 export type CheckedValue = { readonly value: string } | { readonly reason: string };
 
-/** These enums are checked when the flag is read. The others are checked with the complete configuration, which has its own messages. */
+/**
+ * These enums are checked when the flag is read. The others are checked with the complete configuration, which has its
+ * own messages.
+ */
 const checkedEnums: ReadonlySet<string> = new Set(['initial-cluster-state', 'discovery-fallback', 'proxy']);
 
 export function checkValue(flag: Flag, value: string): CheckedValue {

@@ -13,8 +13,8 @@ function refuse(message: string): never {
 }
 
 /**
- * Checks the configuration of a new cluster. This member must be in the initial cluster with the URLs that it advertises, and no URL may
- * occur twice.
+ * Checks the configuration of a new cluster. This member must be in the initial cluster with the URLs that it
+ * advertises, and no URL may occur twice.
  * @throws CodedError bootstrap/config with etcd's message
  */
 export async function verifyNewCluster(deps: UrlMatcherDeps, config: NewClusterConfig): Promise<void> {
@@ -24,7 +24,8 @@ export async function verifyNewCluster(deps: UrlMatcherDeps, config: NewClusterC
 }
 
 /**
- * Checks the configuration of a member that joins a cluster. The cluster already has the URLs of the member, so they may differ here.
+ * Checks the configuration of a member that joins a cluster. The cluster already has the URLs of the member, so they
+ * may differ here.
  * @throws CodedError bootstrap/config
  */
 export function verifyJoin(config: MemberConfig): void {

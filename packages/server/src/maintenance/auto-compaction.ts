@@ -32,9 +32,10 @@ const samplesPerInterval = 10;
 const revisionCheckMs = 5 * 60_000;
 
 /**
- * Compacts revisions that are older than the retention and, as in etcd, one sample. Every member samples the revision ten times in each
- * interval (the retention, at most an hour), so that a new leader knows at once which revision to compact to. The first compaction runs
- * after one full retention, the next ones after one interval each. A failed compaction is retried at the next sample.
+ * Compacts revisions that are older than the retention and, as in etcd, one sample. Every member samples the revision
+ * ten times in each interval (the retention, at most an hour), so that a new leader knows at once which revision to
+ * compact to. The first compaction runs after one full retention, the next ones after one interval each. A failed
+ * compaction is retried at the next sample.
  */
 class PeriodicCompaction implements AutoCompaction {
   private readonly deps: AutoCompactionDeps;
@@ -119,7 +120,10 @@ class RevisionCompaction implements AutoCompaction {
   }
 }
 
-/** Proposes a compaction and logs it. Returns false when it has failed. A revision that is already compacted counts as success. */
+/**
+ * Proposes a compaction and logs it. Returns false when it has failed. A revision that is already compacted counts as
+ * success.
+ */
 async function compact(
   { proposals, logger, clock, spans }: AutoCompactionDeps,
   mode: 'periodic' | 'revision',

@@ -7,7 +7,10 @@ import { CorruptionCheck } from './corruption-check.ts';
 import type { PeerHashResult } from './peer-hashes.ts';
 import { MaintenanceSetup } from './testing/maintenance-setup.ts';
 
-/** Parses `revision/compact revision/hash`, with an optional `/other hash`. The revision of the hash is also the store's revision. */
+/**
+ * Parses `revision/compact revision/hash`, with an optional `/other hash`. The revision of the hash is also the store's
+ * revision.
+ */
 function hashOf(text: string): KeyHashResult {
   const [revision = 0, compactRevision = 0, hash = 0, otherHash] = text.split('/').map(Number);
   const result = { hash, compactRevision, hashRevision: revision, currentRevision: revision };

@@ -130,7 +130,8 @@ export class CorruptionCheck {
   }
 
   /**
-   * Runs on the leader: compares the hashes that compactions have stored, from the newest to the first one that all members can compare.
+   * Runs on the leader: compares the hashes that compactions have stored, from the newest to the first one that all
+   * members can compare.
    */
   async compactHashCheck(): Promise<void> {
     const { logger, requestTimeoutMs, compactionHashes, fetchPeerHashes } = this.deps;

@@ -5,7 +5,10 @@ export interface DefragmentDeps {
   readonly logger: Logger;
   readonly backend: { defragment(): Promise<void> };
   readonly serving: ServingState;
-  /** Tells whether the health service reports NOT_SERVING during the defragmentation (feature gate StopGRPCServiceOnDefrag). */
+  /**
+   * Tells whether the health service reports NOT_SERVING during the defragmentation (feature gate
+   * StopGRPCServiceOnDefrag).
+   */
   readonly stopsServing: boolean;
   readonly isStopping: () => boolean;
 }

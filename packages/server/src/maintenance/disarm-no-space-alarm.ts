@@ -17,12 +17,12 @@ export interface DisarmNoSpaceAlarmDeps {
 const freeShare = 0.1;
 
 /**
- * Disarms this member's NOSPACE alarm once its database has free space again, after a defragmentation or with a larger quota. Each member
- * decides for itself, because no other one knows its database size and quota. (etcd leaves this to the operator, which is the default here
- * too.)
+ * Disarms this member's NOSPACE alarm once its database has free space again, after a defragmentation or with a larger
+ * quota. Each member decides for itself, because no other one knows its database size and quota. (etcd leaves this to
+ * the operator, which is the default here too.)
  *
- * It also disarms the alarms of members that no longer exist, after a removal or a restore. A member that is still full raises its own
- * alarm at the next write.
+ * It also disarms the alarms of members that no longer exist, after a removal or a restore. A member that is still full
+ * raises its own alarm at the next write.
  */
 export async function disarmNoSpaceAlarm(deps: DisarmNoSpaceAlarmDeps): Promise<void> {
   const { logger, memberId, alarms, cluster, proposals, quota } = deps;

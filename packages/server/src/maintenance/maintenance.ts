@@ -63,7 +63,8 @@ export class Maintenance {
   }
 
   /**
-   * Runs the initial corruption check, if it is enabled and the member has data. Call it before the member serves clients.
+   * Runs the initial corruption check, if it is enabled and the member has data. Call it before the member serves
+   * clients.
    * @throws CodedError `member/inconsistent`
    */
   async checkInitially(): Promise<void> {

@@ -17,7 +17,8 @@ export function makeQuotas(
   backend: () => Backend,
   history: HistorySize | undefined,
 ): { readonly quota: Quota; readonly applyQuota: Quota } {
-  // The autopilot ends the alarm when this share is free. A larger request that raised the alarm earlier would make it flap.
+  // The autopilot ends the alarm when this share is free. A larger request that raised the alarm earlier would make it
+  // flap.
   const costShareMax = autopilot ? freeShare : 1;
   if (history === undefined) {
     // The autopilot gives free pages back, so they do not count.
@@ -25,7 +26,8 @@ export function makeQuotas(
     const quota = makeQuota(deps, size, quotaBytes, costShareMax);
     return { quota, applyQuota: quota };
   }
-  // If compactions cannot keep up, requests fail at twice the quota. A member that catches up may exceed that, and must raise no alarm.
+  // If compactions cannot keep up, requests fail at twice the quota. A member that catches up may exceed that, and must
+  // raise no alarm.
   const limited = (inUseBytes: number) => Math.max(history.liveBytes(inUseBytes), inUseBytes / 2);
   return {
     quota: makeQuota(deps, () => limited(backend().sizeInUse()), quotaBytes, costShareMax),

@@ -19,7 +19,10 @@ export interface PeerHashDeps {
   readonly clusterId: bigint;
 }
 
-/** Reads the hash of the keys at a revision from all other members: all members in parallel, the URLs of one member one after the other. */
+/**
+ * Reads the hash of the keys at a revision from all other members: all members in parallel, the URLs of one member one
+ * after the other.
+ */
 export function fetchPeerHashes(
   deps: PeerHashDeps,
   revision: number,

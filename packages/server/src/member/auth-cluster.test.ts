@@ -117,7 +117,8 @@ test("a password change that a member learns from a snapshot invalidates the use
     const asRoot = { username: 'root', authRevision: leader.authRevision() };
     await propose(leader, RequestField.authUserChangePassword, pb.AuthUserChangePasswordRequest, changed, asRoot);
     const writeAsRoot = () => propose(leader, RequestField.put, pb.PutRequest, { key: utf8ToBytes('k') }, asRoot);
-    // The members reject these writes because the identity has an old auth revision. The entries are in the log nevertheless.
+    // The members reject these writes because the identity has an old auth revision. The entries are in the log
+    // nevertheless.
     for (let i = 0; i < 20; i++) await Promise.allSettled(Array.from({ length: 100 }, writeAsRoot));
     cluster.disconnected.clear();
     await until(() => cluster.snapshotsSent > 0 && follower.appliedIndex() === leader.appliedIndex());

@@ -15,14 +15,18 @@ export interface DatabaseSnapshotsDeps {
 export type DatabaseSnapshotsOptions = Pick<MemberConfig, 'snapshotCount' | 'snapshotCatchUpEntries'> &
   Partial<Pick<MemberConfig, 'autopilot'>>;
 
-/** A snapshot is also made after this size of entries, because a restart reads all entries after the last snapshot into memory. */
+/**
+ * A snapshot is also made after this size of entries, because a restart reads all entries after the last snapshot into
+ * memory.
+ */
 const snapshotEveryBytes = 256 * 1024 * 1024;
 /** The number of applied entries that a single member keeps in memory. No follower needs them. */
 const soleMemberCatchUpEntries = 100;
 /** With the autopilot a member keeps no more entries than its database is large, but at least this size. */
 const catchUpBytesMin = 64 * 1024 * 1024;
 /**
- * After a snapshot was sent, its receiver needs the entries after it. They stay in memory for this time. The value is the same as in etcd.
+ * After a snapshot was sent, its receiver needs the entries after it. They stay in memory for this time. The value is
+ * the same as in etcd.
  */
 const retainAfterSendMs = 30_000;
 
@@ -51,7 +55,10 @@ export class DatabaseSnapshots implements SnapshotPolicy {
     this.options = options;
   }
 
-  /** While a restart replays the log, the membership and the configuration are those of the database, which is ahead of the entries. */
+  /**
+   * While a restart replays the log, the membership and the configuration are those of the database, which is ahead of
+   * the entries.
+   */
   canSave(index: number): boolean {
     return index >= this.deps.state.backend.consistentIndex;
   }
@@ -84,7 +91,10 @@ export class DatabaseSnapshots implements SnapshotPolicy {
     return this.receivers.size === 0 ? index : this.keepForReceivers(index, appliedIndex);
   }
 
-  /** Under load, the receiver of a large snapshot would otherwise need the next one each time that it has installed the last. */
+  /**
+   * Under load, the receiver of a large snapshot would otherwise need the next one each time that it has installed the
+   * last.
+   */
   private keepForReceivers(index: number, appliedIndex: number): number {
     const nowMs = this.deps.clock.nowMs();
     const { receivers } = this;

@@ -26,7 +26,10 @@ export class LeaderTransfer {
     this.deps = deps;
   }
 
-  /** Transfers the leadership to the voter `to`. Call it only on the leader. Resolves with whether `to` leads before the timeout. */
+  /**
+   * Transfers the leadership to the voter `to`. Call it only on the leader. Resolves with whether `to` leads before the
+   * timeout.
+   */
   move(to: bigint, timeoutMs: number): Promise<boolean> {
     const { clock, logger, memberId, withNode, leader } = this.deps;
     const ownId = { 'local-member-id': memberId };

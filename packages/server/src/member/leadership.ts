@@ -84,7 +84,8 @@ export class Leadership implements MemberPart {
   }
 
   /**
-   * A new leader starts to expire leases only after an entry of its own term: then it has applied all lease grants of earlier terms.
+   * A new leader starts to expire leases only after an entry of its own term: then it has applied all lease grants of
+   * earlier terms.
    */
   entriesApplied({ appliedTerm }: AppliedEntries, { isLeader, term }: RaftStatus): void {
     const { expiry } = this.deps;
@@ -92,16 +93,17 @@ export class Leadership implements MemberPart {
   }
 
   /**
-   * Transfers the leadership to the voter `to`. Call it only on the leader. Resolves with whether `to` leads before the request timeout.
+   * Transfers the leadership to the voter `to`. Call it only on the leader. Resolves with whether `to` leads before the
+   * request timeout.
    */
   move(to: bigint): Promise<boolean> {
     return this.transfer.move(to, this.options.requestTimeoutMs);
   }
 
   /**
-   * Transfers the leadership before the member stops, if it is the leader and there are other voters. The new leader is the voter that has
-   * been connected for the longest time, among those that can take over. Resolves when the other members know the new leader too, because
-   * this member's clients connect to them next.
+   * Transfers the leadership before the member stops, if it is the leader and there are other voters. The new leader is
+   * the voter that has been connected for the longest time, among those that can take over. Resolves when the other
+   * members know the new leader too, because this member's clients connect to them next.
    */
   async transferOnShutdown(): Promise<void> {
     const { logger, memberId, peers, isLeader, isSoleVoter, successorsAmong } = this.deps;
@@ -126,8 +128,8 @@ export class Leadership implements MemberPart {
   }
 
   /**
-   * Checks once per election timeout whether a leader is known. After the third check without one, it ends the streams of clients that
-   * require a leader.
+   * Checks once per election timeout whether a leader is known. After the third check without one, it ends the streams
+   * of clients that require a leader.
    */
   private checkLeader(missed: number): void {
     const { clock, streams, leader } = this.deps;
@@ -172,7 +174,10 @@ interface RevokeDeps {
   readonly spans: RequestSpans | undefined;
 }
 
-/** Proposes to revoke expired leases, as the user `identity` while authentication is enabled. The lessor retries a revoke that fails. */
+/**
+ * Proposes to revoke expired leases, as the user `identity` while authentication is enabled. The lessor retries a
+ * revoke that fails.
+ */
 export function revokeLeases(deps: RevokeDeps, ids: readonly bigint[], identity: Identity | undefined): void {
   for (const id of ids) {
     const request = etcdserverpb.LeaseRevokeRequest.create({ id });

@@ -15,7 +15,10 @@ export function makeLostLogGuard(
   const { clock, logger, peerClient, onFatal } = deps;
   const { memberId, clusterId, cluster, raftStorage, logStatus, logStatusFile } = storage;
   const alone = 'If a majority is lost for good, start the member with the newest data with --force-new-cluster.';
-  /** Only a member without an id may be looking at its own past. With the autopilot a restored member waits instead of failing. */
+  /**
+   * Only a member without an id may be looking at its own past. With the autopilot a restored member waits instead of
+   * failing.
+   */
   const ignores = (text: string | undefined) => {
     const { id, origin } = instance.current;
     return (

@@ -89,7 +89,8 @@ function makeNode({ deps: { random, logger }, config, storage }: PartContext): R
   const node = makeRaftNode({ random, logger, raftStorage }, { memberId, electionMs, heartbeatMs, preVote, logsDebug });
   if (bootstrap !== undefined)
     node.bootstrap(bootstrap.changes.map(({ nodeId, context }) => ({ id: nodeId, context })));
-  // Raft reads its configuration from the snapshot at the start of the log. A log that starts with its first entry has no snapshot.
+  // Raft reads its configuration from the snapshot at the start of the log. A log that starts with its first entry has
+  // no snapshot.
   else if (storage.snapshot.index === 0) restoreConfState(node, storage.confState);
   return node;
 }
@@ -108,7 +109,8 @@ function makeApplier(
   const { cluster } = state;
   const membership = {
     setAttributes: (id: bigint, name: string, clientUrls: readonly string[]) => {
-      // This record shows that a member has lost its log, so it must survive a crash. The backend reports a failure itself.
+      // This record shows that a member has lost its log, so it must survive a crash. The backend reports a failure
+      // itself.
       if (!hasServed(cluster.member(id))) deps.clock.defer(() => void state.backend.commit().catch(() => undefined));
       cluster.setAttributes(id, name, clientUrls);
       notify((part) => part.attributesChanged?.());

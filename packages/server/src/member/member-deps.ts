@@ -12,14 +12,20 @@ import type { RequestSpans } from '../services/request-spans.ts';
 import type { Digest } from '../services/snapshot-streams.ts';
 import type { AppliedObserver } from './observed-state-machine.ts';
 
-/** Everything that a member needs from its environment: the operating system's in a process, simulated parts in a simulation. */
+/**
+ * Everything that a member needs from its environment: the operating system's in a process, simulated parts in a
+ * simulation.
+ */
 export interface MemberDeps {
   readonly clock: Clock;
   readonly disk: Disk;
   readonly random: Random;
   readonly logger: Logger;
   readonly metrics: MetricsRegistry;
-  /** Creates the network to the other members. Their requests go to `source`. The member calls it once, before it joins raft. */
+  /**
+   * Creates the network to the other members. Their requests go to `source`. The member calls it once, before it joins
+   * raft.
+   */
   readonly connect: (source: PeerSource) => PeerNetwork;
   readonly peerClient: PeerClient;
   /** The autopilot signs and checks requests with it. */
@@ -31,11 +37,17 @@ export interface MemberDeps {
   readonly sha256: () => Digest;
   /** Records tracing spans. Without it there are none. */
   readonly spans?: RequestSpans | undefined;
-  /** The member calls it once, when it has failed. The code that created the member must then stop the process or the simulated node. */
+  /**
+   * The member calls it once, when it has failed. The code that created the member must then stop the process or the
+   * simulated node.
+   */
   readonly onFatal: (error: unknown) => void;
   /** Changes the size and the preallocation of WAL segments. */
   readonly walShape?: Pick<WalOptions, 'segmentBytes' | 'preallocation'>;
-  /** Compacts the log in memory after this number of applied entries. Simulations set it, because they apply fewer entries. */
+  /**
+   * Compacts the log in memory after this number of applied entries. Simulations set it, because they apply fewer
+   * entries.
+   */
   readonly compactEveryEntries?: number;
   /** The free space in the database that is not worth shrinking. Simulations set it, because their files are small. */
   readonly shrinkSlackBytes?: number;

@@ -18,7 +18,10 @@ import { createMemoryBackend } from '@quorate/storage';
 import { listed } from '../membership/bootstrap/testing/peers.ts';
 import { MemberStateMachine } from './member-state-machine.ts';
 
-/** Starts a state machine whose database has the entries up to index 5. Records which nodes raft gets and which results callers get. */
+/**
+ * Starts a state machine whose database has the entries up to index 5. Records which nodes raft gets and which results
+ * callers get.
+ */
 function start() {
   const clock = new ManualClock({ turns: 'automatic' });
   const backend = createMemoryBackend({ clock });

@@ -19,8 +19,8 @@ export interface MemberStateMachineDeps {
 }
 
 /**
- * Applies committed entries. The {@link Applier} handles normal entries; membership changes are applied here, to raft and to the member
- * list.
+ * Applies committed entries. The {@link Applier} handles normal entries; membership changes are applied here, to raft
+ * and to the member list.
  */
 export class MemberStateMachine implements StateMachine<ApplyResult>, AppliedEntries {
   private readonly deps: MemberStateMachineDeps;
@@ -94,8 +94,8 @@ export class MemberStateMachine implements StateMachine<ApplyResult>, AppliedEnt
   }
 
   /**
-   * Skips a change that the database already contains. Raft starts with the configuration at the database's index. Validating the change
-   * again, against a later membership, could give another result (docs/decisions/0007).
+   * Skips a change that the database already contains. Raft starts with the configuration at the database's index.
+   * Validating the change again, against a later membership, could give another result (docs/decisions/0007).
    */
   applyConfChange(entry: Entry): AppliedConfChange<ApplyResult> | undefined {
     const { applier, notify } = this.deps;

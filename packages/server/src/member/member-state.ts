@@ -19,7 +19,10 @@ import type { PartDeps } from './member-deps.ts';
 
 /** Since this cluster version all members store lease checkpoints. */
 const persistingVersion = '3.6.0';
-/** Reads of a replaced database may continue for this time before its file is closed; as long as a compaction waits for them. */
+/**
+ * Reads of a replaced database may continue for this time before its file is closed; as long as a compaction waits for
+ * them.
+ */
 const replacedReadersMs = 10_000;
 
 interface Database {
@@ -28,9 +31,9 @@ interface Database {
 }
 
 /**
- * All state that entries change, stored in one database. A snapshot from the leader brings a new database: it is opened and read beside the
- * old one, and then replaces it in one synchronous step. Cluster, lessor, alarms and auth stay the same objects. Backend and store are
- * replaced, so read them from here each time.
+ * All state that entries change, stored in one database. A snapshot from the leader brings a new database: it is opened
+ * and read beside the old one, and then replaces it in one synchronous step. Cluster, lessor, alarms and auth stay the
+ * same objects. Backend and store are replaced, so read them from here each time.
  */
 export class MemberState {
   readonly cluster: Cluster;

@@ -32,8 +32,8 @@ import type { PeerRequestHandler } from './peer-request-handler.ts';
 import { ServingState } from './serving-state.ts';
 
 /**
- * A member of a cluster: its storage, its state machine and its replica, without sockets. {@link MemberDeps} contains everything that it
- * needs from its environment.
+ * A member of a cluster: its storage, its state machine and its replica, without sockets. {@link MemberDeps} contains
+ * everything that it needs from its environment.
  */
 export class Member implements MemberContext, HealthSource, VersionSource {
   readonly clock: Clock;
@@ -141,14 +141,18 @@ export class Member implements MemberContext, HealthSource, VersionSource {
     }
   }
 
-  /** Stops the member after a failure, which may have left an entry half applied: nothing more may become durable or be sent. */
+  /**
+   * Stops the member after a failure, which may have left an entry half applied: nothing more may become durable or be
+   * sent.
+   */
   private halt(): void {
     this.state.backend.abandon();
     this.parts.replica.stop();
   }
 
   /**
-   * Compares this member's data with that of the other members, if the configuration enables it. Call it before {@link start}.
+   * Compares this member's data with that of the other members, if the configuration enables it. Call it before
+   * {@link start}.
    * @throws CodedError
    */
   async checkInitially(): Promise<void> {

@@ -21,8 +21,8 @@ export interface PilotedMemberDeps extends MemberDeps {
 }
 
 /**
- * Opens a member like `Member.open`, but lets the autopilot, if it is on, find the cluster and repair the files. When such a member fails
- * with the code `member/needs-repair`, the caller closes it and opens it again.
+ * Opens a member like `Member.open`, but lets the autopilot, if it is on, find the cluster and repair the files. When
+ * such a member fails with the code `member/needs-repair`, the caller closes it and opens it again.
  */
 export async function openPilotedMember(deps: PilotedMemberDeps, config: MemberConfig): Promise<Member> {
   const { autopilot, name, forceNewCluster } = config;

@@ -18,7 +18,10 @@ export interface LeaderCall<Result> {
   readonly request: (url: string, timeoutMs: number) => Promise<Result | { readonly kind: 'retry' }>;
 }
 
-/** Sends a request to the current leader until it responds or the timeout expires. Uses `runLocally` if this member is the leader. */
+/**
+ * Sends a request to the current leader until it responds or the timeout expires. Uses `runLocally` if this member is
+ * the leader.
+ */
 export async function callLeader<Result extends { readonly kind: string }>(
   { clock, cluster, replica }: LeaderCallDeps,
   { timeoutMs, pauseMs, isLeader, runLocally, request }: LeaderCall<Result>,

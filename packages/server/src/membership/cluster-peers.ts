@@ -20,12 +20,15 @@ export interface ClusterPeersDeps {
   readonly onFatal: (error: unknown) => void;
 }
 
-/** The time that a removed member continues to run, so that the others learn of its removal. The value is the same as in etcd. */
+/**
+ * The time that a removed member continues to run, so that the others learn of its removal. The value is the same as in
+ * etcd.
+ */
 const removedStopMs = 1_000;
 
 /**
- * Applies membership changes outside of the state machine: connects to members, records the membership for snapshots, and stops this member
- * after its removal.
+ * Applies membership changes outside of the state machine: connects to members, records the membership for snapshots,
+ * and stops this member after its removal.
  */
 export class ClusterPeers implements MemberPart {
   readonly history = new MembershipHistory();
@@ -120,7 +123,9 @@ export class ClusterPeers implements MemberPart {
     return cluster.members.filter(({ id }) => id !== memberId && replica.network.activeSince(id) !== undefined).length;
   }
 
-  /** Returns the other voters that are connected, beginning with the one that has been connected for the longest time. */
+  /**
+   * Returns the other voters that are connected, beginning with the one that has been connected for the longest time.
+   */
   connectedVoters(): bigint[] {
     const { cluster, memberId, replica } = this.deps;
     const connected = cluster.voters.flatMap(({ id }) => {

@@ -43,7 +43,9 @@ export interface MembershipChangesDeps {
     proposeConfChange(change: Omit<ConfChange, 'id'>, outcome: ProposalOutcome, term?: number): () => void;
   };
   readonly appliedIndex: () => number;
-  /** Returns the index up to which a member's log matches the leader's; undefined when raft does not know the member. */
+  /**
+   * Returns the index up to which a member's log matches the leader's; undefined when raft does not know the member.
+   */
   readonly matchOf: (id: bigint) => number | undefined;
 }
 
@@ -81,8 +83,8 @@ const changeNames: readonly (string | undefined)[] = [
 const failed = (symbol: ErrorSymbol): MembershipResult => ({ kind: 'failed', symbol });
 
 /**
- * Adds, removes, updates and promotes members: validates the change, proposes it and returns its result. Without a leader a change waits
- * for one until its caller cancels it.
+ * Adds, removes, updates and promotes members: validates the change, proposes it and returns its result. Without a
+ * leader a change waits for one until its caller cancels it.
  */
 export class MembershipChanges {
   private readonly deps: MembershipChangesDeps;
@@ -124,8 +126,8 @@ export class MembershipChanges {
   }
 
   /**
-   * Changes the peer URLs of a member. As in etcd it does not check the cluster's health. It only rejects invalid URLs, which other members
-   * could not connect to.
+   * Changes the peer URLs of a member. As in etcd it does not check the cluster's health. It only rejects invalid URLs,
+   * which other members could not connect to.
    */
   update(id: bigint, peerUrls: readonly string[], onCancel: OnCancel): Promise<MembershipResult> {
     if (checkPeerUrls(peerUrls) === undefined) return Promise.resolve(failed('ErrGRPCMemberBadURLs'));
@@ -134,7 +136,8 @@ export class MembershipChanges {
   }
 
   /**
-   * Promotes a learner to a voter. Only the leader can decide whether the learner is ready, so any other member forwards the request to it.
+   * Promotes a learner to a voter. Only the leader can decide whether the learner is ready, so any other member
+   * forwards the request to it.
    */
   promote(id: bigint, authorization: string, onCancel: OnCancel): Promise<MembershipResult> {
     const { replica, peerClient } = this.deps;
@@ -235,7 +238,10 @@ export class MembershipChanges {
       .length;
   }
 
-  /** Proposes a change that the leader of `term` has decided and checked. Resolves with true if it is applied within `timeoutMs`. */
+  /**
+   * Proposes a change that the leader of `term` has decided and checked. Resolves with true if it is applied within
+   * `timeoutMs`.
+   */
   proposeAsLeader(change: Omit<ConfChange, 'id'>, term: number, timeoutMs: number): Promise<boolean> {
     return new Promise((resolve) => {
       let cancel = () => {};

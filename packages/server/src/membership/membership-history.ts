@@ -9,12 +9,16 @@ export interface MembershipRecord {
   readonly state: MembershipState;
 }
 
-/** The number of stored changes. It covers all changes that can happen while a database is read for a snapshot, and more. */
+/**
+ * The number of stored changes. It covers all changes that can happen while a database is read for a snapshot, and
+ * more.
+ */
 const recordsMax = 256;
 
 /**
- * Stores the membership after each of the latest changes. The index of a snapshot for another member is known only after later entries may
- * have been applied. Its membership must belong to exactly that index, or the receiver would apply a change twice.
+ * Stores the membership after each of the latest changes. The index of a snapshot for another member is known only
+ * after later entries may have been applied. Its membership must belong to exactly that index, or the receiver would
+ * apply a change twice.
  */
 export class MembershipHistory {
   private readonly records: MembershipRecord[] = [];

@@ -60,11 +60,13 @@ export class Publisher {
   }
 
   /**
-   * Starts to publish the attributes, unless it has already started. Call it when a leader is known, and again after each batch of entries.
+   * Starts to publish the attributes, unless it has already started. Call it when a leader is known, and again after
+   * each batch of entries.
    */
   leaderKnown(): void {
     const { cluster, memberId } = this.deps;
-    // A member that has just joined must first appear in the log: attributes of an unknown member stop every etcd member.
+    // A member that has just joined must first appear in the log: attributes of an unknown member stop every etcd
+    // member.
     if (this.isPublishing || this.isStopped || cluster.member(memberId) === undefined) return;
     this.isPublishing = true;
     this.publish();
@@ -104,8 +106,8 @@ export class Publisher {
   }
 
   /**
-   * Returns whether to wait longer for members that do not respond. In a new cluster one of them may run a release that supports only one
-   * of the formats.
+   * Returns whether to wait longer for members that do not respond. In a new cluster one of them may run a release that
+   * supports only one of the formats.
    */
   private shouldWaitForPeers(): boolean {
     const nowMs = this.deps.clock.nowMs();
@@ -157,7 +159,9 @@ export class Publisher {
     };
   }
 
-  /** Publishes again after a pause. Without the pause, a rejected proposal would be repeated endlessly in the same turn. */
+  /**
+   * Publishes again after a pause. Without the pause, a rejected proposal would be repeated endlessly in the same turn.
+   */
   private retry(): void {
     this.retryTimer = this.deps.clock.setTimer(retryMs, () => this.publish());
   }

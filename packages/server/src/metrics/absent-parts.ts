@@ -18,8 +18,8 @@ const gauges: readonly (readonly [name: string, help: string])[] = [
 ];
 
 /**
- * Registers metrics of etcd features that a Quorate member does not have: the v2 store, pending events and the gRPC proxy. Dashboards and
- * alerts that use them read 0.
+ * Registers metrics of etcd features that a Quorate member does not have: the v2 store, pending events and the gRPC
+ * proxy. Dashboards and alerts that use them read 0.
  */
 export function registerAbsentParts(metrics: MetricsRegistry): void {
   for (const [name, help] of counters) metrics.counter(name, help);

@@ -8,7 +8,9 @@ const handlingBounds = [0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10]
 /** The limit of client versions with a counter of their own. Clients with other versions count as unknown. */
 const versionsMax = 64;
 
-/** Measures the duration of calls: of all methods if `isExtensive`, otherwise only of ranges, which are never proposed. */
+/**
+ * Measures the duration of calls: of all methods if `isExtensive`, otherwise only of ranges, which are never proposed.
+ */
 export function callObserver(
   metrics: Metrics,
   isExtensive: boolean,

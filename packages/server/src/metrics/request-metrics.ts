@@ -16,7 +16,9 @@ function keyOf(field: number, isSuccess: boolean): number {
   return field * 2 + Number(isSuccess);
 }
 
-/** Measures the duration of requests and of applying their entries, and counts failed proposals and ReadIndex requests. */
+/**
+ * Measures the duration of requests and of applying their entries, and counts failed proposals and ReadIndex requests.
+ */
 export class RequestMetrics implements ReplicaMetrics {
   private readonly metrics: Metrics;
   /** The histograms by {@link keyOf}. As in etcd, each one is created when it is first needed. */

@@ -7,7 +7,10 @@ const slabBytes = 256 * 1024;
 /** Longer entries have memory of their own, so that they do not waste the rest of a slab. */
 const sharedBytesMax = 16 * 1024;
 
-/** The largest size of the header with an id: the tag of field 100, its length, the tag of field 1, and a varint of ten bytes. */
+/**
+ * The largest size of the header with an id: the tag of field 100, its length, the tag of field 1, and a varint of ten
+ * bytes.
+ */
 const headerBytesMax = 2 + 1 + 1 + 10;
 
 /**
@@ -17,7 +20,8 @@ const headerBytesMax = 2 + 1 + 1 + 10;
  * | tag of the request's field | length | request bytes | tag of field 100 | length | tag 1, id |
  * ```
  *
- * The request is copied once, from the socket's buffer into a slab, which the raft log keeps. Many short entries share one slab.
+ * The request is copied once, from the socket's buffer into a slab, which the raft log keeps. Many short entries share
+ * one slab.
  */
 export class EntryBuilder implements EntryEncoder<Identity> {
   private slab = allocateUnsafe(slabBytes);

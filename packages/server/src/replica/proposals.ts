@@ -7,21 +7,26 @@ export type ProposalOutcome = core.ProposalOutcome<ApplyResult, ErrorSymbol>;
 /** Proposes requests to the cluster. */
 export interface Proposals {
   /**
-   * Proposes a request. `field` is its field number in InternalRaftRequest. `request` is copied before this returns. `identity` is the user
-   * who sent it; a request of a client needs it only while authentication is enabled.
+   * Proposes a request. `field` is its field number in InternalRaftRequest. `request` is copied before this returns.
+   * `identity` is the user who sent it; a request of a client needs it only while authentication is enabled.
    */
   propose(field: number, request: Uint8Array, outcome: ProposalOutcome, identity?: Identity): void;
 }
 
 /** Proposes requests that the leader makes by itself. */
 export interface LeaderProposals {
-  /** Works as `propose`, but fails unless this member is still the leader in the same term when raft receives the proposal. */
+  /**
+   * Works as `propose`, but fails unless this member is still the leader in the same term when raft receives the
+   * proposal.
+   */
   proposeAsLeader(field: number, request: Uint8Array, outcome: ProposalOutcome, identity?: Identity): void;
 }
 
 /** Also proposes entries that are not an InternalRaftRequest. */
 export interface EntryProposals extends Proposals {
-  /** `encode` returns the data of the entry. The data must contain the given request id, which identifies the result. */
+  /**
+   * `encode` returns the data of the entry. The data must contain the given request id, which identifies the result.
+   */
   proposeEntry(encode: (requestId: bigint) => Uint8Array, outcome: ProposalOutcome): void;
 }
 
@@ -58,7 +63,8 @@ export const RequestField = {
 } as const;
 
 /**
- * Proposes a request that does not come from a client. Resolves once the request is applied, or has failed, with its error if there is one.
+ * Proposes a request that does not come from a client. Resolves once the request is applied, or has failed, with its
+ * error if there is one.
  */
 export function proposeRequest(
   proposals: Proposals,

@@ -100,7 +100,9 @@ function emptyBucket(transaction: WriteTransaction, id: BucketId) {
   return transaction.createBucket(name);
 }
 
-/** Adds an empty record at a higher revision and schedules a compaction there. The store finishes it at its next start. */
+/**
+ * Adds an empty record at a higher revision and schedules a compaction there. The store finishes it at its next start.
+ */
 function bumpRevision(transaction: WriteTransaction, amount: number, logger: Logger): void {
   const keys = transaction.bucket(bucketNameBytes[BucketId.key] as Uint8Array);
   const cursor = keys?.cursor();

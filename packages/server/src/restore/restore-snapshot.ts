@@ -33,9 +33,9 @@ export interface CreateOptions extends Omit<RestoreOptions, 'snapshotPath' | key
 }
 
 /**
- * Creates the data directory of a member of a new cluster from a saved snapshot: the database with only the new members, a log that begins
- * with them, and a matching snapshot file. The member appears by one rename when all its files are durable, so that no server starts from
- * a part of them. A restore that failed or was killed can be repeated.
+ * Creates the data directory of a member of a new cluster from a saved snapshot: the database with only the new
+ * members, a log that begins with them, and a matching snapshot file. The member appears by one rename when all its
+ * files are durable, so that no server starts from a part of them. A restore that failed or was killed can be repeated.
  * @throws CodedError restore/not-empty, and those of `copySnapshot` and `writeMembership`
  */
 export async function restoreSnapshot(deps: RestoreDeps, options: RestoreOptions | CreateOptions): Promise<void> {

@@ -39,8 +39,8 @@ const waitingMax = 10_000;
 const bearer = 'Bearer ';
 
 /**
- * Authenticates and authorizes the callers of a member's services. While authentication is disabled, the only cost is reading
- * {@link isAuthEnabled}.
+ * Authenticates and authorizes the callers of a member's services. While authentication is disabled, the only cost is
+ * reading {@link isAuthEnabled}.
  */
 export class Access {
   private readonly deps: AccessDeps;
@@ -56,7 +56,10 @@ export class Access {
     return this.deps.auth.isEnabled;
   }
 
-  /** Proposes a request with the caller's identity, if `check` returns no error. `request` is copied before this returns. */
+  /**
+   * Proposes a request with the caller's identity, if `check` returns no error. `request` is copied before this
+   * returns.
+   */
   propose(call: Call, field: number, request: Uint8Array, outcome: ProposalOutcome, check: Check = allowAny): void {
     const { proposals } = this.deps;
     if (!this.isAuthEnabled) {
@@ -82,8 +85,8 @@ export class Access {
   }
 
   /**
-   * Serves the call if `check` returns no error, and fails it otherwise. This happens at once, or after the entry of the call's token is
-   * applied. A handler that continues in later turns must call `recheck` before it responds.
+   * Serves the call if `check` returns no error, and fails it otherwise. This happens at once, or after the entry of
+   * the call's token is applied. A handler that continues in later turns must call `recheck` before it responds.
    */
   admit(call: Call, check: Check, serve: (recheck?: Recheck) => void): void {
     if (!this.isAuthEnabled) {
@@ -120,7 +123,9 @@ export class Access {
     return identity === undefined ? 'ErrGRPCInvalidAuthToken' : this.checkAdmin(identity);
   }
 
-  /** Returns the error of `check` for the caller. It does not wait for the entry of a token; see {@link waitForToken}. */
+  /**
+   * Returns the error of `check` for the caller. It does not wait for the entry of a token; see {@link waitForToken}.
+   */
   authorize(call: Call, check: Check): ErrorSymbol | undefined {
     if (!this.isAuthEnabled) return undefined;
     const identity = this.identityOfCall(call);
@@ -141,7 +146,10 @@ export class Access {
     return this.identityOf(token) ?? 'ErrGRPCInvalidAuthToken';
   }
 
-  /** Calls `resume` once the entry that created the call's token is applied on this member. Returns false when the call need not wait. */
+  /**
+   * Calls `resume` once the entry that created the call's token is applied on this member. Returns false when the call
+   * need not wait.
+   */
   waitForToken(call: Call, resume: () => void): boolean {
     const token = this.isAuthEnabled ? tokenOf(call) : undefined;
     if (token === undefined) return false;
@@ -185,8 +193,8 @@ export class Access {
   }
 
   /**
-   * Returns the user that the client's certificate identifies. The gateway's own certificate is ignored, because it would identify all
-   * clients of the gateway.
+   * Returns the user that the client's certificate identifies. The gateway's own certificate is ignored, because it
+   * would identify all clients of the gateway.
    */
   private identityOfCertificate(call: Call): Identity {
     const { certificate } = call.peer;

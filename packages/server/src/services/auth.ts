@@ -101,7 +101,10 @@ class AuthOutcome extends CallOutcome<UnaryCall, { readonly member: MemberContex
   }
 }
 
-/** Members before 3.5 fail on an AuthStatus entry. While the cluster may have such members, each member responds from its own state. */
+/**
+ * Members before 3.5 fail on an AuthStatus entry. While the cluster may have such members, each member responds from
+ * its own state.
+ */
 function serveStatus(call: UnaryCall, bytes: Uint8Array, member: MemberContext, source: AuthSource): void {
   if (refuseCall(call, member, false) || decodeRequest(call, status.request, bytes) === undefined) return;
   if (source.passwordForm() === 'hashed') {
@@ -155,8 +158,8 @@ interface PasswordFields {
 const noPassword: PasswordFields = { password: '', hashedPassword: '' };
 
 /**
- * Prepares a password for the log, which contains only its hash as soon as all members support that. It hashes only for authenticated
- * users, because hashing is expensive and the entry of another caller would be rejected.
+ * Prepares a password for the log, which contains only its hash as soon as all members support that. It hashes only for
+ * authenticated users, because hashing is expensive and the entry of another caller would be rejected.
  */
 function preparePassword(
   call: UnaryCall,
@@ -216,8 +219,8 @@ function replyToken(call: UnaryCall, member: MemberContext, authenticated: Authe
 }
 
 /**
- * Checks the password on this member and then creates the token through the log. Repeats both if users or roles have changed between the
- * two.
+ * Checks the password on this member and then creates the token through the log. Repeats both if users or roles have
+ * changed between the two.
  */
 async function authenticate(
   call: UnaryCall,

@@ -5,7 +5,8 @@ import type { ProposalOutcome } from '../replica/proposals.ts';
 import { failCall } from './responses.ts';
 
 /**
- * Responds to a call with the result of its proposal, or with the matching error. `Context` is what a subclass needs to build the response.
+ * Responds to a call with the result of its proposal, or with the matching error. `Context` is what a subclass needs to
+ * build the response.
  */
 export abstract class CallOutcome<C extends Call, Context> implements ProposalOutcome {
   protected readonly call: C;

@@ -4,9 +4,9 @@ import { allocateUnsafe } from '@quorate/base';
 export const chunkBytes = 32 * 1024;
 
 /**
- * The memory of long responses, which is used again when they are sent. A new chunk costs more than filling it, because the system must clear
- * its pages and the garbage collector must find out that nobody needs it any more. The garbage collector frees the chunks that are not in use
- * when it searches the whole heap.
+ * The memory of long responses, which is used again when they are sent. A new chunk costs more than filling it, because
+ * the system must clear its pages and the garbage collector must find out that nobody needs it any more. The garbage
+ * collector frees the chunks that are not in use when it searches the whole heap.
  */
 export class ChunkPool {
   /** Each array holds the chunks of one response, at least one. */

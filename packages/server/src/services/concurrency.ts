@@ -9,8 +9,8 @@ import { refuseCall, refuseStream } from './preconditions.ts';
 import { decodeRequest, replyMessage, writeMessage } from './responses.ts';
 
 /**
- * Serves v3lockpb.Lock and v3electionpb.Election. The handlers call this member's other services within the process, with the caller's
- * metadata. As in etcd, every error has the code Unknown and the text of its cause.
+ * Serves v3lockpb.Lock and v3electionpb.Election. The handlers call this member's other services within the process,
+ * with the caller's metadata. As in etcd, every error has the code Unknown and the text of its cause.
  */
 export function registerConcurrency(server: GrpcServer, member: MemberContext): void {
   const { Lock, Unlock } = services.Lock.methods;

@@ -16,7 +16,10 @@ export class HeaderBytes {
     return this.writeHeader;
   }
 
-  /** Writes the header as field 1 of a response, including its tag and length; at most 46 bytes. @returns the position after it. */
+  /**
+   * Writes the header as field 1 of a response, including its tag and length; at most 46 bytes.
+   * @returns the position after it.
+   */
   writeField(revision: number, target: Uint8Array, position: number): number {
     // The length takes one byte because a header is always shorter than 128 bytes.
     const end = this.writeHeader(revision, target, position + 2);

@@ -22,8 +22,8 @@ const waitingMax = 128;
 const activeMax = 32;
 
 /**
- * A LeaseKeepAlive stream. The responses have the order of the requests. A renewal may have to wait for the leader's response, or until an
- * expired lease is revoked; meanwhile the next ones start.
+ * A LeaseKeepAlive stream. The responses have the order of the requests. A renewal may have to wait for the leader's
+ * response, or until an expired lease is revoked; meanwhile the next ones start.
  */
 export class KeepAliveStream {
   private readonly call: StreamCall;

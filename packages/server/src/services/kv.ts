@@ -61,7 +61,8 @@ function servePut(call: UnaryCall, bytes: Uint8Array, member: MemberContext, sou
     if (request === undefined) return;
     cost = putCost(request.key.length, request.value.length);
     const symbol = checkPutRequest(request);
-    // When the database is full, even a malformed put fails with the error for no space (docs/spec/semantics.md#order-of-checks).
+    // When the database is full, even a malformed put fails with the error for no space
+    // (docs/spec/semantics.md#order-of-checks).
     if (symbol !== undefined && source.quota.allows(cost)) {
       failCall(call, symbol);
       return;

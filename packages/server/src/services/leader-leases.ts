@@ -47,16 +47,20 @@ const forwardedMax = 64;
 /** The pause between two attempts to reach the leader. The value is the same as in etcd. */
 const pauseMs = 50;
 
-/** The share of the election timeout for which a confirmation is valid. The rest is for clocks of different speed and late ticks. */
+/**
+ * The share of the election timeout for which a confirmation is valid. The rest is for clocks of different speed and
+ * late ticks.
+ */
 const confirmationShare = 0.5;
 
 /**
- * Renews leases and reads their remaining TTL. Only the leader knows these: it responds by itself, and any other member forwards the
- * request to it over the peer port.
+ * Renews leases and reads their remaining TTL. Only the leader knows these: it responds by itself, and any other member
+ * forwards the request to it over the peer port.
  *
- * A leader may have been replaced without knowing it, and the new leader may have revoked a lease. So a leader renews a lease only if a
- * quorum has confirmed its leadership a short time ago, or does so after the request. (etcd asks only after the leader's clock has stalled.)
- * The members of that quorum elect no other leader for an election timeout, unless this one asks another member to take over.
+ * A leader may have been replaced without knowing it, and the new leader may have revoked a lease. So a leader renews a
+ * lease only if a quorum has confirmed its leadership a short time ago, or does so after the request. (etcd asks only
+ * after the leader's clock has stalled.) The members of that quorum elect no other leader for an election timeout,
+ * unless this one asks another member to take over.
  */
 export class LeaderLeases {
   private readonly deps: LeaderLeasesDeps;
@@ -86,8 +90,9 @@ export class LeaderLeases {
   }
 
   /**
-   * Renews a lease and returns its TTL in seconds. It does so at once if this leader is the only voter, if a quorum has confirmed its
-   * leadership a short time ago, or if a check that started after the renewal had arrived is confirmed. So renewals share their checks.
+   * Renews a lease and returns its TTL in seconds. It does so at once if this leader is the only voter, if a quorum has
+   * confirmed its leadership a short time ago, or if a check that started after the renewal had arrived is confirmed.
+   * So renewals share their checks.
    */
   renew(id: bigint, checksBefore: number): LeaseResult<number> | Promise<LeaseResult<number>> {
     const { expiry, replica } = this.deps;

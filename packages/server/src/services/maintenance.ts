@@ -46,7 +46,9 @@ const instanceRequest = encodeInstanceField('');
 
 /** Serves etcdserverpb.Maintenance. */
 export function registerMaintenance(server: GrpcServer, member: MemberContext, source: MaintenanceSource): void {
-  /** Wraps a handler for administrators: rejects the call on a learner, and fails it when an asynchronous handler fails. */
+  /**
+   * Wraps a handler for administrators: rejects the call on a learner, and fails it when an asynchronous handler fails.
+   */
   const serveAdmin = (handle: (call: UnaryCall, bytes: Uint8Array) => Promise<void> | void) => {
     return (call: UnaryCall, bytes: Uint8Array) => {
       if (refuseCall(call, member, false)) return;

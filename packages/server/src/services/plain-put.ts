@@ -1,8 +1,8 @@
 import { putCost, readShortLength, shortLength } from '@quorate/state-machine';
 
 /**
- * Returns the quota's cost of a put that has only a key and a value, without decoding the request. Returns -1 for any other request, which
- * the caller must decode and check. A plain put needs no further check.
+ * Returns the quota's cost of a put that has only a key and a value, without decoding the request. Returns -1 for any
+ * other request, which the caller must decode and check. A plain put needs no further check.
  *
  *     0a length key | 12 length value        (the value may be missing)
  */

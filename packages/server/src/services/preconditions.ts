@@ -3,8 +3,8 @@ import type { MemberContext } from './member-context.ts';
 import { failCall } from './responses.ts';
 
 /**
- * Checks what every call requires (docs/spec/semantics.md#order-of-checks): a learner serves only a few methods, and a client that requires
- * a leader gets a response only while one is known.
+ * Checks what every call requires (docs/spec/semantics.md#order-of-checks): a learner serves only a few methods, and a
+ * client that requires a leader gets a response only while one is known.
  * @returns true when the call has been rejected.
  */
 export function refuseCall(call: Call, member: MemberContext, servedByLearner: boolean): boolean {
@@ -19,7 +19,10 @@ export function refuseCall(call: Call, member: MemberContext, servedByLearner: b
   return false;
 }
 
-/** Checks the same for a long-lived stream, which a learner does not serve. Such a stream is also rejected while the member stops. */
+/**
+ * Checks the same for a long-lived stream, which a learner does not serve. Such a stream is also rejected while the
+ * member stops.
+ */
 export function refuseStream(call: Call, member: MemberContext): boolean {
   if (member.streams.isClosed) {
     failCall(call, 'ErrGRPCStopped');

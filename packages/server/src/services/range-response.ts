@@ -57,7 +57,10 @@ function writeTail(result: RangeResult, target: Uint8Array, at: number): number 
   return position;
 }
 
-/** Responds to a get with at most one key-value. It creates no object and copies the bytes once, into the connection's buffer. */
+/**
+ * Responds to a get with at most one key-value. It creates no object and copies the bytes once, into the connection's
+ * buffer.
+ */
 export function replyGet(
   call: UnaryCall,
   header: HeaderBytes,
@@ -108,8 +111,8 @@ async function replyLongRange(
 }
 
 /**
- * Encodes the key-values of a long response into large chunks while they are read. A million small views that live until the end would make
- * every garbage collection slow.
+ * Encodes the key-values of a long response into large chunks while they are read. A million small views that live
+ * until the end would make every garbage collection slow.
  */
 export class EncodedKeyValues {
   readonly chunks: Uint8Array[] = [];
@@ -190,8 +193,8 @@ export function replyEncoded(
 }
 
 /**
- * Reads a range in slices, as far as the call's connection accepts its response. With `encoded`, for a range in key order without filters,
- * the key-values are encoded at the same time.
+ * Reads a range in slices, as far as the call's connection accepts its response. With `encoded`, for a range in key
+ * order without filters, the key-values are encoded at the same time.
  * @returns false when the call was cancelled.
  */
 export async function readInSlices(

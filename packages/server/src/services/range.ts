@@ -174,8 +174,8 @@ const firstChunkKeys = 10;
 const keysPerSlice = 1024;
 
 /**
- * Sends the range in chunks, divided as in etcd. Only the last chunk has a header, count and more; it may have key-values too. So one key
- * more than a chunk needs must be read before the chunk is sent.
+ * Sends the range in chunks, divided as in etcd. Only the last chunk has a header, count and more; it may have
+ * key-values too. So one key more than a chunk needs must be read before the chunk is sent.
  */
 async function streamRange(
   call: StreamCall,

@@ -12,9 +12,10 @@ export type SpanAttributes = Readonly<Record<string, string | number | bigint | 
 /** Records the operations of the member, for clients and its own, as tracing spans with etcd's names and attributes. */
 export interface RequestSpans {
   /**
-   * Starts a span inside the span of a call, and ends it with the call at the latest. Without a call it starts a separate span.
-   * @param attributes returns the span's attributes for `subject`. It is called only if the span is recorded, and it is no closure, because
-   * a closure would cost time in every call.
+   * Starts a span inside the span of a call, and ends it with the call at the latest. Without a call it starts a
+   * separate span.
+   * @param attributes returns the span's attributes for `subject`. It is called only if the span is recorded, and it is
+   * no closure, because a closure would cost time in every call.
    * @returns undefined if the span is not recorded.
    */
   begin<Subject>(

@@ -9,8 +9,8 @@ const sampledKeys = 8;
 const smallBytes = 64 * 1024;
 
 /**
- * Reserves memory on the connection for a response that is created when an entry is applied. That response cannot wait for the connection,
- * so later calls on the connection wait as if it existed already.
+ * Reserves memory on the connection for a response that is created when an entry is applied. That response cannot wait
+ * for the connection, so later calls on the connection wait as if it existed already.
  */
 export function holdForResponse(call: Call, bytes: number): void {
   if (bytes > smallBytes) call.budget?.reserve(bytes);

@@ -16,7 +16,9 @@ export const copiedBytesMax = 32 * 1024;
 const headerBytes = 128;
 const sharedBuffer = allocateUnsafe(copiedBytesMax + headerBytes);
 
-/** Returns a buffer for a header and `size` bytes. Small responses share one buffer, so send it before the next call. */
+/**
+ * Returns a buffer for a header and `size` bytes. Small responses share one buffer, so send it before the next call.
+ */
 export function responseBuffer(size: number): Uint8Array {
   return size <= copiedBytesMax ? sharedBuffer : allocateUnsafe(size + headerBytes);
 }

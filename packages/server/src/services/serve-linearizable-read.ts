@@ -3,8 +3,8 @@ import type { LinearizableReads } from '../replica/member-replica.ts';
 import { failCall } from './responses.ts';
 
 /**
- * Runs `read` once this member has applied everything committed before, and the connection accepts the response. Fails the call if that is
- * impossible. It does nothing if the call was cancelled.
+ * Runs `read` once this member has applied everything committed before, and the connection accepts the response. Fails
+ * the call if that is impossible. It does nothing if the call was cancelled.
  */
 export function serveLinearizableRead(reads: LinearizableReads, call: Call, read: () => void): void {
   reads.linearizableRead({

@@ -19,7 +19,10 @@ export interface SnapshotStreamsDeps {
 }
 
 export interface SnapshotLimits {
-  /** The limit of concurrent streams. Each one prevents the reuse of database pages and needs some hundred KiB of memory. */
+  /**
+   * The limit of concurrent streams. Each one prevents the reuse of database pages and needs some hundred KiB of
+   * memory.
+   */
   readonly streamsMax: number;
   /** The stream fails when the client reads nothing for this time. Otherwise the database would grow without end. */
   readonly stallMs: number;
@@ -30,7 +33,10 @@ export const defaultSnapshotLimits: SnapshotLimits = { streamsMax: 32, stallMs: 
 /** The number of bytes in one message. The value is the same as in etcd. */
 const chunkBytes = 32 * 1024;
 
-/** Streams a consistent copy of the database to clients. It reads the database only as fast as the client reads the stream. */
+/**
+ * Streams a consistent copy of the database to clients. It reads the database only as fast as the client reads the
+ * stream.
+ */
 export class SnapshotStreams {
   private readonly deps: SnapshotStreamsDeps;
   private readonly limits: SnapshotLimits;
@@ -85,8 +91,8 @@ export class SnapshotStreams {
   }
 
   /**
-   * Resolves with true when the stream accepts more data, and with false when the call was cancelled. Fails the call when its client
-   * stalls.
+   * Resolves with true when the stream accepts more data, and with false when the call was cancelled. Fails the call
+   * when its client stalls.
    */
   private waitForDrain(call: StreamCall): Promise<boolean> {
     const { clock } = this.deps;

@@ -10,8 +10,8 @@ import { type MemberContext, OpenStreams } from './member-context.ts';
 import { registerWatch } from './watch.ts';
 
 /**
- * Serves watches of a client whose token is unknown until `apply` is called. The key of a watch determines whether it is rejected, and the
- * key `backlog` makes the stream backlogged until its output drains.
+ * Serves watches of a client whose token is unknown until `apply` is called. The key of a watch determines whether it
+ * is rejected, and the key `backlog` makes the stream backlogged until its output drains.
  */
 function serveWatches(server: GrpcServer) {
   const log: string[] = [];
@@ -61,7 +61,10 @@ function encodeCreate(key: string): Uint8Array {
   return etcdserverpb.WatchRequest.encode(etcdserverpb.WatchRequest.create({ createRequest }));
 }
 
-/** Sends create requests over HTTP/2, whose `resume` delivers buffered requests at once. Resolves when the server has received them. */
+/**
+ * Sends create requests over HTTP/2, whose `resume` delivers buffered requests at once. Resolves when the server has
+ * received them.
+ */
 async function sendOverSocket(t: TestContext, keys: readonly string[]) {
   const deps = { clock: new NodeClock(), logger: silentLogger, random: new SeededRandom(1) };
   const server = createGrpcServer(deps, {});

@@ -7,7 +7,9 @@ import { needsLeader, refuseStream } from './preconditions.ts';
 import { type RequestSpan, type RequestSpans, watchAttributes } from './request-spans.ts';
 import { decodeRequest, failCall } from './responses.ts';
 
-/** Serves etcdserverpb.Watch: passes the client's requests to the watch hub and sends the hub's messages to the client. */
+/**
+ * Serves etcdserverpb.Watch: passes the client's requests to the watch hub and sends the hub's messages to the client.
+ */
 export function registerWatch(server: GrpcServer, member: MemberContext, hub: WatchHub): void {
   server.registerStream(services.Watch.methods.Watch.path, (call) => {
     if (!refuseStream(call, member)) serveWatch(call, member, hub);
@@ -30,7 +32,8 @@ const knownErrors: ReadonlySet<ErrorSymbol> = new Set([
 ]);
 
 /**
- * Returns the error text if the caller may not watch these keys. The check uses the range end as the client sent it (GHSA-xg4h-6gfc-h4m8).
+ * Returns the error text if the caller may not watch these keys. The check uses the range end as the client sent it
+ * (GHSA-xg4h-6gfc-h4m8).
  */
 function refuseWatch(call: StreamCall, member: MemberContext, key: Uint8Array, rangeEnd: Uint8Array) {
   const { access } = member;
@@ -92,7 +95,8 @@ function serveWatch(call: StreamCall, member: MemberContext, hub: WatchHub): voi
     if (queued === undefined) handleRequest(bytes);
     else queued.push(copyBytes(bytes));
   });
-  // A client that has half-closed the stream still receives events until it cancels the call (docs/spec/semantics.md#end-of-a-watch).
+  // A client that has half-closed the stream still receives events until it cancels the call
+  // (docs/spec/semantics.md#end-of-a-watch).
   call.onEnd(() => {});
   call.onCancel(() => {
     close();
@@ -115,7 +119,9 @@ function serveRequest(
   return progressRequest === undefined || stream.requestProgress();
 }
 
-/** Records a tracing span for each watch of a stream, from its creation until the client cancels it or the stream ends. */
+/**
+ * Records a tracing span for each watch of a stream, from its creation until the client cancels it or the stream ends.
+ */
 class WatchSpans {
   private readonly spans: RequestSpans;
   private readonly call: StreamCall;

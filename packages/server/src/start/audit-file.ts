@@ -11,7 +11,10 @@ export interface AuditFile {
 /** Up to this number of bytes waits for a slow disk or reader. Further lines are dropped. */
 const queuedBytesMax = 16 * 1024 * 1024;
 
-/** Opens a file for appending, or `stdout` or `stderr`. @throws the error of the file system if it cannot open the file */
+/**
+ * Opens a file for appending, or `stdout` or `stderr`.
+ * @throws the error of the file system if it cannot open the file
+ */
 export async function openAuditFile(target: string, logger: Logger): Promise<AuditFile> {
   const destination =
     target === 'stdout' ? { fd: 1 } : target === 'stderr' ? { fd: 2 } : { dest: target, append: true };

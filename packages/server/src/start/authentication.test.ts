@@ -88,7 +88,10 @@ const empty = 'etcdserver: user name is empty';
 const denied = 'etcdserver: permission denied';
 const invalid = 'etcdserver: invalid auth token';
 
-/** Creates the users root and alice, and enables authentication. Alice may read and write the keys from a to c, and read d. */
+/**
+ * Creates the users root and alice, and enables authentication. Alice may read and write the keys from a to c, and read
+ * d.
+ */
 async function setUp(client: TestClient): Promise<void> {
   const auth = Auth.methods;
   for (const name of ['root', 'alice']) {

@@ -33,7 +33,9 @@ type Traffic = 'grpc+http' | 'grpc' | 'http' | 'metrics';
 const idleHttpConnectionsMax = 4096;
 
 interface BoundAddress {
-  /** An address has one URL, or a plain and a secure one. The first byte of a connection then tells whether it uses TLS. */
+  /**
+   * An address has one URL, or a plain and a secure one. The first byte of a connection then tells whether it uses TLS.
+   */
   readonly urls: readonly MemberUrl[];
   readonly traffic: Traffic;
   readonly listener: PendingListener;
@@ -182,7 +184,10 @@ function isUnix(url: MemberUrl): boolean {
   return url.scheme === 'unix' || url.scheme === 'unixs';
 }
 
-/** Groups URLs by address: one URL, or a plain and a secure one in this order. A URL that is listed twice counts once, as in etcd. */
+/**
+ * Groups URLs by address: one URL, or a plain and a secure one in this order. A URL that is listed twice counts once,
+ * as in etcd.
+ */
 function groupByAddress(urls: readonly MemberUrl[]): MemberUrl[][] {
   const groups: MemberUrl[][] = [];
   for (const url of new Map(urls.map((one) => [one.href, one])).values()) {

@@ -16,15 +16,18 @@ export function isMemberInitialized(platform: Platform, config: MemberConfig): P
   return hasMemberData(platform, layoutOf(config.dataDir, config.walDir));
 }
 
-/** Returns the configuration with the initial cluster from SRV records, if the member uses them. @throws CodedError config/start */
+/**
+ * Returns the configuration with the initial cluster from SRV records, if the member uses them.
+ * @throws CodedError config/start
+ */
 export async function findBySrvRecords(platform: Platform, config: MemberConfig): Promise<MemberConfig> {
   if (config.discovery.srvDomain === '' || (await isMemberInitialized(platform, config))) return config;
   return discoverBySrv({ logger: platform.logger, resolver: srvResolver }, config);
 }
 
 /**
- * Returns the configuration with the initial cluster from a discovery cluster, if the member uses one. Waits until all members have
- * registered.
+ * Returns the configuration with the initial cluster from a discovery cluster, if the member uses one. Waits until all
+ * members have registered.
  * @throws CodedError discovery/refused
  */
 export async function findByRegistry(platform: Platform, sha1: Sha1, config: MemberConfig): Promise<MemberConfig> {

@@ -5,8 +5,8 @@ const resolutionMs = 10;
 const secondsPerNanosecond = 1e-9;
 
 /**
- * Measures how late a timer of 10 ms runs, which is how long a request may wait for other work on the event loop. Each scrape shows the
- * time since the last scrape.
+ * Measures how late a timer of 10 ms runs, which is how long a request may wait for other work on the event loop. Each
+ * scrape shows the time since the last scrape.
  * @returns a function that stops the measurement
  */
 export function monitorLoopDelay(registry: MetricsRegistry): () => void {

@@ -6,7 +6,8 @@ import { checkCipherSuites, TlsMaterial, tlsConfigError, withSelfSigned } from '
 import type { MemberConfig } from '../config/config.ts';
 
 /**
- * Opens the certificates for connections between members. Returns undefined if these do not use TLS. Checks the settings in etcd's order.
+ * Opens the certificates for connections between members. Returns undefined if these do not use TLS. Checks the
+ * settings in etcd's order.
  * @throws CodedError tls/config
  */
 export async function openPeerTls(logger: Logger, config: MemberConfig): Promise<TlsMaterial | undefined> {

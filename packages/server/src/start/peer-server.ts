@@ -40,7 +40,10 @@ const withoutPeers: PeerServer = {
   close: () => Promise.resolve(),
 };
 
-/** Binds the peer URLs. Without any, the member has no connection to others. @throws CodedError peer/listen, tls/config */
+/**
+ * Binds the peer URLs. Without any, the member has no connection to others.
+ * @throws CodedError peer/listen, tls/config
+ */
 export async function openPeerServer(
   deps: { readonly clock: Clock; readonly logger: Logger; readonly metrics: Metrics },
   config: MemberConfig,

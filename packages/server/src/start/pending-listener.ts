@@ -4,7 +4,10 @@ import { bindServer, IdleConnections, type ListenAddress, type Listener, tcpKeep
 export interface PendingListenerLimits {
   /** The listener accepts up to this number of connections, and closes further ones. */
   readonly connectionsMax: number;
-  /** If more connections wait, those that have waited for `pendingKeptMs` are closed. Their clients have most likely timed out. */
+  /**
+   * If more connections wait, those that have waited for `pendingKeptMs` are closed. Their clients have most likely
+   * timed out.
+   */
   readonly pendingMax: number;
   readonly pendingKeptMs?: number;
 }

@@ -10,7 +10,10 @@ export function commandLine(): string[] {
   return shownArguments(process.argv);
 }
 
-/** Returns the variables of the process for `/debug/vars`, as JSON. `memstats` has only those fields of Go that Node.js can fill. */
+/**
+ * Returns the variables of the process for `/debug/vars`, as JSON. `memstats` has only those fields of Go that Node.js
+ * can fill.
+ */
 export function processVariables(): Record<string, string> {
   const { rss, heapTotal, heapUsed, external, arrayBuffers } = process.memoryUsage();
   return {

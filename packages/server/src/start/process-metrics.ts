@@ -40,7 +40,10 @@ function networkBytes(): readonly [received: number, sent: number] {
   return [octets('InOctets'), octets('OutOctets')];
 }
 
-/** Registers metrics of the process, with the names of Prometheus' clients and two names of etcd. Each scrape reads all values. */
+/**
+ * Registers metrics of the process, with the names of Prometheus' clients and two names of etcd. Each scrape reads all
+ * values.
+ */
 export function registerProcessMetrics(metrics: MetricsRegistry): void {
   metrics
     .gauge(

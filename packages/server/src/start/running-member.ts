@@ -4,11 +4,17 @@ import type { Member } from '../member/member.ts';
 /** The options of `startMember`. */
 export interface StartOptions {
   readonly logger: Logger;
-  /** The member calls this when it has failed and no longer takes part in the cluster. The program should end the process. */
+  /**
+   * The member calls this when it has failed and no longer takes part in the cluster. The program should end the
+   * process.
+   */
   readonly onFatal: (error: unknown) => void;
   /** The member calls this just before it logs that it is ready. Whoever reads that may send a signal at once. */
   readonly onReady?: (member: RunningMember) => void;
-  /** Each client listener accepts up to this number of connections, and closes further ones immediately. There is no limit by default. */
+  /**
+   * Each client listener accepts up to this number of connections, and closes further ones immediately. There is no
+   * limit by default.
+   */
   readonly connectionsMax?: number;
   /** The default is the file system, or a new disk in memory if the configuration says so. */
   readonly disk?: Disk;
@@ -19,8 +25,8 @@ export interface StartOptions {
 /** The options for stopping a member. */
 export interface StopOptions {
   /**
-   * False closes all connections at once, without moving the leadership and without waiting for active requests, as if the process were
-   * killed. The default is true.
+   * False closes all connections at once, without moving the leadership and without waiting for active requests, as if
+   * the process were killed. The default is true.
    */
   readonly graceful?: boolean;
 }
@@ -32,6 +38,9 @@ export interface RunningMember {
   /** Clients can use these URLs, which have the bound ports. */
   readonly clientUrls: readonly string[];
   readonly member: Member;
-  /** Waits for active requests up to a time limit, and then closes the member. Resolves when all its files and connections are closed. */
+  /**
+   * Waits for active requests up to a time limit, and then closes the member. Resolves when all its files and
+   * connections are closed.
+   */
   stop(options?: StopOptions): Promise<void>;
 }

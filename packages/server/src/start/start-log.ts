@@ -58,7 +58,9 @@ export function logConfiguration(logger: Logger, config: MemberConfig, isInitial
   });
 }
 
-/** Logs that the member takes part in the cluster and has bound all its ports. It serves clients when there is a leader. */
+/**
+ * Logs that the member takes part in the cluster and has bound all its ports. It serves clients when there is a leader.
+ */
 export function logServing(logger: Logger, config: MemberConfig, memberId: bigint): void {
   logger.info('now serving peer/client/metrics', { 'local-member-id': memberId, ...addresses(config) });
 }

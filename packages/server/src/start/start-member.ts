@@ -62,9 +62,9 @@ async function startOnce(disk: Disk, config: MemberConfig, options: StartOptions
 }
 
 /**
- * Opens all parts of the member in etcd's order. The ports are bound first: if one is in use, nothing has been written yet, and early
- * requests of members and clients wait instead of failing. Clients are served when the member knows a leader, and the metrics listeners
- * before that.
+ * Opens all parts of the member in etcd's order. The ports are bound first: if one is in use, nothing has been written
+ * yet, and early requests of members and clients wait instead of failing. Clients are served when the member knows a
+ * leader, and the metrics listeners before that.
  */
 async function openAndServe(
   platform: Platform,
@@ -145,7 +145,9 @@ function startProcessMetrics({ metrics }: Platform, cleanup: CleanupStack): void
   registerAbsentParts(metrics);
 }
 
-/** Reports the error that makes the member fail. It calls `onFatal` once, and ends a start that is still in progress. */
+/**
+ * Reports the error that makes the member fail. It calls `onFatal` once, and ends a start that is still in progress.
+ */
 class FatalErrorReporter {
   /** Rejects with the error. */
   private readonly rejection: Promise<never>;

@@ -26,8 +26,8 @@ export function startQuorate(options: QuorateWorkerOptions): Promise<EmbeddedMem
  * await member.stop();
  * ```
  *
- * Rejects with a CodedError `embed/option` or `embed/flag` for an invalid option or flag, with a UsageError for contradictory settings, and
- * with the errors of the disk.
+ * Rejects with a CodedError `embed/option` or `embed/flag` for an invalid option or flag, with a UsageError for
+ * contradictory settings, and with the errors of the disk.
  */
 export function startQuorate(options?: QuorateOptions): Promise<EmbeddedMember & RunningMember>;
 export async function startQuorate(options: QuorateOptions = {}): Promise<EmbeddedMember> {

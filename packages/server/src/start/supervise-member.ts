@@ -12,7 +12,10 @@ const afterFailure = (config: MemberConfig): MemberConfig => ({
   forceNewCluster: false,
 });
 
-/** Starts a member, and starts it again in this process whenever it needs a repair. The result always stands for the current one. */
+/**
+ * Starts a member, and starts it again in this process whenever it needs a repair. The result always stands for the
+ * current one.
+ */
 export async function superviseMember(
   start: Start,
   config: MemberConfig,

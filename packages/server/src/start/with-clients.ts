@@ -6,8 +6,8 @@ import type { RunningMember, StopOptions } from './start-member.ts';
 /** A member inside a program, in the program's thread or in another one. */
 export interface EmbeddedMember extends Omit<RunningMember, 'member'>, AsyncDisposable {
   /**
-   * Creates a client of this member, which is closed when the member stops. It trusts the certificate and the authorities of `clientTls`,
-   * and has a certificate of its own only if the options name one.
+   * Creates a client of this member, which is closed when the member stops. It trusts the certificate and the
+   * authorities of `clientTls`, and has a certificate of its own only if the options name one.
    */
   client(options?: ConnectOptions): Client;
 }

@@ -24,8 +24,8 @@ export interface LocalMember {
 }
 
 /**
- * Members in one process, with disks in memory and a network that delivers messages and snapshots directly. Messages from and to a
- * disconnected member are lost.
+ * Members in one process, with disks in memory and a network that delivers messages and snapshots directly. Messages
+ * from and to a disconnected member are lost.
  */
 export class LocalCluster {
   readonly names: string[];
@@ -186,7 +186,10 @@ export async function read(member: Member, key: string): Promise<string | undefi
   return utf8FromBytes(etcdserverpb.RangeResponse.decode(encoded).kvs[0]?.value ?? new Uint8Array(0));
 }
 
-/** Waits until the condition is true and checks it in each turn of the event loop. The timeout of the test ends it otherwise. */
+/**
+ * Waits until the condition is true and checks it in each turn of the event loop. The timeout of the test ends it
+ * otherwise.
+ */
 export async function until(condition: () => boolean): Promise<void> {
   while (!condition()) await new Promise<void>((resolve) => clock.defer(resolve));
 }

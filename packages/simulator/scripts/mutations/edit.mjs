@@ -1,15 +1,20 @@
 /** @typedef {{ file: string, from: string, to: string }} Edit */
 /**
- * `script` names the only fault script that the scenarios have, for a bug that others hardly ever show. `isOpen` means that no known seed
- * detects the bug, although a scenario may. `model` names the model test that runs instead of scenarios, and `test` a file of unit tests
- * below `packages` that runs instead of both.
- * @typedef {{ name: string, why: string, seeds: number, script?: import('../../dist/faults/named-scripts.js').ScriptName, isOpen?: boolean, model?: string, test?: string, edits: Edit[] }} Mutation
+ * `script` names the only fault script that the scenarios have, for a bug that others hardly ever show. `isOpen` means
+ * that no known seed detects the bug, although a scenario may. `model` names the model test that runs instead of
+ * scenarios, and `test` a file of unit tests below `packages` that runs instead of both.
+ * @typedef {{ name: string, why: string, seeds: number, script?:
+ * import('../../dist/faults/named-scripts.js').ScriptName, isOpen?: boolean, model?: string, test?: string, edits:
+ * Edit[] }} Mutation
  */
 
 /** @returns {Edit} */
 export const edit = (file, from, to) => ({ file, from, to });
 
-/** The checks of the copy turn a race of a defragmentation into a harmless failure. Mutations of such races remove them too. */
+/**
+ * The checks of the copy turn a race of a defragmentation into a harmless failure. Mutations of such races remove them
+ * too.
+ */
 export const withoutCopyChecks = [
   edit(
     'backend/compact-copy.js',

@@ -1,4 +1,5 @@
-// Bugs of the rules that keep clusters apart, and of the limits of a repair. Those that the model test does not draw name a unit test.
+// Bugs of the rules that keep clusters apart, and of the limits of a repair. Those that the model test does not draw
+// name a unit test.
 import { edit } from './edit.mjs';
 
 const judge = 'instance/judge-instance.js';

@@ -62,7 +62,10 @@ export class DataFaults {
     await this.recover();
   }
 
-  /** Sets a disk back to its image. The others have all its entries, because nothing can detect that loss once the leader changes. */
+  /**
+   * Sets a disk back to its image. The others have all its entries, because nothing can detect that loss once the
+   * leader changes.
+   */
   async rollBack(): Promise<void> {
     const { piloted } = this;
     const { cluster, members } = piloted;
@@ -147,7 +150,10 @@ export class DataFaults {
     await this.recover();
   }
 
-  /** Damages a value on one of three members while another lags. Only the member with the right value may send that one a snapshot. */
+  /**
+   * Damages a value on one of three members while another lags. Only the member with the right value may send that one
+   * a snapshot.
+   */
   async dispute(): Promise<void> {
     const { piloted } = this;
     const { cluster, members, random } = piloted;
@@ -180,7 +186,9 @@ export class DataFaults {
     await this.recover();
   }
 
-  /** Inverts a bit anywhere in the database. If that has no effect that a member can find, the disk is replaced later. */
+  /**
+   * Inverts a bit anywhere in the database. If that has no effect that a member can find, the disk is replaced later.
+   */
   async rot(): Promise<void> {
     const { piloted } = this;
     const { random, cluster } = piloted;

@@ -104,7 +104,9 @@ export class PilotedCluster {
     if (!holds) this.cluster.violations.push({ checker, text });
   }
 
-  /** Tells whether every member serves with an instance id, and lists exactly the members, as voters that have served. */
+  /**
+   * Tells whether every member serves with an instance id, and lists exactly the members, as voters that have served.
+   */
   isWhole(): boolean {
     const { members } = this;
     return members.every(({ isServing, member }) => {

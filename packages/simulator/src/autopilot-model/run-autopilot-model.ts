@@ -15,8 +15,8 @@ const operationCount = 3;
 const votersMax = 5;
 
 /**
- * Wipes, damages and adds members of a cluster that gets no command, and runs other clusters at its addresses. It checks that the clusters
- * stay apart, and that the right one keeps every write and becomes whole again.
+ * Wipes, damages and adds members of a cluster that gets no command, and runs other clusters at its addresses. It
+ * checks that the clusters stay apart, and that the right one keeps every write and becomes whole again.
  */
 export function runAutopilotModel(seed: number, deps: SimulationDeps): Promise<ModelResult> {
   return new AutopilotModel(seed, deps).run();
@@ -164,7 +164,10 @@ class AutopilotModel {
     await piloted.settle();
   }
 
-  /** Starts a process with another join token or cluster token, or one with the flags of a running member. The members stay as they are. */
+  /**
+   * Starts a process with another join token or cluster token, or one with the flags of a running member. The members
+   * stay as they are.
+   */
   private async intrude(): Promise<void> {
     const { piloted } = this;
     const { members, cluster, random } = piloted;

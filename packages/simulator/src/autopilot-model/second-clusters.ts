@@ -66,7 +66,8 @@ export class SecondClusters {
     const { cluster, members, random } = piloted;
     const [saved, source] = await this.catchUpOne();
     const volumes = new Map(members.map((node) => [node, piloted.stop(node)]));
-    // The forced member repeats entries that its database has, so their results cannot be compared with those of later members.
+    // The forced member repeats entries that its database has, so their results cannot be compared with those of later
+    // members.
     const history = new History('the forced cluster', [], saved);
     piloted.assign(source, history);
     piloted.continueWith(history, piloted.founders);
@@ -95,7 +96,10 @@ export class SecondClusters {
     for (const node of volumes.keys()) node.flags = node.flags.slice(0, -1);
   }
 
-  /** All members start with directories without an id, as after etcd. One may have an id from an earlier time, and starts last. */
+  /**
+   * All members start with directories without an id, as after etcd. One may have an id from an earlier time, and
+   * starts last.
+   */
   async upgrade(): Promise<void> {
     const { piloted } = this;
     const { cluster, members, random } = piloted;

@@ -85,7 +85,10 @@ export class BackupCheckers {
     };
   }
 
-  /** A restore of the latest moment gives the cluster of a healthy job. Only with a second job may it ask for the timeline. */
+  /**
+   * A restore of the latest moment gives the cluster of a healthy job. Only with a second job may it ask for the
+   * timeline.
+   */
   private async checkHealthy(view: TargetView, promise: Promised): Promise<void> {
     const { world } = this;
     const { machine, cluster, timeline, revision, atMs } = promise;
@@ -181,7 +184,9 @@ export class BackupCheckers {
     world.check('offered', isExact && hasRevision, () => `revision ${revision} of ${timeline.id}: ${textOf(outcome)}`);
   }
 
-  /** A time gives the revision of a moment at which the clock of a job showed it. With right clocks it is not refused. */
+  /**
+   * A time gives the revision of a moment at which the clock of a job showed it. With right clocks it is not refused.
+   */
   private async checkTime(view: TargetView): Promise<void> {
     const { world } = this;
     const sinceMs = world.scheduler.nowMs - retentionMs + 2 * lagMs + secondJobMs;

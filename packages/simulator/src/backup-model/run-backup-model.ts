@@ -14,8 +14,8 @@ const [hourMs, dayMs] = [3_600_000, 86_400_000];
 const clockErrorsMs = [0, 0, 0, 5_000, -30_000, -hourMs, hourMs, dayMs, -dayMs, 365 * dayMs, -365 * dayMs];
 
 /**
- * Runs the backup job, its retention and restores on simulated time, against models of clusters. Clocks jump, jobs stop for longer than
- * the retention, clusters are wiped, restored and share the target, and files vanish.
+ * Runs the backup job, its retention and restores on simulated time, against models of clusters. Clocks jump, jobs stop
+ * for longer than the retention, clusters are wiped, restored and share the target, and files vanish.
  */
 export function runBackupModel(seed: number, deps: SimulationDeps): Promise<ModelResult> {
   return new BackupModel(seed, deps).run();

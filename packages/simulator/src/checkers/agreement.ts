@@ -31,8 +31,8 @@ const authErrors = new Set<ErrorSymbol>([
 ]);
 
 /**
- * A member whose database exceeds the quota applies a write and still returns `ErrGRPCNoSpace`. Database sizes differ between members, so
- * this error does not count as a difference.
+ * A member whose database exceeds the quota applies a write and still returns `ErrGRPCNoSpace`. Database sizes differ
+ * between members, so this error does not count as a difference.
  */
 function comparableError(error: ErrorSymbol | undefined): ErrorSymbol | undefined {
   return error === 'ErrGRPCNoSpace' ? undefined : error;
@@ -64,7 +64,8 @@ export class Agreement {
       const text = `term ${term}, ${data.length} bytes, instead of term ${known.term}, ${known.data.length} bytes`;
       this.reportViolation(`${node} applied another entry at ${index}: ${text}`);
     }
-    // A member that replays entries after a restart skips those that its database contains, so it returns no error for them.
+    // A member that replays entries after a restart skips those that its database contains, so it returns no error for
+    // them.
     if (isFirstTime && comparableError(known.error) !== comparableError(now.error)) {
       this.reportViolation(
         `${node} applies entry ${index} with ${now.error ?? 'success'}, another with ${known.error ?? 'success'}`,
@@ -98,8 +99,9 @@ export class Agreement {
   }
 
   /**
-   * Returns all applied entries from the first on. Entries that cannot change keys have no data: membership changes, member attributes in
-   * the v2 format (which a member proposes when its database lacks the cluster version), and requests without permission.
+   * Returns all applied entries from the first on. Entries that cannot change keys have no data: membership changes,
+   * member attributes in the v2 format (which a member proposes when its database lacks the cluster version), and
+   * requests without permission.
    */
   log(): TimedEntry[] {
     const log: TimedEntry[] = [];

@@ -14,10 +14,10 @@ export interface AlarmCauses {
 }
 
 /**
- * Checks that every alarm has a cause. A CORRUPT alarm must name a damaged member, or no member when one is damaged. A NOSPACE alarm
- * requires a quota. Without a quota no request may fail with `ErrGRPCNoSpace`; with one a member may return this error before the alarm is
- * committed. At the end no alarm may be active, except a CORRUPT alarm: a check that was still running may name a member that has been
- * replaced.
+ * Checks that every alarm has a cause. A CORRUPT alarm must name a damaged member, or no member when one is damaged. A
+ * NOSPACE alarm requires a quota. Without a quota no request may fail with `ErrGRPCNoSpace`; with one a member may
+ * return this error before the alarm is committed. At the end no alarm may be active, except a CORRUPT alarm: a check
+ * that was still running may name a member that has been replaced.
  */
 export function checkAlarms(
   operations: readonly Operation[],

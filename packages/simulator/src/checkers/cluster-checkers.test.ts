@@ -127,8 +127,8 @@ describe('leases', () => {
 
   test('reports an early expiry, a renewal after the end, and a loss of a lease that still exists', () => {
     assert.match(texts(lease(), revoked(2_500)), /ended at 2500/);
-    // The renewal was sent before the lease ended and acknowledged after it. If the leader renewed the lease before the end, the end was
-    // too early; otherwise the renewal must not succeed.
+    // The renewal was sent before the lease ended and acknowledged after it. If the leader renewed the lease before the
+    // end, the end was too early; otherwise the renewal must not succeed.
     const late = [{ sentMs: 2_900, receivedMs: 3_100, ttlSeconds: 2 }];
     assert.match(texts(lease({ renewals: late }), revoked(3_000)), /ended at 3000/);
     const after = [{ sentMs: 3_100, receivedMs: 3_200, ttlSeconds: 2 }];

@@ -3,8 +3,8 @@ import { equalBytes, latin1FromBytes } from '@quorate/base';
 const shownMax = 48;
 
 /**
- * Returns the first difference between a message and the expected one, such as `kvs[0].version is 2, must be 3`, or undefined when they are
- * equal. Of headers only the revision is compared, because the model knows no other field.
+ * Returns the first difference between a message and the expected one, such as `kvs[0].version is 2, must be 3`, or
+ * undefined when they are equal. Of headers only the revision is compared, because the model knows no other field.
  */
 export function findDifference(actual: unknown, expected: unknown, path = ''): string | undefined {
   if (actual === expected) return undefined;

@@ -1,7 +1,10 @@
 import { type Message, MessageType } from '@quorate/raft';
 import type { Violation } from '../history/history.ts';
 
-/** Checks the messages of all members, also across restarts: a member grants one vote in each term, and each term has one leader. */
+/**
+ * Checks the messages of all members, also across restarts: a member grants one vote in each term, and each term has
+ * one leader.
+ */
 export class Elections {
   readonly violations: Violation[];
   private readonly votes = new Map<string, bigint>();
@@ -18,7 +21,8 @@ export class Elections {
         if (!reject) this.vote(from, term, to);
         return;
       case MessageType.MsgVote:
-        // Without pre-votes, a wiped member that reaches nobody campaigns like a new one. No member with entries of a leader votes for it.
+        // Without pre-votes, a wiped member that reaches nobody campaigns like a new one. No member with entries of a
+        // leader votes for it.
         if (logTerm > 1 || !this.wipedIds.has(from)) this.vote(from, term, from);
         return;
       case MessageType.MsgApp:
@@ -30,7 +34,9 @@ export class Elections {
     }
   }
 
-  /** A member whose log ends in an older term than its snapshot could vote for a candidate that lacks committed entries. */
+  /**
+   * A member whose log ends in an older term than its snapshot could vote for a candidate that lacks committed entries.
+   */
   opened(node: string, { first, last }: { readonly first: number; readonly last: number }): void {
     if (last >= first) return;
     const text = `the log of ${node} ends in term ${last}, after a snapshot of term ${first}`;

@@ -1,6 +1,9 @@
 import type { GuardedWrite, Violation } from '../history/history.ts';
 
-/** Checks fencing tokens: after a write with one token of a lock or election, no write with an older token of it may succeed. */
+/**
+ * Checks fencing tokens: after a write with one token of a lock or election, no write with an older token of it may
+ * succeed.
+ */
 export function checkExclusion(writes: readonly GuardedWrite[]): Violation[] {
   const violations: Violation[] = [];
   const latest = new Map<GuardedWrite['what'], GuardedWrite>();

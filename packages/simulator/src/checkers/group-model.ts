@@ -11,8 +11,8 @@ import type { Observations } from './observations.ts';
 export type GroupOperation =
   | {
       /**
-       * A `change` created a known revision: its response or another client that read the value shows it. A `read` changed nothing. Its
-       * response contains the revision that it read; without a response only that revision counts.
+       * A `change` created a known revision: its response or another client that read the value shows it. A `read`
+       * changed nothing. Its response contains the revision that it read; without a response only that revision counts.
        */
       readonly kind: 'change' | 'read';
       readonly request: KeyValueRequest;
@@ -36,19 +36,23 @@ const alternativesMax = 16;
 const emptyInterval = new Uint8Array([1]);
 
 /**
- * Models the keys of one group of a {@link Partition}. Because responses contain revisions, the order of all operations with a known
- * revision is fixed. The search has a choice only where a revision is missing: an operation of unknown outcome created it, or an operation
- * of another group.
+ * Models the keys of one group of a {@link Partition}. Because responses contain revisions, the order of all operations
+ * with a known revision is fixed. The search has a choice only where a revision is missing: an operation of unknown
+ * outcome created it, or an operation of another group.
  *
- * Many operations of unknown outcome would lead to many choices. These rules limit them and exclude no possible history. Such an operation
- * needs a revision that no known change has (`free`), after every revision that was known when it began. At that revision no observation of
- * the changed keys may contradict it: a key-value pair that a client still read later was not overwritten, a key that still existed was not
- * deleted, and where the known puts already account for the version of a key there was no other put. The search may always leave such an
- * operation out, so it tries them last. An operation whose put a client has read is a known change.
+ * Many operations of unknown outcome would lead to many choices. These rules limit them and exclude no possible
+ * history. Such an operation needs a revision that no known change has (`free`), after every revision that was known
+ * when it began. At that revision no observation of the changed keys may contradict it: a key-value pair that a client
+ * still read later was not overwritten, a key that still existed was not deleted, and where the known puts already
+ * account for the version of a key there was no other put. The search may always leave such an operation out, so it
+ * tries them last. An operation whose put a client has read is a known change.
  */
 export class GroupModel implements SequentialModel<GroupState, GroupOperation> {
   readonly initial: GroupState = { revision: 1, changes: 0, keys: emptyKeys };
-  /** Tells whether the search skipped possible revisions of an operation of unknown outcome. Then a missing order proves nothing. */
+  /**
+   * Tells whether the search skipped possible revisions of an operation of unknown outcome. Then a missing order proves
+   * nothing.
+   */
   isTruncated = false;
   private readonly known: readonly number[];
   private readonly free: readonly number[];
@@ -59,10 +63,11 @@ export class GroupModel implements SequentialModel<GroupState, GroupOperation> {
   /**
    * @param known the revisions of the known changes, ascending
    * @param free the revisions that no known change of any group created, ascending
-   * @param leases every lease that may exist. The model does not know when a lease is missing; a successful put shows that its lease
-   * existed.
-   * @param isComplete whether these operations created every revision. The model then skips no revision, which finds an order much sooner
-   * when many outcomes are unknown. A missing order proves nothing where another client may have written.
+   * @param leases every lease that may exist. The model does not know when a lease is missing; a successful put shows
+   * that its lease existed.
+   * @param isComplete whether these operations created every revision. The model then skips no revision, which finds an
+   * order much sooner when many outcomes are unknown. A missing order proves nothing where another client may have
+   * written.
    */
   constructor(
     known: readonly number[],
@@ -181,8 +186,8 @@ function equalKeyValues(a: mvccpb.KeyValue, b: mvccpb.KeyValue): boolean {
 }
 
 /**
- * Returns the transaction with its reads of past revisions replaced by reads of an empty interval, because the current state does not
- * explain them.
+ * Returns the transaction with its reads of past revisions replaced by reads of an empty interval, because the current
+ * state does not explain them.
  */
 export function withoutPastReads(request: etcdserverpb.TxnRequest): etcdserverpb.TxnRequest {
   const [success, failure] = [request.success, request.failure].map((operations) =>

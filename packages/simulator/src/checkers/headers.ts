@@ -11,8 +11,8 @@ interface ResponseWithHeader {
 }
 
 /**
- * Checks the other fields of response headers: a member always has the same member ID and cluster ID, and the term of its last applied
- * entry never falls.
+ * Checks the other fields of response headers: a member always has the same member ID and cluster ID, and the term of
+ * its last applied entry never falls.
  */
 export function checkHeaders({ operations }: History): Violation[] {
   const violations: Violation[] = [];

@@ -17,7 +17,9 @@ export interface OrderResult {
   readonly groups: number;
   /** The number of groups whose search reached the step limit. */
   readonly undecided: number;
-  /** The number of groups with values that no operation of the history wrote, so that the history cannot explain them. */
+  /**
+   * The number of groups with values that no operation of the history wrote, so that the history cannot explain them.
+   */
   readonly excluded: number;
   readonly steps: number;
 }
@@ -25,9 +27,10 @@ export interface OrderResult {
 /**
  * Checks whether one order of the operations explains the responses that clients received, without using the log.
  *
- * The check ignores serializable reads; rejected operations, which changed nothing; compactions, which change no key (the checks of real
- * time cover their effect on reads); and the content of reads at a past revision, which does not depend on the time of the read. The
- * history does not contain lease expirations, so any lease may be revoked at any time.
+ * The check ignores serializable reads; rejected operations, which changed nothing; compactions, which change no key
+ * (the checks of real time cover their effect on reads); and the content of reads at a past revision, which does not
+ * depend on the time of the read. The history does not contain lease expirations, so any lease may be revoked at any
+ * time.
  *
  * @param stepsMax the maximum number of search steps for each group
  */
@@ -209,7 +212,8 @@ class Plan {
   private callOf(source: Operation): Call<GroupOperation> {
     const { invokedMs, outcome } = source;
     const returnedMs = outcome.kind === 'ok' ? source.returnedMs : Infinity;
-    // The search tries pending deletes first: they rarely contradict anything, but a put that no client read may belong to many revisions.
+    // The search tries pending deletes first: they rarely contradict anything, but a put that no client read may belong
+    // to many revisions.
     return { operation: this.operationOf(source), invokedMs, returnedMs, rank: putsOf(source.request).length };
   }
 
@@ -240,7 +244,10 @@ function isConsidered({ request, outcome }: Operation): boolean {
   return mayBeApplied && !isRead(request);
 }
 
-/** Returns a revocation for each lease of the group's keys. It may happen more than once, because a lease ID can be granted again. */
+/**
+ * Returns a revocation for each lease of the group's keys. It may happen more than once, because a lease ID can be
+ * granted again.
+ */
 function revocations(members: readonly GroupMember[]): Call<GroupOperation>[] {
   const firstMs = new Map<bigint, number>();
   for (const { source, call } of members) {

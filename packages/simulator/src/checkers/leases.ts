@@ -10,8 +10,8 @@ interface Revocation {
 }
 
 /**
- * Checks that leases end in time. Unless its client revokes it, a lease lives for its TTL after the last acknowledged renewal was sent. A
- * lease that ended must not be renewed.
+ * Checks that leases end in time. Unless its client revokes it, a lease lives for its TTL after the last acknowledged
+ * renewal was sent. A lease that ended must not be renewed.
  */
 export function checkLeases(leases: readonly LeaseRecord[], log: readonly TimedEntry[]): Violation[] {
   const violations: Violation[] = [];
@@ -30,8 +30,8 @@ export function checkLeases(leases: readonly LeaseRecord[], log: readonly TimedE
       if (sentMs > atMs) reportViolation(`${name} ended at ${atMs} (entry ${index}) and was renewed at ${sentMs}`);
       const earliestMs = sentMs + ttlSeconds * 1000 * (1 - driftMax);
       const isRevokedByClient = lease.revokedMs !== undefined && lease.revokedMs <= atMs;
-      // This includes a renewal that was acknowledged after the end: had the leader renewed the lease before it, the lease would have ended
-      // later.
+      // This includes a renewal that was acknowledged after the end: had the leader renewed the lease before it, the
+      // lease would have ended later.
       if (!isRevokedByClient && atMs < earliestMs) {
         reportViolation(`${name} ended at ${atMs} (entry ${index}), renewed at ${sentMs} for ${ttlSeconds} s`);
       }
@@ -44,7 +44,8 @@ export function checkLeases(leases: readonly LeaseRecord[], log: readonly TimedE
 }
 
 /**
- * Returns the first revocation of each lease in the log. A revocation that fails, as all do while a CORRUPT alarm is active, ends nothing.
+ * Returns the first revocation of each lease in the log. A revocation that fails, as all do while a CORRUPT alarm is
+ * active, ends nothing.
  */
 export function revocationsOf(log: readonly TimedEntry[]): Map<bigint, Revocation> {
   const revocations = new Map<bigint, Revocation>();

@@ -13,7 +13,10 @@ export interface Call<Operation> {
 /** The sequential object that the calls operate on. Its states are immutable. */
 export interface SequentialModel<State, Operation> {
   readonly initial: State;
-  /** Returns the possible states after the operation with its response; none when the operation is impossible in this state. */
+  /**
+   * Returns the possible states after the operation with its response; none when the operation is impossible in this
+   * state.
+   */
   step(state: State, operation: Operation): readonly State[];
   /** Returns equal numbers for equal states. */
   hash(state: State): number;
@@ -22,21 +25,26 @@ export interface SequentialModel<State, Operation> {
 
 export type Verdict<Operation> =
   | { readonly kind: 'linearizable'; readonly steps: number }
-  /** No order explains the first `responses` responses, of which `last` is the last one. One response fewer has an order. */
+  /**
+   * No order explains the first `responses` responses, of which `last` is the last one. One response fewer has an
+   * order.
+   */
   | { readonly kind: 'violation'; readonly steps: number; readonly responses: number; readonly last: Call<Operation> }
   /** The search found no order within this number of steps, but one may exist. */
   | { readonly kind: 'undecided'; readonly steps: number };
 
 /**
- * Checks whether concurrent calls can be put in one order, each at a time between its beginning and its response, in which a sequential
- * object returns the same responses. This is the search of Wing and Gong with the cache of Lowe ("Testing for linearizability", 2017), as
- * in Porcupine. A list contains the beginnings and responses in the order of time. The search lifts the calls that it has ordered out of
- * the list. The next call may be any that begins before the first response that remains. The search visits each set of ordered calls with
- * the same state only once.
+ * Checks whether concurrent calls can be put in one order, each at a time between its beginning and its response, in
+ * which a sequential object returns the same responses. This is the search of Wing and Gong with the cache of Lowe
+ * ("Testing for linearizability", 2017), as in Porcupine. A list contains the beginnings and responses in the order of
+ * time. The search lifts the calls that it has ordered out of the list. The next call may be any that begins before the
+ * first response that remains. The search visits each set of ordered calls with the same state only once.
  *
- * Pending calls are not in the list. The search tries them last, because most histories have an order without most of them.
+ * Pending calls are not in the list. The search tries them last, because most histories have an order without most of
+ * them.
  *
- * @param stepsMax the maximum number of calls to the model. The limit counts steps, not time, so that a run can be repeated.
+ * @param stepsMax the maximum number of calls to the model. The limit counts steps, not time, so that a run can be
+ * repeated.
  */
 export function checkLinearizability<State, Operation>(
   model: SequentialModel<State, Operation>,
@@ -46,7 +54,8 @@ export function checkLinearizability<State, Operation>(
   const whole = searchOrder(model, calls, stepsMax);
   let { steps } = whole;
   if (whole.kind !== 'none') return { kind: whole.kind, steps };
-  // Every prefix of a linearizable history is linearizable, so a binary search finds the first response without an order.
+  // Every prefix of a linearizable history is linearizable, so a binary search finds the first response without an
+  // order.
   const completed = calls
     .filter(({ returnedMs }) => returnedMs !== Infinity)
     .sort((a, b) => a.returnedMs - b.returnedMs);
@@ -107,8 +116,8 @@ class Search<State, Operation> {
   /** Completed calls, in the order of their beginnings. */
   private readonly calls: Call<Operation>[];
   /**
-   * The linked list. Event 0 is the head and the last event the tail; each other event is the beginning or the response of the call in
-   * `callOf`.
+   * The linked list. Event 0 is the head and the last event the tail; each other event is the beginning or the response
+   * of the call in `callOf`.
    */
   private readonly callOf: Int32Array;
   private readonly isResponse: Uint8Array;

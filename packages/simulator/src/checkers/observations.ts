@@ -5,7 +5,8 @@ import type { Keys } from '../model/state.ts';
 import { completedOperations, hasChanged } from './operations.ts';
 
 /**
- * Collects all key-value pairs that clients received in responses and events, and derives which changes of unknown outcome they rule out.
+ * Collects all key-value pairs that clients received in responses and events, and derives which changes of unknown
+ * outcome they rule out.
  */
 export class Observations {
   /** Maps a key with its value to the revisions at which it was put. */
@@ -60,8 +61,8 @@ export class Observations {
   }
 
   /**
-   * The version of a key counts its puts. Where the known puts are as many as the version, there was no other put. This must be called
-   * once, before the queries.
+   * The version of a key counts its puts. Where the known puts are as many as the version, there was no other put. This
+   * must be called once, before the queries.
    *
    * @param known maps each key to the revisions at which it was certainly put, ascending
    * @param possible maps each key to revisions at which it may have been put

@@ -35,8 +35,8 @@ function intervalsOfTxn({ compare, success, failure }: etcdserverpb.TxnRequest):
 }
 
 /**
- * Groups the keys that one request uses together. Linearizability is local (Herlihy and Wing, 1990): a history is linearizable if and only
- * if the history of each group is. Small groups are much cheaper to check.
+ * Groups the keys that one request uses together. Linearizability is local (Herlihy and Wing, 1990): a history is
+ * linearizable if and only if the history of each group is. Small groups are much cheaper to check.
  */
 export class Partition {
   /** All named keys, ascending. */

@@ -1,8 +1,8 @@
 import type { Change, PermissionChange, RestrictedOperation, TokenUse, Violation } from '../history/history.ts';
 
 /**
- * Checks that every member allows or denies an operation as the last permission change before it requires. Operations that overlap a change are
- * ignored.
+ * Checks that every member allows or denies an operation as the last permission change before it requires. Operations
+ * that overlap a change are ignored.
  */
 export function checkPermissions(
   operations: readonly RestrictedOperation[],

@@ -7,9 +7,9 @@ import { type KnownValue, knownRevisions, RunningMaximum, revisionOf } from './r
 const checker = 'real-time';
 
 /**
- * Checks the order of operations that do not overlap. A change gets a larger revision than any that a client knew before it began, a
- * linearizable read returns at least that revision, and no compacted revision can be read. Also, the revisions that one client receives
- * from one member never fall.
+ * Checks the order of operations that do not overlap. A change gets a larger revision than any that a client knew
+ * before it began, a linearizable read returns at least that revision, and no compacted revision can be read. Also, the
+ * revisions that one client receives from one member never fall.
  */
 export function checkRealTime(history: History, replay: Replay): Violation[] {
   const revisions = new RunningMaximum(knownRevisions(history));
@@ -25,7 +25,8 @@ export function checkRealTime(history: History, replay: Replay): Violation[] {
     const { client, member, invokedMs, returnedMs } = operation;
     revisions.advance(invokedMs);
     compactions.advance(invokedMs);
-    // A client sends its requests one after the other, even within one millisecond. An administrator sends several at a time.
+    // A client sends its requests one after the other, even within one millisecond. An administrator sends several at a
+    // time.
     const isBefore = ({ atMs }: KnownValue) => atMs <= invokedMs;
     const own = ofClients.get(client);
     const largest = own !== undefined && isBefore(own) && own.value > revisions.largest.value ? own : revisions.largest;
@@ -77,8 +78,8 @@ function checkRevision(operation: Operation, largest: KnownValue, contents: Requ
 }
 
 /**
- * Returns the revision that an operation created. For an unknown outcome it is known only when exactly one log entry can belong to the
- * operation.
+ * Returns the revision that an operation created. For an unknown outcome it is known only when exactly one log entry
+ * can belong to the operation.
  */
 function changeOf(operation: Operation, contents: RequestContents): number | undefined {
   const { request, outcome } = operation;

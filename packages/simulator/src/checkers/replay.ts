@@ -60,7 +60,10 @@ export class Replay {
   }
 }
 
-/** Replays a log with the model. Skips entries that do not concern keys, users or roles (empty entries, membership changes). */
+/**
+ * Replays a log with the model. Skips entries that do not concern keys, users or roles (empty entries, membership
+ * changes).
+ */
 export function replayLog(log: readonly AppliedEntry[]): Replay {
   const replay = new Replay();
   for (const { index, data } of log) {

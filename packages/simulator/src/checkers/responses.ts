@@ -16,9 +16,9 @@ import { isOfKeyValue, type Replay, type ReplayedEntry } from './replay.ts';
 const checker = 'responses';
 
 /**
- * Compares the responses of clients with the log. Every acknowledged write is in the log exactly once, at the revision of its response, and
- * the response equals that of the model. Every read returns the state of the revision in its header. {@link checkRealTime} checks the times
- * of the operations.
+ * Compares the responses of clients with the log. Every acknowledged write is in the log exactly once, at the revision
+ * of its response, and the response equals that of the model. Every read returns the state of the revision in its
+ * header. {@link checkRealTime} checks the times of the operations.
  */
 export function checkResponses(history: History, replay: Replay): Violation[] {
   const violations: Violation[] = [];
@@ -89,7 +89,9 @@ function findEntry(
   return `was acknowledged by ${positionOf(fitting[0] as ReplayedEntry)}, which is that of ${nameOf(holder)}`;
 }
 
-/** Checks that a request is in the log at most as often as clients sent it, and that a rejected request changed nothing. */
+/**
+ * Checks that a request is in the log at most as often as clients sent it, and that a rejected request changed nothing.
+ */
 function* checkOccurrences(operations: readonly Operation[], replay: Replay): Iterable<string> {
   const groups = new Map<string, Operation[]>();
   for (const operation of operations) {

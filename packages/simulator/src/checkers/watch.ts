@@ -11,9 +11,10 @@ const checker = 'watch';
 type WatchResponse = etcdserverpb.WatchResponse;
 
 /**
- * Checks the guarantees of etcd's watches against the events of the replayed log. A watch receives all events that match it from its start
- * on, each once, in order, with correct previous values, and revisions are never split. A progress notice arrives after all events up to
- * its revision. A compaction cancels a watch only when it removed revisions that the watch needed.
+ * Checks the guarantees of etcd's watches against the events of the replayed log. A watch receives all events that
+ * match it from its start on, each once, in order, with correct previous values, and revisions are never split. A
+ * progress notice arrives after all events up to its revision. A compaction cancels a watch only when it removed
+ * revisions that the watch needed.
  */
 export function checkWatches(history: History, replay: Replay): Violation[] {
   const violations: Violation[] = [];
@@ -33,7 +34,10 @@ class WatchCheck {
   private readonly watch: WatchRecord;
   private readonly replay: Replay;
   private expected: Iterator<ExpectedEvents> = [][Symbol.iterator]();
-  /** The next expected revision; undefined when the watch has received everything. `receivedCount` counts its received events. */
+  /**
+   * The next expected revision; undefined when the watch has received everything. `receivedCount` counts its received
+   * events.
+   */
   private expectedNext: ExpectedEvents | undefined;
   private receivedCount = 0;
   /** The first revision of the watch; known after its creation. */

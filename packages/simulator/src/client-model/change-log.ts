@@ -26,7 +26,9 @@ function describeState(puts: Change[]): string {
   return describeChanges(puts.sort((a, b) => (a.key < b.key ? -1 : 1)));
 }
 
-/** All changes of one cluster, read without the client library. The checkers compare what programs have seen with it. */
+/**
+ * All changes of one cluster, read without the client library. The checkers compare what programs have seen with it.
+ */
 export class ChangeLog {
   readonly changes: Change[];
   /** The log is complete up to this revision. */

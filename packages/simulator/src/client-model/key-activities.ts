@@ -8,7 +8,10 @@ export const counterKey = 'counter';
 
 const drawKey = ({ random }: Program) => `${dataPrefix}${nextBelow(random, 6)}`;
 
-/** A write is applied once if it succeeds, at most once if its outcome is unknown, and otherwise never. @returns its revision */
+/**
+ * A write is applied once if it succeeds, at most once if its outcome is unknown, and otherwise never.
+ * @returns its revision
+ */
 export async function put(program: Program): Promise<number> {
   const { model, client } = program;
   const value = program.nextValue();
@@ -27,7 +30,9 @@ export async function put(program: Program): Promise<number> {
   }
 }
 
-/** Makes several changes at once, so that a response of a watch has several revisions, and a revision several events. */
+/**
+ * Makes several changes at once, so that a response of a watch has several revisions, and a revision several events.
+ */
 export async function writeBurst(program: Program): Promise<void> {
   const { client, random } = program;
   const key = drawKey(program);

@@ -22,7 +22,9 @@ export class Model {
   readonly violations: Violation[] = [];
   /** Counts how often each checker has run. */
   readonly checks: Record<string, number> = {};
-  /** These checks run when the faults are over and the programs have had time to catch up. The logs are complete then. */
+  /**
+   * These checks run when the faults are over and the programs have had time to catch up. The logs are complete then.
+   */
   readonly finalChecks: (() => void)[] = [];
   /** The programs begin no more activities. */
   isEnding = false;

@@ -22,7 +22,10 @@ const noticeMs = 300;
 const recoveryMs = 2_000;
 const failoverMs = 1_000;
 
-/** Disturbs the cluster and the programs, one action at a time, and keeps the log of changes. It does not use the client library for that. */
+/**
+ * Disturbs the cluster and the programs, one action at a time, and keeps the log of changes. It does not use the client
+ * library for that.
+ */
 export class Operator {
   private readonly model: Model;
   private readonly scenario: Scenario;
@@ -154,7 +157,10 @@ export class Operator {
     }
   }
 
-  /** Replaces the cluster by the backup or by an empty one. It may get the same id, and pass the old revision before programs reach it. */
+  /**
+   * Replaces the cluster by the backup or by an empty one. It may get the same id, and pass the old revision before
+   * programs reach it.
+   */
   private async replace(): Promise<void> {
     const { model, random, backup } = this;
     const { cluster: old, log } = model;

@@ -58,7 +58,10 @@ async function run(model: Model, scenario: Scenario): Promise<void> {
   await Promise.all(programs.map((program) => program.close()));
 }
 
-/** Begins activities until the end of the run. A new program replaces one that has closed its client. @returns the last program */
+/**
+ * Begins activities until the end of the run. A new program replaces one that has closed its client.
+ * @returns the last program
+ */
 async function runPrograms(model: Model, seed: number, name: string): Promise<Program> {
   const random = sourceOf(seed, name);
   for (let number = 0; ; number++) {

@@ -125,7 +125,10 @@ export class Application {
     }
   }
 
-  /** The client assumes that the clocks run equally fast. A member with a fast clock ends a lease earlier, by up to its lead. */
+  /**
+   * The client assumes that the clocks run equally fast. A member with a fast clock ends a lease earlier, by up to its
+   * lead.
+   */
   private checkHolders(): void {
     const { holders, nodes, network, report } = this.deps;
     const [oldest, ...others] = [...holders].filter(({ isHeld }) => isHeld).sort((a, b) => a.token - b.token);

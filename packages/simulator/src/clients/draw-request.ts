@@ -29,7 +29,10 @@ const multiKeyRate = 0.3;
 const { CompareResult, CompareTarget, Compare, DeleteRangeRequest, PutRequest, RangeRequest, RequestOp, TxnRequest } =
   etcdserverpb;
 
-/** Draws a typical request: puts, reads of all kinds, deletes, transactions that compare and swap, and a few compactions. */
+/**
+ * Draws a typical request: puts, reads of all kinds, deletes, transactions that compare and swap, and a few
+ * compactions.
+ */
 export function drawRequest(random: Random, known: ClientKnowledge): KeyValueRequest {
   if (known.writeProfile === 'multi-key' && chance(random, multiKeyRate))
     return { method: 'txn', message: drawMultiPut(random, known) };
@@ -128,7 +131,9 @@ function drawOperation(random: Random, known: ClientKnowledge, keys: readonly st
   }
 }
 
-/** Draws a range for a transaction. Some have a compacted or future revision, which makes the whole transaction fail. */
+/**
+ * Draws a range for a transaction. Some have a compacted or future revision, which makes the whole transaction fail.
+ */
 function drawInnerRange(random: Random, known: ClientKnowledge): etcdserverpb.RangeRequest {
   const range = drawRange(random, known, true);
   return chance(random, 0.1) ? { ...range, revision: known.revision + nextBelow(random, 5) } : range;

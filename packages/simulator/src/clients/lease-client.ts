@@ -25,7 +25,10 @@ export class LeaseClient {
   private readonly number: number;
   private readonly verifiesRevocations: boolean;
 
-  /** @param verifiesRevocations whether the client revokes its leases at once and checks on every member that they are gone */
+  /**
+   * @param verifiesRevocations whether the client revokes its leases at once and checks on every member that they are
+   * gone
+   */
   constructor(deps: ClientDeps<LeaseRecord>, number: number, verifiesRevocations: boolean) {
     this.deps = deps;
     this.number = number;

@@ -24,8 +24,8 @@ const { KV, Lease, Lock, Election } = services;
 const { Compare, CompareResult, CompareTarget, PutRequest, RangeRequest, RequestOp, TxnRequest } = etcdserverpb;
 
 /**
- * Acquires a lock or campaigns in an election, with a lease that it never renews. While it holds the key it makes guarded writes, as
- * docs/locks.md describes.
+ * Acquires a lock or campaigns in an election, with a lease that it never renews. While it holds the key it makes
+ * guarded writes, as docs/locks.md describes.
  */
 export class LockClient {
   private readonly deps: ClientDeps<GuardedWrite>;

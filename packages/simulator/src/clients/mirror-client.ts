@@ -16,8 +16,8 @@ const relistMs = 5_000;
 const { RangeRequest, WatchCreateRequest, WatchProgressRequest, WatchRequest } = etcdserverpb;
 
 /**
- * Keeps a copy of all keys as a Kubernetes control plane does: it lists them, watches from the revision of the list, and lists again when
- * that revision is compacted. After every response the copy equals the state of a revision.
+ * Keeps a copy of all keys as a Kubernetes control plane does: it lists them, watches from the revision of the list,
+ * and lists again when that revision is compacted. After every response the copy equals the state of a revision.
  */
 export class MirrorClient {
   private readonly deps: ClientDeps<MirrorView>;

@@ -61,8 +61,8 @@ export class RpcClient {
   }
 
   /**
-   * Makes a unary call. Resolves when the client knows the result or its timeout expires. With a {@link login} the call carries a token;
-   * when the member rejects the token, the client gets a new one and retries once.
+   * Makes a unary call. Resolves when the client knows the result or its timeout expires. With a {@link login} the call
+   * carries a token; when the member rejects the token, the client gets a new one and retries once.
    */
   async call<Request, Response>(
     node: SimulatedNode,

@@ -65,8 +65,8 @@ export class WatchClient {
   }
 
   /**
-   * Returns whether the open watch has received all events up to this revision. A watch with a later start revision receives no progress
-   * notice, so it counts as complete.
+   * Returns whether the open watch has received all events up to this revision. A watch with a later start revision
+   * receives no progress notice, so it counts as complete.
    */
   hasReceived(revision: number): boolean {
     const { current } = this;

@@ -65,7 +65,10 @@ export class SimulatedCluster {
   readonly corruptedNodes = new Set<SimulatedNode>();
   /** Those corrupted nodes that do not detect the corruption. */
   readonly suspectNodes = new SuspectNodes();
-  /** Nodes whose member is about to join. Until it is open it may fail because it cannot reach the others; then it starts again. */
+  /**
+   * Nodes whose member is about to join. Until it is open it may fail because it cannot reach the others; then it
+   * starts again.
+   */
   readonly joiningNodes = new Set<SimulatedNode>();
   /** Nodes whose member is being removed. The member may learn this at any time. */
   readonly leavingNodes = new Set<SimulatedNode>();
@@ -157,7 +160,10 @@ export class SimulatedCluster {
     );
   }
 
-  /** Checks a message and returns whether the node may send it. While a disk is corrupted, a second vote or leader is not a violation. */
+  /**
+   * Checks a message and returns whether the node may send it. While a disk is corrupted, a second vote or leader is
+   * not a violation.
+   */
   private checkMessage(node: SimulatedNode, message: Message): boolean {
     if (this.corruptedNodes.size === 0) this.checkersOf(node).elections.sent(message);
     if (!this.suspectNodes.maySend(node, message)) return false;

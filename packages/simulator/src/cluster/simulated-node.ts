@@ -50,7 +50,9 @@ export interface DownCause {
   readonly text: string;
   /** The code of the error that the member failed with. */
   readonly code?: string | undefined;
-  /** Tells whether the error is a programming error. Whatever a disk does, a member must report a {@link CodedError}. */
+  /**
+   * Tells whether the error is a programming error. Whatever a disk does, a member must report a {@link CodedError}.
+   */
   readonly isProgrammingError?: boolean;
   /** Tells whether the simulator injected a disk fault into this process, so that a failure is correct. */
   readonly isExpected: boolean;

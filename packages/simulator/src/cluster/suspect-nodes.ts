@@ -11,10 +11,11 @@ const harmfulMessages = new Set<MessageType>([
 ]);
 
 /**
- * Tracks the nodes that may have lost or changed data without detecting it: bbolt has checksums only on its two meta pages, and a
- * misdirected write can leave an older valid page in place. A real member in this state gives no guarantees, so the simulator isolates it:
- * it serves no clients, it neither votes nor leads, and it sends no snapshots. It still accepts and acknowledges entries, and reports its
- * hashes. The other members must stay correct until an administrator replaces it.
+ * Tracks the nodes that may have lost or changed data without detecting it: bbolt has checksums only on its two meta
+ * pages, and a misdirected write can leave an older valid page in place. A real member in this state gives no
+ * guarantees, so the simulator isolates it: it serves no clients, it neither votes nor leads, and it sends no
+ * snapshots. It still accepts and acknowledges entries, and reports its hashes. The other members must stay correct
+ * until an administrator replaces it.
  */
 export class SuspectNodes {
   private readonly nodes = new Set<SimulatedNode>();
@@ -49,7 +50,10 @@ export class SuspectNodes {
     return !(this.nodes.has(node) && harmfulMessages.has(type));
   }
 
-  /** Returns whether a suspect node can explain a difference that the current process of this node finds when it compares hashes. */
+  /**
+   * Returns whether a suspect node can explain a difference that the current process of this node finds when it
+   * compares hashes.
+   */
   mayExplainDifference(node: SimulatedNode): boolean {
     return this.nodes.size > 0 || node.upSinceMs <= this.lastRemovedMs;
   }

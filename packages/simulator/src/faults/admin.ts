@@ -9,8 +9,8 @@ import { mayCorrupt } from './corrupt-files.ts';
 const timeoutMs = 5_000;
 const retryMs = 200;
 /**
- * The number of attempts before an administrator abandons the removal of a member. Once the member may be removed, the replacement continues to
- * its end.
+ * The number of attempts before an administrator abandons the removal of a member. Once the member may be removed, the
+ * replacement continues to its end.
  */
 const triesMax = 40;
 /** The default time that a removed member runs with its old data. It need not learn of its removal in this time. */
@@ -138,7 +138,10 @@ export class Admin {
     }
   }
 
-  /** Takes the disk of a member away without removing the member. Only members that have seen it serve can tell it of the loss. */
+  /**
+   * Takes the disk of a member away without removing the member. Only members that have seen it serve can tell it of
+   * the loss.
+   */
   async wipe(node: SimulatedNode, { downMs, joins }: { downMs: number; joins: boolean }): Promise<void> {
     const { cluster } = this;
     const id = node.member?.memberId ?? 0n;
@@ -209,7 +212,9 @@ export class Admin {
     return isQuick && nodes.every((each) => each.hasRunSince(sinceMs) && (each === node || isOpen(each)));
   }
 
-  /** Adds the member twice. The cluster rejects the second request when it applies it. Then removes the member again. */
+  /**
+   * Adds the member twice. The cluster rejects the second request when it applies it. Then removes the member again.
+   */
   private async addTwiceAndRemove(node: SimulatedNode): Promise<void> {
     const others = this.cluster.nodes.filter((other) => other !== node);
     const request = { peerUrls: [node.url], isLearner: false };
@@ -281,8 +286,8 @@ export class Admin {
   }
 
   /**
-   * Sends the request to the first available member. It starts with another one each time, because one may not know a token that another
-   * one knows.
+   * Sends the request to the first available member. It starts with another one each time, because one may not know a
+   * token that another one knows.
    */
   private async callAny<Request, Response>(
     method: Method<Request, Response>,

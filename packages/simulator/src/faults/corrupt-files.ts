@@ -9,8 +9,8 @@ const downMs = 50;
 const drawsMax = 50;
 
 /**
- * Returns whether a node may lose data: only one at a time, in a cluster of at least three members that are all running, because the others
- * must still have the data.
+ * Returns whether a node may lose data: only one at a time, in a cluster of at least three members that are all
+ * running, because the others must still have the data.
  */
 export function mayCorrupt({ nodes, corruptedNodes }: SimulatedCluster): boolean {
   return nodes.length >= 3 && corruptedNodes.size === 0 && nodes.every(({ isServing }) => isServing);
@@ -67,7 +67,9 @@ export async function corruptDatabase(
   await restartLater(cluster, node);
 }
 
-/** Restarts the node, unless an administrator has meanwhile replaced its member, which the cluster does not know yet. */
+/**
+ * Restarts the node, unless an administrator has meanwhile replaced its member, which the cluster does not know yet.
+ */
 async function restartLater(cluster: SimulatedCluster, node: SimulatedNode): Promise<void> {
   await cluster.scheduler.delay(downMs);
   if (cluster.corruptedNodes.has(node)) cluster.startNode(node);

@@ -14,7 +14,10 @@ const leaseSoakRate = 0.04;
 /** The share of saved snapshots with a simultaneous fault or maintenance operation. */
 const disturbanceRate = 0.5;
 
-/** Adds the work of administrators to some scenarios. It has random sources of its own, so that the other scenarios do not change. */
+/**
+ * Adds the work of administrators to some scenarios. It has random sources of its own, so that the other scenarios do
+ * not change.
+ */
 export function withAdministration(scenario: Scenario, durationMs: number): Scenario {
   const random = sourceOf(scenario.seed, 'administration');
   const isSaving = chance(random, saveRate);
@@ -60,7 +63,10 @@ function withFaults(scenario: Scenario, faults: readonly Fault[]): Scenario {
   return { ...scenario, faults: [...scenario.faults, ...faults].sort((a, b) => a.atMs - b.atMs) };
 }
 
-/** Draws snapshots at random times, and what may disturb them: the member crashes, defragments its database, or compacts old revisions. */
+/**
+ * Draws snapshots at random times, and what may disturb them: the member crashes, defragments its database, or compacts
+ * old revisions.
+ */
 function drawSaves(random: Random, { members }: Scenario, durationMs: number): Fault[] {
   const faults: Fault[] = [];
   for (let left = 1 + nextBelow(random, 4); left > 0; left--) {

@@ -9,8 +9,9 @@ const scriptRate = 0.6;
 const repetitionsMax = 3;
 
 /**
- * Random faults seldom meet: a crash in the few operations after a defragmentation, or a snapshot for a member that was isolated while a
- * permission changed. So most scenarios also have a fault script: faults in the order in which they are harmful.
+ * Random faults seldom meet: a crash in the few operations after a defragmentation, or a snapshot for a member that was
+ * isolated while a permission changed. So most scenarios also have a fault script: faults in the order in which they
+ * are harmful.
  */
 export function withFaultScript(random: Random, scenario: Scenario, durationMs: number): Scenario {
   if (!chance(random, scriptRate)) return scenario;
@@ -135,7 +136,9 @@ function permissionsFromSnapshot(context: ScriptContext): FaultScript {
   return { faults, flags, overrides: { ...overrides, hasUsers: true, waitsForLeader: true } };
 }
 
-/** A node becomes another member while messages for the previous one are still on their way, and other nodes restart. */
+/**
+ * A node becomes another member while messages for the previous one are still on their way, and other nodes restart.
+ */
 export function replaceWithDelayedMessages(context: ScriptContext): FaultScript {
   const { random, scenario } = context;
   const node = drawNode(context);
@@ -161,7 +164,10 @@ export function replaceWithDelayedMessages(context: ScriptContext): FaultScript 
   return { faults, flags: { 'snapshot-count': pick(random, [20, 100]), 'strict-reconfig-check': 'false' } };
 }
 
-/** The leader is paused until leases that it knows have expired, or it cannot revoke them in time because it receives nothing. */
+/**
+ * The leader is paused until leases that it knows have expired, or it cannot revoke them in time because it receives
+ * nothing.
+ */
 function pausedLeader(context: ScriptContext): FaultScript {
   const { random } = context;
   const overrides = { leaseClients: 6 };

@@ -9,8 +9,8 @@ import { drawNode, type FaultScript, type ScriptContext, shortElectionTimeouts, 
 const workMs = 5_000;
 
 /**
- * The leader is repeatedly isolated or paused for about as long as the others need to elect a new one. The network always carries many
- * messages, one member is slow, and clients keep reading the newest state.
+ * The leader is repeatedly isolated or paused for about as long as the others need to elect a new one. The network
+ * always carries many messages, one member is slow, and clients keep reading the newest state.
  */
 export function staleLeader(context: ScriptContext): FaultScript {
   const { random, scenario } = context;
@@ -40,8 +40,8 @@ export function staleLeader(context: ScriptContext): FaultScript {
 }
 
 /**
- * The leader is isolated repeatedly, each time for about as long as it needs to detect the isolation. Meanwhile the others elect a new leader,
- * which revokes leases.
+ * The leader is isolated repeatedly, each time for about as long as it needs to detect the isolation. Meanwhile the
+ * others elect a new leader, which revokes leases.
  */
 export function isolatedLeader({ random }: ScriptContext): FaultScript {
   const faults: Fault[] = [];
@@ -54,7 +54,10 @@ export function isolatedLeader({ random }: ScriptContext): FaultScript {
   };
 }
 
-/** The disk of the leader stalls until the others elect a new leader, which renews the leases that the old one considers expired. */
+/**
+ * The disk of the leader stalls until the others elect a new leader, which renews the leases that the old one considers
+ * expired.
+ */
 export function stalledLeaderDisk({ random }: ScriptContext): FaultScript {
   const faults: Fault[] = [];
   for (let i = 0, atMs = 300; i < 6; i++, atMs += 4_000)
@@ -74,7 +77,10 @@ function withLeaderScript(scenario: Scenario, draw: (context: ScriptContext) => 
 const isolatedLeaderRate = 0.05;
 const stalledLeaderDiskRate = 0.03;
 
-/** Adds a script to a few scenarios. Each script has a random source of its own, so that the other scenarios do not change. */
+/**
+ * Adds a script to a few scenarios. Each script has a random source of its own, so that the other scenarios do not
+ * change.
+ */
 export function withLeaderScripts(scenario: Scenario): Scenario {
   if (scenario.members < 3) return scenario;
   const isolated = sourceOf(scenario.seed, 'renewals of old leaders');

@@ -17,9 +17,9 @@ const raceRate = 0.25;
 const beginMs = 1_000;
 
 /**
- * Some bugs show only in a short time window that faults at random times never meet: between a vote and the next sync, or while a leader
- * prepares a snapshot. So some scenarios have one script for such a race instead of their other faults. The script widens the window or
- * waits for a trigger. It has a random source of its own.
+ * Some bugs show only in a short time window that faults at random times never meet: between a vote and the next sync,
+ * or while a leader prepares a snapshot. So some scenarios have one script for such a race instead of their other
+ * faults. The script widens the window or waits for a trigger. It has a random source of its own.
  */
 export function withRaceScript(scenario: Scenario, otherwise: () => Scenario): Scenario {
   const random = sourceOf(scenario.seed, 'race script');
@@ -29,7 +29,9 @@ export function withRaceScript(scenario: Scenario, otherwise: () => Scenario): S
   return withScripts({ ...scenario, waitsForLeader: true, faults: [] }, [draw({ random, scenario, drawStartMs })]);
 }
 
-/** All nodes lose power right after a member grants its vote, and restart before the result of the election is known. */
+/**
+ * All nodes lose power right after a member grants its vote, and restart before the result of the election is known.
+ */
 function powerLossAfterVote(context: ScriptContext): FaultScript {
   const { random } = context;
   const faults: Fault[] = [];
@@ -55,7 +57,9 @@ function slowLogDisk(context: ScriptContext): FaultScript {
   return { faults, flags: { 'backend-batch-limit': 1 }, overrides: busyClients(context) };
 }
 
-/** While a member is isolated, the cluster compacts the revisions that its watches need. Then it receives a snapshot. */
+/**
+ * While a member is isolated, the cluster compacts the revisions that its watches need. Then it receives a snapshot.
+ */
 function compactionWhileIsolated(context: ScriptContext): FaultScript {
   const { random, scenario } = context;
   const node = drawNode(context);
@@ -72,8 +76,8 @@ function compactionWhileIsolated(context: ScriptContext): FaultScript {
 }
 
 /**
- * Proposals of a member reach the leader when another process of the member is running and waits for responses: those of the second process
- * arrive while the network delays those of the third.
+ * Proposals of a member reach the leader when another process of the member is running and waits for responses: those
+ * of the second process arrive while the network delays those of the third.
  */
 function delayedProposals(context: ScriptContext): FaultScript {
   const { random, scenario } = context;

@@ -17,8 +17,8 @@ const beginMs = 600;
 const repetitions = 3;
 
 /**
- * Replaces the faults of a few scenarios with a script for a lagging member that needs a snapshot. It has a random source of its own, so
- * that the other scenarios do not change.
+ * Replaces the faults of a few scenarios with a script for a lagging member that needs a snapshot. It has a random
+ * source of its own, so that the other scenarios do not change.
  */
 export function withSnapshotScript(scenario: Scenario): Scenario {
   const random = sourceOf(scenario.seed, 'snapshot script');
@@ -28,7 +28,10 @@ export function withSnapshotScript(scenario: Scenario): Scenario {
   return withScripts({ ...scenario, waitsForLeader: true, faults: [] }, [draw({ random, scenario, drawStartMs })]);
 }
 
-/** Isolates a member repeatedly for so long that it needs a snapshot afterwards. `onReturn` adds the faults of each return. */
+/**
+ * Isolates a member repeatedly for so long that it needs a snapshot afterwards. `onReturn` adds the faults of each
+ * return.
+ */
 function lagRepeatedly(
   context: ScriptContext,
   node: number,
@@ -66,8 +69,9 @@ function crashWhileSaving(context: ScriptContext): FaultScript {
 }
 
 /**
- * Replacing the state of a member takes so long that it lags again, and another leader sends another snapshot. The leader must be one that
- * has not sent a snapshot before, because a leader keeps the entries after its snapshot. So the cluster needs more than three members.
+ * Replacing the state of a member takes so long that it lags again, and another leader sends another snapshot. The
+ * leader must be one that has not sent a snapshot before, because a leader keeps the entries after its snapshot. So the
+ * cluster needs more than three members.
  */
 export function snapshotDuringInstallation(context: ScriptContext): FaultScript {
   const node = drawNode(context);

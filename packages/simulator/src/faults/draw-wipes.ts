@@ -32,8 +32,9 @@ function drawWipe(random: Random, node: number, atMs: number): Fault {
 }
 
 /**
- * A minority misses writes, perhaps with the leader among it. Then one of the others loses its disk and the rest is cut off, so that the
- * minority and the empty member would be a quorum without these writes. The empty member reaches nobody when it starts, and may crash.
+ * A minority misses writes, perhaps with the leader among it. Then one of the others loses its disk and the rest is cut
+ * off, so that the minority and the empty member would be a quorum without these writes. The empty member reaches
+ * nobody when it starts, and may crash.
  */
 export function wipeBesideLaggingMembers(context: ScriptContext): FaultScript {
   const { random, scenario } = context;

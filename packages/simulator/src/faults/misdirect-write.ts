@@ -6,9 +6,9 @@ import { databaseOf } from './corrupt-files.ts';
 type MisdirectedWrite = Extract<Fault, { kind: 'misdirect-write' }>;
 
 /**
- * Plans a write that the disk acknowledges but stores elsewhere. Until the node crashes, its member knows what it wrote, but not what it
- * overwrote. Afterwards its log may lack entries that it acknowledged, so the member must not vote (see {@link SuspectNodes}). A leader
- * crashes at once, because the others follow it.
+ * Plans a write that the disk acknowledges but stores elsewhere. Until the node crashes, its member knows what it
+ * wrote, but not what it overwrote. Afterwards its log may lack entries that it acknowledged, so the member must not
+ * vote (see {@link SuspectNodes}). A leader crashes at once, because the others follow it.
  *
  * @param mayBegin runs right before the write; if it returns false, there is no fault
  * @param onBegin runs right before the disk misdirects the write

@@ -9,7 +9,10 @@ import type { AlarmClient } from './alarm-client.ts';
 
 /** The share of scenarios without disk corruption that have a quota. */
 const quotaRate = 0.1;
-/** The range of quotas: more than all keys with large values need after compaction and defragmentation, and less than a run writes. */
+/**
+ * The range of quotas: more than all keys with large values need after compaction and defragmentation, and less than a
+ * run writes.
+ */
 const quotaBytes = [140_000, 240_000] as const;
 const flag = '--quota-backend-bytes=';
 const checkMs = 300;
@@ -29,7 +32,10 @@ export function hasQuota({ flags }: Scenario): boolean {
   return flags.some((own) => own.some((text) => text.startsWith(flag)));
 }
 
-/** Frees space like an administrator whenever the cluster exceeds its quota, and at the end until every member accepts a write. */
+/**
+ * Frees space like an administrator whenever the cluster exceeds its quota, and at the end until every member accepts a
+ * write.
+ */
 export async function maintainQuota(
   cluster: SimulatedCluster,
   { admin, alarmClient, login }: { admin: Admin; alarmClient: AlarmClient; login: Login | undefined },

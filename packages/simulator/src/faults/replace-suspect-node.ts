@@ -11,8 +11,8 @@ const lateAlarmMs = 2_000;
 const { CORRUPT } = etcdserverpb.AlarmType;
 
 /**
- * Replaces the member of a suspect node: when it fails, which {@link SimulatedCluster.onCorruptedNodeDown} reports; when a corruption check
- * of the others activates an alarm; or after `forMs` at the latest.
+ * Replaces the member of a suspect node: when it fails, which {@link SimulatedCluster.onCorruptedNodeDown} reports;
+ * when a corruption check of the others activates an alarm; or after `forMs` at the latest.
  */
 export async function replaceSuspectNode(
   cluster: SimulatedCluster,

@@ -16,9 +16,9 @@ export type KeyValueResponse =
   | { readonly method: 'compact'; readonly message: etcdserverpb.CompactionResponse };
 
 /**
- * The knowledge of a client about the result of a call. `rejected`: the member reported that it changed nothing (invalid request, compacted
- * or future revision, no space, no permission). `unknown`: any other error. The request may have taken effect at any time after its
- * beginning, or never.
+ * The knowledge of a client about the result of a call. `rejected`: the member reported that it changed nothing
+ * (invalid request, compacted or future revision, no space, no permission). `unknown`: any other error. The request may
+ * have taken effect at any time after its beginning, or never.
  */
 export type Outcome =
   | { readonly kind: 'ok'; readonly response: KeyValueResponse }
@@ -29,7 +29,10 @@ export type Outcome =
 export interface Operation {
   readonly id: number;
   readonly client: number;
-  /** The name of the member with the number of its process, because a member may not know after a crash what it returned before. */
+  /**
+   * The name of the member with the number of its process, because a member may not know after a crash what it returned
+   * before.
+   */
   readonly member: string;
   readonly request: KeyValueRequest;
   readonly invokedMs: number;
@@ -48,8 +51,8 @@ export interface WatchRecord {
   /** All responses in the order of their arrival. The first one confirms the creation. */
   readonly responses: readonly { readonly atMs: number; readonly message: etcdserverpb.WatchResponse }[];
   /**
-   * The watch must have received all events up to this revision, because its stream was open and its member caught up when the run ended. 0
-   * for all other watches.
+   * The watch must have received all events up to this revision, because its stream was open and its member caught up
+   * when the run ended. 0 for all other watches.
    */
   readonly completeTo: number;
 }

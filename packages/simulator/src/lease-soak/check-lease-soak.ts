@@ -10,14 +10,14 @@ export interface SoakLease extends LeaseRecord {
 /** The interval between the checkpoints of a leader. */
 const checkpointMs = 300_000;
 /**
- * The tolerance for the expiry and for each change of the leader: an election, the election timeout that a new leader adds, rounding to
- * seconds, and a repeated revocation.
+ * The tolerance for the expiry and for each change of the leader: an election, the election timeout that a new leader
+ * adds, rounding to seconds, and a repeated revocation.
  */
 const slackMs = 30_000;
 
 /**
- * Checks that leases without renewals expire in time. Each new leader may extend a lease by the time that it does not know of: the time
- * since the last checkpoint, or the whole TTL without checkpoints.
+ * Checks that leases without renewals expire in time. Each new leader may extend a lease by the time that it does not
+ * know of: the time since the last checkpoint, or the whole TTL without checkpoints.
  */
 export function checkLeaseSoak(
   leases: readonly SoakLease[],

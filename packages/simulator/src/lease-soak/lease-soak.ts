@@ -74,8 +74,8 @@ export class LeaseSoak {
     }
     this.crashAll();
     while (!cluster.isSettled()) await cluster.scheduler.delay(retryMs);
-    // A corruption check that waited for a slow member may have activated an alarm for a replaced one. With an active CORRUPT alarm no
-    // lease can be revoked.
+    // A corruption check that waited for a slow member may have activated an alarm for a replaced one. With an active
+    // CORRUPT alarm no lease can be revoked.
     while (!(await this.alarmClient.disarm(etcdserverpb.AlarmType.CORRUPT))) await cluster.scheduler.delay(retryMs);
   }
 
@@ -89,8 +89,8 @@ export class LeaseSoak {
   }
 
   /**
-   * Grants a short lease that is never renewed. It makes the members commit their databases, so that a crash restores the leases from the
-   * database and not from the log.
+   * Grants a short lease that is never renewed. It makes the members commit their databases, so that a crash restores
+   * the leases from the database and not from the log.
    */
   private async grantShortLease(): Promise<void> {
     const request = LeaseGrantRequest.create({ ttl: shortTtlSeconds });

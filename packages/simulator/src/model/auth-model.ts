@@ -21,8 +21,8 @@ interface Grant {
 }
 
 /**
- * Models users, roles and their permissions when requests are applied. Like the key-value model it is simple and follows only
- * docs/spec/semantics.md#authentication.
+ * Models users, roles and their permissions when requests are applied. Like the key-value model it is simple and
+ * follows only docs/spec/semantics.md#authentication.
  */
 export class AuthModel {
   isEnabled = false;

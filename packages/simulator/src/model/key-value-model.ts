@@ -18,8 +18,9 @@ const { AlarmAction, AlarmType } = etcdserverpb;
 const leaseTtlMaxSeconds = 9_000_000_000;
 
 /**
- * Executes a valid request on a state and returns the result. The model follows only docs/spec/semantics.md#key-value-service, so that it
- * is simple enough to be correct, and shares no code with the state machine that it checks.
+ * Executes a valid request on a state and returns the result. The model follows only
+ * docs/spec/semantics.md#key-value-service, so that it is simple enough to be correct, and shares no code with the
+ * state machine that it checks.
  */
 export function applyRequest(state: ModelState, request: ModelRequest, past: Past): Applied {
   const alarmError = alarmErrorOf(state, request);
@@ -83,7 +84,9 @@ function hasPut({ success, failure }: etcdserverpb.TxnRequest): boolean {
   );
 }
 
-/** Returns whether a member serves the transaction without a log entry: it contains only ranges, no nested transaction. */
+/**
+ * Returns whether a member serves the transaction without a log entry: it contains only ranges, no nested transaction.
+ */
 export function isReadOnly({ success, failure }: etcdserverpb.TxnRequest): boolean {
   return [...success, ...failure].every(({ requestRange }) => requestRange !== undefined);
 }

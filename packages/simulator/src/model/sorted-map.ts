@@ -10,8 +10,9 @@ interface Node<V> {
 }
 
 /**
- * An immutable map that is sorted by key. A change returns a new map that shares all nodes except one path. It is a treap whose priorities
- * derive from the keys. So maps with equal content have equal shapes, and comparing maps with a common origin is fast.
+ * An immutable map that is sorted by key. A change returns a new map that shares all nodes except one path. It is a
+ * treap whose priorities derive from the keys. So maps with equal content have equal shapes, and comparing maps with a
+ * common origin is fast.
  */
 export class SortedMap<V> {
   private readonly root: Node<V> | undefined;

@@ -28,7 +28,9 @@ async function openStateMachine() {
 
 type StateMachine = Awaited<ReturnType<typeof openStateMachine>>;
 
-/** Executes a request with the state machine. Returns the response in the form of the model, or the symbol of an error. */
+/**
+ * Executes a request with the state machine. Returns the response in the form of the model, or the symbol of an error.
+ */
 function perform({ store, applier }: StateMachine, request: ModelRequest): unknown {
   if (request.method === 'range') {
     const result = store.range(request.message);

@@ -53,8 +53,8 @@ function hashKeyValue({ createRevision, modRevision, version }: mvccpb.KeyValue)
 }
 
 /**
- * Visits the key-value pairs of an interval of the API in key order until the visitor returns false. Without a range end the interval
- * contains only the key; the range end `\0` means all keys from the key on.
+ * Visits the key-value pairs of an interval of the API in key order until the visitor returns false. Without a range
+ * end the interval contains only the key; the range end `\0` means all keys from the key on.
  */
 export function scanInterval(
   keys: Keys,

@@ -76,8 +76,8 @@ function runStep(draft: Draft, step: Step, past: Past): etcdserverpb.ResponseOp 
 }
 
 /**
- * Returns whether a compare holds for every key of its interval. For an empty interval it compares with zeros, and a compare of values
- * fails.
+ * Returns whether a compare holds for every key of its interval. For an empty interval it compares with zeros, and a
+ * compare of values fails.
  */
 function holds({ keys }: ModelState, compare: etcdserverpb.Compare): boolean {
   let isEmpty = true;

@@ -114,7 +114,8 @@ export class SimulatedPeerNetwork implements PeerNetwork {
     const bytes = encodeMessage(message);
     const description = describe(message);
     const instance = source.instance?.text();
-    // A duplicated proposal would be applied twice. Connections do not duplicate messages, and raft does not detect duplicates.
+    // A duplicated proposal would be applied twice. Connections do not duplicate messages, and raft does not detect
+    // duplicates.
     const mayDuplicate = message.type !== MessageType.MsgProp;
     const isSent = network.sendPacket(node.name, peer.name, mayDuplicate, () => {
       if (!peer.isAlive) {

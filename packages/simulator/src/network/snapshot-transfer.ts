@@ -16,7 +16,9 @@ interface Transfer {
   readonly message: Message;
 }
 
-/** Sends a database, one chunk at a time as the receiver requests them. Rejects when either node or the network fails. */
+/**
+ * Sends a database, one chunk at a time as the receiver requests them. Rejects when either node or the network fails.
+ */
 export async function sendSnapshot(transfer: Transfer): Promise<void> {
   const { network, from, to, source, message } = transfer;
   const outgoing = await source.openSnapshot(message);
@@ -48,7 +50,10 @@ async function* requestChunks(requestChunk: () => Promise<Uint8Array | undefined
   }
 }
 
-/** Runs `action` on the node `there` for the node `here` and returns its result. Rejects when there is no response for too long. */
+/**
+ * Runs `action` on the node `there` for the node `here` and returns its result. Rejects when there is no response for
+ * too long.
+ */
 function callRemote<Result>(
   network: Network,
   here: SimulatedNode,

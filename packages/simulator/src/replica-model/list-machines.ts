@@ -4,7 +4,10 @@ import { between, chance, pick } from '@quorate/simulated-io';
 
 type Check = (checker: string, holds: boolean, text: string) => void;
 
-/** What a machine has. A machine that keeps its state finds it again after a crash and after the loss of the node's directory. */
+/**
+ * What a machine has. A machine that keeps its state finds it again after a crash and after the loss of the node's
+ * directory.
+ */
 interface Stored {
   list: number[];
   position: number;

@@ -13,7 +13,10 @@ const limitMs = faultsMs + 90_000;
 /** A state, five files of metadata, and some that a stop has interrupted. */
 const snapshotFilesMax = 12;
 
-/** Checks the promises of the replica library with a machine that lists its commands, while an operator changes the cluster. */
+/**
+ * Checks the promises of the replica library with a machine that lists its commands, while an operator changes the
+ * cluster.
+ */
 export function runReplicaModel(seed: number, deps: SimulationDeps): Promise<ModelResult> {
   return new ReplicaModel(seed, deps).run();
 }

@@ -65,7 +65,10 @@ async function checkMembers({ cluster, bootstrap, call, reportViolation }: Resto
   }
 }
 
-/** Leases start with their full TTL after the restore, so each must exist for at least that time. No other lease may exist. */
+/**
+ * Leases start with their full TTL after the restore, so each must exist for at least that time. No other lease may
+ * exist.
+ */
 async function checkLeases({ cluster, content, startedMs, call, reportViolation }: RestoreCheck): Promise<void> {
   for (const node of cluster.nodes) {
     const { leases } = await call(node, Lease.methods.LeaseLeases, {});

@@ -21,7 +21,9 @@ export interface DatabaseContent {
   readonly finishedCompactRevision: number;
   /** The records, ascending by revision. */
   readonly records: readonly KeyRecord[];
-  /** Maps each lease ID to its remaining seconds when a leader starts: the granted TTL, or that of the last checkpoint. */
+  /**
+   * Maps each lease ID to its remaining seconds when a leader starts: the granted TTL, or that of the last checkpoint.
+   */
   readonly leases: ReadonlyMap<bigint, number>;
   readonly users: readonly string[];
   readonly isAuthEnabled: boolean;

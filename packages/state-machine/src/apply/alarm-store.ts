@@ -5,7 +5,10 @@ import { type Backend, BucketId } from '@quorate/storage';
 const { AlarmMember, AlarmType } = etcdserverpb;
 type Alarm = etcdserverpb.AlarmMember;
 
-/** Holds the alarms of the cluster. Bucket `alarm` stores each one as a key, which is the encoded AlarmMember, with an empty value. */
+/**
+ * Holds the alarms of the cluster. Bucket `alarm` stores each one as a key, which is the encoded AlarmMember, with an
+ * empty value.
+ */
 export class AlarmStore {
   private backend: Pick<Backend, 'put' | 'delete' | 'range'>;
   private readonly alarms = new Map<string, Alarm>();

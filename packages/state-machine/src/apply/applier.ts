@@ -23,13 +23,16 @@ export interface ApplierDeps {
   readonly quota: Quota;
   readonly logger: Logger;
   readonly auth: AuthStore;
-  /** The applier calls it when a write exceeds the quota while no NOSPACE alarm is active. The member should then propose one. */
+  /**
+   * The applier calls it when a write exceeds the quota while no NOSPACE alarm is active. The member should then
+   * propose one.
+   */
   readonly onOverQuota?: () => void;
   /** The applier calls it with each entry that may set the attributes of a member. */
   readonly onMembershipEntry?: (data: Uint8Array, index: number) => void;
   /**
-   * Returns whether a client of this member waits for the request. Only then the responses of transactions are built. By default it is
-   * always true.
+   * Returns whether a client of this member waits for the request. Only then the responses of transactions are built.
+   * By default it is always true.
    */
   readonly isAwaited?: (idHigh: number, idLow: number) => boolean;
 }
@@ -49,10 +52,11 @@ interface UnfinishedEntry {
 }
 
 /**
- * Applies committed normal entries one after the other, with the same result on every member. Like in etcd, an entry passes the checks of
- * alarms, permissions and quota before it takes effect.
+ * Applies committed normal entries one after the other, with the same result on every member. Like in etcd, an entry
+ * passes the checks of alarms, permissions and quota before it takes effect.
  *
- * The backend receives all changes of an entry and its index in one batch, so one database transaction contains either all or none of them.
+ * The backend receives all changes of an entry and its index in one batch, so one database transaction contains either
+ * all or none of them.
  */
 export class Applier {
   private readonly deps: ApplierDeps;
@@ -87,10 +91,11 @@ export class Applier {
   }
 
   /**
-   * Applies one entry and returns its result. An empty entry, and one that the backend already contains, are skipped and have no result.
+   * Applies one entry and returns its result. An empty entry, and one that the backend already contains, are skipped
+   * and have no result.
    *
-   * An entry that takes longer than the slice remains unfinished and has no result yet. {@link resume} must finish it before the next entry
-   * is applied.
+   * An entry that takes longer than the slice remains unfinished and has no result yet. {@link resume} must finish it
+   * before the next entry is applied.
    */
   apply(entry: CommittedEntry, slice?: Slice): ApplyResult | undefined {
     const { data } = entry;

@@ -17,8 +17,8 @@ const { CompareResult, CompareTarget, InternalRaftRequest, RequestHeader, TxnReq
 const keyCount = 3000;
 
 /**
- * Runs two state machines with the same log. The test never interrupts `steady`. It interrupts `sliced` at random, and reads, watches and
- * crashes in between.
+ * Runs two state machines with the same log. The test never interrupts `steady`. It interrupts `sliced` at random, and
+ * reads, watches and crashes in between.
  */
 class Pair {
   private readonly random: SeededRandom;
@@ -97,8 +97,8 @@ class Pair {
   }
 
   /**
-   * Applies one more entry, first to `sliced` and then to `steady`. While `sliced` applies it, readers must see the same state as in
-   * `steady`.
+   * Applies one more entry, first to `sliced` and then to `steady`. While `sliced` applies it, readers must see the
+   * same state as in `steady`.
    */
   async step(): Promise<void> {
     const index = this.log.length + 1;

@@ -2,13 +2,16 @@ import { cursor, etcdserverpb, readTag, skipField } from '@quorate/api';
 import type { MembershipStateMachine } from './types.ts';
 import { applyV2Request, readV2Request } from './v2-request.ts';
 
-/** These fields of InternalRaftRequest concern the membership: cluster version, member attributes, downgrade, and downgrade test. */
+/**
+ * These fields of InternalRaftRequest concern the membership: cluster version, member attributes, downgrade, and
+ * downgrade test.
+ */
 const firstField = 1300;
 const lastField = 1302;
 
 /**
- * Applies only the membership changes of a log entry, in either form. It is for logs whose keys are already applied, but whose membership
- * is not.
+ * Applies only the membership changes of a log entry, in either form. It is for logs whose keys are already applied,
+ * but whose membership is not.
  */
 export function applyMembershipEntry(data: Uint8Array, membership: MembershipStateMachine): void {
   const old = readV2Request(data);

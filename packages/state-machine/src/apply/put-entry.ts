@@ -3,8 +3,8 @@ import { PutCall } from '../mvcc/put-call.ts';
 import { readShortLength, shortLength } from './short-length.ts';
 
 /**
- * Decodes the most frequent log entry without creating objects: an InternalRaftRequest with a put and a header, exactly as members encode
- * it.
+ * Decodes the most frequent log entry without creating objects: an InternalRaftRequest with a put and a header, exactly
+ * as members encode it.
  *
  *     22 len | 0a len key  12 len value  18 lease  20 prev_kv  28 ignore_value  30 ignore_lease
  *     a2 06 len | 08 id                (zero fields are omitted)
@@ -63,8 +63,8 @@ export class PutEntry {
   }
 
   /**
-   * Decodes the header, which must be the last field and have only the id. With auth enabled it also has a user, and the generated codec
-   * decodes it.
+   * Decodes the header, which must be the last field and have only the id. With auth enabled it also has a user, and
+   * the generated codec decodes it.
    */
   private readHeader(data: Uint8Array, start: number): boolean {
     if (data[start] !== 0xa2 || data[start + 1] !== 0x06 || data[start + 3] !== 0x08) return false;

@@ -24,7 +24,10 @@ function operationsCost(operations: readonly etcdserverpb.RequestOp[]): number {
   return cost;
 }
 
-/** Implements the space quota of the backend. The member checks it before it proposes a request and again when it applies the request. */
+/**
+ * Implements the space quota of the backend. The member checks it before it proposes a request and again when it
+ * applies the request.
+ */
 export class Quota {
   private readonly size: () => number;
   /** Infinity means that there is no quota. */
@@ -32,7 +35,8 @@ export class Quota {
   private readonly costMax: number;
 
   /**
-   * @param configuredBytes the value of `--quota-backend-bytes`: 0 means 2 GiB, and a negative number disables the quota
+   * @param configuredBytes the value of `--quota-backend-bytes`: 0 means 2 GiB, and a negative number disables the
+   * quota
    * @param costShareMax a request counts with at most this share of the quota
    */
   constructor(size: () => number, configuredBytes: number, costShareMax = 1) {

@@ -76,7 +76,8 @@ async function describe(machine: TestMachine): Promise<unknown> {
   });
   const leases = [1n, 2n, 3n].map((lease) => [machine.lessor.has(lease), machine.lessor.keysOf(lease).sort()]);
   const { currentRevision, compactRevision, keyCount } = machine.store;
-  // A crash loses the hashes of compactions. The hash of the current revision can be computed only if it is not compacted.
+  // A crash loses the hashes of compactions. The hash of the current revision can be computed only if it is not
+  // compacted.
   const hash = compactRevision < currentRevision ? await hashKeys(machine.store, currentRevision) : undefined;
   return { records, leases, currentRevision, compactRevision, keyCount, hash, index: machine.applier.appliedIndex };
 }

@@ -12,8 +12,8 @@ export interface CommittedEntry {
 }
 
 /**
- * Describes the result of an applied request. `revision` is the revision of the store after it. Key-values and responses of operations are
- * encoded messages that belong to the store.
+ * Describes the result of an applied request. `revision` is the revision of the store after it. Key-values and
+ * responses of operations are encoded messages that belong to the store.
  */
 export type ApplyResult =
   | { readonly kind: 'put'; readonly revision: number; readonly prevKv: Uint8Array | undefined }
@@ -35,7 +35,10 @@ export type ApplyResult =
   | { readonly kind: 'lease-grant'; readonly revision: number; readonly id: bigint; readonly ttlSeconds: number }
   | { readonly kind: 'lease-revoke'; readonly revision: number }
   | { readonly kind: 'alarm'; readonly revision: number; readonly alarms: readonly etcdserverpb.AlarmMember[] }
-  /** Describes the result of a configuration change, which may be rejected. `members` is the list after the change, by ascending id. */
+  /**
+   * Describes the result of a configuration change, which may be rejected. `members` is the list after the change, by
+   * ascending id.
+   */
   | {
       readonly kind: 'membership';
       readonly revision: number;
@@ -50,8 +53,8 @@ export type ApplyResult =
       readonly symbol: ErrorSymbol;
       readonly revision: number;
       /**
-       * It is set when a compaction was rejected because its revision is already compacted. It resolves when the earlier compaction is on
-       * disk.
+       * It is set when a compaction was rejected because its revision is already compacted. It resolves when the
+       * earlier compaction is on disk.
        */
       readonly physical?: Promise<void>;
     };

@@ -7,10 +7,11 @@ const attributesPath = /^\/0\/members\/([0-9a-f]{1,16})\/attributes$/;
 const versionPath = '/0/version';
 
 /**
- * Returns the request of the v2 store in a log entry, or undefined when there is none. Logs of etcd 3.4 and 3.5 have member attributes and
- * the cluster version in this form.
+ * Returns the request of the v2 store in a log entry, or undefined when there is none. Logs of etcd 3.4 and 3.5 have
+ * member attributes and the cluster version in this form.
  *
- * The entry is either a Request, whose field 2 is the method, or an InternalRaftRequest, whose field 2 is a whole Request.
+ * The entry is either a Request, whose field 2 is the method, or an InternalRaftRequest, whose field 2 is a whole
+ * Request.
  */
 export function readV2Request(data: Uint8Array): etcdserverpb.Request | undefined {
   for (let position = 0; position < data.length; ) {

@@ -9,7 +9,8 @@ const revisionKey = latin1ToBytes('authRevision');
 const allKeys = new Uint8Array(0);
 
 /**
- * Holds users, roles, the auth revision and the enabled flag in memory. It also stores them in the backend, byte for byte like etcd:
+ * Holds users, roles, the auth revision and the enabled flag in memory. It also stores them in the backend, byte for
+ * byte like etcd:
  *
  *     auth       authEnabled -> 01 or 00 (absent before the first enable),  authRevision -> 8 bytes, big endian
  *     authUsers  name -> authpb.User

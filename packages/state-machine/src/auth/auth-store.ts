@@ -11,11 +11,14 @@ export interface AuthStoreDeps {
   readonly leases: LeaseKeys;
   readonly logger?: Logger;
   readonly tokens?: TokenObserver;
-  /** Returns the bcrypt hash of a password that an entry of etcd 3.4 has in plain text. By default such a user can never authenticate. */
+  /**
+   * Returns the bcrypt hash of a password that an entry of etcd 3.4 has in plain text. By default such a user can never
+   * authenticate.
+   */
   readonly hashPassword?: (password: string) => string;
   /**
-   * Returns true when a simple token must end with the index of its own entry, as in etcd before 3.5. By default it ends with the index of
-   * the previous entry.
+   * Returns true when a simple token must end with the index of its own entry, as in etcd before 3.5. By default it
+   * ends with the index of the previous entry.
    */
   readonly countsOwnEntry?: () => boolean;
 }
@@ -35,8 +38,8 @@ export class AuthStore {
   }
 
   /**
-   * Replaces everything with the data of another backend, which holds a leader's snapshot. It invalidates all tokens, because the snapshot
-   * does not tell which of them are still valid.
+   * Replaces everything with the data of another backend, which holds a leader's snapshot. It invalidates all tokens,
+   * because the snapshot does not tell which of them are still valid.
    */
   restore(backend: AuthBackend): void {
     this.records.restore(backend);

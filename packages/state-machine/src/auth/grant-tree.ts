@@ -9,12 +9,12 @@ interface Node {
 }
 
 /**
- * Decides whether a request with an inverted interval, which contains no key, is permitted. etcd permits it if its search for the start key
- * finds a grant, but this search can stop early, depending on the shape of etcd's tree.
+ * Decides whether a request with an inverted interval, which contains no key, is permitted. etcd permits it if its
+ * search for the start key finds a grant, but this search can stop early, depending on the shape of etcd's tree.
  *
- * All members must decide the same way. Otherwise a transaction with such a compare would change only some of them. So this is the same
- * red-black tree as in etcd (Cormen et al., Introduction to Algorithms, 13.3). It is ordered by start and then by end, and the grants are
- * inserted one after the other.
+ * All members must decide the same way. Otherwise a transaction with such a compare would change only some of them. So
+ * this is the same red-black tree as in etcd (Cormen et al., Introduction to Algorithms, 13.3). It is ordered by start
+ * and then by end, and the grants are inserted one after the other.
  */
 export class GrantTree {
   private root: Node | undefined = undefined;
@@ -23,7 +23,10 @@ export class GrantTree {
     for (const interval of intervals) this.insert(interval);
   }
 
-  /** Returns whether the search for `key` finds a grant. The search does not go below a node that starts at or above `rangeEnd`. */
+  /**
+   * Returns whether the search for `key` finds a grant. The search does not go below a node that starts at or above
+   * `rangeEnd`.
+   */
   findsGrant(key: Uint8Array, rangeEnd: Uint8Array): boolean {
     return reaches(this.root, key, rangeEnd);
   }

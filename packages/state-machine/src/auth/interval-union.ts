@@ -3,8 +3,8 @@ import { GrantTree } from './grant-tree.ts';
 import type { Interval } from './interval.ts';
 
 /**
- * Represents a set of keys, built from intervals in the API's (key, range_end) form. It merges overlapping and adjacent intervals, so that
- * one request can use the permissions of several grants.
+ * Represents a set of keys, built from intervals in the API's (key, range_end) form. It merges overlapping and adjacent
+ * intervals, so that one request can use the permissions of several grants.
  */
 export class IntervalUnion {
   /** The intervals are in ascending order, with gaps between them. */

@@ -22,8 +22,8 @@ type Access = 'read' | 'write';
 type UserPermissions = Readonly<Record<Access, IntervalUnion>>;
 
 /**
- * Checks whether a user may execute a request, while auth is enabled. The methods return an error if the user may not. The same rules apply
- * to reads and to log entries.
+ * Checks whether a user may execute a request, while auth is enabled. The methods return an error if the user may not.
+ * The same rules apply to reads and to log entries.
  *
  * The permissions of all roles of a user are merged and cached until users or roles change.
  */
@@ -47,8 +47,8 @@ export class Permissions {
   }
 
   /**
-   * Checks a put. It needs write permission for all keys of its lease, because it would otherwise attach a key to a lease that the user may
-   * not revoke.
+   * Checks a put. It needs write permission for all keys of its lease, because it would otherwise attach a key to a
+   * lease that the user may not revoke.
    */
   checkPut(identity: Identity, put: PutAccess): ErrorSymbol | undefined {
     return (

@@ -24,9 +24,10 @@ function isSameRange(a: { key: Uint8Array; rangeEnd: Uint8Array }, b: { key: Uin
 /**
  * Returns the permissions of a role, sorted by key, with one more.
  *
- * Like etcd, it compares the range only with the first permission that has the same key. A range can therefore occur twice if several
- * permissions have the same key. All members must store the same list, so Quorate does the same. It differs from etcd in one case: with
- * thirteen or more permissions, etcd's order of equal keys depends on an unstable sort that differs between releases.
+ * Like etcd, it compares the range only with the first permission that has the same key. A range can therefore occur
+ * twice if several permissions have the same key. All members must store the same list, so Quorate does the same. It
+ * differs from etcd in one case: with thirteen or more permissions, etcd's order of equal keys depends on an unstable
+ * sort that differs between releases.
  */
 function withPermission(permissions: readonly Permission[], granted: Permission): Permission[] {
   const first = permissions.findIndex(({ key }) => compareBytes(key, granted.key) >= 0);

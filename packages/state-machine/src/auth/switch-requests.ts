@@ -28,7 +28,8 @@ export const switchHandlers: AuthHandlers = {
   },
 
   /**
-   * Creates a token. The member that received the request has checked the password. It repeats the request if users have changed meanwhile.
+   * Creates a token. The member that received the request has checked the password. It repeats the request if users
+   * have changed meanwhile.
    */
   authenticate({ records, tokens }, { name, simpleToken }, { tokenNumber }) {
     if (!records.isEnabled) return 'ErrGRPCAuthNotEnabled';

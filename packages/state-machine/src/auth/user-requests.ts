@@ -8,8 +8,8 @@ import { rootName } from './identity.ts';
 export const nameBytesMax = 32_768;
 
 /**
- * Returns the password hash to store. Requests of etcd 3.4 have the password in plain text, and later ones have its hash. Returns undefined
- * when the hash is malformed.
+ * Returns the password hash to store. Requests of etcd 3.4 have the password in plain text, and later ones have its
+ * hash. Returns undefined when the hash is malformed.
  */
 function readPassword(context: AuthContext, password: string, hashedPassword: string): Uint8Array | undefined {
   if (password !== '' && hashedPassword === '') return utf8ToBytes(context.hashPassword(password));

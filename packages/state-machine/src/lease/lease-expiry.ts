@@ -22,7 +22,10 @@ export interface LeaseExpiryDeps {
   readonly lessor: Lessor;
   /** Proposes to revoke these expired leases. If a lease still exists after `retryMs`, it is proposed again. */
   readonly revoke: (ids: readonly bigint[]) => void;
-  /** Proposes at most 1000 checkpoints and resolves when they are applied. It is undefined when lease checkpoints are disabled. */
+  /**
+   * Proposes at most 1000 checkpoints and resolves when they are applied. It is undefined when lease checkpoints are
+   * disabled.
+   */
   readonly checkpoint?: (checkpoints: readonly LeaseCheckpoint[]) => Promise<void>;
   readonly logger?: Logger;
   readonly metrics?: Metrics;
@@ -31,7 +34,10 @@ export interface LeaseExpiryDeps {
 export interface LeaseExpiryOptions {
   readonly scanIntervalMs?: number;
   readonly expiredPerScanMax?: number;
-  /** An expired lease that still exists after this time is proposed for revocation again. The time equals the request timeout. */
+  /**
+   * An expired lease that still exists after this time is proposed for revocation again. The time equals the request
+   * timeout.
+   */
   readonly retryMs?: number;
   readonly checkpointIntervalMs?: number;
 }
@@ -53,7 +59,8 @@ export const renewError = { notFound: 0, notPrimary: -1 } as const;
 /**
  * Expires and renews leases. It is active on the leader only, which etcd calls the primary lessor.
  *
- * A renewal changes only `lease.expiryMs` and costs O(1). The heap entry keeps its old time, and the scan moves it when that time comes.
+ * A renewal changes only `lease.expiryMs` and costs O(1). The heap entry keeps its old time, and the scan moves it when
+ * that time comes.
  */
 export class LeaseExpiry implements LeaseObserver {
   private readonly deps: LeaseExpiryDeps;
@@ -90,7 +97,8 @@ export class LeaseExpiry implements LeaseObserver {
   /**
    * Makes this member the primary. Call it when the leader has applied the first entry of its term.
    *
-   * Every lease starts again with the TTL of its last checkpoint, or else with its full TTL, plus `extendMs` (the election timeout).
+   * Every lease starts again with the TTL of its last checkpoint, or else with its full TTL, plus `extendMs` (the
+   * election timeout).
    */
   promote(extendMs: number): void {
     this.demote();
@@ -119,8 +127,9 @@ export class LeaseExpiry implements LeaseObserver {
 
   /**
    * Renews a lease without a log entry.
-   * @returns the TTL in seconds or a value of {@link renewError}. The result is a promise when a log entry must be applied first: an
-   * expired lease is never revived, so its renewal waits for the revocation, and a lease with a checkpoint needs that checkpoint cleared.
+   * @returns the TTL in seconds or a value of {@link renewError}. The result is a promise when a log entry must be
+   * applied first: an expired lease is never revived, so its renewal waits for the revocation, and a lease with a
+   * checkpoint needs that checkpoint cleared.
    */
   renew(id: bigint): number | Promise<number> {
     if (!this.isPromoted) return renewError.notPrimary;
@@ -141,8 +150,8 @@ export class LeaseExpiry implements LeaseObserver {
   }
 
   /**
-   * Returns the whole seconds left, truncated toward zero, or undefined when this member is not the primary. The number is negative when an
-   * expired lease is not revoked yet.
+   * Returns the whole seconds left, truncated toward zero, or undefined when this member is not the primary. The number
+   * is negative when an expired lease is not revoked yet.
    */
   remainingSeconds(lease: Lease): number | undefined {
     if (!this.isPromoted) return undefined;
@@ -150,7 +159,10 @@ export class LeaseExpiry implements LeaseObserver {
     return seconds === 0 ? 0 : seconds;
   }
 
-  /** Returns the ids of all leases. The primary sorts them by remaining time, then by order of grant. Other members do not sort them. */
+  /**
+   * Returns the ids of all leases. The primary sorts them by remaining time, then by order of grant. Other members do
+   * not sort them.
+   */
   list(): bigint[] {
     const leases = [...this.lessor.all()];
     if (this.isPromoted) leases.sort((a, b) => a.expiryMs - b.expiryMs || a.grantOrder - b.grantOrder);
@@ -188,7 +200,8 @@ export class LeaseExpiry implements LeaseObserver {
   }
 
   private extend(lease: Lease, now: number): number {
-    // The expiry must never move back: promotion may have set a later one, and the heap entry would then be visited too late.
+    // The expiry must never move back: promotion may have set a later one, and the heap entry would then be visited too
+    // late.
     lease.expiryMs = Math.max(lease.expiryMs, now + lease.ttlSeconds * 1000);
     this.renewedCounter.add(1);
     return lease.ttlSeconds;
@@ -202,7 +215,10 @@ export class LeaseExpiry implements LeaseObserver {
     });
   }
 
-  /** Proposes to revoke expired leases. If one turn examines `leasesPerTurnMax` leases, the scan continues in the next turn. */
+  /**
+   * Proposes to revoke expired leases. If one turn examines `leasesPerTurnMax` leases, the scan continues in the next
+   * turn.
+   */
   private scan(epoch: number, proposedBefore: number): void {
     if (epoch !== this.scanEpoch) return;
     const now = this.clock.nowMs();

@@ -10,7 +10,10 @@ export class Lease {
   /** Holds the attached keys. It is undefined until the first key is attached. */
   keys: Set<string> | undefined = undefined;
   isRevoked = false;
-  /** Holds the expiry on the primary's clock. `LeaseExpiry` sets it, and it is valid only while this member is the primary. */
+  /**
+   * Holds the expiry on the primary's clock. `LeaseExpiry` sets it, and it is valid only while this member is the
+   * primary.
+   */
   expiryMs = Number.POSITIVE_INFINITY;
 
   constructor(id: bigint, ttlSeconds: number, remainingTtlSeconds: number, grantOrder: number) {

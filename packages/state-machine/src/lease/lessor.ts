@@ -40,7 +40,10 @@ export interface LessorDeps {
 export interface LessorOptions {
   /** See {@link leaseTtlSecondsMin}. All members of a cluster must use the same value. */
   readonly ttlSecondsMin: number;
-  /** Returns whether the lessor writes a checkpoint to the backend. The lessor calls it for each one. By default it writes all. */
+  /**
+   * Returns whether the lessor writes a checkpoint to the backend. The lessor calls it for each one. By default it
+   * writes all.
+   */
   readonly persistsCheckpoints?: () => boolean;
 }
 
@@ -57,9 +60,11 @@ export type GrantResult =
 const ttlBuckets = Array.from({ length: 24 }, (_, i) => 2 ** i);
 
 /**
- * Holds the leases and applies log entries to them, with the same result on every member. It stores them in bucket `lease`.
+ * Holds the leases and applies log entries to them, with the same result on every member. It stores them in bucket
+ * `lease`.
  *
- * It does not know the time: `LeaseExpiry` does. Restore it before the key-value store, which attaches its keys while it restores.
+ * It does not know the time: `LeaseExpiry` does. Restore it before the key-value store, which attaches its keys while
+ * it restores.
  */
 export class Lessor implements LeaseAttachments {
   private backend: LeaseBackend;
@@ -93,7 +98,10 @@ export class Lessor implements LeaseAttachments {
     this.observer = observer;
   }
 
-  /** Replaces all leases with those of another backend, which holds a leader's snapshot. The member must not be the primary. */
+  /**
+   * Replaces all leases with those of another backend, which holds a leader's snapshot. The member must not be the
+   * primary.
+   */
   restore(backend: LeaseBackend): void {
     this.backend = backend;
     for (const lease of this.leases.values()) {
@@ -155,8 +163,8 @@ export class Lessor implements LeaseAttachments {
 
   /**
    * Revokes a lease.
-   * @param deleteKeys receives the attached keys in ascending order, before the lease is removed. It is called only if there are keys. Omit
-   * it when the keys are deleted already.
+   * @param deleteKeys receives the attached keys in ascending order, before the lease is removed. It is called only if
+   * there are keys. Omit it when the keys are deleted already.
    * @returns false when the lease does not exist.
    */
   revoke(id: bigint, deleteKeys?: (keys: readonly string[]) => void): boolean {

@@ -7,7 +7,8 @@ const expiriesPerSecondMax = 750;
 
 /**
  * Sets the expiry of each lease to `startMs` plus the TTL of its last checkpoint, or else its full TTL. Where more than
- * {@link expiriesPerSecondMax} leases would expire within a second, the rest expire later. Yields the leases by ascending expiry.
+ * {@link expiriesPerSecondMax} leases would expire within a second, the rest expire later. Yields the leases by
+ * ascending expiry.
  */
 export function* spreadExpiries(leases: Iterable<Lease>, startMs: number): Generator<Lease> {
   // TTLs are whole seconds and have few distinct values, so it is enough to sort the values.
@@ -20,7 +21,8 @@ export function* spreadExpiries(leases: Iterable<Lease>, startMs: number): Gener
     if (sameTtl === undefined) byTtl.set(ttl, [lease]);
     else sameTtl.push(lease);
   }
-  // This ring holds the last `expiriesPerSecondMax` expiries. The next lease expires at least a second after the oldest of them.
+  // This ring holds the last `expiriesPerSecondMax` expiries. The next lease expires at least a second after the oldest
+  // of them.
   const recent = new Float64Array(expiriesPerSecondMax).fill(Number.NEGATIVE_INFINITY);
   let recentIndex = 0;
   for (const ttl of [...byTtl.keys()].sort((a, b) => a - b)) {

@@ -12,8 +12,8 @@ export interface Bootstrap {
   /** The members are sorted by ascending id. */
   readonly members: readonly MemberInfo[];
   /**
-   * Lists the first entries of the log, which are the same on every member: one AddNode per member, by ascending id, from index 1 on, with
-   * term 1.
+   * Lists the first entries of the log, which are the same on every member: one AddNode per member, by ascending id,
+   * from index 1 on, with term 1.
    */
   readonly changes: readonly { readonly nodeId: bigint; readonly context: Uint8Array }[];
 }

@@ -55,7 +55,10 @@ export const membershipRefusals = {
 } as const;
 export type MembershipRefusal = keyof typeof membershipRefusals;
 
-/** Describes the result of a change. A rejected change does not change the configuration, and raft applies it with node id 0. */
+/**
+ * Describes the result of a change. A rejected change does not change the configuration, and raft applies it with node
+ * id 0.
+ */
 export type ChangeOutcome =
   | { readonly kind: 'added' | 'promoted' | 'updated'; readonly member: MemberInfo }
   /** `member` describes the member before its removal. */
@@ -80,7 +83,10 @@ const versionKey = 'clusterVersion';
 const downgradeKey = 'downgrade';
 const noDowngrade: DowngradeInfo = { isEnabled: false, targetVersion: '' };
 
-/** Holds the members of the cluster according to the log. It stores them in the buckets `members`, `members_removed` and `cluster`. */
+/**
+ * Holds the members of the cluster according to the log. It stores them in the buckets `members`, `members_removed` and
+ * `cluster`.
+ */
 export class Cluster {
   private backend: MembershipBackend;
   private readonly logger: Logger;
@@ -105,8 +111,8 @@ export class Cluster {
   }
 
   /**
-   * Replaces the membership with that of a v2 store and writes it to the backend. It is necessary for data of etcd 3.4 and 3.5, where only
-   * the v2 store is up to date.
+   * Replaces the membership with that of a v2 store and writes it to the backend. It is necessary for data of etcd 3.4
+   * and 3.5, where only the v2 store is up to date.
    */
   replaceWith(state: MembershipState): void {
     for (const id of this.byId.keys()) this.backend.delete(BucketId.members, idKey(id));

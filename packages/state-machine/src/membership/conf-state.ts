@@ -3,8 +3,8 @@ import { CodedError, utf8FromBytes, utf8ToBytes } from '@quorate/base';
 import type { ConfState } from '@quorate/storage';
 
 /*
- * Bucket `meta` stores raft's configuration in this form under `confState`. Empty lists are omitted. etcd 3.7 also omits auto_leave when it
- * is false:
+ * Bucket `meta` stores raft's configuration in this form under `confState`. Empty lists are omitted. etcd 3.7 also
+ * omits auto_leave when it is false:
  *
  *     {"voters":[14138984027333314880],"learners":[1],"voters_outgoing":[],"learners_next":[],"auto_leave":false}
  */

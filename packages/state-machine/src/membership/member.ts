@@ -35,8 +35,8 @@ function firstUint64(digest: Uint8Array): bigint {
 }
 
 /**
- * Computes a member id: the SHA-1 of the sorted peer URLs and the token. A member that is added to a running cluster has an empty token and
- * the time in seconds instead.
+ * Computes a member id: the SHA-1 of the sorted peer URLs and the token. A member that is added to a running cluster
+ * has an empty token and the time in seconds instead.
  * @returns the first 8 bytes of the hash, big-endian
  */
 export function makeMemberId(sha1: Sha1, peerUrls: readonly string[], token: string, unixSeconds?: number): bigint {
@@ -44,7 +44,9 @@ export function makeMemberId(sha1: Sha1, peerUrls: readonly string[], token: str
   return firstUint64(sha1(utf8ToBytes(sortedUrls(peerUrls).join('') + token + time)));
 }
 
-/** Computes the cluster id: the first 8 bytes, big-endian, of the SHA-1 of the big-endian member ids in ascending order. */
+/**
+ * Computes the cluster id: the first 8 bytes, big-endian, of the SHA-1 of the big-endian member ids in ascending order.
+ */
 export function makeClusterId(sha1: Sha1, memberIds: readonly bigint[]): bigint {
   const ids = [...memberIds].sort(compareIds);
   const bytes = new Uint8Array(8 * ids.length);

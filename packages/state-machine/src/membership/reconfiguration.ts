@@ -2,8 +2,8 @@ import type { MemberInfo } from '@quorate/api';
 import { isStarted } from './member.ts';
 
 /*
- * These are the checks of `strict-reconfig-check` before a configuration change is proposed: enough members must have been started, and
- * enough of them must be connected. The caller counts the members that have been connected for 5 s.
+ * These are the checks of `strict-reconfig-check` before a configuration change is proposed: enough members must have
+ * been started, and enough of them must be connected. The caller counts the members that have been connected for 5 s.
  */
 
 export function quorumOf(voters: number): number {
@@ -33,7 +33,10 @@ export function isReadyToPromote(members: readonly MemberInfo[]): boolean {
   return startedVoters(voters) + 1 >= quorumOf(voters.length + 1);
 }
 
-/** Returns whether the remaining voters that are started are a quorum. The last voter cannot be removed, and a learner always can. */
+/**
+ * Returns whether the remaining voters that are started are a quorum. The last voter cannot be removed, and a learner
+ * always can.
+ */
 export function isReadyToRemove(members: readonly MemberInfo[], id: bigint): boolean {
   if (members.some((member) => member.id === id && member.isLearner)) return true;
   const remaining = votersOf(members).filter((member) => member.id !== id);

@@ -13,11 +13,12 @@ import { memberIdFromText } from './member.ts';
 import { attributesJson, parseAttributes, parseRaftAttributes, raftAttributesJson } from './member-json.ts';
 
 /*
- * The data of a raft snapshot, in the snapshot file and in the message to a peer, is the JSON tree of the v2 store. Members of etcd 3.4 and
- * 3.5 read the membership from it. Later members only require that it is valid:
+ * The data of a raft snapshot, in the snapshot file and in the message to a peer, is the JSON tree of the v2 store.
+ * Members of etcd 3.4 and 3.5 read the membership from it. Later members only require that it is valid:
  *
  *     {"Root":NODE,"CurrentIndex":n,"CurrentVersion":2}
- *     NODE = {"Path":"/0/members","CreatedIndex":1,"ModifiedIndex":1,"ExpireTime":"0001-01-01T00:00:00Z","Value":"","Children":{...}|null}
+ *     NODE = {"Path":"/0/members","CreatedIndex":1,"ModifiedIndex":1,"ExpireTime":"0001-01-01T00:00:00Z",
+ *             "Value":"","Children":{...}|null}
  *
  *     /0/members/<id>/raftAttributes   {"peerURLs":[...],"isLearner":true}
  *     /0/members/<id>/attributes       {"name":"a","clientURLs":[...]}      after the member has published them

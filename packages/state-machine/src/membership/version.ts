@@ -1,4 +1,7 @@
-/** Returns major, minor and patch of a version such as `3.7.1`, `3.7` or `3.7.0-rc.1`, or undefined when the text is not a version. */
+/**
+ * Returns major, minor and patch of a version such as `3.7.1`, `3.7` or `3.7.0-rc.1`, or undefined when the text is not
+ * a version.
+ */
 export function parseVersion(text: string): readonly [number, number, number] | undefined {
   const match = /^(\d{1,6})\.(\d{1,6})(?:\.(\d{1,6}))?(?:[-+].*)?$/.exec(text);
   return match === null ? undefined : [Number(match[1]), Number(match[2]), Number(match[3] ?? 0)];

@@ -2,8 +2,8 @@ const chunkBits = 12;
 const chunkLength = 1 << chunkBits;
 
 /**
- * This list grows without copying its elements. A single array would block the event loop for a tenth of a second when it grows at ten
- * million elements.
+ * This list grows without copying its elements. A single array would block the event loop for a tenth of a second when
+ * it grows at ten million elements.
  */
 export class ChunkedList<Element> {
   private readonly chunks: Element[][] = [];

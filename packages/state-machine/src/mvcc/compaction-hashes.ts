@@ -5,8 +5,8 @@ export type CompactionHash = Omit<KeyHashResult, 'currentRevision'>;
 const hashesMax = 10;
 
 /**
- * Keeps the hashes of the latest compactions in memory, for the comparison between members. Members that compacted at the same revisions
- * have the same hashes, even when one member lags behind.
+ * Keeps the hashes of the latest compactions in memory, for the comparison between members. Members that compacted at
+ * the same revisions have the same hashes, even when one member lags behind.
  */
 export class CompactionHashes {
   /** The hashes are sorted by ascending revision. */
@@ -36,11 +36,11 @@ export interface KeyHashResult {
   /** Holds the revision of the store when the hash was requested. */
   readonly currentRevision: number;
   /**
-   * Holds the hash of a member that has the same data, if only one of the two members has compacted at this revision. It is undefined when
-   * both hashes are equal.
+   * Holds the hash of a member that has the same data, if only one of the two members has compacted at this revision.
+   * It is undefined when both hashes are equal.
    *
-   * They differ when no key exists at the revision and a delete made it so: as in etcd, only a compaction counts a tombstone at its own
-   * revision as a remaining record.
+   * They differ when no key exists at the revision and a delete made it so: as in etcd, only a compaction counts a
+   * tombstone at its own revision as a remaining record.
    */
   readonly otherHash?: number;
 }

@@ -9,7 +9,8 @@ import { openStore } from './restore.ts';
 import type { MvccStore } from './store.ts';
 
 /**
- * Uses real turns of the event loop, but the time advances by one millisecond at each call, so that the number of slices is predictable.
+ * Uses real turns of the event loop, but the time advances by one millisecond at each call, so that the number of
+ * slices is predictable.
  */
 class CountingClock implements Clock {
   private readonly real = new NodeClock();
@@ -51,7 +52,8 @@ test('a key with very many revisions is compacted in slices', async () => {
   for (let i = 0; i < 200_000; i++) put(store, 'hot');
   clock.turns = 0;
   await store.compact(150_000).physical;
-  // There are 149,998 revisions in blocks of 512, with 64 blocks between two checks of the clock and two checks per slice.
+  // There are 149,998 revisions in blocks of 512, with 64 blocks between two checks of the clock and two checks per
+  // slice.
   assert.ok(clock.turns >= 2, `${clock.turns} turns`);
   let kept = 0;
   store.backend.rangeRevisions(0, 0, Number.MAX_SAFE_INTEGER, () => ++kept > 0);

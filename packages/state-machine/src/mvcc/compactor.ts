@@ -15,7 +15,8 @@ export interface CompactorOptions {
 interface Job {
   readonly revision: number;
   /**
-   * Holds the previous compacted revision. It is undefined when the previous compaction is unfinished, and this one then computes no hash.
+   * Holds the previous compacted revision. It is undefined when the previous compaction is unfinished, and this one
+   * then computes no hash.
    */
   readonly hashFrom: number | undefined;
 }
@@ -24,7 +25,10 @@ interface Job {
 const pinPollMs = 5;
 /** The compaction visits this many key ids between two checks of the clock. */
 const idsPerClockCheck = 256;
-/** The compaction frees this many blocks of history between two checks of the clock. Most are small, and the largest have 512 revisions. */
+/**
+ * The compaction frees this many blocks of history between two checks of the clock. Most are small, and the largest
+ * have 512 revisions.
+ */
 const blocksPerClockCheck = 64;
 
 /**
@@ -37,7 +41,8 @@ const blocksPerClockCheck = 64;
  * 5. deletes them from the backend in ascending order, `batch` at a time, with a pause between batches;
  * 6. writes `finishedCompactRev` together with the last batch and commits.
  *
- * Apart from the hash it does not read the remaining records. Its cost depends on the deleted revisions and the number of keys.
+ * Apart from the hash it does not read the remaining records. Its cost depends on the deleted revisions and the number
+ * of keys.
  */
 export class Compactor {
   private readonly store: StoreState;
@@ -53,7 +58,8 @@ export class Compactor {
   }
 
   /**
-   * @param hashFrom the previous compacted revision, if that compaction is finished. Only then this compaction computes a hash.
+   * @param hashFrom the previous compacted revision, if that compaction is finished. Only then this compaction computes
+   * a hash.
    * @returns a promise that resolves when the compaction is on disk or {@link stop} has ended it
    */
   schedule(revision: number, hashFrom?: number): Promise<void> {

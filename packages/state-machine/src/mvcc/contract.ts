@@ -1,8 +1,9 @@
 import type { Steps } from '@quorate/base';
 
 /**
- * The store, the watch hub and the lessor use each other through these interfaces. They pass keys as latin1 strings, with one character per
- * byte (see `@quorate/base` bytes). Such strings compare in byte order, hash fast and need little memory.
+ * The store, the watch hub and the lessor use each other through these interfaces. They pass keys as latin1 strings,
+ * with one character per byte (see `@quorate/base` bytes). Such strings compare in byte order, hash fast and need
+ * little memory.
  */
 
 export const EventType = { put: 0, delete: 1 } as const;
@@ -13,8 +14,8 @@ export interface StoreEvent {
   readonly type: EventType;
   readonly key: string;
   /**
-   * Holds the encoded mvccpb.KeyValue that clients receive. For a delete it has only key and mod_revision. The store owns the bytes and
-   * never changes them.
+   * Holds the encoded mvccpb.KeyValue that clients receive. For a delete it has only key and mod_revision. The store
+   * owns the bytes and never changes them.
    */
   readonly keyValue: Uint8Array;
   /** It is true when the put created the key, which then has no previous key-value. */
@@ -22,16 +23,17 @@ export interface StoreEvent {
 }
 
 /**
- * Receives the changes of the store. The store calls it once per write transaction, synchronously, when all changes of the transaction are
- * readable.
+ * Receives the changes of the store. The store calls it once per write transaction, synchronously, when all changes of
+ * the transaction are readable.
  */
 export interface ChangeObserver {
   /** It is false while there are no watchers. The store then builds no events and does not call {@link changed}. */
   readonly hasWatchers?: boolean;
   changed(revision: number, events: readonly StoreEvent[]): void;
   /**
-   * Replaces {@link changed} for a transaction that took more than one turn of the event loop. The store calls it even if there are no
-   * watchers. The observer reads the changes from the history. The next transaction begins when the steps are done.
+   * Replaces {@link changed} for a transaction that took more than one turn of the event loop. The store calls it even
+   * if there are no watchers. The observer reads the changes from the history. The next transaction begins when the
+   * steps are done.
    */
   changedWithoutEvents(revision: number): Steps<void>;
   /** Reports that the history below `revision` is no longer readable. */
@@ -48,11 +50,14 @@ export interface History {
   /** Reads below this revision fail. It is -1 before the first compaction. */
   readonly compactRevision: number;
   /**
-   * Visits changes with `from <= revision <= to` in (revision, sub) order until `visit` returns false. In revision `from` it starts at
-   * position `fromSub`. The visitor limits how many changes are read.
+   * Visits changes with `from <= revision <= to` in (revision, sub) order until `visit` returns false. In revision
+   * `from` it starts at position `fromSub`. The visitor limits how many changes are read.
    */
   readChanges(from: number, to: number, visit: ChangeVisitor, fromSub?: number): void;
-  /** Returns the encoded KeyValue of `key` at `revision`, or undefined when the key did not exist or the revision is compacted. */
+  /**
+   * Returns the encoded KeyValue of `key` at `revision`, or undefined when the key did not exist or the revision is
+   * compacted.
+   */
   keyValueAt(key: string, revision: number): Uint8Array | undefined;
 }
 

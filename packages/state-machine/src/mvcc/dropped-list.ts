@@ -23,8 +23,8 @@ class Bucket {
 }
 
 /**
- * Collects compacted revisions in key order and returns them in revision order, which is the order of the records in the database's pages.
- * Each revision needs 8 bytes.
+ * Collects compacted revisions in key order and returns them in revision order, which is the order of the records in
+ * the database's pages. Each revision needs 8 bytes.
  *
  * The list sorts small buckets of revisions one by one, because sorting everything at once would block the event loop.
  */
@@ -33,7 +33,8 @@ export class DroppedList implements DroppedRevisions {
   private order: number[] | undefined;
   private current: Bucket | undefined;
   private position = 0;
-  // Holds the revisions of transactions with very many changes, not sorted. Each has three elements: main, sub, and 1 for a tombstone.
+  // Holds the revisions of transactions with very many changes, not sorted. Each has three elements: main, sub, and 1
+  // for a tombstone.
   private readonly unpacked: number[] = [];
   private unpackedPosition = 0;
   count = 0;
@@ -53,7 +54,9 @@ export class DroppedList implements DroppedRevisions {
     bucket.push(main * packedSubs * 2 + sub * 2 + (isTombstone ? 1 : 0));
   }
 
-  /** Removes the next `limit` revisions and returns how many there were. After the first call no revision may be added. */
+  /**
+   * Removes the next `limit` revisions and returns how many there were. After the first call no revision may be added.
+   */
   removeNext(limit: number, visit: RevisionVisitor): number {
     this.order ??= [...this.buckets.keys()].sort((a, b) => b - a);
     let removed = 0;

@@ -11,8 +11,9 @@ type Hashes = Pick<KeyHashResult, 'hash' | 'otherHash'>;
 const recordsPerClockCheck = 64;
 
 /**
- * Computes the response to HashKV. If a compaction has hashed the revision, it returns that hash with the compacted revision before it.
- * Like etcd, it also does so for revision 0 after a compaction at 0. Otherwise see {@link hashAtRevision}.
+ * Computes the response to HashKV. If a compaction has hashed the revision, it returns that hash with the compacted
+ * revision before it. Like etcd, it also does so for revision 0 after a compaction at 0. Otherwise see
+ * {@link hashAtRevision}.
  */
 export async function hashKeys(store: StoreState, revision: number): Promise<KeyHashResult | ErrorSymbol> {
   const stored = store.compactionHashes.find(revision);
@@ -21,8 +22,8 @@ export async function hashKeys(store: StoreState, revision: number): Promise<Key
 }
 
 /**
- * Computes the hash that a compaction at `revision` stores. `compactRevision` is the previous compacted revision. Call it before the
- * compaction removes anything from the index. Returns undefined when `isStopped` returns true.
+ * Computes the hash that a compaction at `revision` stores. `compactRevision` is the previous compacted revision. Call
+ * it before the compaction removes anything from the index. Returns undefined when `isStopped` returns true.
  */
 export async function hashForCompaction(
   store: StoreState,
@@ -34,11 +35,12 @@ export async function hashForCompaction(
 }
 
 /**
- * Computes etcd's hash by revision: the CRC-32C of `key` and of the keys and values of all records with main <= `revision`, in order. At or
- * below the compacted revision, only records that are the state at `revision` count, and tombstones at the compacted revision do not.
+ * Computes etcd's hash by revision: the CRC-32C of `key` and of the keys and values of all records with main <=
+ * `revision`, in order. At or below the compacted revision, only records that are the state at `revision` count, and
+ * tombstones at the compacted revision do not.
  *
- * Members of etcd 3.4.34, 3.5.16 and later with the same compacted revision return the same hash. The function works in slices at a pinned
- * revision.
+ * Members of etcd 3.4.34, 3.5.16 and later with the same compacted revision return the same hash. The function works in
+ * slices at a pinned revision.
  *
  * @param revision 0 for the current revision
  */

@@ -2,8 +2,9 @@ import { emptyBytes } from '@quorate/base';
 import { type KeyEnd, openEnd } from './key-index/index.ts';
 
 /**
- * Returns the end of the interval that the API describes with (key, range_end): undefined for a single key, {@link openEnd} when range_end
- * is the byte 0, or else range_end itself. An end at or below the key makes the interval empty.
+ * Returns the end of the interval that the API describes with (key, range_end): undefined for a single key,
+ * {@link openEnd} when range_end is the byte 0, or else range_end itself. An end at or below the key makes the interval
+ * empty.
  */
 export function intervalEnd(rangeEnd: Uint8Array): KeyEnd | undefined {
   if (rangeEnd.length === 0) return undefined;

@@ -13,8 +13,8 @@ import {
 import { allocateUnsafe } from '@quorate/base';
 
 /**
- * Decodes the mvccpb.KeyValue that the store keeps and sends. The encoding is canonical, so that all members compute the same hashes:
- * fields ascend and zeros are omitted.
+ * Decodes the mvccpb.KeyValue that the store keeps and sends. The encoding is canonical, so that all members compute
+ * the same hashes: fields ascend and zeros are omitted.
  *
  *     0a len key | 10 create_revision | 18 mod_revision | 20 version | 2a len value | 30 lease
  *
@@ -80,8 +80,8 @@ const slabBytes = 256 * 1024;
 const sharedBytesMax = 16 * 1024;
 
 /**
- * Encodes KeyValues into slabs of 256 KiB and returns views of them. A view keeps its slab in memory. The backend copies the records into
- * pages at the next commit, so a slab usually lives for a fraction of a second.
+ * Encodes KeyValues into slabs of 256 KiB and returns views of them. A view keeps its slab in memory. The backend
+ * copies the records into pages at the next commit, so a slab usually lives for a fraction of a second.
  */
 export class KeyValueEncoder {
   private slab = allocateUnsafe(slabBytes);

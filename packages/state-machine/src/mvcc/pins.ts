@@ -6,7 +6,8 @@ export interface Pin {
 }
 
 /**
- * Holds the revisions that running readers need. A compaction above a pinned revision waits for the reader, but not longer than `pinMsMax`.
+ * Holds the revisions that running readers need. A compaction above a pinned revision waits for the reader, but not
+ * longer than `pinMsMax`.
  */
 export class Pins {
   private readonly pins = new Set<Pin>();

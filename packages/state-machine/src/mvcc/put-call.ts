@@ -2,8 +2,8 @@ import type { etcdserverpb } from '@quorate/api';
 import { emptyBytes } from '@quorate/base';
 
 /**
- * Holds the arguments of a put. Key and value are byte ranges, so that the store can read them directly from a log entry. The store copies
- * what it keeps.
+ * Holds the arguments of a put. Key and value are byte ranges, so that the store can read them directly from a log
+ * entry. The store copies what it keeps.
  */
 export class PutCall {
   key: Uint8Array = emptyBytes;

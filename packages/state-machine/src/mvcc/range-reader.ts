@@ -26,12 +26,12 @@ const keysPerClockCheck = 128;
 type Phase = 'scan' | 'sort' | 'fetch' | 'done';
 
 /**
- * Reads one range at a fixed revision, in steps, so that a long range does not block the event loop. Between steps it pins the revision
- * against compaction. A caller that stops early must call {@link close}.
+ * Reads one range at a fixed revision, in steps, so that a long range does not block the event loop. Between steps it
+ * pins the revision against compaction. A caller that stops early must call {@link close}.
  *
- * The result is the same as in etcd, which collects the keys in order (at most limit + 1 when no sorting or filter needs more), filters,
- * sorts, cuts to the limit and removes the values. Two cases are faster here: a descending key order scans backward, and a range in key
- * order collects only limit + 1 keys even if it has filters.
+ * The result is the same as in etcd, which collects the keys in order (at most limit + 1 when no sorting or filter
+ * needs more), filters, sorts, cuts to the limit and removes the values. Two cases are faster here: a descending key
+ * order scans backward, and a range in key order collects only limit + 1 keys even if it has filters.
  */
 export class RangeReader {
   private readonly store: StoreState;
@@ -42,7 +42,10 @@ export class RangeReader {
   private readonly end: KeyEnd | undefined;
   /** It is true when the scan goes from the last key to the first. */
   private readonly isBackward: boolean;
-  /** It is true when each match is appended to the result directly, because the request is in key order and has no filters. */
+  /**
+   * It is true when each match is appended to the result directly, because the request is in key order and has no
+   * filters.
+   */
   private readonly appendsDirectly: boolean;
   /** The reader collects at most this many matches. */
   private readonly collectMax: number;
@@ -135,7 +138,10 @@ export class RangeReader {
     return !this.appendsDirectly && (this.phase === 'scan' || this.phase === 'sort');
   }
 
-  /** Returns the key-values collected so far and removes them from the result, so that the response can be sent in parts. */
+  /**
+   * Returns the key-values collected so far and removes them from the result, so that the response can be sent in
+   * parts.
+   */
   drainKeyValues(): Uint8Array[] {
     const { kvs } = this.result;
     this.drainedCount += kvs.length;
@@ -332,8 +338,8 @@ export function hasRevisionFilter(request: etcdserverpb.RangeRequest): boolean {
 }
 
 /**
- * Returns whether the request reads a single key at the current revision without other options, which is by far the most frequent range
- * request.
+ * Returns whether the request reads a single key at the current revision without other options, which is by far the
+ * most frequent range request.
  */
 export function isPlainGet(request: etcdserverpb.RangeRequest): boolean {
   return (

@@ -4,8 +4,9 @@ const recordBytesMax = 2048;
 /**
  * Caches the records that single-key reads found last. A hit avoids the search through the database's pages.
  *
- * The key's id selects the slot, and each slot holds one record. Entries need no invalidation, because the record of a revision never
- * changes. The cache copies records, because a view of the backend's bytes could keep a whole page in memory.
+ * The key's id selects the slot, and each slot holds one record. Entries need no invalidation, because the record of a
+ * revision never changes. The cache copies records, because a view of the backend's bytes could keep a whole page in
+ * memory.
  */
 export class RecordCache {
   private readonly mask: number;

@@ -4,8 +4,8 @@ const internedBytesMin = 8 * 1024;
 const sweepCountMin = 256;
 
 /**
- * Shares large records that are still in use, for example by a slow watcher. A record is then in memory once, no matter how often it is
- * read.
+ * Shares large records that are still in use, for example by a slow watcher. A record is then in memory once, no matter
+ * how often it is read.
  *
  * The interner holds weak references, so it does not keep any record in memory.
  */

@@ -36,8 +36,8 @@ export function checkDeleteRangeRequest(request: etcdserverpb.DeleteRangeRequest
 }
 
 /**
- * Checks a transaction without the state of the store: the number of operations and every part of both branches, including nested
- * transactions. As in etcd, only a valid transaction is then checked for keys that change twice.
+ * Checks a transaction without the state of the store: the number of operations and every part of both branches,
+ * including nested transactions. As in etcd, only a valid transaction is then checked for keys that change twice.
  */
 export function checkTxnRequest(request: etcdserverpb.TxnRequest, operationsMax: number): ErrorSymbol | undefined {
   const error = checkTxnParts(request, operationsMax);
@@ -71,7 +71,10 @@ function checkOperation(operation: etcdserverpb.RequestOp, nestedMax: number): E
   return 'ErrGRPCKeyNotFound';
 }
 
-/** Returns whether the transaction needs no log entry, because both branches have only ranges. A nested transaction always needs one. */
+/**
+ * Returns whether the transaction needs no log entry, because both branches have only ranges. A nested transaction
+ * always needs one.
+ */
 export function isReadOnlyTxn(request: etcdserverpb.TxnRequest): boolean {
   const isRange = (operation: etcdserverpb.RequestOp) => operation.requestRange !== undefined;
   return request.success.every(isRange) && request.failure.every(isRange);

@@ -7,8 +7,8 @@ import { MvccStore, type StoreDeps, type StoreOptions } from './store.ts';
 const stepBytes = 1 << 20;
 
 /**
- * Opens the store with the data of the backend. It reads every record once, in slices, and resumes an unfinished compaction. The lessor
- * must be restored before, because this function attaches the keys to their leases.
+ * Opens the store with the data of the backend. It reads every record once, in slices, and resumes an unfinished
+ * compaction. The lessor must be restored before, because this function attaches the keys to their leases.
  */
 export async function openStore(deps: StoreDeps, options: StoreOptions = {}): Promise<MvccStore> {
   return (await loadStore(deps, options))();

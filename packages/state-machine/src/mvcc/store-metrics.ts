@@ -3,8 +3,8 @@ import { type Counter, exponentialBounds, type Gauge, type Histogram, type Metri
 const pauseBuckets = exponentialBounds(1, 2, 13);
 
 /**
- * Holds the metrics of the store, under the names that etcd uses. The revisions and the number of keys are not here, because a scrape reads
- * them from the store.
+ * Holds the metrics of the store, under the names that etcd uses. The revisions and the number of keys are not here,
+ * because a scrape reads them from the store.
  */
 export class StoreMetrics {
   readonly ranges: Counter;

@@ -56,7 +56,10 @@ export interface StoreOptions {
   readonly compactionPauseMs?: number;
   /** A compaction waits for a reader at most this long, in milliseconds. The reader fails after it. */
   readonly pinMsMax?: number;
-  /** The store caches this many records of at most 2 KiB for single-key reads. It must be a power of two. The default is 16384. */
+  /**
+   * The store caches this many records of at most 2 KiB for single-key reads. It must be a power of two. The default
+   * is 16384.
+   */
   readonly recordCacheSlots?: number;
 }
 
@@ -66,18 +69,21 @@ export interface DeleteResult {
   readonly prevKvs: Uint8Array[];
 }
 
-/** A long transaction can pause after it has visited or changed this many keys, which takes a few tenths of a millisecond. */
+/**
+ * A long transaction can pause after it has visited or changed this many keys, which takes a few tenths of a
+ * millisecond.
+ */
 const keysPerStep = 128;
 
 /**
- * Implements the multi-version key-value store. Bucket `key` holds the records, and an index in memory finds them. Every change is visible
- * at once. It becomes durable with the next commit of the backend.
+ * Implements the multi-version key-value store. Bucket `key` holds the records, and an index in memory finds them.
+ * Every change is visible at once. It becomes durable with the next commit of the backend.
  *
- * A write transaction is everything between {@link begin} and {@link end}. It raises the revision by one if it changes anything. The caller
- * checks everything that can fail before `begin`, because nothing may fail inside the transaction.
+ * A write transaction is everything between {@link begin} and {@link end}. It raises the revision by one if it changes
+ * anything. The caller checks everything that can fail before `begin`, because nothing may fail inside the transaction.
  *
- * A long transaction pauses between {@link suspend} and {@link resume} (docs/decisions/0015), while the event loop handles other work.
- * Readers then see the revision before the transaction.
+ * A long transaction pauses between {@link suspend} and {@link resume} (docs/decisions/0015), while the event loop
+ * handles other work. Readers then see the revision before the transaction.
  */
 export class MvccStore implements History, StoreState {
   readonly backend: Backend;
@@ -104,7 +110,10 @@ export class MvccStore implements History, StoreState {
   private inTransaction = false;
   /** Counts the changes in the open transaction. */
   private changeCount = 0;
-  /** Holds the events of the open transaction. It is undefined when there are no watchers or when the transaction has been suspended. */
+  /**
+   * Holds the events of the open transaction. It is undefined when there are no watchers or when the transaction has
+   * been suspended.
+   */
   private events: StoreEvent[] | undefined;
   /** It is true when the open transaction has been suspended at least once. */
   private isLong = false;
@@ -112,7 +121,10 @@ export class MvccStore implements History, StoreState {
   isSuspended = false;
   currentRevision = 1;
   compactRevision = -1;
-  /** Counts the compaction requests that no autopilot has proposed, including those for a compacted revision. The applier updates it. */
+  /**
+   * Counts the compaction requests that no autopilot has proposed, including those for a compacted revision. The
+   * applier updates it.
+   */
   clientCompactions = 0;
 
   constructor(deps: StoreDeps, options: StoreOptions = {}) {
@@ -146,7 +158,10 @@ export class MvccStore implements History, StoreState {
     this.compactor.stop();
   }
 
-  /** Returns the revision that reads see. It is the revision of the open transaction if that has changed something and is not suspended. */
+  /**
+   * Returns the revision that reads see. It is the revision of the open transaction if that has changed something and
+   * is not suspended.
+   */
   get readRevision(): number {
     return this.changeCount > 0 && !this.isSuspended ? this.currentRevision + 1 : this.currentRevision;
   }
@@ -164,7 +179,8 @@ export class MvccStore implements History, StoreState {
   }
 
   /**
-   * @returns the steps that must finish before the next transaction begins. After a long transaction, they move the watchers to catch-up.
+   * @returns the steps that must finish before the next transaction begins. After a long transaction, they move the
+   * watchers to catch-up.
    */
   end(): Steps<void> | undefined {
     assert(this.inTransaction, 'no write transaction is open');
@@ -250,7 +266,10 @@ export class MvccStore implements History, StoreState {
     return call.prevKv ? prevKv : undefined;
   }
 
-  /** Deletes the keys that exist in the interval, in the open transaction. `rangeEnd` has the same meaning as in the API. */
+  /**
+   * Deletes the keys that exist in the interval, in the open transaction. `rangeEnd` has the same meaning as in the
+   * API.
+   */
   deleteRange(key: Uint8Array, rangeEnd: Uint8Array, wantPrevKvs: boolean): DeleteResult {
     return finishSteps(this.deleteRangeInSteps(key, rangeEnd, wantPrevKvs));
   }
@@ -291,8 +310,8 @@ export class MvccStore implements History, StoreState {
   }
 
   /**
-   * Deletes those of the latin1 keys that exist, in the given order, in the open transaction, because their lease is revoked. It does not
-   * detach them one by one, because the lessor removes the whole lease.
+   * Deletes those of the latin1 keys that exist, in the given order, in the open transaction, because their lease is
+   * revoked. It does not detach them one by one, because the lessor removes the whole lease.
    */
   *deleteLeaseKeys(lease: bigint, keys: readonly string[]): Steps<void> {
     let scratch = new Uint8Array(256);
@@ -315,8 +334,8 @@ export class MvccStore implements History, StoreState {
   }
 
   /**
-   * Reads a range in one synchronous call, no matter how long it takes. The bytes belong to the store. Use {@link openRange} to read a long
-   * range in slices.
+   * Reads a range in one synchronous call, no matter how long it takes. The bytes belong to the store. Use
+   * {@link openRange} to read a long range in slices.
    */
   range(request: etcdserverpb.RangeRequest): RangeResult | ErrorSymbol {
     if (isPlainGet(request)) {
@@ -341,7 +360,9 @@ export class MvccStore implements History, StoreState {
     return reader.error ?? reader.result;
   }
 
-  /** Opens a reader for the range at the requested revision or at the current one. The caller must finish or close it. */
+  /**
+   * Opens a reader for the range at the requested revision or at the current one. The caller must finish or close it.
+   */
   openRange(request: etcdserverpb.RangeRequest): RangeReader | ErrorSymbol {
     const { revision } = request;
     if (revision > this.currentRevision) return 'ErrGRPCFutureRev';
@@ -350,7 +371,10 @@ export class MvccStore implements History, StoreState {
     return new RangeReader(this, request, this.pins);
   }
 
-  /** Returns the encoded KeyValue of a key now, or undefined when the key does not exist. This is the fast path for single-key reads. */
+  /**
+   * Returns the encoded KeyValue of a key now, or undefined when the key does not exist. This is the fast path for
+   * single-key reads.
+   */
   get(key: Uint8Array, start = 0, end: number = key.length): Uint8Array | undefined {
     if (this.isSuspended) return this.getCommitted(key, start, end);
     const id = this.liveId(key, start, end);
@@ -373,7 +397,10 @@ export class MvccStore implements History, StoreState {
     return this.record(index.foundMain, index.foundSub);
   }
 
-  /** Returns the create revision and the version of a key at its change (main, sub). The result is valid until the next call. */
+  /**
+   * Returns the create revision and the version of a key at its change (main, sub). The result is valid until the next
+   * call.
+   */
   metadataOf(id: number, main: number, sub: number): KeyMetadata {
     const { index, metadata } = this;
     const source = this.isNewest(id, main, sub) ? undefined : this.fields.read(this.record(main, sub));
@@ -414,7 +441,8 @@ export class MvccStore implements History, StoreState {
   /**
    * Compacts the history below `revision`. Readers lose it at once, and the disk space is freed in the background.
    *
-   * `physical` resolves when everything compacted so far is deleted and committed. It is also set when the revision is already compacted.
+   * `physical` resolves when everything compacted so far is deleted and committed. It is also set when the revision is
+   * already compacted.
    */
   compact(revision: number): { readonly error?: ErrorSymbol; readonly physical: Promise<void> } {
     if (revision <= this.compactRevision) return { error: 'ErrGRPCCompacted', physical: this.compactor.whenIdle() };
@@ -429,8 +457,8 @@ export class MvccStore implements History, StoreState {
   }
 
   /**
-   * Returns whether the last compaction has deleted everything. Like etcd, it compares the stored revisions of started and finished
-   * compactions.
+   * Returns whether the last compaction has deleted everything. Like etcd, it compares the stored revisions of started
+   * and finished compactions.
    */
   private isCompactionFinished(): boolean {
     const scheduled = this.backend.get(BucketId.meta, latin1ToBytes(MetaKey.scheduledCompactRevision));
@@ -479,7 +507,8 @@ export class MvccStore implements History, StoreState {
     this.superseded.compact(compacted);
     // Revision 0 means that there was no compaction, or one that deleted nothing.
     if (scheduled <= compacted || scheduled === 0) return;
-    // The process ended during a compaction. Reads below its revision failed before the restart, so they must fail now too.
+    // The process ended during a compaction. Reads below its revision failed before the restart, so they must fail now
+    // too.
     this.compactRevision = scheduled;
     this.superseded.compact(scheduled);
     this.compactor.schedule(scheduled);

@@ -6,10 +6,11 @@ const chunkBits = 12;
 const chunkMask = (1 << chunkBits) - 1;
 
 /**
- * Counts the bytes that compactions can free. A compaction at or after a revision frees the records that this revision has overwritten or
- * deleted, and a compaction after it frees its tombstones.
+ * Counts the bytes that compactions can free. A compaction at or after a revision frees the records that this revision
+ * has overwritten or deleted, and a compaction after it frees its tombstones.
  *
- * The total is exact. Marks relate it to revisions, so the share of a compaction is too low by less than {@link markBytes}.
+ * The total is exact. Marks relate it to revisions, so the share of a compaction is too low by less than
+ * {@link markBytes}.
  */
 export class SupersededRecords {
   /** Counts all superseded records since the store was opened, including those that it has loaded. */
@@ -60,7 +61,10 @@ export class SupersededRecords {
     this.unmarkedBytes = 0;
   }
 
-  /** Returns the first marked revision whose compaction leaves at most `bytesMax`, or undefined if no compaction is needed for that. */
+  /**
+   * Returns the first marked revision whose compaction leaves at most `bytesMax`, or undefined if no compaction is
+   * needed for that.
+   */
   revisionLeaving(bytesMax: number): number | undefined {
     if (this.bytes <= Math.max(bytesMax, 0)) return undefined;
     return this.markRevisions[firstAtLeast(this.markTotals, this.totalBytes - bytesMax)] ?? this.lastRevision;

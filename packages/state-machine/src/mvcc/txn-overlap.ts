@@ -2,8 +2,8 @@ import type { etcdserverpb } from '@quorate/api';
 import { latin1FromBytes } from '@quorate/base';
 
 /**
- * Describes an interval [start, end) of latin1 keys. As in etcd, a delete without an upper bound does not count as an overlap, so no
- * interval represents it.
+ * Describes an interval [start, end) of latin1 keys. As in etcd, a delete without an upper bound does not count as an
+ * overlap, so no interval represents it.
  */
 interface Interval {
   readonly start: string;
@@ -17,9 +17,9 @@ interface Changes {
 }
 
 /**
- * Returns whether a branch may change a key twice: by two puts at one level, by a put and a delete at one level, or by a conflict with a
- * nested transaction. As in etcd, deletes may overlap deletes, the two branches of a nested transaction may change the same keys, and a
- * later nested delete may cover an earlier nested put.
+ * Returns whether a branch may change a key twice: by two puts at one level, by a put and a delete at one level, or by
+ * a conflict with a nested transaction. As in etcd, deletes may overlap deletes, the two branches of a nested
+ * transaction may change the same keys, and a later nested delete may cover an earlier nested put.
  */
 export function hasOverlap(operations: readonly etcdserverpb.RequestOp[]): boolean {
   return collectChanges(operations) === undefined;
@@ -47,7 +47,8 @@ function collectChanges(operations: readonly etcdserverpb.RequestOp[]): Changes 
     const key = latin1FromBytes(request.key);
     if (puts.has(key) || nested.puts.has(key) || covers(ownDeletes, key) || covers(nested.deletes, key))
       return undefined;
-    // A put may be inside a delete without an upper bound, unless it needs the old value or lease, which the delete may have removed.
+    // A put may be inside a delete without an upper bound, unless it needs the old value or lease, which the delete may
+    // have removed.
     if ((request.ignoreValue || request.ignoreLease) && openDeleteStarts?.some((start) => key >= start))
       return undefined;
     puts.add(key);
@@ -57,7 +58,9 @@ function collectChanges(operations: readonly etcdserverpb.RequestOp[]): Changes 
   return nested;
 }
 
-/** Adds the changes of both branches of a nested transaction to those of earlier ones. Returns false when they conflict. */
+/**
+ * Adds the changes of both branches of a nested transaction to those of earlier ones. Returns false when they conflict.
+ */
 function addNested(request: etcdserverpb.TxnRequest, earlier: Changes, ownDeletes: readonly Interval[]): boolean {
   const branches: Changes[] = [];
   for (const operations of [request.success, request.failure]) {

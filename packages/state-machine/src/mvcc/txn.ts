@@ -8,13 +8,14 @@ import type { KeyMetadata } from './store-state.ts';
 const { CompareResult, CompareTarget } = etcdserverpb;
 
 /**
- * Describes the result of a transaction. The responses of the operations have their headers. The caller adds the header of the whole
- * response.
+ * Describes the result of a transaction. The responses of the operations have their headers. The caller adds the header
+ * of the whole response.
  */
 export interface TxnResult {
   readonly succeeded: boolean;
   /**
-   * Holds one encoded etcdserverpb.ResponseOp per operation of the executed branch. It is empty when the caller does not want responses.
+   * Holds one encoded etcdserverpb.ResponseOp per operation of the executed branch. It is empty when the caller does
+   * not want responses.
    */
   readonly responses: Uint8Array[];
 }
@@ -31,7 +32,10 @@ interface TxnRun {
   readonly isReadOnly: boolean;
   /** It is false on a member where no client waits for the response. Such a member skips the ranges. */
   readonly wantsResponses: boolean;
-  /** Tells for each transaction whether its compares succeeded. A nested transaction follows its parent, in the order of the operations. */
+  /**
+   * Tells for each transaction whether its compares succeeded. A nested transaction follows its parent, in the order of
+   * the operations.
+   */
   readonly path: boolean[];
   /** Holds the position in {@link path} of the next transaction. */
   pathIndex: number;
@@ -43,8 +47,8 @@ interface TxnRun {
 /**
  * Executes a transaction of a log entry, which {@link checkTxnRequest} has accepted.
  *
- * It first evaluates the compares and checks every operation on the chosen path against the state before the transaction. After that
- * nothing can fail, and the operations run in order at one revision.
+ * It first evaluates the compares and checks every operation on the chosen path against the state before the
+ * transaction. After that nothing can fail, and the operations run in order at one revision.
  */
 export function* writeTxn(
   store: MvccStore,
@@ -63,7 +67,10 @@ export function* writeTxn(
   return result;
 }
 
-/** Executes a read-only transaction. All of it reads the revision at which it began, even if entries are applied between its steps. */
+/**
+ * Executes a read-only transaction. All of it reads the revision at which it began, even if entries are applied between
+ * its steps.
+ */
 export function* readTxn(store: MvccStore, request: etcdserverpb.TxnRequest): Steps<TxnResult | ErrorSymbol> {
   const run = startRun(store, true, true);
   const pin = store.pins.add(run.revision);
@@ -80,7 +87,9 @@ export function* readTxn(store: MvccStore, request: etcdserverpb.TxnRequest): St
   }
 }
 
-/** Executes any transaction that {@link checkTxnRequest} accepts, in one synchronous call, no matter how long it takes. */
+/**
+ * Executes any transaction that {@link checkTxnRequest} accepts, in one synchronous call, no matter how long it takes.
+ */
 export function runTxn(
   store: MvccStore,
   request: etcdserverpb.TxnRequest,
@@ -146,7 +155,10 @@ function* precheck(run: TxnRun, request: etcdserverpb.TxnRequest): Steps<ErrorSy
   return undefined;
 }
 
-/** Checks a negative revision too, as etcd does in transactions. A plain range request reads the current revision instead. */
+/**
+ * Checks a negative revision too, as etcd does in transactions. A plain range request reads the current revision
+ * instead.
+ */
 function precheckRange(store: MvccStore, revision: number): ErrorSymbol | undefined {
   if (revision === 0) return undefined;
   if (revision > store.currentRevision) return 'ErrGRPCFutureRev';
@@ -246,8 +258,8 @@ function holdsForKey(run: TxnRun, compare: etcdserverpb.Compare): boolean {
 }
 
 /**
- * Evaluates a compare for the key that the index found last, or for a missing key when `id` is 0. Create revision, mod revision, version
- * and lease of a missing key are 0. A compare of its value always fails.
+ * Evaluates a compare for the key that the index found last, or for a missing key when `id` is 0. Create revision, mod
+ * revision, version and lease of a missing key are 0. A compare of its value always fails.
  */
 function holdsFor({ store }: TxnRun, compare: etcdserverpb.Compare, id: number): boolean {
   const { index } = store;

@@ -26,7 +26,9 @@ export interface BatchPart {
   readonly nextRevision: number;
 }
 
-/** Groups the watchers of one scan that have the same interval, flags and next revision. They share one batch of events. */
+/**
+ * Groups the watchers of one scan that have the same interval, flags and next revision. They share one batch of events.
+ */
 export class CatchUpGroup implements ListItem {
   readonly scan: GroupScan;
   readonly name: string;
@@ -79,8 +81,9 @@ export class CatchUpGroup implements ListItem {
   }
 
   /**
-   * Divides the batch into parts of about `bytesMax`, including previous key-values. A part has at least one revision. So a large value has
-   * a response of its own and need not be copied, and the previous key-values in memory are limited.
+   * Divides the batch into parts of about `bytesMax`, including previous key-values. A part has at least one revision.
+   * So a large value has a response of its own and need not be copied, and the previous key-values in memory are
+   * limited.
    */
   *parts(history: History, bytesMax: number): Generator<BatchPart> {
     const { events, revisions } = this;
@@ -147,7 +150,10 @@ export class CatchUpGroup implements ListItem {
     this.clearBatch();
   }
 
-  /** Returns the events that {@link encodeLongRevision} has collected and removes them. Returns undefined when there are none. */
+  /**
+   * Returns the events that {@link encodeLongRevision} has collected and removes them. Returns undefined when there are
+   * none.
+   */
   drainLongRevision(): { readonly body: Uint8Array; readonly count: number } | undefined {
     if (this.longCount === 0) return undefined;
     const encoded = { body: concatBytes(this.longBodies), count: this.longCount };

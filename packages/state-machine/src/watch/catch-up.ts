@@ -30,13 +30,13 @@ const scansMax = 16;
 /** A watcher may join a scan that is at most this many revisions before the revision that the watcher needs. */
 const joinDistanceMax = 1000;
 /**
- * There are this many visits between two checks of the clock. It must be a power of two. Reading a change and adding it to a group are one
- * visit each.
+ * There are this many visits between two checks of the clock. It must be a power of two. Reading a change and adding it
+ * to a group are one visit each.
  */
 const visitsPerClockCheck = 64;
 /**
- * A revision with more changes is read and encoded in steps of this size. As in etcd, each watcher still receives the whole revision in one
- * response.
+ * A revision with more changes is read and encoded in steps of this size. As in etcd, each watcher still receives the
+ * whole revision in one response.
  */
 const changesPerStep = 1024;
 /** Limits the size of all batches of a scan. When they exceed it, the scan sends them early. */
@@ -45,8 +45,8 @@ const scanBytesMax = 16 * 1024 * 1024;
 /**
  * Reads the history for unsynced watchers until they have caught up, in slices of a few milliseconds.
  *
- * Watchers with similar next revisions share one scan of the history. The scans run in turns, so that a long scan does not delay a short
- * one.
+ * Watchers with similar next revisions share one scan of the history. The scans run in turns, so that a long scan does
+ * not delay a short one.
  */
 export class CatchUp {
   private readonly slices: SliceScheduler;
@@ -157,8 +157,8 @@ export class CatchUp {
   }
 
   /**
-   * Assigns waiting watchers to scans as long as the slice lasts. No scan starts before all of them are assigned, so that they can share
-   * it. All watchers that find no scan share the last one.
+   * Assigns waiting watchers to scans as long as the slice lasts. No scan starts before all of them are assigned, so
+   * that they can share it. All watchers that find no scan share the last one.
    */
   private assignWaiting(): void {
     if (this.scans.length >= scansMax) return;
@@ -214,8 +214,8 @@ export class CatchUp {
   }
 
   /**
-   * Reads whole revisions until a batch is full, the slice is over or a long revision begins. The caller sends the batches afterwards,
-   * because sending also reads the history, for previous key-values.
+   * Reads whole revisions until a batch is full, the slice is over or a long revision begins. The caller sends the
+   * batches afterwards, because sending also reads the history, for previous key-values.
    */
   private read(scan: SharedScan, to: number): void {
     let reading = scan.cursor - 1;
@@ -341,8 +341,8 @@ export class CatchUp {
   }
 
   /**
-   * Sends one part to the watchers of a group. A watcher leaves the scan if its stream was full before, or if it is full now and there is
-   * more to send.
+   * Sends one part to the watchers of a group. A watcher leaves the scan if its stream was full before, or if it is
+   * full now and there is more to send.
    */
   private send(group: CatchUpGroup, part: BatchPart, isLast: boolean): void {
     for (let i = group.watchers.length - 1; i >= 0; i--) {

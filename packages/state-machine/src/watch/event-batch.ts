@@ -13,7 +13,8 @@ const filterFlags = WatchFlags.noPut | WatchFlags.noDelete;
 const copiedBodyBytesMax = 1024;
 
 /**
- * A larger key-value is sent from the memory of the store. A smaller one is copied, because a view of it would keep a whole page in memory.
+ * A larger key-value is sent from the memory of the store. A smaller one is copied, because a view of it would keep a
+ * whole page in memory.
  */
 const sharedBytesMin = 8 * 1024;
 
@@ -25,8 +26,8 @@ export function passesFilters(flags: number, event: StoreEvent): boolean {
 /**
  * Encodes the events of one response for many watchers. It encodes them at most once per combination of flags.
  *
- * It also reuses the last response while the flags and the watch id are the same. That is common, because most streams have a single
- * watcher with id 0.
+ * It also reuses the last response while the flags and the watch id are the same. That is common, because most streams
+ * have a single watcher with id 0.
  */
 export class EventBatch {
   private readonly encoder: ResponseEncoder;
@@ -53,8 +54,8 @@ export class EventBatch {
   }
 
   /**
-   * Starts a new batch. `revisions` is necessary when the revisions of the events differ from `headerRevision`. `previous` has the previous
-   * key-values if the caller has read them already.
+   * Starts a new batch. `revisions` is necessary when the revisions of the events differ from `headerRevision`.
+   * `previous` has the previous key-values if the caller has read them already.
    */
   begin(
     history: History,
@@ -95,8 +96,8 @@ export class EventBatch {
   }
 
   /**
-   * Returns the encoded events for these flags, or an empty array when there are none. For a single large event it returns only the
-   * key-value.
+   * Returns the encoded events for these flags, or an empty array when there are none. For a single large event it
+   * returns only the key-value.
    */
   body(flags: number): Uint8Array {
     return this.bodies[flags] ?? this.makeBody(flags);

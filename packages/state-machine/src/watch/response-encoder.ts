@@ -6,11 +6,12 @@ import { type HeaderWriter, headerBytesMax } from './response-header.ts';
 /*
  * This is etcdserverpb.WatchResponse, with its fields in tag order and without zero fields:
  *
- *     0a len header | 10 watch_id | 18 01 created | 20 01 canceled | 28 compact_revision | 32 len cancel_reason | 38 01 fragment
+ *     0a len header | 10 watch_id | 18 01 created | 20 01 canceled | 28 compact_revision
+ *                   | 32 len cancel_reason | 38 01 fragment
  *     then per event: 5a len ( 08 01 if DELETE | 12 len KeyValue | 1a len previous KeyValue )
  *
- * The head is everything up to `fragment`, and the body is the events. A body is encoded once and shared by all watchers that get its
- * events.
+ * The head is everything up to `fragment`, and the body is the events. A body is encoded once and shared by all
+ * watchers that get its events.
  */
 
 export interface ControlFields {
@@ -77,7 +78,9 @@ export class ResponseEncoder {
     return slab.subarray(start, at);
   }
 
-  /** Returns uninitialized memory of the given size, which the caller must fill. A large block is not part of a slab. */
+  /**
+   * Returns uninitialized memory of the given size, which the caller must fill. A large block is not part of a slab.
+   */
   allocate(bytes: number): Uint8Array {
     if (bytes > slabBytes / 8) return allocateUnsafe(bytes);
     const slab = this.reserve(bytes);
@@ -166,8 +169,8 @@ function writeBytes(tag: number, bytes: Uint8Array, target: Uint8Array, position
 }
 
 /**
- * Splits a body between events into fragments that share its memory. Each fragment has at least one event and as many as fit below
- * `fragmentBytes`.
+ * Splits a body between events into fragments that share its memory. Each fragment has at least one event and as many
+ * as fit below `fragmentBytes`.
  */
 export function splitBody(body: Uint8Array, fragmentBytes: number): Uint8Array[] {
   const fragments: Uint8Array[] = [];

@@ -2,8 +2,8 @@ import { writeVarint, writeVarint64 } from '@quorate/api';
 import { allocateUnsafe, copyBytes } from '@quorate/base';
 
 /**
- * Writes the fields of an etcdserverpb.ResponseHeader { 1 cluster_id, 2 member_id, 3 revision, 4 raft_term } at `position` and returns the
- * position after them. It writes at most {@link headerBytesMax} bytes.
+ * Writes the fields of an etcdserverpb.ResponseHeader { 1 cluster_id, 2 member_id, 3 revision, 4 raft_term } at
+ * `position` and returns the position after them. It writes at most {@link headerBytesMax} bytes.
  */
 export type HeaderWriter = (revision: number, target: Uint8Array, position: number) => number;
 

@@ -3,8 +3,8 @@ import { type Clock, type Counter, exponentialBounds, type Histogram, type Metri
 const bounds = exponentialBounds(0.001, 2, 14);
 
 /**
- * Measures how long it takes to encode and queue the responses of the watch streams, under the metric names of etcd's send loop. Responses
- * with the same events are measured together, and each counts with their mean.
+ * Measures how long it takes to encode and queue the responses of the watch streams, under the metric names of etcd's
+ * send loop. Responses with the same events are measured together, and each counts with their mean.
  */
 export class SendTimes {
   private readonly clock: Clock;

@@ -7,8 +7,8 @@ export class SharedScan {
   /** Holds the first revision that has not been read. */
   cursor: number;
   /**
-   * The scan reads a revision with very many changes separately and encodes it while it reads. In state `reading` it is the revision at the
-   * cursor. In state `sending` it is the revision before the cursor, and the groups have all of it.
+   * The scan reads a revision with very many changes separately and encodes it while it reads. In state `reading` it is
+   * the revision at the cursor. In state `sending` it is the revision before the cursor, and the groups have all of it.
    */
   longRevision: 'none' | 'reading' | 'sending' = 'none';
   /** Holds the position of the first change of the long revision that has not been read. */
@@ -33,7 +33,8 @@ export class SharedScan {
   add(watcher: Watcher): void {
     const name = groupName(watcher);
     let group = this.groupsByName.get(name);
-    // When the scan has passed the group's `fromRevision`, the group may have collected or sent events. New watchers must not join it then.
+    // When the scan has passed the group's `fromRevision`, the group may have collected or sent events. New watchers
+    // must not join it then.
     if (group === undefined || this.cursor > group.fromRevision) {
       group = new CatchUpGroup(this, name, watcher);
       this.groupsByName.set(name, group);

@@ -26,8 +26,8 @@ export function appendItem<T extends ListItem>(items: T[], item: T): void {
 }
 
 /**
- * Removes `item` by moving the last item to its position. A loop from the end to the start therefore still visits all other items, and at
- * worst one of them twice.
+ * Removes `item` by moving the last item to its position. A loop from the end to the start therefore still visits all
+ * other items, and at worst one of them twice.
  */
 export function removeItem<T extends ListItem>(items: T[], item: T): void {
   const last = items.pop();

@@ -1,17 +1,21 @@
 export interface WatchHubOptions {
-  /** A response of at least this size is fragmented if the watcher requested fragments. It is max-request-bytes + 512 KiB. */
+  /**
+   * A response of at least this size is fragmented if the watcher requested fragments. It is max-request-bytes + 512
+   * KiB.
+   */
   readonly fragmentBytes?: number;
   /** A stream sends progress notifications at this interval, plus a random part of up to a tenth. */
   readonly progressIntervalMs?: number;
   /**
-   * One slice reads and dispatches at most this many changes. The limit ends the slice in a simulation, where the clock does not advance.
+   * One slice reads and dispatches at most this many changes. The limit ends the slice in a simulation, where the clock
+   * does not advance.
    */
   readonly changesPerSliceMax?: number;
   /** One response of catch-up has at most this many revisions. */
   readonly revisionsPerBatchMax?: number;
   /**
-   * Limits the key-values, including previous ones, in a response of catch-up that has more than one revision. Each stream may queue one
-   * response even if its client does not read, so this limits the memory of many such streams.
+   * Limits the key-values, including previous ones, in a response of catch-up that has more than one revision. Each
+   * stream may queue one response even if its client does not read, so this limits the memory of many such streams.
    */
   readonly batchBytesMax?: number;
 }

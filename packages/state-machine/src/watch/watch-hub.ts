@@ -43,11 +43,11 @@ const defaults: Required<WatchHubOptions> = {
 };
 
 /**
- * Manages all watchers of a member. It sends the events of each write transaction to the synced watchers at once. Unsynced watchers read
- * the history until they have caught up.
+ * Manages all watchers of a member. It sends the events of each write transaction to the synced watchers at once.
+ * Unsynced watchers read the history until they have caught up.
  *
- * The hub stores no events. A watcher whose stream is full becomes unsynced and reads the history later, so a slow client loses no events
- * and needs no memory here.
+ * The hub stores no events. A watcher whose stream is full becomes unsynced and reads the history later, so a slow
+ * client loses no events and needs no memory here.
  */
 export class WatchHub implements ChangeObserver, CatchUpHost {
   readonly clock: Clock;
@@ -56,7 +56,10 @@ export class WatchHub implements ChangeObserver, CatchUpHost {
   readonly sendTimes: SendTimes;
   readonly options: Required<WatchHubOptions>;
   private currentHistory: History;
-  /** Holds the revision of the last transaction that the store has reported. Watchers that were synced then have all events up to it. */
+  /**
+   * Holds the revision of the last transaction that the store has reported. Watchers that were synced then have all
+   * events up to it.
+   */
   private notifiedRevision: number;
   private readonly index = new SubscriptionIndex<Watcher>();
   private readonly batch: EventBatch;
@@ -66,7 +69,10 @@ export class WatchHub implements ChangeObserver, CatchUpHost {
   private readonly matches: Subscription<Watcher>[] = [];
   private readonly found: Subscription<Watcher>[] = [];
 
-  /** It is true while a long transaction moves synced watchers to catch-up. Some watchers that count as synced then lack its revision. */
+  /**
+   * It is true while a long transaction moves synced watchers to catch-up. Some watchers that count as synced then lack
+   * its revision.
+   */
   isMarkingUnsynced = false;
   private watcherCount = 0;
   private syncedCount = 0;
@@ -133,8 +139,8 @@ export class WatchHub implements ChangeObserver, CatchUpHost {
   }
 
   /**
-   * Moves all synced watchers to catch-up, which reads the revision from the history in slices. Neither many changes nor many watchers then
-   * block the event loop.
+   * Moves all synced watchers to catch-up, which reads the revision from the history in slices. Neither many changes
+   * nor many watchers then block the event loop.
    */
   *changedWithoutEvents(revision: number): Steps<void> {
     assert(revision > this.notifiedRevision, 'the store tells of revisions in ascending order');
@@ -166,8 +172,8 @@ export class WatchHub implements ChangeObserver, CatchUpHost {
   }
 
   /**
-   * Replaces the history when a leader's snapshot has replaced the store. The watchers remain and read the events that they missed from the
-   * new history. Those whose next revision is compacted there are canceled.
+   * Replaces the history when a leader's snapshot has replaced the store. The watchers remain and read the events that
+   * they missed from the new history. Those whose next revision is compacted there are canceled.
    */
   restore(history: History): void {
     this.currentHistory = history;
@@ -187,7 +193,10 @@ export class WatchHub implements ChangeObserver, CatchUpHost {
     this.compacted(history.compactRevision);
   }
 
-  /** Adds a new watcher of a stream, whose created response has been sent. It receives all events from `nextRevision` on. */
+  /**
+   * Adds a new watcher of a stream, whose created response has been sent. It receives all events from `nextRevision`
+   * on.
+   */
   register(watcher: Watcher): void {
     this.watcherCount++;
     this.watcherGauge.set(this.watcherCount);
@@ -264,7 +273,9 @@ export class WatchHub implements ChangeObserver, CatchUpHost {
     this.unsyncedCount++;
   }
 
-  /** Assigns the events of the revision to the subscriptions that cover their keys, and collects those subscriptions. */
+  /**
+   * Assigns the events of the revision to the subscriptions that cover their keys, and collects those subscriptions.
+   */
   private groupEvents(events: readonly StoreEvent[]): void {
     const { matches, found } = this;
     for (const event of events) {

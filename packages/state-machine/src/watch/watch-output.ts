@@ -1,11 +1,12 @@
 /** Sends the responses of a watch stream. The RPC layer implements it and only frames the messages. */
 export interface WatchOutput {
   /**
-   * Queues one encoded WatchResponse, which is `head` followed by `body` (often empty). It accepts the response even if it returns false,
-   * like a stream of Node.
+   * Queues one encoded WatchResponse, which is `head` followed by `body` (often empty). It accepts the response even if
+   * it returns false, like a stream of Node.
    *
-   * False means that the buffer is full. The watch stream then waits for the drain callback, but first sends the remaining fragments of the
-   * same response. Both arrays never change and may be shared with other streams. This method must not call the watch stream.
+   * False means that the buffer is full. The watch stream then waits for the drain callback, but first sends the
+   * remaining fragments of the same response. Both arrays never change and may be shared with other streams. This
+   * method must not call the watch stream.
    */
   send(head: Uint8Array, body: Uint8Array): boolean;
 

@@ -44,7 +44,9 @@ function createRequest({ key = 'foo', rangeEnd = '', ...rest }: CreateFields = {
   };
 }
 
-/** Describes a response as `id@revision`, the fields that are set, and the events as `key@mod`, with `-` before deletes. */
+/**
+ * Describes a response as `id@revision`, the fields that are set, and the events as `key@mod`, with `-` before deletes.
+ */
 function summarize(response: DecodedResponse): string {
   const parts = [`${response.watchId}@${response.revision}`];
   if (response.created) parts.push('created');
@@ -484,7 +486,8 @@ test('a slice of catch-up ends when its time is over', () => {
     total += events;
   }
   assert.equal(total, 2000);
-  // The clock advances by 1 ms per check, so two checks end a slice. There is one check per 64 visits, and each event needs two visits.
+  // The clock advances by 1 ms per check, so two checks end a slice. There is one check per 64 visits, and each event
+  // needs two visits.
   assert.ok(most <= 128, `${most} events in one slice`);
 });
 

@@ -38,7 +38,10 @@ export interface WatchCreate {
 }
 
 export interface StreamOptions {
-  /** Checks the permission for key and range end as the client sent them. A returned text rejects the watch with that reason. */
+  /**
+   * Checks the permission for key and range end as the client sent them. A returned text rejects the watch with that
+   * reason.
+   */
   readonly authorize?: (key: Uint8Array, rangeEnd: Uint8Array) => string | undefined;
   /** Receives each watch that was created for the client. */
   readonly onCreated?: (watchId: WatchId, request: WatchCreate) => void;
@@ -50,7 +53,10 @@ export const watchCancelReason = {
   duplicateId: 'mvcc: duplicate watch ID provided on the WatchStream',
 } as const;
 
-/** A response that belongs to no watcher has this watch id: a rejected create request or the response to a progress request. */
+/**
+ * A response that belongs to no watcher has this watch id: a rejected create request or the response to a progress
+ * request.
+ */
 export const noWatchId = -1;
 
 /** When this many responses without events are queued, the server stops reading requests of the stream. */
@@ -85,8 +91,8 @@ function watchFlagsOf(request: WatchCreate): number {
 /**
  * Manages the watchers of one client stream. Its request methods must be called in the order of the client's requests.
  *
- * A request method returns false when too many responses are queued because the output is full. The caller must then stop reading requests
- * until {@link isBacklogged} is false, which the drain of the output causes.
+ * A request method returns false when too many responses are queued because the output is full. The caller must then
+ * stop reading requests until {@link isBacklogged} is false, which the drain of the output causes.
  */
 export class WatchStream {
   /** Counts the watchers in state `synced`. The hub updates it. */
@@ -117,7 +123,10 @@ export class WatchStream {
     return this.isOutputFull;
   }
 
-  /** Checks the output again. It can be full although this stream sent little, because all streams together have a limit too. */
+  /**
+   * Checks the output again. It can be full although this stream sent little, because all streams together have a limit
+   * too.
+   */
   hasCapacity(): boolean {
     if (!this.isOutputFull && !this.output.hasCapacity()) this.isOutputFull = true;
     return !this.isOutputFull;
@@ -171,7 +180,9 @@ export class WatchStream {
     return !this.isBacklogged;
   }
 
-  /** Sends a progress response only if every watcher is synced. As in etcd, the client must otherwise request it again. */
+  /**
+   * Sends a progress response only if every watcher is synced. As in etcd, the client must otherwise request it again.
+   */
   requestProgress(): boolean {
     const current = this.hub.history.currentRevision;
     const isSynced = this.syncedCount === this.watchers.size && !this.hub.isMarkingUnsynced;
@@ -194,8 +205,8 @@ export class WatchStream {
   }
 
   /**
-   * Sends the events of the batch to the watcher. Only the hub calls it, when the output is not full and the batch has events for this
-   * watcher.
+   * Sends the events of the batch to the watcher. Only the hub calls it, when the output is not full and the batch has
+   * events for this watcher.
    */
   sendEvents(watcher: Watcher, batch: EventBatch): void {
     batch.prepare(watcher.flags, watcher.id);
@@ -224,7 +235,10 @@ export class WatchStream {
     }
   }
 
-  /** Returns a free id. The counter never goes back, so a new watcher does not get the id that was assigned to a canceled one. */
+  /**
+   * Returns a free id. The counter never goes back, so a new watcher does not get the id that was assigned to a
+   * canceled one.
+   */
   private nextWatchId(): number {
     while (this.watchers.has(this.nextAutoId)) this.nextAutoId++;
     return this.nextAutoId++;
@@ -270,7 +284,10 @@ export class WatchStream {
     });
   }
 
-  /** Sends the current revision to the synced watchers that requested progress notifications and had no events since the last tick. */
+  /**
+   * Sends the current revision to the synced watchers that requested progress notifications and had no events since the
+   * last tick.
+   */
   private progressTick(): void {
     this.progressTimer = undefined;
     const current = this.hub.history.currentRevision;

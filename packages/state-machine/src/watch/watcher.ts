@@ -45,7 +45,10 @@ export class Watcher implements ListItem {
   readonly startRevision: number;
 
   state: WatcherState = 'closed';
-  /** The watcher has received everything before this revision. In state `scanning`, the group has the current value instead. */
+  /**
+   * The watcher has received everything before this revision. In state `scanning`, the group has the current value
+   * instead.
+   */
   nextRevision: number;
   listIndex = -1;
   subscription: Subscription<Watcher> | undefined = undefined;

@@ -7,8 +7,8 @@ import { encodeRevisionKey } from './revision-key.ts';
 const notHashed: ReadonlySet<string> = new Set([MetaKey.consistentIndex, MetaKey.term, MetaKey.storageVersion]);
 
 /**
- * Computes the hash of etcd's `Hash` call: the CRC-32C over each bucket's name, keys and values in order, without separators. The content
- * of `reader` must not change meanwhile.
+ * Computes the hash of etcd's `Hash` call: the CRC-32C over each bucket's name, keys and values in order, without
+ * separators. The content of `reader` must not change meanwhile.
  */
 export async function hashBackend(clock: Clock, reader: BackendReader): Promise<number> {
   const slice = new Slice(clock);

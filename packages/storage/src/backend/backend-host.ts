@@ -5,7 +5,8 @@ export interface BackendHost {
   database(): Database;
   commit(): Promise<void>;
   /**
-   * Runs `work` while no batch is being committed and no other such work runs. Writes collect in the current batch meanwhile.
+   * Runs `work` while no batch is being committed and no other such work runs. Writes collect in the current batch
+   * meanwhile.
    * @throws CodedError backend/failed, backend/closed
    */
   withCommitsPaused<Result>(work: () => Promise<Result>): Promise<Result>;

@@ -169,7 +169,9 @@ for (const [index, options] of optionSets.entries()) {
   });
 }
 
-/** Checks that the model's image opens as a database file, and that a model loaded from this file has the same content. */
+/**
+ * Checks that the model's image opens as a database file, and that a model loaded from this file has the same content.
+ */
 async function assertSameImage(both: BackendAndModel): Promise<void> {
   const snapshot = await both.model.snapshot();
   const disk = new MemoryDisk();

@@ -1,8 +1,9 @@
 import type { PlainBucketId } from './bucket-id.ts';
 
 /**
- * Receives pairs in ascending key order; `false` ends the walk. The bytes never change and stay valid, but a value may be a view that
- * keeps a page of some KiB in memory: copy a value that you keep for long. The visitor must not write to the backend.
+ * Receives pairs in ascending key order; `false` ends the walk. The bytes never change and stay valid, but a value may
+ * be a view that keeps a page of some KiB in memory: copy a value that you keep for long. The visitor must not write to
+ * the backend.
  */
 export type PairVisitor = (key: Uint8Array, value: Uint8Array) => boolean | undefined;
 
@@ -19,14 +20,23 @@ export interface BackendReader {
   /** Returns the record with exactly this revision and kind. */
   getRevision(main: number, sub: number, tombstone?: boolean): Uint8Array | undefined;
 
-  /** Visits records from (fromMain, fromSub) up to, but not including, revision `toMain`. The visitor decides how long the walk takes. */
+  /**
+   * Visits records from (fromMain, fromSub) up to, but not including, revision `toMain`. The visitor decides how long
+   * the walk takes.
+   */
   rangeRevisions(fromMain: number, fromSub: number, toMain: number, visit: RevisionVisitor): void;
 
-  /** Does the same as {@link rangeRevisions} without filling the page cache, for long walks. A value is valid only during the visit. */
+  /**
+   * Does the same as {@link rangeRevisions} without filling the page cache, for long walks. A value is valid only
+   * during the visit.
+   */
   scanRevisions(fromMain: number, fromSub: number, toMain: number, visit: RevisionVisitor): void;
 }
 
-/** Shows the content of one commit; later writes are not visible. The database reuses none of its pages until the view is closed. */
+/**
+ * Shows the content of one commit; later writes are not visible. The database reuses none of its pages until the view
+ * is closed.
+ */
 export interface BackendView extends BackendReader {
   /** It is 0 when the content has no index. */
   readonly consistentIndex: number;
@@ -37,10 +47,15 @@ export interface BackendView extends BackendReader {
 /** A database image at one commit: a complete bbolt file. */
 export interface BackendSnapshot {
   readonly sizeBytes: number;
-  /** The index of the last entry that the image contains. It is at least the consistent index at the time of the call. */
+  /**
+   * The index of the last entry that the image contains. It is at least the consistent index at the time of the call.
+   */
   readonly consistentIndex: number;
   readonly consistentTerm: number;
-  /** Yields the image from its beginning; call it once. Each chunk belongs to the receiver. The file is read asynchronously, in chunks. */
+  /**
+   * Yields the image from its beginning; call it once. Each chunk belongs to the receiver. The file is read
+   * asynchronously, in chunks.
+   */
   chunks(): AsyncIterable<Uint8Array>;
   /** Allows the database to reuse the pages. Call it also after the last chunk. A second call does nothing. */
   close(): void;
@@ -60,9 +75,9 @@ export type BackendErrorCode =
   | 'backend/bad-copy';
 
 /**
- * The file of the store. Writes are collected in memory and committed together, so that requests do not wait for the disk; reads see them
- * at once. After a failed commit the backend is unusable: it calls `onFatal`, all pending promises reject, and writes throw
- * `backend/failed`.
+ * The file of the store. Writes are collected in memory and committed together, so that requests do not wait for the
+ * disk; reads see them at once. After a failed commit the backend is unusable: it calls `onFatal`, all pending promises
+ * reject, and writes throw `backend/failed`.
  */
 export interface Backend extends BackendReader {
   /** Adds the pair to the current batch and takes ownership of both arrays. Keys have 1 to 32768 bytes. */
@@ -76,16 +91,18 @@ export interface Backend extends BackendReader {
   deleteRevision(main: number, sub: number, tombstone: boolean): void;
 
   /**
-   * Declares that everything written so far is the effect of the entries up to `index`. The index and the term (0: no term) are written in
-   * the transaction that commits those writes, with the values that they have when the batch is closed. {@link commit} closes a batch, and
-   * so does the backend between turns of the event loop. Therefore an entry's writes and this call must run synchronously, or between
-   * {@link holdBatch} and {@link releaseBatch}. {@link consistentIndex} returns the value at once; reads of bucket `meta` return the
-   * committed one. An index of 0 is never written.
+   * Declares that everything written so far is the effect of the entries up to `index`. The index and the term (0: no
+   * term) are written in the transaction that commits those writes, with the values that they have when the batch is
+   * closed. {@link commit} closes a batch, and so does the backend between turns of the event loop. Therefore an
+   * entry's writes and this call must run synchronously, or between {@link holdBatch} and {@link releaseBatch}.
+   * {@link consistentIndex} returns the value at once; reads of bucket `meta` return the committed one. An index of 0
+   * is never written.
    */
   setConsistentIndex(index: number, term: number): void;
   /**
-   * Keeps the current batch open because the entry being applied needs several turns of the event loop. Until {@link releaseBatch} nothing
-   * is committed, and calls that commit first wait. If the backend is closed before that, it drops the batch: the log still has the entry.
+   * Keeps the current batch open because the entry being applied needs several turns of the event loop. Until
+   * {@link releaseBatch} nothing is committed, and calls that commit first wait. If the backend is closed before that,
+   * it drops the batch: the log still has the entry.
    */
   holdBatch(): void;
   /** Allows the batch to be committed: the entry is complete and its index is set. */
@@ -100,8 +117,8 @@ export interface Backend extends BackendReader {
   /** Counts the bytes that are written and not yet committed, with an allowance for each operation. */
   pendingBytes(): number;
   /**
-   * Resolves as soon as the pending bytes are not above the limit `pendingBytesMax`; the caller writes no more until then.
-   * Returns undefined when they are below it already, so that the usual case costs nothing.
+   * Resolves as soon as the pending bytes are not above the limit `pendingBytesMax`; the caller writes no more until
+   * then. Returns undefined when they are below it already, so that the usual case costs nothing.
    */
   whenBelow(): Promise<void> | undefined;
 
@@ -113,27 +130,31 @@ export interface Backend extends BackendReader {
   openReads(): number;
 
   /**
-   * Commits, then computes the CRC-32C over all committed buckets except `consistent_index`, `term` and `storageVersion` of bucket `meta`.
-   * The work is done in slices.
+   * Commits, then computes the CRC-32C over all committed buckets except `consistent_index`, `term` and
+   * `storageVersion` of bucket `meta`. The work is done in slices.
    */
   hash(): Promise<number>;
   /** Commits, then opens a view of that commit. */
   openView(): Promise<BackendView>;
   /** Commits, then makes a snapshot of that commit. */
   snapshot(): Promise<BackendSnapshot>;
-  /** Rewrites the file without its free pages. Reads, writes and commits continue meanwhile; commits wait only at the end. */
+  /**
+   * Rewrites the file without its free pages. Reads, writes and commits continue meanwhile; commits wait only at the
+   * end.
+   */
   defragment(): Promise<void>;
   /**
-   * Commits, then merges sparse leaves, moves pages to the front of the file and truncates it, in steps between the commits. A call during
-   * a pass joins it. The pass ends early when the backend is defragmented, retired or closed, when it fails, and when a view or snapshot
-   * keeps the pages: `isWorthShrinking` may then still be true, so wait before the next call.
+   * Commits, then merges sparse leaves, moves pages to the front of the file and truncates it, in steps between the
+   * commits. A call during a pass joins it. The pass ends early when the backend is defragmented, retired or closed,
+   * when it fails, and when a view or snapshot keeps the pages: `isWorthShrinking` may then still be true, so wait
+   * before the next call.
    * @throws CodedError bbolt/corrupt, and errors of reading the disk
    */
   shrink(): Promise<ShrinkResult>;
 
   /**
-   * Prepares for another database that gets the name of this file. A defragmentation would take the name back: this waits for the running
-   * one, and later ones fail.
+   * Prepares for another database that gets the name of this file. A defragmentation would take the name back: this
+   * waits for the running one, and later ones fail.
    */
   retire(): Promise<void>;
   /** Makes the file unusable for programs that wait for its lock, once the other database has its name. */
@@ -142,8 +163,8 @@ export interface Backend extends BackendReader {
   isFileLost?(): Promise<boolean>;
 
   /**
-   * Stops all commits, for a member that must stop in the middle of an entry: a half-applied entry must not become durable. Writes throw
-   * after this call, and {@link close} only closes the file.
+   * Stops all commits, for a member that must stop in the middle of an entry: a half-applied entry must not become
+   * durable. Writes throw after this call, and {@link close} only closes the file.
    */
   abandon(): void;
 

@@ -47,11 +47,20 @@ export interface BackendDeps {
 export interface BackendOptions
   extends BatchOptions,
     Pick<DatabaseOptions, 'cacheBytesMax' | 'pageSize' | 'lockTimeoutMs' | 'mustExist'> {
-  /** Opens this file of the same directory instead, and renames it to the backend's path once it is locked and has proved readable. */
+  /**
+   * Opens this file of the same directory instead, and renames it to the backend's path once it is locked and has
+   * proved readable.
+   */
   readonly replacement?: string;
-  /** The free space that {@link Backend.shrink} tolerates, as the third argument of `isWorthShrinking`. The default is 16 MiB. */
+  /**
+   * The free space that {@link Backend.shrink} tolerates, as the third argument of `isWorthShrinking`. The default is
+   * 16 MiB.
+   */
   readonly shrinkSlackBytes?: number | undefined;
-  /** The backend calls it once, when a commit has failed. The content of the file is unknown then, and the member must stop. */
+  /**
+   * The backend calls it once, when a commit has failed. The content of the file is unknown then, and the member must
+   * stop.
+   */
   readonly onFatal: (error: unknown) => void;
 }
 

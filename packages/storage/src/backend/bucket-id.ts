@@ -1,6 +1,9 @@
 import { latin1ToBytes } from '@quorate/base';
 
-/** The names of etcd's buckets in byte order, the order of the whole-database hash. A {@link BucketId} is an index into them. */
+/**
+ * The names of etcd's buckets in byte order, the order of the whole-database hash. A {@link BucketId} is an index into
+ * them.
+ */
 export const bucketNames = [
   'alarm',
   'auth',
@@ -35,7 +38,10 @@ export type PlainBucketId = Exclude<BucketId, 5>;
 
 export const bucketNameBytes: readonly Uint8Array[] = bucketNames.map((name) => latin1ToBytes(name));
 
-/** Keys of bucket `meta` that the backend reads and writes, and `storageVersion`, which the whole-database hash leaves out as well. */
+/**
+ * Keys of bucket `meta` that the backend reads and writes, and `storageVersion`, which the whole-database hash leaves
+ * out as well.
+ */
 export const MetaKey = {
   consistentIndex: 'consistent_index',
   term: 'term',

@@ -70,7 +70,10 @@ export class CommittedReader implements BackendView {
     }
   }
 
-  /** @param isScan see {@link BackendReader.scanRevisions}: the value of the current record is valid until the walk moves on. */
+  /**
+   * @param isScan see {@link BackendReader.scanRevisions}: the value of the current record is valid until the walk
+   * moves on.
+   */
   walkRevisions(fromMain: number, fromSub: number, isScan = false): RevisionWalk {
     const length = writeRevisionKey(this.scratch, 0, fromMain, fromSub, false);
     const name = bucketNameBytes[BucketId.key] as Uint8Array;

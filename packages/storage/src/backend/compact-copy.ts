@@ -10,7 +10,9 @@ import {
 
 const copyPathOf = (path: string): string => `${path}.tmp.defragment`;
 
-/** Removes the copy that an interrupted defragmentation has left. Only the holder of the database's lock may do that. */
+/**
+ * Removes the copy that an interrupted defragmentation has left. Only the holder of the database's lock may do that.
+ */
 export async function removeCompactCopy(disk: Disk, path: string): Promise<void> {
   if (await disk.exists(copyPathOf(path))) await disk.remove(copyPathOf(path));
 }
@@ -60,7 +62,10 @@ export class CompactCopy {
     }
   }
 
-  /** Copies what the source has committed since the last call, and makes it durable. @returns an estimate of its bytes */
+  /**
+   * Copies what the source has committed since the last call, and makes it durable.
+   * @returns an estimate of its bytes
+   */
   async catchUp(): Promise<number> {
     const previous = this.copied;
     this.copied = this.source.beginRead();

@@ -8,7 +8,9 @@ import { CompactCopy } from './compact-copy.ts';
 import { databaseSizeFields } from './database-size-fields.ts';
 import { Deferred } from './deferred.ts';
 
-/** Commits pause after a round that has copied no more than this: the next round is then as short as an ordinary commit. */
+/**
+ * Commits pause after a round that has copied no more than this: the next round is then as short as an ordinary commit.
+ */
 const shortRoundBytes = 4 * 1024 * 1024;
 /** Commits also pause after this many rounds, and after a round that was no shorter than the one before. */
 const roundsMax = 10;
@@ -21,8 +23,8 @@ interface DefragmenterDeps {
 }
 
 /**
- * Replaces the file of a backend with a copy that has no free pages. Commits continue during the copy, and rounds copy what they have
- * changed. Commits pause only for the last round and the rename.
+ * Replaces the file of a backend with a copy that has no free pages. Commits continue during the copy, and rounds copy
+ * what they have changed. Commits pause only for the last round and the rename.
  */
 export class Defragmenter {
   /** Resolves when the running defragmentation has ended. */
@@ -51,7 +53,8 @@ export class Defragmenter {
     const done = new Deferred();
     const startMs = this.clock.nowMs();
     await this.host.commit();
-    // Another defragmentation may have started during the commit. Of two at once, each would lose the commits made to the other's file.
+    // Another defragmentation may have started during the commit. Of two at once, each would lose the commits made to
+    // the other's file.
     while (this.running !== undefined) {
       await this.running;
       await this.host.commit();

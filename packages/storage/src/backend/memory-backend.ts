@@ -19,7 +19,10 @@ export interface MemoryBackendDeps {
   readonly clock: Clock;
 }
 
-/** Creates a backend without a file. Nothing is durable; everything else is as in the backend over bbolt, whose tests compare both. */
+/**
+ * Creates a backend without a file. Nothing is durable; everything else is as in the backend over bbolt, whose tests
+ * compare both.
+ */
 export function createMemoryBackend(deps: MemoryBackendDeps): Backend {
   return new MemoryBackend(deps);
 }

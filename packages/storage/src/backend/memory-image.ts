@@ -9,7 +9,10 @@ import { writeBatch } from './write-batch.ts';
 
 const path = '/db';
 
-/** Encodes the content, which must not change meanwhile, as a database file. All of it stays in memory until the snapshot is closed. */
+/**
+ * Encodes the content, which must not change meanwhile, as a database file. All of it stays in memory until the
+ * snapshot is closed.
+ */
 export async function imageOf(
   clock: Clock,
   content: MemoryContent,

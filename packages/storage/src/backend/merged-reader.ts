@@ -6,7 +6,10 @@ import type { CommittedReader } from './committed-reader.ts';
 import { compareLatin1 } from './plain-bucket.ts';
 import { revisionCode } from './revision-run.ts';
 
-/** Visits the records of the committed content with the changes of the batches applied. The batches are sorted from old to new. */
+/**
+ * Visits the records of the committed content with the changes of the batches applied. The batches are sorted from old
+ * to new.
+ */
 export function rangeMergedRevisions(
   committed: CommittedReader,
   batches: readonly Batch[],
@@ -60,7 +63,10 @@ function isDeletedSince(batches: readonly Batch[], from: number, main: number, c
   return false;
 }
 
-/** Visits the pairs of the committed content with the changes of the batches applied. The batches are sorted from old to new. */
+/**
+ * Visits the pairs of the committed content with the changes of the batches applied. The batches are sorted from old to
+ * new.
+ */
 export function rangeMergedPairs(
   committed: CommittedReader,
   batches: readonly Batch[],

@@ -2,14 +2,17 @@ import { assert } from '@quorate/base';
 
 const initialCapacity = 64;
 
-/** Combines kind and sub-revision into a number with the order of the keys: a tombstone's key is the same key with a 't' appended. */
+/**
+ * Combines kind and sub-revision into a number with the order of the keys: a tombstone's key is the same key with a 't'
+ * appended.
+ */
 export function revisionCode(sub: number, tombstone: boolean): number {
   return sub * 2 + (tombstone ? 1 : 0);
 }
 
 /**
- * Holds records in parallel arrays that are sorted by (main, code). Most records are appended. A removed record leaves a hole (an undefined
- * value) that keeps its position until {@link RevisionRun.removeHoles}.
+ * Holds records in parallel arrays that are sorted by (main, code). Most records are appended. A removed record leaves
+ * a hole (an undefined value) that keeps its position until {@link RevisionRun.removeHoles}.
  */
 export class RevisionRun {
   mains = new Float64Array(initialCapacity);

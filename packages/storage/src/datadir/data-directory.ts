@@ -52,8 +52,9 @@ export class DataDirectory {
   }
 
   /**
-   * Locks out other Quorate programs until {@link close}. For a member it creates the missing directories and checks that they are
-   * writable, except for the directory of the log, which `Wal.create` renames into place when it is complete.
+   * Locks out other Quorate programs until {@link close}. For a member it creates the missing directories and checks
+   * that they are writable, except for the directory of the log, which `Wal.create` renames into place when it is
+   * complete.
    * @throws CodedError with a {@link DataDirectoryErrorCode}
    */
   static async open(
@@ -93,7 +94,9 @@ export class DataDirectory {
   }
 }
 
-/** Tells whether a member has used the directory before: a log exists. The configured initial cluster is ignored then. */
+/**
+ * Tells whether a member has used the directory before: a log exists. The configured initial cluster is ignored then.
+ */
 export function hasMemberData(deps: Pick<DataDirectoryDeps, 'disk'>, layout: DataDirectoryLayout): Promise<boolean> {
   return walExists(deps, layout.wal);
 }

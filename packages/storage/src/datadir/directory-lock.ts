@@ -26,13 +26,15 @@ const retryMs = 100;
 const quietAttempts = 20;
 
 /**
- * Takes the locks of a data directory and adds them to `held`. Two files let a member tell a tool, for which it waits, from another member:
+ * Takes the locks of a data directory and adds them to `held`. Two files let a member tell a tool, for which it waits,
+ * from another member:
  *
  *                           serve       change      read
  *     quorate.lock          exclusive   shared      shared
  *     quorate-tools.lock                exclusive   shared
  *
- * A reader creates neither file. If one is missing, no program has its lock, and the lock of the database protects the reader.
+ * A reader creates neither file. If one is missing, no program has its lock, and the lock of the database protects the
+ * reader.
  * @returns the file `quorate.lock`
  * @throws CodedError datadir/locked
  */

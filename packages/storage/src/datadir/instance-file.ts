@@ -5,8 +5,8 @@ import { type DataDirectoryLayout, instanceFileName } from './layout.ts';
 import { writeFileDurably } from './write-file-durably.ts';
 
 /**
- * The content of `member/quorate.instance`, as one line of JSON with hexadecimal ids. A WAL directory of its own has a copy. etcd ignores
- * both files.
+ * The content of `member/quorate.instance`, as one line of JSON with hexadecimal ids. A WAL directory of its own has a
+ * copy. etcd ignores both files.
  */
 export interface InstanceRecord {
   /** The record applies only to a log with these two ids. */
@@ -99,8 +99,9 @@ export async function unpairLog(
 }
 
 /**
- * Makes sure that an existing log on a volume of its own has the history of the database. The ids of members cannot show that, because they
- * are hashes of flags. The data directory then gets the record of the log, which may have continued without it.
+ * Makes sure that an existing log on a volume of its own has the history of the database. The ids of members cannot
+ * show that, because they are hashes of flags. The data directory then gets the record of the log, which may have
+ * continued without it.
  * @throws CodedError datadir/foreign-log
  */
 export async function checkLogPair(disk: Disk, layout: DataDirectoryLayout): Promise<void> {

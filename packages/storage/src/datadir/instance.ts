@@ -1,10 +1,11 @@
 const origins = ['founded', 'restored', 'forced', 'upgraded', 'joined', 'unknown'] as const;
 
 /**
- * Tells the history of one cluster from all others (docs/decisions/0027). A cluster id cannot do that, because it is a hash of flags.
+ * Tells the history of one cluster from all others (docs/decisions/0027). A cluster id cannot do that, because it is a
+ * hash of flags.
  *
- * Until a member knows the id, `origin` tells how its own directory began: `founded`, `restored`, `joined`, or `unknown` for a directory
- * without the file, as that of etcd or of an earlier release.
+ * Until a member knows the id, `origin` tells how its own directory began: `founded`, `restored`, `joined`, or
+ * `unknown` for a directory without the file, as that of etcd or of an earlier release.
  */
 export interface Instance {
   readonly origin: (typeof origins)[number];

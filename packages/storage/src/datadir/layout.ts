@@ -33,7 +33,9 @@ export function layoutOf(dataDirectory: string, walDirectory?: string): DataDire
   };
 }
 
-/** Returns the layout of the data directory that has its database at `path`; undefined for other files, such as backups. */
+/**
+ * Returns the layout of the data directory that has its database at `path`; undefined for other files, such as backups.
+ */
 export function layoutOfDatabase(path: string): DataDirectoryLayout | undefined {
   const root = /^(.*)[/\\]member[/\\]snap[/\\]db$/.exec(path)?.[1];
   return root === undefined ? undefined : layoutOf(root);

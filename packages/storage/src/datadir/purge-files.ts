@@ -3,7 +3,8 @@ import type { WalDeps } from '../wal/types.ts';
 type FileDeps = Pick<WalDeps, 'disk' | 'logger'>;
 
 /**
- * Removes files that are no longer needed and logs `message` for each. A file that cannot be removed does not stop the others.
+ * Removes files that are no longer needed and logs `message` for each. A file that cannot be removed does not stop the
+ * others.
  * @returns the names of the removed files.
  */
 export async function removeFiles(

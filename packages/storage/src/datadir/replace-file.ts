@@ -1,8 +1,9 @@
 import { type Disk, parentOf } from '@quorate/base';
 
 /**
- * Renames a file over another one of its directory, which may be open, and makes that durable. Windows cannot do that in one step, so there
- * the old file first becomes `NAME.replaced.NUMBER`. The number is needed because a deleted file may keep its name until it is closed.
+ * Renames a file over another one of its directory, which may be open, and makes that durable. Windows cannot do that
+ * in one step, so there the old file first becomes `NAME.replaced.NUMBER`. The number is needed because a deleted file
+ * may keep its name until it is closed.
  */
 export async function replaceFile(disk: Disk, from: string, to: string): Promise<void> {
   const movesAside = disk.isWindows === true && (await disk.exists(to));
@@ -12,7 +13,9 @@ export async function replaceFile(disk: Disk, from: string, to: string): Promise
   if (movesAside) await recoverReplacedFile(disk, to);
 }
 
-/** Brings the old file back if a crash came between the two renames of {@link replaceFile}, and otherwise deletes it. */
+/**
+ * Brings the old file back if a crash came between the two renames of {@link replaceFile}, and otherwise deletes it.
+ */
 export async function recoverReplacedFile(disk: Disk, path: string): Promise<void> {
   const directory = parentOf(disk, path);
   if (disk.isWindows !== true || !(await disk.exists(directory))) return;

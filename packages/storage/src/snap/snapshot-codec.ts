@@ -14,15 +14,18 @@ import { decodeConfState, onlyOnce, skipUnknownField } from '../wal/raft-codec.t
 import type { ConfState } from '../wal/types.ts';
 
 /**
- * The state machine at an index, as raft passes it on. `data` is the membership tree for old versions of etcd; the content of the store is
- * in the database.
+ * The state machine at an index, as raft passes it on. `data` is the membership tree for old versions of etcd; the
+ * content of the store is in the database.
  */
 export interface Snapshot {
   readonly data: Uint8Array;
   readonly metadata: { readonly confState: ConfState; readonly index: number; readonly term: number };
 }
 
-/** `snap/empty`: bytes, data or checksum are missing; `snap/crc-mismatch`; `snap/corrupt`: the bytes are not the expected message. */
+/**
+ * `snap/empty`: bytes, data or checksum are missing; `snap/crc-mismatch`; `snap/corrupt`: the bytes are not the
+ * expected message.
+ */
 export type SnapshotErrorCode = 'snap/empty' | 'snap/crc-mismatch' | 'snap/corrupt';
 
 /**

@@ -26,7 +26,7 @@ const databaseBuckets: readonly number[] = Array.from({ length: 10 }, (_, i) => 
 /**
  * Stores the raft snapshots of a member in `member/snap`, next to the database:
  *
- *     TERM-INDEX.snap    16 hexadecimal digits each: the membership, and an index that the database has reached at least
+ *     TERM-INDEX.snap    16 hexadecimal digits each: the membership, and an index that the database has reached
  *     INDEX.snap.db      a database received from the leader, which replaces `db` when the snapshot is applied
  *     tmpRANDOM          a received database that is not complete yet
  *     NAME.snap.broken   a snapshot that could not be read
@@ -69,8 +69,8 @@ export class SnapshotStore {
   }
 
   /**
-   * Makes the snapshot's file durable, and removes the file if that fails. A snapshot of index 0 is empty and not saved. The caller records
-   * the snapshot in the log afterwards.
+   * Makes the snapshot's file durable, and removes the file if that fails. A snapshot of index 0 is empty and not
+   * saved. The caller records the snapshot in the log afterwards.
    */
   async save(snapshot: Snapshot): Promise<void> {
     const { disk, clock } = this.deps;
@@ -97,8 +97,8 @@ export class SnapshotStore {
   }
 
   /**
-   * Returns the newest readable snapshot; with `recorded`, the newest of those that the log has recorded. A snapshot that cannot be read is
-   * renamed to `.broken`, and the previous one is tried.
+   * Returns the newest readable snapshot; with `recorded`, the newest of those that the log has recorded. A snapshot
+   * that cannot be read is renamed to `.broken`, and the previous one is tried.
    */
   async loadNewest(recorded?: readonly WalSnapshot[]): Promise<Snapshot | undefined> {
     for (const name of (await this.names()).reverse()) {
@@ -111,7 +111,10 @@ export class SnapshotStore {
     return undefined;
   }
 
-  /** Returns the names of the `.snap` files in ascending order: the last one has the highest term, and the highest index in it. */
+  /**
+   * Returns the names of the `.snap` files in ascending order: the last one has the highest term, and the highest index
+   * in it.
+   */
   async names(): Promise<string[]> {
     return (await this.deps.disk.list(this.directory)).filter((name) => name.endsWith(suffix));
   }
@@ -204,13 +207,19 @@ export class SnapshotStore {
     return removeFiles(this.deps, this.directory, names, 'found orphaned .snap.db file; deleting');
   }
 
-  /** Removes incomplete files that a crash has left: received databases and those of a defragmentation. @returns their names. */
+  /**
+   * Removes incomplete files that a crash has left: received databases and those of a defragmentation. @returns their
+   * names.
+   */
   async removeLeftovers(): Promise<string[]> {
     const names = (await this.deps.disk.list(this.directory)).filter((name) => /^(tmp|db\.tmp)/.test(name));
     return removeFiles(this.deps, this.directory, names, 'removed a leftover file');
   }
 
-  /** Removes the oldest `.snap` and `.snap.db` files until `countMax` of each are left; 0 keeps all. @returns their names. */
+  /**
+   * Removes the oldest `.snap` and `.snap.db` files until `countMax` of each are left; 0 keeps all. @returns their
+   * names.
+   */
   async purge(countMax: number): Promise<string[]> {
     if (countMax === 0) return [];
     return [

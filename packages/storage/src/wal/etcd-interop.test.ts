@@ -142,7 +142,8 @@ test('etcd starts from a log of many segments that was written here', { skip }, 
   const dataDirectory = await DataDirectory.open(deps, layout);
   const metadata = encodeWalMetadata({ nodeId, clusterId: firstUint64(id) });
   const wal = await Wal.create(deps, { directory: layout.wal, segmentBytes: 16_384 }, metadata);
-  // ConfChange { 1: id, 2: type AddNode, 3: node_id, 4: context }. The first field of the metadata also contains the node id as a varint.
+  // ConfChange { 1: id, 2: type AddNode, 3: node_id, 4: context }. The first field of the metadata also contains the
+  // node id as a varint.
   const context = utf8ToBytes(`{"id":${nodeId},"peerURLs":["${peerUrl}"],"name":"a"}`);
   const idVarint = encodeWalMetadata({ nodeId, clusterId: 0n }).slice(1, -2);
   const change = Uint8Array.from([0x08, 0, 0x10, 0, 0x18, ...idVarint, 0x22, context.length, ...context]);

@@ -22,12 +22,13 @@ import { allocateUnsafe } from '@quorate/base';
 import type { ConfState, Entry, HardState, WalMetadata, WalSnapshot } from './types.ts';
 
 /**
- * The messages inside log records and snapshot files, as etcd 3.4 to 3.6 writes them: every scalar field is written, even when it is zero.
- * The decoders read missing fields as zero and skip unknown ones.
+ * The messages inside log records and snapshot files, as etcd 3.4 to 3.6 writes them: every scalar field is written,
+ * even when it is zero. The decoders read missing fields as zero and skip unknown ones.
  *
  *     raftpb.Entry        1 Type enum   2 Term       3 Index    4 Data bytes (left out when empty)
  *     raftpb.HardState    1 term        2 vote       3 commit
- *     raftpb.ConfState    1 voters*     2 learners*  3 voters_outgoing*  4 learners_next*  5 auto_leave bool  (* one field for each id)
+ *     raftpb.ConfState    1 voters*     2 learners*  3 voters_outgoing*  4 learners_next*  5 auto_leave bool
+ *                         (* one field for each id)
  *     walpb.Snapshot      1 index       2 term       3 ConfState (3.5+)
  *     etcdserverpb.Metadata  1 NodeID   2 ClusterID
  *     raftpb.Snapshot     1 data bytes  2 SnapshotMetadata { 1 ConfState, 2 index, 3 term }
@@ -75,8 +76,8 @@ export function encodeWalSnapshot({ index, term, confState }: WalSnapshot): Uint
 }
 
 /**
- * Rejects a field that occurs twice. Protobuf would merge the two messages; no writer of these files produces such a field, so it means
- * damage.
+ * Rejects a field that occurs twice. Protobuf would merge the two messages; no writer of these files produces such a
+ * field, so it means damage.
  */
 export function onlyOnce<Value>(before: Value | undefined, value: Value): Value {
   if (before !== undefined) throw new DecodeError('invalid-tag', cursor.position);

@@ -32,7 +32,8 @@ export async function walExists({ disk }: Pick<WalDeps, 'disk'>, directory: stri
 }
 
 /**
- * Reads the log after `snapshot` without locking or changing it, even while a member writes it. The log ends at a torn record.
+ * Reads the log after `snapshot` without locking or changing it, even while a member writes it. The log ends at a torn
+ * record.
  * @throws WalError also `wal/snapshot-not-found`
  */
 export async function readWal(deps: ReadDeps, directory: string, snapshot: WalSnapshot): Promise<WalContent> {
@@ -57,10 +58,11 @@ export type WalRecord =
   | { readonly kind: 'snapshot'; readonly snapshot: WalSnapshot };
 
 /**
- * Visits the records in the order in which they were written, from the last segment on that begins at or before `fromIndex`. An entry
- * replaces all earlier entries with the same or a higher index.
+ * Visits the records in the order in which they were written, from the last segment on that begins at or before
+ * `fromIndex`. An entry replaces all earlier entries with the same or a higher index.
  * @param pause is called every few milliseconds. The reader continues when the promise resolves.
- * @throws WalError after all records before the damage. With `wal/unexpected-eof` the end of the log is torn, as a crash can leave it.
+ * @throws WalError after all records before the damage. With `wal/unexpected-eof` the end of the log is torn, as a
+ * crash can leave it.
  */
 export async function visitWal(
   deps: ReadDeps,
@@ -87,7 +89,10 @@ export async function visitWal(
   }
 }
 
-/** Returns the entries after an index as far as they can be read without a gap, and the reason if that is not the end of the log. */
+/**
+ * Returns the entries after an index as far as they can be read without a gap, and the reason if that is not the end of
+ * the log.
+ */
 export async function salvageEntries(
   deps: ReadDeps,
   directory: string,
@@ -139,8 +144,8 @@ export async function verifyWal(deps: ReadDeps, directory: string, snapshot: Wal
 }
 
 /**
- * Returns the snapshot records of the whole log that the commit index of the last hard state covers, in log order. When a snapshot file has
- * no such record, the member stopped while it was saving that snapshot.
+ * Returns the snapshot records of the whole log that the commit index of the last hard state covers, in log order. When
+ * a snapshot file has no such record, the member stopped while it was saving that snapshot.
  * @throws WalError
  */
 export async function validSnapshotEntries(deps: ReadDeps, directory: string): Promise<WalSnapshot[]> {
@@ -148,7 +153,10 @@ export async function validSnapshotEntries(deps: ReadDeps, directory: string): P
   return snapshots;
 }
 
-/** Does the same as {@link validSnapshotEntries} for the last segments of the log. `isWhole` tells whether it has no others. */
+/**
+ * Does the same as {@link validSnapshotEntries} for the last segments of the log. `isWhole` tells whether it has no
+ * others.
+ */
 export async function lastSnapshotEntries(
   deps: ReadDeps,
   directory: string,
@@ -173,7 +181,8 @@ export async function lastSnapshotEntries(
 }
 
 /**
- * Cuts off a torn record at the end of the last segment, which a crash can leave, and keeps a copy of the damaged file as `NAME.broken`.
+ * Cuts off a torn record at the end of the last segment, which a crash can leave, and keeps a copy of the damaged file
+ * as `NAME.broken`.
  * @returns false when the segment has other damage, which cutting does not repair.
  */
 export async function repairWal(deps: ReadDeps, directory: string): Promise<boolean> {

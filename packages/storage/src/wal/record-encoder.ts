@@ -13,14 +13,19 @@ import { walError } from './wal-error.ts';
 
 export const RecordType = { metadata: 1, entry: 2, state: 3, crc: 4, snapshot: 5 } as const;
 
-/** The maximum size of a protobuf message. The reader accepts a record of any size that fits into the rest of its file. */
+/**
+ * The maximum size of a protobuf message. The reader accepts a record of any size that fits into the rest of its file.
+ */
 const recordBytesMax = 2 ** 31 - 1;
 
 const initialCapacity = 256 * 1024;
 /** The encoder does not reuse a slab that a large batch has made bigger than this. */
 const keptCapacityMax = 4 * 1024 * 1024;
 
-/** The size of the frame's length field, the record's type with its tag, and the checksum with its tag in its longest form. */
+/**
+ * The size of the frame's length field, the record's type with its tag, and the checksum with its tag in its longest
+ * form.
+ */
 const headBytes = 8 + 2 + 1 + 5;
 
 /** The smallest data that is cheaper to write from its own memory than to copy. */
@@ -70,11 +75,12 @@ export function slabChunks({ bytes, shared }: Slab, start: number, end: number):
 }
 
 /**
- * Encodes log records one after the other into a slab, without an object or buffer for each record. There are two slabs: one is filled
- * while the other is being written.
+ * Encodes log records one after the other into a slab, without an object or buffer for each record. There are two
+ * slabs: one is filled while the other is being written.
  *
  *     frame  = u64le (pad ? 0x80 | pad : 0) << 56 | record bytes, record, pad zero bytes to a multiple of 8
- *     record = walpb.Record { 1 type, 2 crc, 3 data }; crc is the running crc32c over all data up to and including this record
+ *     record = walpb.Record { 1 type, 2 crc, 3 data }
+ *     crc    = the running crc32c over all data up to and including this record
  */
 export class RecordEncoder {
   /** The running checksum over all segments. */
@@ -83,13 +89,19 @@ export class RecordEncoder {
   private spare: Slab = emptySlab();
   private readonly sharesData: boolean;
 
-  /** @param sharesData the data of entries does not change before the slab is written, so that the encoder need not copy it. */
+  /**
+   * @param sharesData the data of entries does not change before the slab is written, so that the encoder need not copy
+   * it.
+   */
   constructor(crc: number, sharesData = false) {
     this.crc = crc;
     this.sharesData = sharesData;
   }
 
-  /** Returns the records encoded since the last call. Return the slab with {@link recycle}; before that, only one more call is allowed. */
+  /**
+   * Returns the records encoded since the last call. Return the slab with {@link recycle}; before that, only one more
+   * call is allowed.
+   */
   takeSlab(): Slab {
     const full = this.slab;
     this.slab = this.spare;
@@ -164,8 +176,9 @@ export class RecordEncoder {
   }
 
   /**
-   * Frames the record whose `length` data bytes begin at `start`, after space for the longest checksum; -1 means no data field. For a
-   * shorter checksum, which is one in sixteen, it moves the data back. `shared` is the rest of the data, which is not copied.
+   * Frames the record whose `length` data bytes begin at `start`, after space for the longest checksum; -1 means no
+   * data field. For a shorter checksum, which is one in sixteen, it moves the data back. `shared` is the rest of the
+   * data, which is not copied.
    */
   private finish(type: number, start: number, length: number, shared: Uint8Array = emptyBytes): void {
     const { slab } = this;

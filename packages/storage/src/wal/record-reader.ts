@@ -11,7 +11,10 @@ const sliceMs = 3;
 const sectorBytes = 512;
 const twoTo32 = 0x1_0000_0000;
 
-/** The current record, until the reader moves to the next. `data` is in `bytes[start, end)`; both are -1 when the field is missing. */
+/**
+ * The current record, until the reader moves to the next. `data` is in `bytes[start, end)`; both are -1 when the field
+ * is missing.
+ */
 export interface RecordView {
   type: number;
   crc: number;
@@ -21,8 +24,8 @@ export interface RecordView {
 }
 
 /**
- * The result of one step: `record` is in {@link RecordReader.view}, `end` is the end of all files, `more` means that more bytes must be
- * read first, and an error ends the reading.
+ * The result of one step: `record` is in {@link RecordReader.view}, `end` is the end of all files, `more` means that
+ * more bytes must be read first, and an error ends the reading.
  */
 type Outcome = 'record' | 'end' | 'more' | WalError;
 
@@ -38,8 +41,9 @@ export interface ReadEnd {
 }
 
 /**
- * Reads the records of consecutive segments and checks their frames and checksums. It distinguishes a torn write at the very end from
- * damage. It reads ahead, and yields to the event loop after a few milliseconds, so that a long log does not block the loop.
+ * Reads the records of consecutive segments and checks their frames and checksums. It distinguishes a torn write at the
+ * very end from damage. It reads ahead, and yields to the event loop after a few milliseconds, so that a long log does
+ * not block the loop.
  */
 export class RecordReader {
   readonly view: RecordView = { type: 0, crc: 0, bytes: new Uint8Array(0), start: 0, end: 0 };
@@ -67,8 +71,8 @@ export class RecordReader {
   }
 
   /**
-   * Calls `visit` for every good record up to the end. `visit` may throw a {@link WalError} to stop, which the result then contains. A view
-   * of `view.bytes` that is kept holds its slice of 256 KiB in memory.
+   * Calls `visit` for every good record up to the end. `visit` may throw a {@link WalError} to stop, which the result
+   * then contains. A view of `view.bytes` that is kept holds its slice of 256 KiB in memory.
    * @param pause is called every few milliseconds. The reader continues when the promise resolves.
    */
   async readAll(visit: (view: RecordView) => void, pause?: () => Promise<void>): Promise<ReadEnd> {
@@ -180,8 +184,8 @@ export class RecordReader {
   }
 
   /**
-   * Tells whether a power failure explains the bad record: the record is in the last file, and between two sector boundaries it has only
-   * zeros, because that sector was never written.
+   * Tells whether a power failure explains the bad record: the record is in the last file, and between two sector
+   * boundaries it has only zeros, because that sector was never written.
    */
   private isTorn(start: number, end: number): boolean {
     if (this.fileIndex !== this.files.length - 1) return false;
@@ -214,7 +218,10 @@ export class RecordReader {
     this.readAhead = undefined;
   }
 
-  /** Reads the next slice into a new buffer, after the unread bytes of the old one. It is a new buffer because records are views of it. */
+  /**
+   * Reads the next slice into a new buffer, after the unread bytes of the old one. It is a new buffer because records
+   * are views of it.
+   */
   private async fill(): Promise<void> {
     const file = this.files[this.fileIndex] as DiskFile;
     const unread = this.filled - this.next;

@@ -1,4 +1,7 @@
-/** A file of the log, with its sequence number and the index of its first entry, or a lower one when the log has no entry there. */
+/**
+ * A file of the log, with its sequence number and the index of its first entry, or a lower one when the log has no
+ * entry there.
+ */
 export interface SegmentName {
   readonly name: string;
   readonly sequence: number;
@@ -26,8 +29,8 @@ export function hex16(value: number): string {
 }
 
 /**
- * Returns the position in the ascending `names` of the segment where a reader must start to get everything after `index`: the last one that
- * begins at or before it. Returns -1 when there is none.
+ * Returns the position in the ascending `names` of the segment where a reader must start to get everything after
+ * `index`: the last one that begins at or before it. Returns -1 when there is none.
  */
 export function searchSegment(names: readonly SegmentName[], index: number): number {
   for (let i = names.length - 1; i >= 0; i--) {

@@ -24,7 +24,10 @@ export class SegmentPipeline {
     this.options = options;
   }
 
-  /** Reports that the log has reached `position` in the current segment. In the second half of the segment the next one is prepared. */
+  /**
+   * Reports that the log has reached `position` in the current segment. In the second half of the segment the next one
+   * is prepared.
+   */
   advance(position: number): void {
     if (this.prepared === undefined && position >= this.options.segmentBytes / 2) this.begin();
   }

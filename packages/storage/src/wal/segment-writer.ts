@@ -9,8 +9,8 @@ import { ZeroFiller } from './zero-filler.ts';
 const slowSyncMs = 1000;
 
 /**
- * An open segment, which this process does not purge. The segments found at the start are locked. Newer ones are not, because locking would
- * block the event loop at every cut; the lock of the database keeps other processes out.
+ * An open segment, which this process does not purge. The segments found at the start are locked. Newer ones are not,
+ * because locking would block the event loop at every cut; the lock of the database keeps other processes out.
  */
 export interface OpenSegment extends SegmentName {
   readonly file: DiskFile;
@@ -118,7 +118,10 @@ export class SegmentWriter {
     await this.sync();
   }
 
-  /** Begins a segment. It gets its name only when its first records are durable, so that no reader finds a segment without them. */
+  /**
+   * Begins a segment. It gets its name only when its first records are durable, so that no reader finds a segment
+   * without them.
+   */
   private async beginSegment(cut: SegmentCut, records: readonly Uint8Array[]): Promise<void> {
     const { directory } = this.options;
     const { file, path } = await this.pipeline.takeSegment();
@@ -135,7 +138,9 @@ export class SegmentWriter {
     this.logger.info('created a new WAL segment', { path: `${directory}/${name}` });
   }
 
-  /** Closes the segments that contain only entries before `index`: all before the last one that begins before `index`. */
+  /**
+   * Closes the segments that contain only entries before `index`: all before the last one that begins before `index`.
+   */
   async release(index: number): Promise<void> {
     const { segments } = this;
     const found = segments.findIndex((segment) => segment.index >= index);
@@ -145,8 +150,8 @@ export class SegmentWriter {
   }
 
   /**
-   * Removes the oldest segments until `countMax` are left. It stops at the first segment that is open here, locked by another process, or
-   * impossible to remove: a restart reads all segments, and they must have no gap.
+   * Removes the oldest segments until `countMax` are left. It stops at the first segment that is open here, locked by
+   * another process, or impossible to remove: a restart reads all segments, and they must have no gap.
    * @returns the names of the removed segments.
    */
   async purge(countMax: number): Promise<string[]> {

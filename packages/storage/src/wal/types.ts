@@ -1,6 +1,8 @@
 import type { Clock, Disk, Logger, Metrics } from '@quorate/base';
 
-/** An entry of the raft log. It has the same shape as the type of the raft package, which this package does not import. */
+/**
+ * An entry of the raft log. It has the same shape as the type of the raft package, which this package does not import.
+ */
 export interface Entry {
   readonly term: number;
   readonly index: number;

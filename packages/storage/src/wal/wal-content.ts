@@ -11,7 +11,9 @@ import { walError } from './wal-error.ts';
 export interface WalContent {
   /** The metadata with which the log was created; undefined when the log has none. */
   readonly metadata: Uint8Array | undefined;
-  /** The last hard state in the log. Its commit index may be too low, because a new commit index alone is not synced. */
+  /**
+   * The last hard state in the log. Its commit index may be too low, because a new commit index alone is not synced.
+   */
   readonly hardState: HardState;
   /** The entries after the snapshot, without gaps. Their data are views of slices of 256 KiB. */
   readonly entries: Entry[];
@@ -70,8 +72,9 @@ export class ContentCollector implements WalContent {
   }
 
   /**
-   * A snapshot from the leader replaces the whole log, but the old entries after its index stay in the files. With their lower term the
-   * log would look older than it is, and the member could vote for a candidate that lacks committed entries.
+   * A snapshot from the leader replaces the whole log, but the old entries after its index stay in the files. With
+   * their lower term the log would look older than it is, and the member could vote for a candidate that lacks
+   * committed entries.
    */
   dropSuperseded(): void {
     const { entries, snapshot } = this;

@@ -20,7 +20,10 @@ import { Wal, type WalOptions } from './wal.ts';
 const directory = '/member/wal';
 const metadata = Uint8Array.of(8, 1, 16, 2);
 
-/** Remembers what was appended. A reader processes the records in order, so the log that it finds must be one of the `versions`. */
+/**
+ * Remembers what was appended. A reader processes the records in order, so the log that it finds must be one of the
+ * `versions`.
+ */
 interface Written {
   log: readonly Entry[];
   term: number;

@@ -2,10 +2,11 @@ import { CodedError } from '@quorate/base';
 
 /**
  * - `wal/not-found`: there is no segment, or none that reaches back to the snapshot.
- * - `wal/unexpected-eof`: the log ends in the middle of a record, as a crash can leave it. `repairWal` cuts the record off.
+ * - `wal/unexpected-eof`: the log ends in the middle of a record, as a crash can leave it. `repairWal` cuts the record
+ *   off.
  * - `wal/crc-mismatch`, `wal/corrupt`: the bytes are not those that were written. This is never repaired.
- * - `wal/metadata-conflict`, `wal/snapshot-mismatch`, `wal/snapshot-not-found`, `wal/slice-out-of-range`: the records contradict each
- *   other.
+ * - `wal/metadata-conflict`, `wal/snapshot-mismatch`, `wal/snapshot-not-found`, `wal/slice-out-of-range`: the records
+ *   contradict each other.
  * - `wal/locked`: another process has the segment open for writing.
  * - `wal/record-too-large`: an entry does not fit into a protobuf message. Nothing was appended.
  * - `wal/failed`: an earlier write or sync has failed, and the log accepts no more calls.

@@ -447,8 +447,8 @@ test('an open log contains only zeros after its last record', async () => {
     await wal.close();
     const bytes = await disk.readFile(first);
     const end = bytes.findLastIndex((byte) => byte !== 0) + 1;
-    // A torn write may store later sectors without the first one. Here they are in the page of the last record, which is not filled with
-    // zeros later.
+    // A torn write may store later sectors without the first one. Here they are in the page of the last record, which
+    // is not filled with zeros later.
     const garbageAt = Math.ceil((end + 8) / 8) * 8 + 8;
     assert.ok(garbageAt + 64 < 4096);
     await overwrite(disk, first, garbageAt, new Uint8Array(64).fill(0xaa));

@@ -27,19 +27,20 @@ export interface WalOptions {
   /** The log begins a new segment after an append that reaches this size. The default is 64,000,000, as in etcd. */
   readonly segmentBytes?: number;
   /**
-   * `sparse` only sets the size of a segment's file. `zeros`, the default, also writes the next blocks before the log reaches them, as long
-   * as the writes are short. Their syncs then take less time.
+   * `sparse` only sets the size of a segment's file. `zeros`, the default, also writes the next blocks before the log
+   * reaches them, as long as the writes are short. Their syncs then take less time.
    */
   readonly preallocation?: 'zeros' | 'sparse';
   readonly unsafeNoSync?: boolean;
   /**
-   * The data of appended entries does not change before {@link Wal.sync} resolves. The log then writes long data from its own memory instead
-   * of copying it. The default is false.
+   * The data of appended entries does not change before {@link Wal.sync} resolves. The log then writes long data from
+   * its own memory instead of copying it. The default is false.
    */
   readonly sharesEntryData?: boolean;
   /**
-   * {@link Wal.open} calls it with the index of the last entry, before it cuts anything off. Damage in the middle of the log can look like a
-   * torn end, so a caller that knows of a later durable entry throws here, and the files stay as they are.
+   * {@link Wal.open} calls it with the index of the last entry, before it cuts anything off. Damage in the middle of
+   * the log can look like a torn end, so a caller that knows of a later durable entry throws here, and the files stay
+   * as they are.
    */
   readonly checkEnd?: (lastIndex: number) => void;
 }
@@ -59,12 +60,12 @@ const resolved = Promise.resolve();
  *        append(...)   meanwhile fill the other slab |
  *        sync()        waits, then writes that slab  v      resolves
  *
- * When an append fills the segment, the log encodes the first records of the next segment directly after it and stores this position in the
- * slab. The running checksum includes these records, so they cannot be inserted later. The next write ends the old file at this position
- * and begins the new one.
+ * When an append fills the segment, the log encodes the first records of the next segment directly after it and stores
+ * this position in the slab. The running checksum includes these records, so they cannot be inserted later. The next
+ * write ends the old file at this position and begins the new one.
  *
- * After a failed write or sync the content of the disk is unknown. From then on every call fails with the same error `wal/failed`, and the
- * member must restart, which reads the log again.
+ * After a failed write or sync the content of the disk is unknown. From then on every call fails with the same error
+ * `wal/failed`, and the member must restart, which reads the log again.
  */
 export class Wal {
   readonly directory: string;
@@ -117,8 +118,8 @@ export class Wal {
   }
 
   /**
-   * Creates a log that begins with the metadata and the snapshot {0, 0}, and opens it. The directory appears when it is complete, or not at
-   * all.
+   * Creates a log that begins with the metadata and the snapshot {0, 0}, and opens it. The directory appears when it is
+   * complete, or not at all.
    * @throws CodedError disk/exists when the directory has a log already, or files that it would have to delete.
    */
   static async create(deps: WalDeps, options: WalOptions, metadata: Uint8Array): Promise<Wal> {
@@ -166,9 +167,9 @@ export class Wal {
   }
 
   /**
-   * Opens the log for appending. It locks the segments from the one with `snapshot` on, reads the records after the snapshot, cuts off a
-   * torn record at the end, and overwrites everything after the last record with zeros. If the log has no record of the snapshot, it only
-   * logs a warning, as etcd does.
+   * Opens the log for appending. It locks the segments from the one with `snapshot` on, reads the records after the
+   * snapshot, cuts off a torn record at the end, and overwrites everything after the last record with zeros. If the log
+   * has no record of the snapshot, it only logs a warning, as etcd does.
    * @throws WalError
    */
   static async open(deps: WalDeps, options: WalOptions, snapshot: WalSnapshot = zeroSnapshot): Promise<OpenedWal> {
@@ -221,8 +222,9 @@ export class Wal {
   }
 
   /**
-   * Tells whether the log contains unsynced changes that must be durable: entries, a term, a vote or a snapshot. A new commit index alone
-   * need not be durable, with one exception: the first one that covers a recorded snapshot, because the record is not valid before.
+   * Tells whether the log contains unsynced changes that must be durable: entries, a term, a vote or a snapshot. A new
+   * commit index alone need not be durable, with one exception: the first one that covers a recorded snapshot, because
+   * the record is not valid before.
    */
   get mustSync(): boolean {
     return this.needsSync;
@@ -246,9 +248,9 @@ export class Wal {
   }
 
   /**
-   * Appends entries and then the hard state, unless that is undefined or empty. Nothing is durable before {@link sync} resolves. The
-   * entries are copied, except for data that the caller shares ({@link WalOptions.sharesEntryData}). If the first one is not after the last
-   * index, it replaces all entries from its index on.
+   * Appends entries and then the hard state, unless that is undefined or empty. Nothing is durable before {@link sync}
+   * resolves. The entries are copied, except for data that the caller shares ({@link WalOptions.sharesEntryData}). If
+   * the first one is not after the last index, it replaces all entries from its index on.
    * @throws WalError `wal/record-too-large` with nothing appended; `wal/failed`, `wal/closed`
    */
   append(hardState: HardState | undefined, entries: readonly Entry[]): void {
@@ -304,8 +306,8 @@ export class Wal {
   }
 
   /**
-   * Resolves when everything appended before the call is durable, as far as it must be. A hard state with only a new commit index stays in
-   * memory until the next write (see {@link mustSync}).
+   * Resolves when everything appended before the call is durable, as far as it must be. A hard state with only a new
+   * commit index stays in memory until the next write (see {@link mustSync}).
    * @throws WalError `wal/failed`, `wal/closed`
    */
   sync(): Promise<void> {
@@ -353,7 +355,10 @@ export class Wal {
     this.needsSync = true;
   }
 
-  /** Allows {@link purge} to remove segments that a restart from a snapshot at `index` does not need. The segment with that index stays. */
+  /**
+   * Allows {@link purge} to remove segments that a restart from a snapshot at `index` does not need. The segment with
+   * that index stays.
+   */
   release(index: number): Promise<void> {
     if (this.failure !== undefined) return Promise.reject(this.failure);
     return this.writer.release(index);
@@ -411,8 +416,9 @@ function resolveOptions(options: WalOptions): SegmentWriterOptions {
 }
 
 /**
- * Makes the records that were just read durable, with the names of their files. A killed process may have left them in the page cache only,
- * but raft treats everything that it starts from as durable: a power failure after the start must not remove it.
+ * Makes the records that were just read durable, with the names of their files. A killed process may have left them in
+ * the page cache only, but raft treats everything that it starts from as durable: a power failure after the start must
+ * not remove it.
  */
 async function makeDurable({ disk }: WalDeps, directory: string, files: readonly DiskFile[]): Promise<void> {
   for (const file of files) await file.datasync();

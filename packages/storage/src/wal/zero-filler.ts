@@ -5,13 +5,16 @@ const pageBytes = 4096;
 const zeros = new Uint8Array(pieceBytes);
 /** For longer writes, writing every byte twice costs more than it saves. */
 const shortWriteBytes = 8 * 1024;
-/** The filling begins after this number of short writes in a row, so that a quiet log and a mixed load do not pay for it. */
+/**
+ * The filling begins after this number of short writes in a row, so that a quiet log and a mixed load do not pay for
+ * it.
+ */
 const shortWritesMin = 16;
 
 /**
- * Writes zeros into a segment ahead of short writes, in the background. The log then writes into blocks that already exist. Such a write
- * changes no metadata of the file, so its sync is cheaper (bench/wal.mjs measures it). The content of the file does not change: it is zero
- * after the last record in any case, and the log depends on that.
+ * Writes zeros into a segment ahead of short writes, in the background. The log then writes into blocks that already
+ * exist. Such a write changes no metadata of the file, so its sync is cheaper (bench/wal.mjs measures it). The content
+ * of the file does not change: it is zero after the last record in any case, and the log depends on that.
  */
 export class ZeroFiller {
   private readonly file: DiskFile;
@@ -26,7 +29,8 @@ export class ZeroFiller {
 
   /**
    * @param size the end of the segment
-   * @param onFailure is called after a failed write or sync. A full disk only stops the filling, because the log may still fit.
+   * @param onFailure is called after a failed write or sync. A full disk only stops the filling, because the log may
+   * still fit.
    */
   constructor(file: DiskFile, size: number, onFailure: (error: unknown) => void) {
     this.file = file;

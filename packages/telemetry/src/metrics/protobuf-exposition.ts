@@ -7,7 +7,8 @@ const types = { counter: 0, gauge: 1, histogram: 4 } as const;
  * Encodes the families as io.prometheus.client.MetricFamily, each after its length:
  *
  *     MetricFamily { 1: name, 2: help, 3: type, 4: Metric }
- *     Metric       { 1: LabelPair { 1: name, 2: value }, 2: Gauge { 1: value } | 3: Counter { 1: value } | 7: Histogram }
+ *     Metric       { 1: LabelPair { 1: name, 2: value },
+ *                    2: Gauge { 1: value } | 3: Counter { 1: value } | 7: Histogram }
  *     Histogram    { 1: count, 2: sum, 3: Bucket { 1: cumulative count, 2: upper bound } }
  *
  * As in Go's client, the bucket without an upper bound is missing, since it equals the count.

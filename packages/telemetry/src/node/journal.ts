@@ -24,7 +24,10 @@ const header = [
   '',
 ].join('\n');
 
-/** Opens the journal of systemd. Node has no datagram sockets for paths, so the output uses the journal's stream protocol. */
+/**
+ * Opens the journal of systemd. Node has no datagram sockets for paths, so the output uses the journal's stream
+ * protocol.
+ */
 export function openJournal(path = journalSocket): LogOutput {
   if (!existsSync(path)) {
     throw new Error(`can't find journal (dial unixgram ${etcdJournalSocket}: connect: no such file or directory)`);

@@ -35,8 +35,9 @@ const lineFormats: Readonly<Record<LoggerOptions['format'], (line: LogLine) => s
 };
 
 /**
- * Creates a logger that writes JSON lines (or tab-separated columns) with etcd's field names: level, ts, caller, msg, then the fields, and
- * a stack trace for errors. It writes only some of the lines with the same text after the first hundred within a second.
+ * Creates a logger that writes JSON lines (or tab-separated columns) with etcd's field names: level, ts, caller, msg,
+ * then the fields, and a stack trace for errors. It writes only some of the lines with the same text after the first
+ * hundred within a second.
  * @param callerName replaces the position in the code that logs
  * @throws RangeError for an unknown level, and the file system's errors for outputs that cannot be opened
  */
@@ -70,7 +71,9 @@ export function createLogger(options: LoggerOptions, callerName?: string): Progr
   };
 }
 
-/** Returns the position in the code that called `write` as `folder/file.ts:line`, and for errors the whole stack trace. */
+/**
+ * Returns the position in the code that called `write` as `folder/file.ts:line`, and for errors the whole stack trace.
+ */
 function callSite(write: unknown, level: LineLevel): { readonly caller: string; readonly stack?: string } {
   const isBad = level === 'error' || level === 'fatal';
   const holder: { stack?: string } = {};

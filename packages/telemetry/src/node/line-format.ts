@@ -22,7 +22,9 @@ export function formatLogTime(now: Date): string {
   return `${local}000${zone}`;
 }
 
-/** Replaces values for JSON: a bigint (an id) becomes a lower-case hexadecimal string, and an error becomes its message. */
+/**
+ * Replaces values for JSON: a bigint (an id) becomes a lower-case hexadecimal string, and an error becomes its message.
+ */
 export function jsonValue(_name: string, value: unknown): unknown {
   if (typeof value === 'bigint') return value.toString(16);
   return value instanceof Error ? value.message : value;
@@ -36,7 +38,8 @@ export function jsonLine(line: LogLine): string {
 }
 
 /**
- * Formats a line in columns. The fields are JSON with a space after each colon and comma, and the stack trace follows on the next lines.
+ * Formats a line in columns. The fields are JSON with a space after each colon and comma, and the stack trace follows
+ * on the next lines.
  */
 export function consoleLine(line: LogLine): string {
   const { level, now, caller, message, fields, stack } = line;

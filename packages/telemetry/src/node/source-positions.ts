@@ -1,7 +1,8 @@
 import { readFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 
-// A bundle has a file with the source position of each of its lines. A source map would have to be decoded before the first log entry.
+// A bundle has a file with the source position of each of its lines. A source map would have to be decoded before the
+// first log entry.
 interface PositionTable {
   readonly sources: readonly string[];
   /** For each line two numbers of 16 bits: the index of the source, and the line there, or 0 if no source has it. */
@@ -11,7 +12,8 @@ interface PositionTable {
 const tables = new Map<string, PositionTable | undefined>();
 
 /**
- * Replaces the positions in bundled files by those in their sources (`packages/server/src/member/member.ts:30`). Other positions stay.
+ * Replaces the positions in bundled files by those in their sources (`packages/server/src/member/member.ts:30`). Other
+ * positions stay.
  * @param stack the stack trace of an error, or lines of it
  */
 export function withSourcePositions(stack: string): string {

@@ -3,13 +3,14 @@ import { Forwarder } from './forwarder.ts';
 import { listenOnFreePort } from './ports.ts';
 
 /**
- * The network between the members of a cluster, with faults. Each member advertises a proxy in this process as its peer URL and listens on
- * another port.
+ * The network between the members of a cluster, with faults. Each member advertises a proxy in this process as its peer
+ * URL and listens on another port.
  *
- * A fault blocks one direction between two members, not one connection. Messages from A to B are in the requests of A and also in the
- * responses to requests of B, because the reader opens a peer stream. The proxy keeps the bytes of a blocked direction, as TCP does when a
- * network loses packets. They arrive after the network heals, unless a member has closed the connection before. The `X-Server-From` header
- * of the first request that has one identifies the member that opened a connection.
+ * A fault blocks one direction between two members, not one connection. Messages from A to B are in the requests of A
+ * and also in the responses to requests of B, because the reader opens a peer stream. The proxy keeps the bytes of a
+ * blocked direction, as TCP does when a network loses packets. They arrive after the network heals, unless a member has
+ * closed the connection before. The `X-Server-From` header of the first request that has one identifies the member that
+ * opened a connection.
  */
 export class PeerNetwork {
   private readonly nodes = new Map<string, Node>();
@@ -18,8 +19,8 @@ export class PeerNetwork {
   private readonly blocked = new Set<string>();
   private readonly delays = new Map<string, number>();
   /**
-   * While it is true, a request for the list of members fails at once. New members ask each other for it, and would wait until all have timed
-   * out.
+   * While it is true, a request for the list of members fails at once. New members ask each other for it, and would
+   * wait until all have timed out.
    */
   hidesMembers = false;
 
@@ -92,7 +93,8 @@ export class PeerNetwork {
     if (owner !== undefined) {
       return this.blocked.has(direction === 'request' ? link(owner, target) : link(target, owner));
     }
-    // The member is unknown (probes, version, member list): the connection is blocked when it is blocked for every other member.
+    // The member is unknown (probes, version, member list): the connection is blocked when it is blocked for every
+    // other member.
     const others = [...this.nodes.keys()].filter((name) => name !== target);
     return others.every((name) => this.blocked.has(direction === 'request' ? link(name, target) : link(target, name)));
   }
@@ -128,7 +130,9 @@ const OWNER_HEADER_BYTES_MAX = 64;
 
 class ProxyConnection {
   readonly target: string;
-  /** The ID of the member that opened the connection, once it is known. It never changes, because one process opened it. */
+  /**
+   * The ID of the member that opened the connection, once it is known. It never changes, because one process opened it.
+   */
   owner: string | undefined;
   private readonly client: Socket;
   private readonly server: Socket;

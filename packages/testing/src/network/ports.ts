@@ -16,7 +16,10 @@ const REUSABLE_PORT_FIRST = 12_000;
 const PORT_PAIRS = 8_000;
 let nextPair = randomInt(PORT_PAIRS);
 
-/** Lets a server listen on a free even port, and returns it. The odd port after it belongs to the caller while the server listens. */
+/**
+ * Lets a server listen on a free even port, and returns it. The odd port after it belongs to the caller while the
+ * server listens.
+ */
 export async function listenOnFreePort(server: Server): Promise<number> {
   let cause: unknown;
   for (let tried = 0; tried < PORT_PAIRS; tried++) {
@@ -38,7 +41,10 @@ export interface ReservedPorts {
   release(): Promise<unknown>;
 }
 
-/** Reserves ports against the test clusters of all threads and processes, also for the time in which a member is stopped. */
+/**
+ * Reserves ports against the test clusters of all threads and processes, also for the time in which a member is
+ * stopped.
+ */
 export async function reservePorts(count: number): Promise<ReservedPorts> {
   const holders = Array.from({ length: count }, () => createServer((socket) => socket.destroy()).unref());
   const held = await Promise.all(holders.map(listenOnFreePort));
@@ -46,8 +52,8 @@ export async function reservePorts(count: number): Promise<ReservedPorts> {
 }
 
 /**
- * Finds free loopback ports for servers that restart on the same port. Outgoing connections of the cluster cannot occupy them. A run gets
- * a port again only after all others.
+ * Finds free loopback ports for servers that restart on the same port. Outgoing connections of the cluster cannot
+ * occupy them. A run gets a port again only after all others.
  */
 export async function reusablePorts(count: number): Promise<number[]> {
   const { ports, release } = await reservePorts(count);

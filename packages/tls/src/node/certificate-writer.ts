@@ -48,7 +48,10 @@ const signatureIds: Readonly<Record<Digest, string>> = {
   sha512: '1.2.840.10045.4.3.4',
 };
 
-/** A certificate allows digitalSignature and keyEncipherment. An authority can also sign certificates and revocation lists. */
+/**
+ * A certificate allows digitalSignature and keyEncipherment. An authority can also sign certificates and revocation
+ * lists.
+ */
 const leafKeyUsage = { byte: 0xa0, unusedBits: 5 };
 const authorityKeyUsage = { byte: 0xa6, unusedBits: 1 };
 

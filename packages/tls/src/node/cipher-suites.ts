@@ -3,7 +3,10 @@ import { getCiphers } from 'node:tls';
 /** The suites of TLS 1.3, which are always enabled, as in Go. */
 const tls13Suites = ['TLS_AES_128_GCM_SHA256', 'TLS_AES_256_GCM_SHA384', 'TLS_CHACHA20_POLY1305_SHA256'] as const;
 
-/** The names that `--cipher-suites` accepts for TLS 1.2 (Go's names, which include insecure suites), with OpenSSL's names. */
+/**
+ * The names that `--cipher-suites` accepts for TLS 1.2 (Go's names, which include insecure suites), with OpenSSL's
+ * names.
+ */
 const tls12Suites: Readonly<Record<string, string>> = {
   TLS_RSA_WITH_RC4_128_SHA: 'RC4-SHA',
   TLS_RSA_WITH_3DES_EDE_CBC_SHA: 'DES-CBC3-SHA',
@@ -42,7 +45,10 @@ export function unknownSuite(names: readonly string[]): string | undefined {
   return names.find((name) => !Object.hasOwn(tls12Suites, name) && !tls13Suites.some((suite) => suite === name));
 }
 
-/** Returns the suites of TLS 1.2 in the given order, after all suites of TLS 1.3, which cannot be chosen. The names must be known. */
+/**
+ * Returns the suites of TLS 1.2 in the given order, after all suites of TLS 1.3, which cannot be chosen. The names must
+ * be known.
+ */
 export function chooseCiphers(names: readonly string[]): CipherChoice {
   const built = new Set(getCiphers());
   const chosen = names.flatMap((name) => {

@@ -24,8 +24,8 @@ export function isValidFor(certificate: X509Certificate, host: string): boolean 
 }
 
 /**
- * Returns true if the name in a certificate matches the host, by Go's rules: `*` stands for exactly the first label. OpenSSL refuses a name
- * such as `*.etcd`, which certificates for the short names of Kubernetes have.
+ * Returns true if the name in a certificate matches the host, by Go's rules: `*` stands for exactly the first label.
+ * OpenSSL refuses a name such as `*.etcd`, which certificates for the short names of Kubernetes have.
  */
 function isNameOf(name: string, host: string): boolean {
   const labels = name.toLowerCase().split('.');
@@ -86,8 +86,9 @@ export function alternativeNames(certificate: X509Certificate): AlternativeNames
 }
 
 /**
- * Checks that a client certificate matches the address of the client. One of the addresses in the certificate must be equal, or one of its
- * names must belong to the address by reverse or forward lookup. A certificate without addresses and names passes.
+ * Checks that a client certificate matches the address of the client. One of the addresses in the certificate must be
+ * equal, or one of its names must belong to the address by reverse or forward lookup. A certificate without addresses
+ * and names passes.
  * @returns the error text if it does not match
  */
 export async function addressProblem(

@@ -27,13 +27,15 @@ export interface GuardOptions {
 
 const limits = { activeMax: 16, stallMs: 50, pendingMax: 1024, timeoutMs: handshakeTimeoutMs + 1_000 };
 const pauseMs = 2;
-/** A member on Node.js resets the connection when it rejects the server's certificate. Other members send this alert. */
+/**
+ * A member on Node.js resets the connection when it rejects the server's certificate. Other members send this alert.
+ */
 const rejectedByPeer = { code: 'ERR_SSL_SSLV3_ALERT_BAD_CERTIFICATE' };
 const ticketKeyBytes = 48;
 
 /**
- * Applies the settings and files of `material` to each new handshake of a TLS server, and checks the certificates of its clients. The
- * server must use the material's `serverOptions` and must not have accepted a connection yet.
+ * Applies the settings and files of `material` to each new handshake of a TLS server, and checks the certificates of
+ * its clients. The server must use the material's `serverOptions` and must not have accepted a connection yet.
  */
 export function guardServer(server: Server, material: TlsMaterial, options: GuardOptions): void {
   const { logger, endpoint, resolver = systemResolver } = options;
@@ -54,8 +56,8 @@ export function guardServer(server: Server, material: TlsMaterial, options: Guar
     limits,
   );
   server.on('connection', (socket) => queue.add(socket));
-  // This is the only event of a handshake with its socket as an argument. Node closes the socket before it reports an untrusted
-  // certificate, and the address is not known any more then.
+  // This is the only event of a handshake with its socket as an argument. Node closes the socket before it reports an
+  // untrusted certificate, and the address is not known any more then.
   server.on('keylog', (_line, socket) => {
     if (!addresses.has(socket)) addresses.set(socket, addressText(socket));
   });
@@ -90,8 +92,8 @@ export function guardServer(server: Server, material: TlsMaterial, options: Guar
 }
 
 /**
- * New handshakes use the files that were read last. Earlier sessions become invalid, since their clients were checked with the previous
- * files.
+ * New handshakes use the files that were read last. Earlier sessions become invalid, since their clients were checked
+ * with the previous files.
  */
 function renew(server: Server, material: TlsMaterial): void {
   const context = material.serverContext;

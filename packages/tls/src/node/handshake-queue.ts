@@ -1,11 +1,14 @@
 import type { Socket } from 'node:net';
 
 export interface HandshakeLimits {
-  /** The number of handshakes that run at the same time. Each may take about two milliseconds in one turn of the event loop. */
+  /**
+   * The number of handshakes that run at the same time. Each may take about two milliseconds in one turn of the event
+   * loop.
+   */
   readonly activeMax: number;
   /**
-   * A handshake that has waited for its client for this time does not count as active any more. Otherwise slow clients would delay the
-   * others.
+   * A handshake that has waited for its client for this time does not count as active any more. Otherwise slow clients
+   * would delay the others.
    */
   readonly stallMs: number;
   /** The number of connections that wait or are in a handshake. Further ones are closed. */
@@ -25,12 +28,18 @@ export interface HandshakeQueueDeps {
   readonly nowMs: () => number;
 }
 
-/** Starts only a few TLS handshakes at the same time, so that a thousand clients that reconnect at once do not block the event loop. */
+/**
+ * Starts only a few TLS handshakes at the same time, so that a thousand clients that reconnect at once do not block the
+ * event loop.
+ */
 export class HandshakeQueue {
   private readonly deps: HandshakeQueueDeps;
   private readonly limits: HandshakeLimits;
   private readonly waiting: Socket[] = [];
-  /** The start times of the active handshakes, the oldest first. Only their number matters, so an end removes any of them. */
+  /**
+   * The start times of the active handshakes, the oldest first. Only their number matters, so an end removes any of
+   * them.
+   */
   private readonly startTimes: number[] = [];
   private isRunning = false;
 

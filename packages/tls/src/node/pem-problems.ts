@@ -20,8 +20,8 @@ export async function readPemFile(path: string): Promise<PemFile> {
 }
 
 /**
- * Returns the reason why OpenSSL rejects a certificate and its key. OpenSSL's own text names neither the file nor the solution. The
- * returned text starts with etcd's text, because operators search for it.
+ * Returns the reason why OpenSSL rejects a certificate and its key. OpenSSL's own text names neither the file nor the
+ * solution. The returned text starts with etcd's text, because operators search for it.
  * @returns undefined if the files are valid
  */
 export function problemOfPair(certificate: PemFile, key: PemFile): string | undefined {
@@ -90,8 +90,8 @@ function shortKey({ path, content }: PemFile): string | undefined {
 }
 
 /**
- * Returns the reason why clients currently reject the first certificate of a file, or undefined if it is valid. The server uses it anyway,
- * as in etcd.
+ * Returns the reason why clients currently reject the first certificate of a file, or undefined if it is valid. The
+ * server uses it anyway, as in etcd.
  */
 export function expiryProblem({ path, content }: PemFile, nowMs: number): string | undefined {
   const { validFrom, validTo } = new X509Certificate(content);

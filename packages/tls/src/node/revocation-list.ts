@@ -2,7 +2,8 @@ import { CodedError } from '@quorate/base';
 import { type DerValue, readValue, tags } from './der.ts';
 
 /**
- * Returns the serial numbers in a certificate revocation list (RFC 5280 section 5.1), in upper-case hexadecimal without leading zeros.
+ * Returns the serial numbers in a certificate revocation list (RFC 5280 section 5.1), in upper-case hexadecimal without
+ * leading zeros.
  *
  *     CertificateList { TBSCertList { [version], signature, issuer, thisUpdate, [nextUpdate],
  *                                     [revokedCertificates { { serial, date, … } … }], … }, algorithm, signature }

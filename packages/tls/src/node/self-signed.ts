@@ -65,8 +65,8 @@ async function exists(path: string): Promise<boolean> {
 }
 
 /**
- * Returns settings with a self-signed certificate, which no client verifies. As in etcd, the other settings are ignored, except for cipher
- * suites and versions.
+ * Returns settings with a self-signed certificate, which no client verifies. As in etcd, the other settings are
+ * ignored, except for cipher suites and versions.
  * @throws CodedError tls/config, or the file system's errors
  */
 export async function withSelfSigned(

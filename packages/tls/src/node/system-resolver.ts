@@ -11,8 +11,9 @@ interface NameSources {
 }
 
 /**
- * Returns the names of an address as Go does: all those in the hosts file, or those from DNS if the file has none. Node's functions are not
- * enough: `reverse` omits the first name in the file, and `lookupService` returns only that one.
+ * Returns the names of an address as Go does: all those in the hosts file, or those from DNS if the file has none.
+ * Node's functions are not enough: `reverse` omits the first name in the file, and `lookupService` returns only that
+ * one.
  */
 export async function namesOfAddress(sources: NameSources, address: string): Promise<readonly string[]> {
   const wanted = canonicalAddress(address);

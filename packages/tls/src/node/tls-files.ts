@@ -86,8 +86,8 @@ async function readPair(cert: string, key: string): Promise<KeyPair | undefined>
 }
 
 /**
- * OpenSSL ignores invalid certificates, so a truncated file would mean that no client is trusted. Therefore each certificate is checked
- * here.
+ * OpenSSL ignores invalid certificates, so a truncated file would mean that no client is trusted. Therefore each
+ * certificate is checked here.
  */
 async function readAuthorities(path: string): Promise<Buffer | undefined> {
   if (path === '') return readSystemAuthorities();

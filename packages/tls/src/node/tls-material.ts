@@ -13,7 +13,8 @@ import { weakSignature } from './weak-signature.ts';
 export const handshakeTimeoutMs = 10_000;
 
 /**
- * The TLS certificates and trusted authorities of a member, for its clients or for its peers. It reads the files again when they change.
+ * The TLS certificates and trusted authorities of a member, for its clients or for its peers. It reads the files again
+ * when they change.
  */
 export class TlsMaterial {
   readonly settings: TlsSettings;
@@ -90,7 +91,10 @@ export class TlsMaterial {
     };
   }
 
-  /** Returns the reason to reject a chain of certificates: one of them is revoked, or the revocation list could never be read. */
+  /**
+   * Returns the reason to reject a chain of certificates: one of them is revoked, or the revocation list could never be
+   * read.
+   */
   revocationProblem(chain: readonly X509Certificate[]): string | undefined {
     return this.crl?.problemOf(chain);
   }
@@ -132,7 +136,10 @@ export class TlsMaterial {
     for (const listener of this.listeners) listener();
   }
 
-  /** Checks a server like Go: only its alternative names count, never its common name. The lists of allowed names apply, too. */
+  /**
+   * Checks a server like Go: only its alternative names count, never its common name. The lists of allowed names apply,
+   * too.
+   */
   private problemOfServer(host: string, certificate: X509Certificate): Error | undefined {
     const weak = weakSignature([certificate]);
     if (weak !== undefined) return new Error(weak);

@@ -14,9 +14,9 @@ const strongSignatures = [
 ].join(':');
 
 /**
- * Returns options with which a member can use its own certificate even if it has a SHA-1 signature: etcd also serves it, and the clients
- * decide. Only such a certificate gets the lower security level. Cipher suites and signatures stay the same, and `weakSignature` checks the
- * certificates of others.
+ * Returns options with which a member can use its own certificate even if it has a SHA-1 signature: etcd also serves
+ * it, and the clients decide. Only such a certificate gets the lower security level. Cipher suites and signatures stay
+ * the same, and `weakSignature` checks the certificates of others.
  * @throws OpenSSL's error if the options are invalid at every level
  */
 export function allowWeakOwnCertificate(options: SecureContextOptions): SecureContextOptions {

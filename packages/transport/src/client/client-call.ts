@@ -38,7 +38,10 @@ export abstract class ClientCall extends Http2Stream implements DeadlineEntry {
   private hasHeaders = false;
   private gzip = false;
 
-  /** @param onFinished is called when the call has finished, and removes it from the deadlines and from the waiting calls */
+  /**
+   * @param onFinished is called when the call has finished, and removes it from the deadlines and from the waiting
+   * calls
+   */
   constructor(path: string, options: CallOptions, deadlineMs: number, onFinished: (call: ClientCall) => void) {
     super(0, 0, true);
     this.path = path;
@@ -112,7 +115,9 @@ export abstract class ClientCall extends Http2Stream implements DeadlineEntry {
 
   onDrained(_bytes: number): void {}
 
-  /** Processes a header block of the response: informational headers, headers, trailers, or headers and trailers in one. */
+  /**
+   * Processes a header block of the response: informational headers, headers, trailers, or headers and trailers in one.
+   */
   onResponse(fields: readonly HeaderField[], count: number, endStream: boolean): void {
     if (this.finished) return;
     let httpStatus = 0;

@@ -82,7 +82,8 @@ export class ClientConnection extends Http2Connection<ClientCall> {
   }
 
   /**
-   * Makes the call a stream: writes its headers and lets it send its messages. The caller checks {@link hasCapacity} first.
+   * Makes the call a stream: writes its headers and lets it send its messages. The caller checks {@link hasCapacity}
+   * first.
    * @param timeoutMs the time until the deadline; `Infinity` without a deadline
    */
   start(call: ClientCall, timeoutMs: number): void {

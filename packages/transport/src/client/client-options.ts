@@ -4,8 +4,8 @@ import type { ByteStream } from '../http2/byte-stream.ts';
 import { defaultHttp2Limits, type Http2Limits } from '../http2/limits.ts';
 
 /**
- * Opens one connection and calls exactly one of the two callbacks, once. With TLS, the connection has negotiated h2 by then. It may pass a
- * function to `onStarted`, with which the client cancels the attempt.
+ * Opens one connection and calls exactly one of the two callbacks, once. With TLS, the connection has negotiated h2 by
+ * then. It may pass a function to `onStarted`, with which the client cancels the attempt.
  */
 export type Connect = (
   onConnected: (stream: ByteStream) => void,
@@ -94,13 +94,16 @@ export function completeClientOptions(settings: GrpcClientSettings): GrpcClientO
 }
 
 /**
- * Pairs of name and value; the values of `-bin` names are base64. The client caches the encoded headers for as long as it gets the same
- * array.
+ * Pairs of name and value; the values of `-bin` names are base64. The client caches the encoded headers for as long as
+ * it gets the same array.
  */
 export type RequestMetadata = readonly (readonly [string, string])[];
 
 export interface CallOptions {
-  /** The time until the call must end, which includes the time that it waits for a connection. By default there is no timeout. */
+  /**
+   * The time until the call must end, which includes the time that it waits for a connection. By default there is no
+   * timeout.
+   */
   readonly timeoutMs?: number;
   readonly metadata?: RequestMetadata;
   /** Keeps the call waiting when an attempt to connect fails. By default the call then fails with status 14. */

@@ -30,7 +30,10 @@ type ClientState =
   | { readonly name: 'backoff'; readonly timer: Timer; readonly reason: string }
   | { readonly name: 'closed' };
 
-/** A gRPC client for one address. All calls share one connection. The client opens it when a call needs it, also after it was lost. */
+/**
+ * A gRPC client for one address. All calls share one connection. The client opens it when a call needs it, also after
+ * it was lost.
+ */
 export class GrpcClient implements ClientConnectionOwner {
   readonly options: GrpcClientOptions;
   private readonly deps: GrpcClientDeps;
@@ -69,7 +72,8 @@ export class GrpcClient implements ClientConnectionOwner {
   }
 
   /**
-   * Sends one request and returns the response, which the caller owns. `request` must not change until the call has ended.
+   * Sends one request and returns the response, which the caller owns. `request` must not change until the call has
+   * ended.
    * @throws GrpcStatusError (as a rejection)
    */
   unary(path: string, request: Uint8Array, options: CallOptions = noOptions): Promise<Uint8Array> {
@@ -104,7 +108,9 @@ export class GrpcClient implements ClientConnectionOwner {
     return this.state.name === 'ready' ? this.state.connection.streams.size : 0;
   }
 
-  /** The time on the client's clock at which the current connection has received the last data; 0 without a connection. */
+  /**
+   * The time on the client's clock at which the current connection has received the last data; 0 without a connection.
+   */
   get lastReadMs(): number {
     return this.state.name === 'ready' ? this.state.connection.lastReadMs : 0;
   }
@@ -164,7 +170,9 @@ export class GrpcClient implements ClientConnectionOwner {
     }
   }
 
-  /** Fails the call in a later turn, so that a caller that retries in its callback does not cause an endless recursion. */
+  /**
+   * Fails the call in a later turn, so that a caller that retries in its callback does not cause an endless recursion.
+   */
   private failLater(call: ClientCall, code: number, message: string): void {
     this.deps.clock.defer(() => call.abandon(code, message));
   }
@@ -295,7 +303,8 @@ export class GrpcClient implements ClientConnectionOwner {
     const shortestMs = Math.min(options.keepaliveMs, options.keepaliveTimeoutMs, options.limits.prefaceMs);
     const everyMs = Math.min(housekeepingMs, Math.max(shortestMs / 4, 5));
     const { clock } = this.deps;
-    // The check runs after the data that has arrived meanwhile. After a blocked event loop, this data shows that the server was not silent.
+    // The check runs after the data that has arrived meanwhile. After a blocked event loop, this data shows that the
+    // server was not silent.
     this.housekeepingTimer = clock.setTimer(everyMs, () => clock.defer(() => this.housekeep()));
   }
 

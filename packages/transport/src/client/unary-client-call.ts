@@ -4,10 +4,16 @@ import { GrpcStatus } from '../grpc/status.ts';
 import { type CallConnection, ClientCall } from './client-call.ts';
 import type { CallOptions } from './client-options.ts';
 
-/** V8 keeps a typed array up to this length on its heap, which is much cheaper than separate memory. Most responses to writes fit. */
+/**
+ * V8 keeps a typed array up to this length on its heap, which is much cheaper than separate memory. Most responses to
+ * writes fit.
+ */
 const heapBytesMax = 64;
 
-/** Receives the result of a unary call: status 0 with the response, which the callback owns, or another status with its message. */
+/**
+ * Receives the result of a unary call: status 0 with the response, which the callback owns, or another status with its
+ * message.
+ */
 export type UnaryCallback = (code: number, message: string, response: Uint8Array | null) => void;
 
 export class UnaryClientCall extends ClientCall {

@@ -5,8 +5,8 @@ export type DecompressFailure = 'too-large' | 'corrupt';
 export type Decompress = (bytes: Uint8Array, bytesMax: number) => Uint8Array | DecompressFailure;
 
 /**
- * Compresses a message with gzip. The callback runs at once or later, and owns the chunks that it gets. The function must not block the
- * event loop, however long the message is.
+ * Compresses a message with gzip. The callback runs at once or later, and owns the chunks that it gets. The function
+ * must not block the event loop, however long the message is.
  */
 export type Compress = (
   chunks: readonly Uint8Array[],

@@ -15,8 +15,9 @@ const bucketCount = 512;
 const bucketMs = 16;
 
 /**
- * Runs the deadlines of all calls of a server or client with one timer. It is a hashed timing wheel (Varghese and Lauck, scheme 6) with a
- * revolution of 8 s. Adding and removing an entry is cheap, since nearly every call ends before its deadline.
+ * Runs the deadlines of all calls of a server or client with one timer. It is a hashed timing wheel (Varghese and
+ * Lauck, scheme 6) with a revolution of 8 s. Adding and removing an entry is cheap, since nearly every call ends before
+ * its deadline.
  */
 export class DeadlineWheel {
   private readonly clock: Clock;

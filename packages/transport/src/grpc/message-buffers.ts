@@ -7,8 +7,8 @@ const pooledBytesMin = 32 * 1024;
 const freeBytesMax = 16 * 1024 * 1024;
 
 /**
- * The buffers of long messages that arrive in parts. New memory for each message would cost more than the copy, because the garbage
- * collector runs after a certain number of allocated bytes. The sizes are powers of two.
+ * The buffers of long messages that arrive in parts. New memory for each message would cost more than the copy, because
+ * the garbage collector runs after a certain number of allocated bytes. The sizes are powers of two.
  */
 export class MessageBuffers {
   /** The free buffers by the exponent of their size. */

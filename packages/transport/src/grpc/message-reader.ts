@@ -21,7 +21,8 @@ export const ReadResult = {
 } as const;
 
 /**
- * Splits the body of a stream into gRPC messages. A message that lies in one chunk is returned as a view; the reader copies all others.
+ * Splits the body of a stream into gRPC messages. A message that lies in one chunk is returned as a view; the reader
+ * copies all others.
  *
  *     | compressed 8 | length 32 | message ... |
  */
@@ -44,7 +45,10 @@ export class MessageReader {
   private messageBuffer: Uint8Array = emptyBytes;
   private filled = 0;
 
-  /** @param buffers provides the memory for messages in parts. The caller then calls {@link release} when it has processed a message. */
+  /**
+   * @param buffers provides the memory for messages in parts. The caller then calls {@link release} when it has
+   * processed a message.
+   */
   constructor(messageBytesMax: number, buffers?: MessageBuffers) {
     this.messageBytesMax = messageBytesMax;
     this.buffers = buffers;
@@ -65,7 +69,10 @@ export class MessageReader {
     return this.prefixLength === 0;
   }
 
-  /** Reads `source[start, end)` up to the end of one message. After a message, the caller calls it again from `position`. */
+  /**
+   * Reads `source[start, end)` up to the end of one message. After a message, the caller calls it again from
+   * `position`.
+   */
   read(source: Uint8Array, start: number, end: number): number {
     let position = start;
     while (this.prefixLength < messagePrefixBytes) {

@@ -1,7 +1,9 @@
 import { latin1ToBytes } from '@quorate/base';
 import { FieldKind, type HeaderField } from '../hpack/header-field.ts';
 
-/** The headers of a call. Names are lower case. The object is immutable, because calls with the same headers share it. */
+/**
+ * The headers of a call. Names are lower case. The object is immutable, because calls with the same headers share it.
+ */
 export class Metadata {
   private readonly fields: readonly HeaderField[];
 

@@ -1,4 +1,7 @@
-/** Returns the length of a unit of `grpc-timeout` in milliseconds, or 0 for an unknown unit. `letter` is a character code. */
+/**
+ * Returns the length of a unit of `grpc-timeout` in milliseconds, or 0 for an unknown unit. `letter` is a character
+ * code.
+ */
 function unitMs(letter: number): number {
   switch (letter) {
     case 0x48: // H
@@ -33,8 +36,8 @@ export function parseGrpcTimeout(text: string): number {
 }
 
 /**
- * Formats a time in milliseconds as a `grpc-timeout` value that is never shorter: in microseconds below a second, else in milliseconds or
- * larger units.
+ * Formats a time in milliseconds as a `grpc-timeout` value that is never shorter: in microseconds below a second, else
+ * in milliseconds or larger units.
  */
 export function formatGrpcTimeout(timeoutMs: number): string {
   if (timeoutMs <= 0) return '0n';

@@ -1,6 +1,9 @@
 import type { HeaderField } from './header-field.ts';
 
-/** The dynamic table of one direction of a connection (RFC 7541 section 2.3.2). The newest entry comes first, and the size is limited. */
+/**
+ * The dynamic table of one direction of a connection (RFC 7541 section 2.3.2). The newest entry comes first, and the
+ * size is limited.
+ */
 export class DynamicTable {
   /** The maximum size of all entries together, in bytes. */
   sizeMax: number;

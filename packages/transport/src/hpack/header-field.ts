@@ -14,8 +14,8 @@ export const FieldKind = {
   grpcStatus: 11,
   grpcMessage: 12,
   /**
-   * The names connection, keep-alive, proxy-connection, transfer-encoding and upgrade, which are malformed in HTTP/2 (RFC 9113 section
-   * 8.2.2).
+   * The names connection, keep-alive, proxy-connection, transfer-encoding and upgrade, which are malformed in HTTP/2
+   * (RFC 9113 section 8.2.2).
    */
   connectionSpecific: 13,
   /** A pseudo-header that RFC 9113 does not define. */
@@ -73,13 +73,19 @@ function validValue(value: string): boolean {
 export class HeaderField {
   readonly name: string;
   readonly value: string;
-  /** The size that counts in the table and in the header list: the length of name and value plus 32 (RFC 7541 section 4.1). */
+  /**
+   * The size that counts in the table and in the header list: the length of name and value plus 32 (RFC 7541 section
+   * 4.1).
+   */
   readonly size: number;
   /** The {@link FieldKind} of the name, even if the value is invalid. */
   readonly nameKind: number;
   /** One of {@link FieldKind}. */
   readonly kind: number;
-  /** Data that a higher layer has derived from the value, such as the route of a path. It is kept as long as the field is in a table. */
+  /**
+   * Data that a higher layer has derived from the value, such as the route of a path. It is kept as long as the field
+   * is in a table.
+   */
   derived: unknown = undefined;
 
   constructor(name: string, value: string, nameKind: number = kindOfName(name)) {

@@ -4,12 +4,15 @@ import { HeaderField } from './header-field.ts';
 import { huffmanDecode, huffmanScratch } from './huffman.ts';
 import { staticTable, staticTableLength } from './static-table.ts';
 
-/** The decoder rejects larger integers. No valid one is as large, since the header block limits strings and the table limits indexes. */
+/**
+ * The decoder rejects larger integers. No valid one is as large, since the header block limits strings and the table
+ * limits indexes.
+ */
 const integerMax = 0x0fff_ffff;
 
 /**
- * Decodes the header blocks of one direction of a connection (RFC 7541). An indexed field needs only a lookup, which returns the object
- * from the table. Only literals create strings.
+ * Decodes the header blocks of one direction of a connection (RFC 7541). An indexed field needs only a lookup, which
+ * returns the object from the table. Only literals create strings.
  */
 export class HpackDecoder {
   readonly table: DynamicTable;
@@ -34,7 +37,8 @@ export class HpackDecoder {
   }
 
   /**
-   * Decodes the complete block `source[start, end)` and writes its fields to the start of `fields`. Keeps no view of the block.
+   * Decodes the complete block `source[start, end)` and writes its fields to the start of `fields`. Keeps no view of
+   * the block.
    * @returns the number of fields, or -1 for a compression error, after which the connection cannot be used
    */
   decode(source: Uint8Array, start: number, end: number, fields: HeaderField[]): number {

@@ -7,7 +7,10 @@ import { staticFieldIndex, staticNameIndex, staticTableLength } from './static-t
 /** The maximum size of the table that the encoder uses, even if the peer allows more. */
 const tableBytesMax = 4096;
 
-/** Writes a prefix integer (RFC 7541 section 5.1) whose first byte has `pattern` in its high bits. Returns the position after it. */
+/**
+ * Writes a prefix integer (RFC 7541 section 5.1) whose first byte has `pattern` in its high bits. Returns the position
+ * after it.
+ */
 export function writeHpackInteger(
   value: number,
   prefixBits: number,
@@ -46,7 +49,10 @@ export function writeLiteralField(name: string, value: string, target: Uint8Arra
   return writeHpackText(value, target, position);
 }
 
-/** Encodes the header blocks of one direction of a connection. The connection must send them in the order in which they were encoded. */
+/**
+ * Encodes the header blocks of one direction of a connection. The connection must send them in the order in which they
+ * were encoded.
+ */
 export class HpackEncoder {
   private readonly table = new DynamicTable(tableBytesMax);
   /** The insertion number of each field, by `name NUL value`. The encoder recognizes evicted fields by their age. */
@@ -57,7 +63,9 @@ export class HpackEncoder {
   private buffer: Uint8Array = allocateUnsafe(512);
   private position = 0;
 
-  /** It changes with every change of the table. While it is the same, an encoded block without insertions stays valid. */
+  /**
+   * It changes with every change of the table. While it is the same, an encoded block without insertions stays valid.
+   */
   get generation(): number {
     return this.table.generation;
   }
@@ -67,7 +75,8 @@ export class HpackEncoder {
     const sizeMax = Math.min(size, tableBytesMax);
     if (sizeMax === this.table.sizeMax && this.pendingTableSize < 0) return;
     this.table.resize(sizeMax);
-    // If the size was smaller in between, the encoder must announce that, too (section 4.2). Announcing 0 first covers every case.
+    // If the size was smaller in between, the encoder must announce that, too (section 4.2). Announcing 0 first covers
+    // every case.
     this.pendingTableSize = sizeMax;
   }
 

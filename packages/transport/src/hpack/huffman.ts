@@ -1,8 +1,8 @@
 import { allocateUnsafe } from '@quorate/base';
 
 /**
- * The code lengths in bits of the 256 byte values and of the end-of-string symbol (RFC 7541 appendix B). The code is canonical: symbols in
- * the order of (length, value) have ascending codes, so the lengths determine all codes.
+ * The code lengths in bits of the 256 byte values and of the end-of-string symbol (RFC 7541 appendix B). The code is
+ * canonical: symbols in the order of (length, value) have ascending codes, so the lengths determine all codes.
  */
 // biome-ignore format: a table
 const codeLengths = [
@@ -39,8 +39,8 @@ function lengthOf(symbol: number): number {
 const codes = canonicalCodes();
 
 /**
- * Builds the decoding tree, which reads eight bits at a time. The entry `node * 256 + byte` is 0 if there is no such code. For a leaf it is
- * `symbol << 4 | bits used of this byte`. Otherwise it is the negative index of the next node.
+ * Builds the decoding tree, which reads eight bits at a time. The entry `node * 256 + byte` is 0 if there is no such
+ * code. For a leaf it is `symbol << 4 | bits used of this byte`. Otherwise it is the negative index of the next node.
  */
 function decodingTree(): Int32Array {
   const tree = new Int32Array(256 * 256);
@@ -70,7 +70,10 @@ export function huffmanEncodedLength(text: string): number {
   return (bits + 7) >>> 3;
 }
 
-/** Writes the Huffman form of a latin1 string and returns the position after it. Ones fill up the last byte (section 5.2). */
+/**
+ * Writes the Huffman form of a latin1 string and returns the position after it. Ones fill up the last byte (section
+ * 5.2).
+ */
 export function huffmanEncode(text: string, target: Uint8Array, start: number): number {
   let position = start;
   let bits = 0;
@@ -101,7 +104,10 @@ export function huffmanEncode(text: string, target: Uint8Array, start: number): 
   return position;
 }
 
-/** It grows to the longest decoded string, which the size of a header block limits. Its content is used within one call only. */
+/**
+ * It grows to the longest decoded string, which the size of a header block limits. Its content is used within one call
+ * only.
+ */
 let scratch = allocateUnsafe(1024);
 
 /** Returns the buffer that contains the result of {@link huffmanDecode} until the next call. */
@@ -111,8 +117,8 @@ export function huffmanScratch(): Uint8Array {
 
 /**
  * Decodes `source[start, end)` into the buffer of {@link huffmanScratch}.
- * @returns the decoded length, or -1 for invalid input: an unknown code, the end-of-string symbol, or padding that has 8 bits or more or a
- * 0 bit
+ * @returns the decoded length, or -1 for invalid input: an unknown code, the end-of-string symbol, or padding that has
+ * 8 bits or more or a 0 bit
  */
 export function huffmanDecode(source: Uint8Array, start: number, end: number): number {
   // The shortest code has 5 bits.

@@ -68,7 +68,8 @@ const entries: readonly (readonly [string, string])[] = [
 export const staticTableLength = entries.length;
 
 /**
- * The entry with index `i` is `staticTable[i - 1]`. All connections share the fields, so `derived` must depend on nothing but the value.
+ * The entry with index `i` is `staticTable[i - 1]`. All connections share the fields, so `derived` must depend on
+ * nothing but the value.
  */
 export const staticTable: readonly HeaderField[] = entries.map(([name, value]) => new HeaderField(name, value));
 

@@ -21,8 +21,8 @@ const hostPattern = /^[\w!$%&'()*+,\-.:;=[\]~]*$/;
 const brokenEscapePattern = /%(?![\da-f]{2})/i;
 
 /**
- * Checks a request like Go's HTTP server, and returns its status and text if it rejects the request. A lenient parser accepts more than
- * that, and a proxy in front of this server may have interpreted such a request differently.
+ * Checks a request like Go's HTTP server, and returns its status and text if it rejects the request. A lenient parser
+ * accepts more than that, and a proxy in front of this server may have interpreted such a request differently.
  */
 export function headProblem(head: RequestHead): HeadProblem | undefined {
   const { headers, majorVersion, minorVersion } = head;
@@ -68,7 +68,10 @@ export interface OriginTarget {
   readonly target: string;
 }
 
-/** Parses the target of a request. Clients of a proxy send an absolute URL, and some clients escape more than they need to. */
+/**
+ * Parses the target of a request. Clients of a proxy send an absolute URL, and some clients escape more than they need
+ * to.
+ */
 export function originTarget(target: string): OriginTarget {
   const absolute = /^[a-z][a-z\d+.-]*:\/\/([^/?#]*)(.*)$/is.exec(target);
   const [, authority, rest = target] = absolute ?? [];
@@ -80,8 +83,8 @@ export function originTarget(target: string): OriginTarget {
 }
 
 /**
- * Letters, digits, `-`, `_` and `~` mean the same escaped or not (RFC 3986 section 2.3). A dot stays escaped, since `.` and `..` have a
- * special meaning.
+ * Letters, digits, `-`, `_` and `~` mean the same escaped or not (RFC 3986 section 2.3). A dot stays escaped, since `.`
+ * and `..` have a special meaning.
  */
 function unescapeUnreserved(escaped: string): string {
   const character = String.fromCharCode(Number.parseInt(escaped.slice(1), 16));

@@ -30,7 +30,9 @@ export interface ByteStreamHandler {
   onWritten(): void;
   /** The other end has half-closed the stream: it sends no more data. */
   onEnd(): void;
-  /** The stream is closed in both directions. This is called once, whichever end has closed it. `reason` is for logs. */
+  /**
+   * The stream is closed in both directions. This is called once, whichever end has closed it. `reason` is for logs.
+   */
   onClose(reason: string): void;
 }
 

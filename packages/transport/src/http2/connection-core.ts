@@ -17,8 +17,9 @@ export interface Http2Deps {
 }
 
 /**
- * The life cycle of a connection: it buffers and flushes the output, stops reading while the peer does not read, and closes the connection.
- * `isOpen` becomes false once, when the connection starts to close. `isClosed` becomes true when the byte stream is closed, too.
+ * The life cycle of a connection: it buffers and flushes the output, stops reading while the peer does not read, and
+ * closes the connection. `isOpen` becomes false once, when the connection starts to close. `isClosed` becomes true when
+ * the byte stream is closed, too.
  */
 export abstract class ConnectionCore implements ByteStreamHandler, Flushable {
   readonly peer: Peer;
@@ -131,8 +132,8 @@ export abstract class ConnectionCore implements ByteStreamHandler, Flushable {
     this.terminate(reason);
     this.flush();
     if (!this.output.writing) this.stream.end();
-    // The connection still reads, and drops the data. Otherwise the close could cause a TCP reset, and the peer would not receive the
-    // GOAWAY.
+    // The connection still reads, and drops the data. Otherwise the close could cause a TCP reset, and the peer would
+    // not receive the GOAWAY.
     if (this.readingPaused) this.stream.resumeReading();
   }
 

@@ -13,13 +13,16 @@ export const FloodKind = {
 } as const;
 
 /**
- * The number of frames of each kind that the peer may send for each useful frame. Useful frames are headers and data in both directions.
- * Clients send WINDOW_UPDATE for what they read. grpc-go, grpc-java and gRPC's C core send a PING to measure the connection, and browsers
- * and proxies send a priority for each request.
+ * The number of frames of each kind that the peer may send for each useful frame. Useful frames are headers and data in
+ * both directions. Clients send WINDOW_UPDATE for what they read. grpc-go, grpc-java and gRPC's C core send a PING to
+ * measure the connection, and browsers and proxies send a priority for each request.
  */
 const allowedPerUsefulFrame: readonly number[] = [0, 0, 0, 2, 2, 8, 1, 2];
 
-/** Limits the frames of a connection that are cheap to send, per time window. It reads the clock only when a count reaches its limit. */
+/**
+ * Limits the frames of a connection that are cheap to send, per time window. It reads the clock only when a count
+ * reaches its limit.
+ */
 export class FloodGuard {
   /** The number of useful frames so far. They raise the limits. */
   usefulFrames = 0;
@@ -31,8 +34,8 @@ export class FloodGuard {
   private windowStartMs: number;
 
   /**
-   * @param limits the number of frames, by {@link FloodKind}, that are allowed within `windowMs` in addition to those that useful frames
-   * allow
+   * @param limits the number of frames, by {@link FloodKind}, that are allowed within `windowMs` in addition to those
+   * that useful frames allow
    */
   constructor(clock: Clock, windowMs: number, limits: readonly number[]) {
     this.clock = clock;

@@ -4,8 +4,8 @@ import { frameHeaderBytes } from './constants.ts';
 /** Receives complete frames. */
 export interface FrameSink {
   /**
-   * Receives the payload `source[start, end)`, which is valid during the call. Returns false if the connection has ended and needs no more
-   * frames.
+   * Receives the payload `source[start, end)`, which is valid during the call. Returns false if the connection has
+   * ended and needs no more frames.
    */
   onFrame(type: number, flags: number, streamId: number, source: Uint8Array, start: number, end: number): boolean;
   /** The declared length of a frame exceeds the limit. */
@@ -20,7 +20,10 @@ export interface FrameSink {
 export class FrameReader {
   /** The maximum length of a frame's payload. */
   readonly frameBytesMax: number;
-  /** The position after the current frame in the current chunk. A sink may advance it past frames that it has processed itself. */
+  /**
+   * The position after the current frame in the current chunk. A sink may advance it past frames that it has processed
+   * itself.
+   */
   cursor = 0;
   /** The end of the current chunk; 0 while the sink processes a frame from `partialFrame`. */
   chunkEnd = 0;
@@ -81,8 +84,8 @@ export class FrameReader {
   }
 
   /**
-   * Completes the partial frame and passes it to the sink. Returns the position at which the chunk continues, or -1 if the chunk is used up
-   * or the connection has ended.
+   * Completes the partial frame and passes it to the sink. Returns the position at which the chunk continues, or -1 if
+   * the chunk is used up or the connection has ended.
    */
   private completePartialFrame(chunk: Uint8Array, start: number): number {
     let position = start;

@@ -2,8 +2,8 @@ import { allocateUnsafe, emptyBytes } from '@quorate/base';
 import type { Http2Limits } from './limits.ts';
 
 /**
- * Clients split their header blocks into fragments of 16 KiB. Each 4 KiB of a block allow one more CONTINUATION frame, so these clients
- * never reach the limit.
+ * Clients split their header blocks into fragments of 16 KiB. Each 4 KiB of a block allow one more CONTINUATION frame,
+ * so these clients never reach the limit.
  */
 const bytesPerContinuation = 4096;
 

@@ -19,8 +19,8 @@ import { StreamTable } from './stream-table.ts';
 const noBytes = utf8ToBytes('');
 
 /**
- * An HTTP/2 connection (RFC 9113), as far as servers and clients have it in common: frames, settings, flow control, pings, errors and
- * limits. The subclasses define what a stream is used for.
+ * An HTTP/2 connection (RFC 9113), as far as servers and clients have it in common: frames, settings, flow control,
+ * pings, errors and limits. The subclasses define what a stream is used for.
  */
 export abstract class Http2Connection<S extends Http2Stream> extends ConnectionCore implements FrameSink {
   readonly streams = new StreamTable<S>();
@@ -54,8 +54,8 @@ export abstract class Http2Connection<S extends Http2Stream> extends ConnectionC
   }
 
   /**
-   * Receives a complete header block. The subclass always decodes it, since it may change the HPACK table. If `malformed` is true, the
-   * subclass then sends a stream error.
+   * Receives a complete header block. The subclass always decodes it, since it may change the HPACK table. If
+   * `malformed` is true, the subclass then sends a stream error.
    */
   protected abstract onHeaderBlock(
     streamId: number,
@@ -230,7 +230,10 @@ export abstract class Http2Connection<S extends Http2Stream> extends ConnectionC
     stream.onAborted(code);
   }
 
-  /** Records a stream that this end has refused, or has finished before the peer, so that late frames for it are no errors. */
+  /**
+   * Records a stream that this end has refused, or has finished before the peer, so that late frames for it are no
+   * errors.
+   */
   protected recordReset(streamId: number): void {
     this.recent.add(streamId, true);
   }
@@ -444,7 +447,10 @@ export abstract class Http2Connection<S extends Http2Stream> extends ConnectionC
     this.guard.usefulFrames++;
   }
 
-  /** Returns true if the peer has reset the stream so early that it cannot have used it. This counts as an attack (rapid reset). */
+  /**
+   * Returns true if the peer has reset the stream so early that it cannot have used it. This counts as an attack (rapid
+   * reset).
+   */
   protected isRapidReset(_stream: S): boolean {
     return false;
   }

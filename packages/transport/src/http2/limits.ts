@@ -1,10 +1,12 @@
 /**
- * All limits of a connection. Sizes are in bytes and times in milliseconds; `Infinity` disables a time limit. Each comment ends with the
- * reaction to a peer that exceeds the limit. ENHANCE_YOUR_CALM stands for a GOAWAY with this code and the end of the connection.
+ * All limits of a connection. Sizes are in bytes and times in milliseconds; `Infinity` disables a time limit. Each
+ * comment ends with the reaction to a peer that exceeds the limit. ENHANCE_YOUR_CALM stands for a GOAWAY with this code
+ * and the end of the connection.
  */
 export interface Http2Limits {
   /**
-   * The number of open streams, which the server sends as SETTINGS_MAX_CONCURRENT_STREAMS unless it is 4294967295. Above: REFUSED_STREAM.
+   * The number of open streams, which the server sends as SETTINGS_MAX_CONCURRENT_STREAMS unless it is 4294967295.
+   * Above: REFUSED_STREAM.
    */
   readonly streamsMax: number;
   /** The size of a gRPC message, compressed or not. Above: status 8. */
@@ -17,7 +19,9 @@ export interface Http2Limits {
   readonly frameBytesMax: number;
   /** The HPACK table for received headers (SETTINGS_HEADER_TABLE_SIZE). A size update above it: COMPRESSION_ERROR. */
   readonly headerTableBytes: number;
-  /** The decoded headers of a request, plus 32 bytes per field (SETTINGS_MAX_HEADER_LIST_SIZE). Above: HTTP status 431. */
+  /**
+   * The decoded headers of a request, plus 32 bytes per field (SETTINGS_MAX_HEADER_LIST_SIZE). Above: HTTP status 431.
+   */
   readonly headerListBytesMax: number;
   /** An encoded header block over all its frames. Above: ENHANCE_YOUR_CALM. */
   readonly headerBlockBytesMax: number;
@@ -26,13 +30,13 @@ export interface Http2Limits {
   /** The length of the time window for the counts below. Normal use allows more frames in addition (`FloodGuard`). */
   readonly floodWindowMs: number;
   /**
-   * The number of streams that the peer has reset before it can have received a response (rapid reset, CVE-2023-44487). Above:
-   * ENHANCE_YOUR_CALM.
+   * The number of streams that the peer has reset before it can have received a response (rapid reset, CVE-2023-44487).
+   * Above: ENHANCE_YOUR_CALM.
    */
   readonly resetsMax: number;
   /**
-   * The number of stream errors for which we had to send RST_STREAM (the same attack in the other direction, CVE-2025-8671). Above:
-   * ENHANCE_YOUR_CALM.
+   * The number of stream errors for which we had to send RST_STREAM (the same attack in the other direction,
+   * CVE-2025-8671). Above: ENHANCE_YOUR_CALM.
    */
   readonly streamErrorsMax: number;
   /** The number of SETTINGS frames (CVE-2019-9515). Above: ENHANCE_YOUR_CALM. */
@@ -50,35 +54,45 @@ export interface Http2Limits {
   /** The output that is buffered after a pending write. Above: we stop reading until the peer has read it. */
   readonly outputBytesMax: number;
   /**
-   * The unary responses that wait for the peer's flow control or that handlers are creating. Above: unary requests wait until the peer has
-   * read enough, and handlers pause long responses. All other requests are served as usual.
+   * The unary responses that wait for the peer's flow control or that handlers are creating. Above: unary requests wait
+   * until the peer has read enough, and handlers pause long responses. All other requests are served as usual.
    */
   readonly answerBytesMax: number;
   /** The number of requests that wait for this reason. Above it, or above `unfinishedBytesMax`: REFUSED_STREAM. */
   readonly waitingRequestsMax: number;
   /**
-   * The data queued on streams whose writers respect backpressure. Above: only a stream whose reader has read everything gets another
-   * message.
+   * The data queued on streams whose writers respect backpressure. Above: only a stream whose reader has read
+   * everything gets another message.
    */
   readonly streamBytesMax: number;
   /**
-   * The received messages of a connection that are incomplete or have no response yet. From half of this limit on, flow control lets a long
-   * message continue only if there is capacity for all of it. If nothing arrives for a second, as with a proxy whose buffers are full, the
-   * limit becomes three quarters of `unfinishedBytesMax`. If nothing arrives for ten seconds: REFUSED_STREAM for the waiting messages.
+   * The received messages of a connection that are incomplete or have no response yet. From half of this limit on, flow
+   * control lets a long message continue only if there is capacity for all of it. If nothing arrives for a second, as
+   * with a proxy whose buffers are full, the limit becomes three quarters of `unfinishedBytesMax`. If nothing arrives
+   * for ten seconds: REFUSED_STREAM for the waiting messages.
    */
   readonly receivedBytesMax: number;
   /** The receive window of each stream in that state. Shorter messages still arrive at once. */
   readonly smallWindowBytes: number;
-  /** The same bytes for a client that ignores its windows or opens a very large number of streams. Above: ENHANCE_YOUR_CALM. */
+  /**
+   * The same bytes for a client that ignores its windows or opens a very large number of streams. Above:
+   * ENHANCE_YOUR_CALM.
+   */
   readonly unfinishedBytesMax: number;
   /**
-   * The time without progress of a pending write, or of unary responses that wait for flow control. Above: the connection is closed, with
-   * ENHANCE_YOUR_CALM if the peer can still receive it.
+   * The time without progress of a pending write, or of unary responses that wait for flow control. Above: the
+   * connection is closed, with ENHANCE_YOUR_CALM if the peer can still receive it.
    */
   readonly stallMs: number;
-  /** The time from the start of the connection to the client's preface and first SETTINGS. Above: the connection is closed. */
+  /**
+   * The time from the start of the connection to the client's preface and first SETTINGS. Above: the connection is
+   * closed.
+   */
   readonly prefaceMs: number;
-  /** The time from the headers of a unary request to its end, while no part of any message arrives. Above: status 4 and RST_STREAM. */
+  /**
+   * The time from the headers of a unary request to its end, while no part of any message arrives. Above: status 4 and
+   * RST_STREAM.
+   */
   readonly unaryReceiveMs: number;
   /** The time without any stream. Above: graceful GOAWAY. */
   readonly idleMs: number;

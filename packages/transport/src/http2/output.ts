@@ -20,8 +20,8 @@ export function copyInto(target: Uint8Array, position: number, source: Uint8Arra
 }
 
 /**
- * Buffers the output of a connection. Small data is written into a slab, and large data is added by reference. One `ByteStream.write` sends
- * all of it.
+ * Buffers the output of a connection. Small data is written into a slab, and large data is added by reference. One
+ * `ByteStream.write` sends all of it.
  *
  *     chunks: [slab part][large][slab part][large] + the open part slab[segmentStart, position)
  */
@@ -59,8 +59,8 @@ export class Output {
   }
 
   /**
-   * Reserves `size` contiguous bytes in `slab`, at most a whole slab, and returns `position`. The caller writes the bytes and advances
-   * `position`.
+   * Reserves `size` contiguous bytes in `slab`, at most a whole slab, and returns `position`. The caller writes the
+   * bytes and advances `position`.
    */
   reserve(size: number): number {
     if (this.position + size > this.slab.length) this.nextSlab();

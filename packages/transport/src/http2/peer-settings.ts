@@ -8,7 +8,10 @@ export class PeerSettings {
   initialWindowBytes: number = defaultWindowBytes;
   frameBytesMax: number = defaultFrameBytesMax;
   headerListBytesMax: number = Number.POSITIVE_INFINITY;
-  /** The smallest table size that the peer has ever set. An encoder that uses the table needs it, since a smaller size evicts entries. */
+  /**
+   * The smallest table size that the peer has ever set. An encoder that uses the table needs it, since a smaller size
+   * evicts entries.
+   */
   headerTableBytesMin = 4096;
 
   /** Applies the payload of a SETTINGS frame. Returns an HTTP/2 error code, which is 0 if there is no error. */

@@ -1,8 +1,8 @@
 const idsMax = 128;
 
 /**
- * The streams that were closed last. They distinguish late frames from protocol errors: after our RST_STREAM, frames of the peer may still
- * arrive and are ignored (RFC 9113 section 5.1, closed).
+ * The streams that were closed last. They distinguish late frames from protocol errors: after our RST_STREAM, frames of
+ * the peer may still arrive and are ignored (RFC 9113 section 5.1, closed).
  */
 export class RecentIds {
   /** An entry is `id * 2`, plus 1 if we have reset the stream. Ids have 31 bits, so the entries are floats. */

@@ -9,7 +9,10 @@ import { StreamWindows } from './stream-windows.ts';
 
 /** Receives DATA within the flow-control windows of the peer, and extends the windows (RFC 9113 section 5.2). */
 export class StreamReceiver<S extends Http2Stream> {
-  /** The bytes of incomplete and unserved messages of all streams. They include the missing bytes for which a stream has got the window. */
+  /**
+   * The bytes of incomplete and unserved messages of all streams. They include the missing bytes for which a stream has
+   * got the window.
+   */
   unfinishedBytes = 0;
   /** The time on the clock at which a part of a message last arrived. */
   progressMs = 0;
@@ -98,8 +101,8 @@ export class StreamReceiver<S extends Http2Stream> {
   }
 
   /**
-   * If the frame after the current DATA frame is the empty DATA frame that ends the same stream, processes it as well and returns true.
-   * Clients that half-close with a separate frame then cause no copy of the message.
+   * If the frame after the current DATA frame is the empty DATA frame that ends the same stream, processes it as well
+   * and returns true. Clients that half-close with a separate frame then cause no copy of the message.
    */
   processEmptyEnd(stream: S, source: Uint8Array): boolean {
     const position = this.reader.cursor;
@@ -125,7 +128,10 @@ export class StreamReceiver<S extends Http2Stream> {
     else this.windows.extend(stream, stream.uncreditedBytes);
   }
 
-  /** Records how many bytes of unserved messages the stream has buffered, and how many bytes its incomplete message still needs. */
+  /**
+   * Records how many bytes of unserved messages the stream has buffered, and how many bytes its incomplete message
+   * still needs.
+   */
   accountUnfinished(stream: S, bufferedBytes: number, missingBytes: number): void {
     stream.missingBytes = missingBytes;
     this.progressMs = this.connection.lastReadMs;

@@ -47,7 +47,10 @@ export class StreamSender<S extends Http2Stream> {
   private readonly connection: StreamConnection<S>;
   /** The queued bytes of all connections together. */
   private readonly allStreamBytes: StreamBytes;
-  /** Streams that have queued data and a window of their own, and wait for the connection's window or for the output. They take turns. */
+  /**
+   * Streams that have queued data and a window of their own, and wait for the connection's window or for the output.
+   * They take turns.
+   */
   private readonly waiting = new Fifo<S>();
 
   constructor(connection: StreamConnection<S>, allStreamBytes: StreamBytes) {
@@ -83,7 +86,8 @@ export class StreamSender<S extends Http2Stream> {
   }
 
   /**
-   * Sends or queues one message of two parts that nobody changes any more. Small parts are copied, and a large body is sent by reference.
+   * Sends or queues one message of two parts that nobody changes any more. Small parts are copied, and a large body is
+   * sent by reference.
    */
   sendSharedMessage(stream: S, head: Uint8Array, body: Uint8Array): void {
     const length = head.length + body.length;
@@ -120,7 +124,10 @@ export class StreamSender<S extends Http2Stream> {
     this.sendQueued(stream);
   }
 
-  /** Sends or queues the last bytes of such a body, at least one, and ends it with END_STREAM. The sender owns them from then on. */
+  /**
+   * Sends or queues the last bytes of such a body, at least one, and ends it with END_STREAM. The sender owns them from
+   * then on.
+   */
   sendFinalBody(stream: S, chunk: Uint8Array): void {
     this.push(stream, chunk);
     if (stream.queue !== null) stream.queue.end = QueueEnd.endStream;
@@ -137,7 +144,9 @@ export class StreamSender<S extends Http2Stream> {
     this.sendEmptyEnd(stream);
   }
 
-  /** Queues trailers after the queued data. Returns false if no data is queued; then the caller sends the trailers now. */
+  /**
+   * Queues trailers after the queued data. Returns false if no data is queued; then the caller sends the trailers now.
+   */
   queueTrailers(stream: S, code: number, message: string): boolean {
     const queue = stream.queue;
     if (queue === null || queue.bytes === 0) return false;
@@ -194,7 +203,8 @@ export class StreamSender<S extends Http2Stream> {
   }
 
   /**
-   * Starts the single frame of a message that {@link fits}. Returns the position in the slab for the first `copied` bytes of the message.
+   * Starts the single frame of a message that {@link fits}. Returns the position in the slab for the first `copied`
+   * bytes of the message.
    */
   private startMessage(stream: S, length: number, copied: number, flags: number): number {
     const { output } = this.connection;

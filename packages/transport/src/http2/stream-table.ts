@@ -4,9 +4,9 @@ const slotsMin = 16;
 const slotsMax = 4096;
 
 /**
- * The open streams by id. Ids increase by two, so the streams that are open at the same time mostly fit into a ring that is indexed by id.
- * A lookup is one array access, and an insertion needs no hash. Long-lived streams, such as watches, move to a map when a new stream needs
- * their slot.
+ * The open streams by id. Ids increase by two, so the streams that are open at the same time mostly fit into a ring
+ * that is indexed by id. A lookup is one array access, and an insertion needs no hash. Long-lived streams, such as
+ * watches, move to a map when a new stream needs their slot.
  */
 export class StreamTable<S extends Http2Stream> {
   size = 0;

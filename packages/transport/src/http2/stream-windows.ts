@@ -17,13 +17,15 @@ const stalledMs = 1000;
 const refusedMs = 10_000;
 
 /**
- * The receive windows of the streams of a connection. Usually each stream has a large window, which is extended when its data was
- * processed. When the incomplete messages of all streams become too large together, SETTINGS_INITIAL_WINDOW_SIZE makes all windows small.
- * Short messages then still arrive at once, but a long one waits until there is capacity for the whole of it. This limits the memory, and
- * every message that has started can be completed.
+ * The receive windows of the streams of a connection. Usually each stream has a large window, which is extended when
+ * its data was processed. When the incomplete messages of all streams become too large together,
+ * SETTINGS_INITIAL_WINDOW_SIZE makes all windows small. Short messages then still arrive at once, but a long one waits
+ * until there is capacity for the whole of it. This limits the memory, and every message that has started can be
+ * completed.
  *
- * A proxy can make this wait endless. The calls of its client share one window at the proxy, and the parts of waiting messages fill it, so
- * that the proxy cannot receive the other messages either. If nothing arrives, the connection therefore gets more capacity.
+ * A proxy can make this wait endless. The calls of its client share one window at the proxy, and the parts of waiting
+ * messages fill it, so that the proxy cannot receive the other messages either. If nothing arrives, the connection
+ * therefore gets more capacity.
  */
 export class StreamWindows<S extends Http2Stream> {
   /** True while the windows are small. */
@@ -31,8 +33,8 @@ export class StreamWindows<S extends Http2Stream> {
   /** The unfinished bytes above which long messages wait. */
   capacityBytes: number;
   /**
-   * The number of bytes that a stream may send without a WINDOW_UPDATE. Until the peer has acknowledged our SETTINGS, it may use the
-   * earlier value.
+   * The number of bytes that a stream may send without a WINDOW_UPDATE. Until the peer has acknowledged our SETTINGS,
+   * it may use the earlier value.
    */
   enforcedBytes: number;
   private readonly connection: StreamConnection<S>;
@@ -87,7 +89,8 @@ export class StreamWindows<S extends Http2Stream> {
 
   /** Makes all windows small. */
   shrink(): void {
-    // Only one change is pending at a time. Until the peer has acknowledged the last one, the connection's window limits what it sends.
+    // Only one change is pending at a time. Until the peer has acknowledged the last one, the connection's window
+    // limits what it sends.
     if (this.isSmall || this.unacknowledged > 0) return;
     this.sendInitialWindow(true);
     for (const stream of this.connection.streams.values()) {
@@ -95,7 +98,10 @@ export class StreamWindows<S extends Http2Stream> {
     }
   }
 
-  /** Makes the windows large again when there is capacity, and ends a wait without progress. It is called about once a second. */
+  /**
+   * Makes the windows large again when there is capacity, and ends a wait without progress. It is called about once a
+   * second.
+   */
   housekeep(nowMs: number): void {
     if (this.waiting.length > 0) {
       const idleMs = nowMs - this.receiver.progressMs;
@@ -183,7 +189,9 @@ export class StreamWindows<S extends Http2Stream> {
   }
 }
 
-/** Returns false if the message of a waiting stream was completed within the small window, or if the stream has ended. */
+/**
+ * Returns false if the message of a waiting stream was completed within the small window, or if the stream has ended.
+ */
 function needsWindow({ remoteClosed, missingBytes }: Http2Stream): boolean {
   return !remoteClosed && missingBytes > 0;
 }

@@ -148,7 +148,8 @@ test('a cancellation by grpc-js reaches the handler', async () => {
     setImmediate(() => setImmediate(() => call.cancel()));
   });
   assert.equal((await failed)?.code, 1);
-  // If the cancellation overtakes the request, the handler gets neither of them. Therefore the test makes another call, which arrives.
+  // If the cancellation overtakes the request, the handler gets neither of them. Therefore the test makes another call,
+  // which arrives.
   const call = client.makeUnaryRequest('/test.Echo/Never', identity, identity, Buffer.alloc(1), () => {});
   await unary('/test.Echo/Echo', Buffer.alloc(1));
   call.cancel();

@@ -30,7 +30,10 @@ export abstract class LocalCall implements Call, DeadlineEntry {
   /** The client for which the call is made, if the caller names one. */
   peer: Peer = localPeer;
   parent: Call | undefined = undefined;
-  /** A local caller keeps one response per call. There is a budget only if the caller forwards the response to a connection. */
+  /**
+   * A local caller keeps one response per call. There is a budget only if the caller forwards the response to a
+   * connection.
+   */
   budget: CallBudget | undefined = undefined;
   readonly deadlineMs: number;
   cancelled = false;
@@ -84,7 +87,8 @@ export abstract class LocalCall implements Call, DeadlineEntry {
   }
 
   /**
-   * Ends the call if its deadline passed before it started, because the deadline wheel may fire later. Returns true if the call has ended.
+   * Ends the call if its deadline passed before it started, because the deadline wheel may fire later. Returns true if
+   * the call has ended.
    */
   protected isExpired(): boolean {
     if (this.context.clock.nowMs() >= this.deadlineMs) this.onDeadline();

@@ -34,8 +34,8 @@ export interface LocalUnaryOptions extends LocalCallOptions {
 const noOptions: LocalUnaryOptions = {};
 
 /**
- * Calls a server's methods from within its process, without a connection. Handlers see no difference: limits, deadlines, cancellation,
- * backpressure and counters are the same, and every call starts in a later turn.
+ * Calls a server's methods from within its process, without a connection. Handlers see no difference: limits,
+ * deadlines, cancellation, backpressure and counters are the same, and every call starts in a later turn.
  */
 export class LocalClient {
   private readonly context: LocalCallContext;
@@ -49,7 +49,8 @@ export class LocalClient {
   }
 
   /**
-   * Sends one request and returns the response, which the caller owns. `request` must not change until the call has ended.
+   * Sends one request and returns the response, which the caller owns. `request` must not change until the call has
+   * ended.
    * @throws GrpcStatusError (as a rejection)
    */
   unary(path: string, request: Uint8Array, options: LocalUnaryOptions = noOptions): Promise<Uint8Array> {

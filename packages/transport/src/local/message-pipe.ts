@@ -1,6 +1,9 @@
 import { type Clock, Fifo } from '@quorate/base';
 
-/** One direction of a local stream. Messages wait for a later turn, as they would in a socket, so a writer never runs the reader's code. */
+/**
+ * One direction of a local stream. Messages wait for a later turn, as they would in a socket, so a writer never runs
+ * the reader's code.
+ */
 export class MessagePipe {
   onMessage: ((message: Uint8Array) => void) | null = null;
   onEnd: (() => void) | null = null;
@@ -83,7 +86,8 @@ export class MessagePipe {
   }
 
   private deliver(): void {
-    // Only the messages that are queued now are delivered. Otherwise a writer that never stops would block the event loop.
+    // Only the messages that are queued now are delivered. Otherwise a writer that never stops would block the event
+    // loop.
     for (let left = this.messages.length; left > 0 && !this.paused; left--) {
       const message = this.messages.shift();
       // The reader has discarded the rest.

@@ -3,7 +3,10 @@ import { test } from 'node:test';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { afterWrite } from './after-write.ts';
 
-/** Simulates a socket whose peer reads as fast as the socket writes: each write completes in the turn in which it started. */
+/**
+ * Simulates a socket whose peer reads as fast as the socket writes: each write completes in the turn in which it
+ * started.
+ */
 function writeRepeatedly(bytes: number, isOver: () => boolean): { writes: number } {
   const state = { writes: 0 };
   const write = () => {

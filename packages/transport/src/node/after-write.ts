@@ -26,9 +26,9 @@ function startTurn(): void {
 }
 
 /**
- * Calls `callback` after a write of `bytes`: at once, or in a later turn if long writes have used up their time in this one. Node.js
- * reports a write that the system accepts completely in the same turn. If the peer reads as fast as the socket writes, such writes would
- * block the event loop.
+ * Calls `callback` after a write of `bytes`: at once, or in a later turn if long writes have used up their time in this
+ * one. Node.js reports a write that the system accepts completely in the same turn. If the peer reads as fast as the
+ * socket writes, such writes would block the event loop.
  */
 export function afterWrite(bytes: number, callback: () => void): void {
   if (bytes < longWriteBytes) {

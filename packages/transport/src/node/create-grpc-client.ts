@@ -77,7 +77,9 @@ function connect(
   return socket;
 }
 
-/** Returns the server name to send and to verify. IP addresses have none, since TLS does not allow them as server names. */
+/**
+ * Returns the server name to send and to verify. IP addresses have none, since TLS does not allow them as server names.
+ */
 function serverName(target: Target): { servername?: string } {
   if ('path' in target || /^[\d.]+$|:/.test(target.host)) return {};
   return { servername: target.host };

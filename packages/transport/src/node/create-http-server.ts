@@ -11,7 +11,10 @@ export interface HttpServerSettings {
   readonly headersTimeoutMs: number;
   /** Idle connections are closed after this time. By default they stay open. */
   readonly idleTimeoutMs?: number;
-  /** The number of idle connections. If there are more, the server closes the one that has been idle for the longest time. */
+  /**
+   * The number of idle connections. If there are more, the server closes the one that has been idle for the longest
+   * time.
+   */
   readonly idleConnectionsMax?: number;
   /** A connection is not closed for that reason before it has been idle for this time. The default is ten seconds. */
   readonly idleKeptMs?: number;
@@ -38,10 +41,10 @@ const idleConnectionsMax = 4096;
 const ignoredRequestsMax = 100;
 
 /**
- * Creates an HTTP/1 server that is as lenient as etcd's: clients send lines that end in a bare line feed, folded headers, heads of up to 1
- * MiB, and absolute URLs. Node's parser accepts these only together with chunked bodies that a proxy in front may delimit differently. A
- * client could then hide a request in the body of another one. Therefore {@link headProblem} checks each head, and a request with a chunked
- * body is the last one of its connection.
+ * Creates an HTTP/1 server that is as lenient as etcd's: clients send lines that end in a bare line feed, folded
+ * headers, heads of up to 1 MiB, and absolute URLs. Node's parser accepts these only together with chunked bodies that
+ * a proxy in front may delimit differently. A client could then hide a request in the body of another one. Therefore
+ * {@link headProblem} checks each head, and a request with a chunked body is the last one of its connection.
  */
 export function createHttpServer(settings: HttpServerSettings): HttpServer {
   const idle = new IdleConnections(settings.idleConnectionsMax ?? idleConnectionsMax, settings.idleKeptMs);
@@ -85,8 +88,8 @@ export function createHttpServer(settings: HttpServerSettings): HttpServer {
 }
 
 /**
- * The connections that have received their last request. Later data may belong to the body of that request, so the server does not serve
- * it.
+ * The connections that have received their last request. Later data may belong to the body of that request, so the
+ * server does not serve it.
  */
 class LastRequests {
   private readonly ignored = new WeakMap<Socket, number>();
@@ -114,7 +117,8 @@ function createNodeServer(settings: HttpServerSettings, onRequest: HttpServerSet
     maxHeaderSize: headBytesMax,
     headersTimeout: headersTimeoutMs,
     connectionsCheckingInterval: Math.min(30_000, headersTimeoutMs),
-    // Bodies have no time limit: the body of a watch may last as long as the watch, and the transfer of a snapshot may take long.
+    // Bodies have no time limit: the body of a watch may last as long as the watch, and the transfer of a snapshot may
+    // take long.
     requestTimeout: 0,
     keepAliveTimeout: idleTimeoutMs,
     noDelay: true,
@@ -127,7 +131,8 @@ function createNodeServer(settings: HttpServerSettings, onRequest: HttpServerSet
   };
   const server =
     tls === undefined ? createServer(options, onRequest) : createSecureServer({ ...options, ...tls }, onRequest);
-  // Node would drop the headers above this number, and `headProblem` would not check them. The size of the head limits their number.
+  // Node would drop the headers above this number, and `headProblem` would not check them. The size of the head limits
+  // their number.
   server.maxHeadersCount = 0;
   return server;
 }

@@ -6,7 +6,9 @@ import { readIntoSharedBuffer } from './shared-read-buffer.ts';
 
 /** If the data of a socket takes longer than this to process, the socket waits before it is read again. */
 const longProcessingMs = 2;
-/** If the data of all sockets takes longer than this in one turn of the event loop, the rest waits for the next turns. */
+/**
+ * If the data of all sockets takes longer than this in one turn of the event loop, the rest waits for the next turns.
+ */
 const turnMsMax = 20;
 
 // All members of a process share its event loop, and therefore this state.
@@ -39,9 +41,9 @@ export function runFairly(task: () => void): void {
 }
 
 /**
- * Reads a socket without blocking the event loop for others. Node.js delivers up to 2 MB of a socket in one turn, which may be a hundred
- * thousand small requests, and data of all sockets that have some, which may be thousands. Sockets whose data takes long to process
- * therefore take turns, and the event loop processes other events in between.
+ * Reads a socket without blocking the event loop for others. Node.js delivers up to 2 MB of a socket in one turn, which
+ * may be a hundred thousand small requests, and data of all sockets that have some, which may be thousands. Sockets
+ * whose data takes long to process therefore take turns, and the event loop processes other events in between.
  */
 export class FairSocketReader {
   private readonly socket: Socket;

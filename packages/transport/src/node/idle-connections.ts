@@ -2,14 +2,15 @@ import type { Socket } from 'node:net';
 import { performance } from 'node:perf_hooks';
 
 /**
- * A connection is not closed before it has been idle for this time, even if there are too many. When thousands of clients connect at once,
- * for example after a restart, the server accepts them faster than it reads their requests.
+ * A connection is not closed before it has been idle for this time, even if there are too many. When thousands of
+ * clients connect at once, for example after a restart, the server accepts them faster than it reads their requests.
  */
 const keptMsDefault = 10_000;
 
 /**
- * The connections of an HTTP/1 server that have no active request. They may stay open forever, as in etcd, since a proxy with a connection
- * pool treats a closed connection as a failure. If there are too many, those that have been idle for the longest time are closed.
+ * The connections of an HTTP/1 server that have no active request. They may stay open forever, as in etcd, since a
+ * proxy with a connection pool treats a closed connection as a failure. If there are too many, those that have been
+ * idle for the longest time are closed.
  */
 export class IdleConnections {
   private readonly max: number;
@@ -72,7 +73,10 @@ export class IdleConnections {
 
 const silentConnectionsMax = 1024;
 
-/** Creates the list of connections that have not sent a byte yet. Proxies and browsers connect before they have a request. */
+/**
+ * Creates the list of connections that have not sent a byte yet. Proxies and browsers connect before they have a
+ * request.
+ */
 export function silentConnections(): IdleConnections {
   return new IdleConnections(silentConnectionsMax);
 }

@@ -17,13 +17,21 @@ export interface ListenAddress {
 }
 
 export interface ListenOptions extends ListenAddress {
-  /** Serves TLS with these options. ALPN offers `h2` and, with an HTTP/1 server, `http/1.1`, unless the options set it. */
+  /**
+   * Serves TLS with these options. ALPN offers `h2` and, with an HTTP/1 server, `http/1.1`, unless the options set it.
+   */
   readonly tls?: TlsOptions;
-  /** Receives the connections that use HTTP/1, by its `connection` event. It does not have to listen. Without it they are closed. */
+  /**
+   * Receives the connections that use HTTP/1, by its `connection` event. It does not have to listen. Without it they
+   * are closed.
+   */
   readonly httpServer?: HttpServer;
   /** Serves HTTP/2 requests that are not gRPC. Without it they get status 415. */
   readonly onHttpRequest?: HttpFallback;
-  /** Checks a connection before its first byte is read, after the TLS handshake. If it returns false, the connection is closed. */
+  /**
+   * Checks a connection before its first byte is read, after the TLS handshake. If it returns false, the connection is
+   * closed.
+   */
   readonly admit?: (socket: Socket) => boolean;
   /** Receives the error of each failed TLS handshake, with the remote address. */
   readonly onTlsError?: (error: Error, address: string) => void;
@@ -62,8 +70,8 @@ export async function listen(grpc: GrpcServer, options: ListenOptions): Promise<
 }
 
 /**
- * Creates a server that passes its connections to the gRPC server. It is not bound yet. Either {@link bindServer} binds it, or another
- * server accepts the connections and passes them on by the `connection` event.
+ * Creates a server that passes its connections to the gRPC server. It is not bound yet. Either {@link bindServer} binds
+ * it, or another server accepts the connections and passes them on by the `connection` event.
  */
 export function feedingServer(grpc: GrpcServer, options: ListenOptions): Server {
   const firstBytesMs = Math.min(grpc.options.limits.prefaceMs, 0x7fff_ffff);
@@ -91,8 +99,9 @@ export function feedingServer(grpc: GrpcServer, options: ListenOptions): Server 
 }
 
 /**
- * The number of connections that the system establishes before the server accepts them: as many as the system allows (`somaxconn`), as in
- * etcd. The event loop accepts one connection per turn, and a client that finds the backlog full waits for seconds before it retries.
+ * The number of connections that the system establishes before the server accepts them: as many as the system allows
+ * (`somaxconn`), as in etcd. The event loop accepts one connection per turn, and a client that finds the backlog full
+ * waits for seconds before it retries.
  */
 const backlog = 65_535;
 

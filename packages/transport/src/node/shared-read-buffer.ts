@@ -13,9 +13,9 @@ interface SocketInternals {
 }
 
 /**
- * Lets a flowing socket pass its bytes to `onData`, for which they are valid only during the call. Otherwise Node.js allocates memory for
- * each read and passes it through its stream layer. The socket still emits `data` for bytes that it has buffered or reads while it is
- * paused, and for all bytes if Node.js has changed its private parts.
+ * Lets a flowing socket pass its bytes to `onData`, for which they are valid only during the call. Otherwise Node.js
+ * allocates memory for each read and passes it through its stream layer. The socket still emits `data` for bytes that
+ * it has buffered or reads while it is paused, and for all bytes if Node.js has changed its private parts.
  */
 export function readIntoSharedBuffer(socket: Socket, bytesMax: number, onData: (bytes: Uint8Array) => void): void {
   const internals = socket as unknown as SocketInternals;

@@ -10,11 +10,11 @@ const preface = Buffer.from(clientPrefaceText, 'latin1');
 const distinctiveBytes = 12;
 
 /**
- * Reads the first bytes of a connection and puts them back. Then passes the connection to `onHttp2` if they are a preface, else to the
- * HTTP/1 server. Without an HTTP/1 server the connection is closed.
+ * Reads the first bytes of a connection and puts them back. Then passes the connection to `onHttp2` if they are a
+ * preface, else to the HTTP/1 server. Without an HTTP/1 server the connection is closed.
  * @param timeoutMs the time in which the preface must arrive
- * @param silent contains the connection until its first byte, and the time starts with that byte, since proxies and browsers connect before
- * they have a request. Without it the time starts at once.
+ * @param silent contains the connection until its first byte, and the time starts with that byte, since proxies and
+ * browsers connect before they have a request. Without it the time starts at once.
  */
 export function sniffProtocol(
   socket: Socket,

@@ -5,8 +5,9 @@ import type { IdleConnections } from './idle-connections.ts';
 const handshakeRecord = 0x16;
 
 /**
- * Creates a server for a port that accepts both TLS and plain-text connections. As in etcd, the first byte distinguishes them. None of the
- * three servers is bound: another server accepts the connections and passes them on by the `connection` event.
+ * Creates a server for a port that accepts both TLS and plain-text connections. As in etcd, the first byte
+ * distinguishes them. None of the three servers is bound: another server accepts the connections and passes them on by
+ * the `connection` event.
  * @param silent contains the connections that have not sent a byte yet
  */
 export function splitTls(plain: Server, secure: Server, silent: IdleConnections): Server {

@@ -25,7 +25,9 @@ function start(settings: GrpcServerSettings = {}, peerSettings: readonly number[
   return harness.connect(true, peerSettings);
 }
 
-/** Feeds `bytes(i)` until the connection closes. Returns the number of repetitions before that, or -1 if it stays open. */
+/**
+ * Feeds `bytes(i)` until the connection closes. Returns the number of repetitions before that, or -1 if it stays open.
+ */
 function floodUntilClosed(harness: ServerHarness, countMax: number, bytes: (i: number) => Uint8Array): number {
   for (let i = 0; i < countMax; i++) {
     harness.feed(bytes(i));

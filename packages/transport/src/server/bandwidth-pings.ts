@@ -2,15 +2,22 @@ import { equalBytes } from '@quorate/base';
 import { sendPing } from '../http2/frame-writer.ts';
 import type { Output } from '../http2/output.ts';
 
-/** The payload of the pings with which grpc-go measures the bandwidth-delay product. Its keepalive pings have another one. */
+/**
+ * The payload of the pings with which grpc-go measures the bandwidth-delay product. Its keepalive pings have another
+ * one.
+ */
 const bandwidthPing = Uint8Array.of(2, 4, 16, 16, 9, 14, 7, 7);
 
-/** The client enlarges its window only if two thirds of 64 KiB, or more, arrive between its ping and the acknowledgement. */
+/**
+ * The client enlarges its window only if two thirds of 64 KiB, or more, arrive between its ping and the
+ * acknowledgement.
+ */
 const quietBytesMax = 32 * 1024;
 
 /**
- * Delays the acknowledgement of a bandwidth ping while the connection sends too little for the measurement to have an effect. grpc-go sends
- * the next such ping with the first data after an acknowledgement. A prompt one therefore doubles the packets of short calls.
+ * Delays the acknowledgement of a bandwidth ping while the connection sends too little for the measurement to have an
+ * effect. grpc-go sends the next such ping with the first data after an acknowledgement. A prompt one therefore doubles
+ * the packets of short calls.
  */
 export class BandwidthPings {
   private readonly output: Output;

@@ -12,7 +12,10 @@ import type { GrpcServerSettings } from './server-options.ts';
 
 const end = FrameFlag.endHeaders | FrameFlag.endStream;
 
-/** Returns the number of calls that the server has ended with a status. Fails if the server has sent RST_STREAM or GOAWAY. */
+/**
+ * Returns the number of calls that the server has ended with a status. Fails if the server has sent RST_STREAM or
+ * GOAWAY.
+ */
 function completedCalls(client: Pick<WindowedClient, 'received'>): number {
   const bad = client.received.filter((one) => one.type === FrameType.rstStream || one.type === FrameType.goaway);
   assert.deepEqual(bad, []);
@@ -22,7 +25,10 @@ function completedCalls(client: Pick<WindowedClient, 'received'>): number {
 describe('long requests that arrive all at once', () => {
   const limits = { receivedBytesMax: 400_000, unfinishedBytesMax: 800_000, connectionWindowBytes: 65_535 };
 
-  /** Connects a client through a proxy whose buffer holds 65,535 bytes. `served` contains the lengths of the served messages. */
+  /**
+   * Connects a client through a proxy whose buffer holds 65,535 bytes. `served` contains the lengths of the served
+   * messages.
+   */
   function connectThroughProxy() {
     const harness = new ServerHarness({ limits });
     const served: number[] = [];

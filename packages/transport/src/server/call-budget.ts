@@ -1,13 +1,14 @@
 /** Limits the response bytes that a connection buffers for its calls. */
 export interface CallBudget {
   /**
-   * Calls `callback` when the connection has capacity for another large response, or for more of one. This happens at once, unless the
-   * connection buffers too much. It also happens if the call is cancelled meanwhile, so that the handler releases its resources.
+   * Calls `callback` when the connection has capacity for another large response, or for more of one. This happens at
+   * once, unless the connection buffers too much. It also happens if the call is cancelled meanwhile, so that the
+   * handler releases its resources.
    */
   whenAvailable(callback: () => void): void;
   /**
-   * Reserves capacity for the part of the response that the handler has created, in total. These bytes count towards the limit of the
-   * connection until the call ends.
+   * Reserves capacity for the part of the response that the handler has created, in total. These bytes count towards
+   * the limit of the connection until the call ends.
    */
   reserve(bytes: number): void;
 }

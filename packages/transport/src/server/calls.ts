@@ -11,12 +11,18 @@ export interface Call extends ReleasedBudget {
   /** The call that makes this one. Only a local call has it, if its caller sets it. */
   readonly parent?: Call | undefined;
   /**
-   * The deadline as an absolute time on the clock; `Infinity` without one. When it passes, the call ends with status 4 and is cancelled.
+   * The deadline as an absolute time on the clock; `Infinity` without one. When it passes, the call ends with status 4
+   * and is cancelled.
    */
   readonly deadlineMs: number;
-  /** True if the client does not need the response any more: it has reset the stream or disconnected, or the deadline has passed. */
+  /**
+   * True if the client does not need the response any more: it has reset the stream or disconnected, or the deadline
+   * has passed.
+   */
   readonly cancelled: boolean;
-  /** Calls `callback` once when the call is cancelled, or at once if it already is, but never after the call has ended. */
+  /**
+   * Calls `callback` once when the call is cancelled, or at once if it already is, but never after the call has ended.
+   */
   onCancel(callback: () => void): void;
   /** The budget of the connection for responses. It is undefined if nothing limits them. */
   readonly budget?: CallBudget | undefined;
@@ -24,29 +30,32 @@ export interface Call extends ReleasedBudget {
   fail(code: number, message: string): void;
 }
 
-/** A call with one request and one response. The handler calls `reply`, `replyChunks` or `fail`, in this turn or later. */
+/**
+ * A call with one request and one response. The handler calls `reply`, `replyChunks` or `fail`, in this turn or later.
+ */
 export interface UnaryCall extends Call {
   /** Responds with a copy of the message `source[start, end)`. */
   reply(source: Uint8Array, start: number, end: number): void;
   /**
-   * Responds with a message in chunks that the transport owns from then on. They are not copied, which makes this the method for large
-   * responses.
-   * @param onSent is called when the memory of the chunks can be used again. It is never called if the call or its connection ends before.
+   * Responds with a message in chunks that the transport owns from then on. They are not copied, which makes this the
+   * method for large responses.
+   * @param onSent is called when the memory of the chunks can be used again. It is never called if the call or its
+   * connection ends before.
    */
   replyChunks(chunks: readonly Uint8Array[], onSent?: () => void): void;
 }
 
 /**
- * Handles a unary call. `message` is a view of the receive buffer, which is valid ONLY during this synchronous call. The handler must copy
- * what it needs longer.
+ * Handles a unary call. `message` is a view of the receive buffer, which is valid ONLY during this synchronous call.
+ * The handler must copy what it needs longer.
  */
 export type UnaryHandler = (call: UnaryCall, message: Uint8Array) => void;
 
 /** A call with any number of messages in both directions. */
 export interface StreamCall extends Call {
   /**
-   * Sets the callback for messages. A message is a view that is valid only during the callback. Set this callback (and the others) before
-   * the handler returns.
+   * Sets the callback for messages. A message is a view that is valid only during the callback. Set this callback (and
+   * the others) before the handler returns.
    */
   onMessage(callback: (message: Uint8Array) => void): void;
   /** Calls `callback` when the client has half-closed. */
@@ -56,8 +65,8 @@ export interface StreamCall extends Call {
   /** Sends a copy of the message. Returns false if the caller should wait for `onDrain` before the next message. */
   write(message: Uint8Array): boolean;
   /**
-   * Does the same for a message in two parts that nobody changes any more, so that many calls can share them. A small part is copied, and a
-   * large body is kept until it is sent.
+   * Does the same for a message in two parts that nobody changes any more, so that many calls can share them. A small
+   * part is copied, and a large body is kept until it is sent.
    */
   writeShared(head: Uint8Array, body: Uint8Array): boolean;
   /** Does the same for a message in chunks that the transport owns from then on. */

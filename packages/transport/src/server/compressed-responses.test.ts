@@ -12,8 +12,8 @@ const gzipHeaders = (path: string) => grpcHeaders(path, [['grpc-encoding', 'gzip
 const limits = { answerBytesMax: 5000 };
 
 /**
- * Starts a server whose compressor puts a `z` in front of the message. The test itself completes the compression of messages that start
- * with 9.
+ * Starts a server whose compressor puts a `z` in front of the message. The test itself completes the compression of
+ * messages that start with 9.
  */
 function start(): { harness: ServerHarness; slow: (() => void)[]; calls: StreamCall[] } {
   const slow: (() => void)[] = [];

@@ -7,8 +7,9 @@ export interface EndedCall {
 }
 
 /**
- * The calls that have ended since the last flush. The clock is read once for all of them, when their responses are sent. So the duration of
- * a call is the time for which its client waits, and the many responses of a turn do not need a reading each (some 60 ns).
+ * The calls that have ended since the last flush. The clock is read once for all of them, when their responses are
+ * sent. So the duration of a call is the time for which its client waits, and the many responses of a turn do not need
+ * a reading each (some 60 ns).
  */
 export class EndedCalls implements Flushable {
   private readonly clock: Clock;

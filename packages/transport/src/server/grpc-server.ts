@@ -122,8 +122,8 @@ export class GrpcServer {
   }
 
   /**
-   * Accepts no new connections and no new calls from clients. Resolves when all active calls have ended, local ones included. After
-   * `timeoutMs` it closes the connections and cancels the calls that are left.
+   * Accepts no new connections and no new calls from clients. Resolves when all active calls have ended, local ones
+   * included. After `timeoutMs` it closes the connections and cancels the calls that are left.
    */
   drain(timeoutMs: number): Promise<void> {
     if (this.state === 'closed') return Promise.resolve();
@@ -173,8 +173,8 @@ export class GrpcServer {
     );
     const everyMs = Math.min(housekeepingMs, Math.max(shortestMs / 4, 5));
     const { clock } = this.deps;
-    // The check runs after the data that has arrived meanwhile. After a blocked event loop, this data shows that the clients were not
-    // silent.
+    // The check runs after the data that has arrived meanwhile. After a blocked event loop, this data shows that the
+    // clients were not silent.
     this.housekeepingTimer = clock.setTimer(everyMs, () => clock.defer(() => this.housekeep()));
   }
 

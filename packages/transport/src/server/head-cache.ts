@@ -13,8 +13,9 @@ interface CachedHead {
 }
 
 /**
- * Caches request heads by the bytes of their header blocks. As long as the dynamic table has not changed, the same bytes mean the same
- * headers. For a client that repeats its headers, this replaces the decoding by one comparison of a dozen bytes.
+ * Caches request heads by the bytes of their header blocks. As long as the dynamic table has not changed, the same
+ * bytes mean the same headers. For a client that repeats its headers, this replaces the decoding by one comparison of a
+ * dozen bytes.
  */
 export class HeadCache {
   private readonly cached: (CachedHead | null)[] = new Array(entries).fill(null);

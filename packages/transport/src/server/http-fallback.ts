@@ -10,7 +10,10 @@ export interface HttpRequest {
   readonly authority: string;
   readonly headers: Metadata;
   readonly peer: Peer;
-  /** Sets the callback for the parts of the body, which the callback owns. Set it (and `onEnd`) before the fallback returns. */
+  /**
+   * Sets the callback for the parts of the body, which the callback owns. Set it (and `onEnd`) before the fallback
+   * returns.
+   */
   onData(callback: (chunk: Uint8Array) => void): void;
   onEnd(callback: () => void): void;
   /** Stops the delivery of the body until `resume`. Flow control then stops the client. */
@@ -20,13 +23,16 @@ export interface HttpRequest {
 
 /** The response to an HTTP request. After its end, and after a cancellation, all methods do nothing. */
 export interface HttpResponse extends ReleasedBudget {
-  /** Sends a whole response and adds `content-length`. The names are lower case. The transport owns the body from then on. */
+  /**
+   * Sends a whole response and adds `content-length`. The names are lower case. The transport owns the body from then
+   * on.
+   */
   send(status: number, headers: readonly (readonly [string, string])[], body: Uint8Array): void;
   /** Sends the status and the headers of a response whose length is not known. */
   begin(status: number, headers: readonly (readonly [string, string])[]): void;
   /**
-   * Sends a chunk of the body, which the transport owns from then on. Returns false if the caller should wait for `onDrain` before the next
-   * chunk.
+   * Sends a chunk of the body, which the transport owns from then on. Returns false if the caller should wait for
+   * `onDrain` before the next chunk.
    */
   write(chunk: Uint8Array): boolean;
   end(): void;

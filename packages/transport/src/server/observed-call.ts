@@ -104,7 +104,10 @@ export class ObservedUnaryCall extends ObservedCall<UnaryCall> implements UnaryC
 export class ObservedStreamCall extends ObservedCall<StreamCall> implements StreamCall {
   private readonly onReceived: (message: Uint8Array) => void;
 
-  /** @param onReceived receives each message before the handler. The message is a view that is valid only during the callback. */
+  /**
+   * @param onReceived receives each message before the handler. The message is a view that is valid only during the
+   * callback.
+   */
   constructor(inner: StreamCall, onReceived: (message: Uint8Array) => void, onEnded: (end: CallEnd) => void) {
     super(inner, onEnded);
     this.onReceived = onReceived;

@@ -1,13 +1,18 @@
 import type { Clock } from '@quorate/base';
 import type { ServerKeepalive } from './server-options.ts';
 
-/** The minimum time between pings of a client without calls, unless it has the permission to ping (gRPC proposal A8). */
+/**
+ * The minimum time between pings of a client without calls, unless it has the permission to ping (gRPC proposal A8).
+ */
 const withoutStreamMs = 7_200_000;
 
 /** The number of early pings after which the next one ends the connection. */
 const strikesMax = 2;
 
-/** If the event loop is blocked, a ping may be read this much later than it arrived. The next ping then seems to be early. */
+/**
+ * If the event loop is blocked, a ping may be read this much later than it arrived. The next ping then seems to be
+ * early.
+ */
 const readDelayMs = 2000;
 
 /** Enforces keepalive like grpc-go: each early ping of a client is a strike, and sent data resets the strikes. */

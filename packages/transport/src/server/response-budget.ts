@@ -18,10 +18,10 @@ interface UnsentResponses {
 }
 
 /**
- * Limits the response bytes that a connection buffers: responses that wait for flow control, and responses that handlers are creating.
- * Above the limit no call starts and no call continues a long response, except one: the bytes of a call itself do not stop it. So a
- * connection buffers at most the limit and one response, whatever its client requests and does not read. It continues as soon as the client
- * reads.
+ * Limits the response bytes that a connection buffers: responses that wait for flow control, and responses that
+ * handlers are creating. Above the limit no call starts and no call continues a long response, except one: the bytes of
+ * a call itself do not stop it. So a connection buffers at most the limit and one response, whatever its client
+ * requests and does not read. It continues as soon as the client reads.
  */
 export class ResponseBudget {
   /** The number of calls that wait. */

@@ -47,7 +47,10 @@ const tableToZero = new Uint8Array([0x20]);
 /** The states of the two table entries that the encoder uses. */
 const TableState = { empty: 0, contentType: 1, both: 2, unused: 3 } as const;
 
-/** If the peer sets a smaller table, the encoder would have to announce its size (RFC 7541 section 4.2). It then does not use the table. */
+/**
+ * If the peer sets a smaller table, the encoder would have to announce its size (RFC 7541 section 4.2). It then does
+ * not use the table.
+ */
 const tableBytesNeeded = 4096;
 
 /** The length of a HEADERS frame with indexed headers, and of one with indexed trailers. */
@@ -55,22 +58,24 @@ export const indexedHeadersBytes = frameHeaderBytes + 2;
 export const indexedTrailersBytes = frameHeaderBytes + 1;
 
 /**
- * Encodes response headers and trailers. All successful responses have the same two header blocks, so the encoder needs only two table
- * entries. The first response of a connection adds them. From then on the blocks are three constant bytes, which are cheap for the client
- * to decode, too. All other headers are literals without indexing.
+ * Encodes response headers and trailers. All successful responses have the same two header blocks, so the encoder needs
+ * only two table entries. The first response of a connection adds them. From then on the blocks are three constant
+ * bytes, which are cheap for the client to decode, too. All other headers are literals without indexing.
  */
 export class ResponseHeaders {
   private state: number = TableState.empty;
   private mustAnnounceZero = false;
 
-  /** True if both blocks are constant, so that {@link writeIndexedHeaders} and {@link writeIndexedTrailers} can be used. */
+  /**
+   * True if both blocks are constant, so that {@link writeIndexedHeaders} and {@link writeIndexedTrailers} can be used.
+   */
   get isIndexed(): boolean {
     return this.state === TableState.both;
   }
 
   /**
-   * Applies the smallest table size that the peer has ever set. If it is below the default, the encoder empties the table and never uses it
-   * again.
+   * Applies the smallest table size that the peer has ever set. If it is below the default, the encoder empties the
+   * table and never uses it again.
    */
   limitTable(bytes: number): void {
     if (bytes >= tableBytesNeeded || this.state === TableState.unused) return;

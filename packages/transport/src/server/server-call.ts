@@ -49,7 +49,10 @@ export abstract class ServerCall extends Http2Stream implements DeadlineEntry, C
   readonly startedMs: number;
   deadlineMs: number = Number.POSITIVE_INFINITY;
   cancelled = false;
-  /** The response bytes that the handler has created and not passed to the sender. The {@link ResponseBudget} maintains it. */
+  /**
+   * The response bytes that the handler has created and not passed to the sender. The {@link ResponseBudget} maintains
+   * it.
+   */
   reservedBytes = 0;
   /** It is set while the call waits for the budget. The {@link ResponseBudget} maintains it. */
   waitingForBudget: WaitingCall | null = null;
@@ -87,7 +90,9 @@ export abstract class ServerCall extends Http2Stream implements DeadlineEntry, C
     return this.connection.peer;
   }
 
-  /** Compresses the responses if the requests are compressed, like grpc-go. Null if the responses are not compressed. */
+  /**
+   * Compresses the responses if the requests are compressed, like grpc-go. Null if the responses are not compressed.
+   */
   get compress(): Compress | null {
     return this.head.gzip ? this.connection.options.gzip : null;
   }
@@ -137,8 +142,8 @@ export abstract class ServerCall extends Http2Stream implements DeadlineEntry, C
   }
 
   /**
-   * Ends a call that the handler has not ended. It notifies the handler, as for a cancellation by the client, so that the handler releases
-   * its resources.
+   * Ends a call that the handler has not ended. It notifies the handler, as for a cancellation by the client, so that
+   * the handler releases its resources.
    */
   protected abandon(code: number, message: string): void {
     if (this.finished) return;
@@ -165,7 +170,8 @@ export abstract class ServerCall extends Http2Stream implements DeadlineEntry, C
   }
 
   /**
-   * The deadline has passed. The call ends with status 4 or, if that would have to wait for queued data, with RST_STREAM, like in grpc-go.
+   * The deadline has passed. The call ends with status 4 or, if that would have to wait for queued data, with
+   * RST_STREAM, like in grpc-go.
    */
   onDeadline(): void {
     if (this.finished) return;

@@ -45,7 +45,10 @@ export interface ServerShared extends Http2Deps {
 
 const clientPreface = utf8ToBytes(clientPrefaceText);
 
-/** The payloads of our pings. The first one checks whether the client is alive, the second whether it has received the first GOAWAY. */
+/**
+ * The payloads of our pings. The first one checks whether the client is alive, the second whether it has received the
+ * first GOAWAY.
+ */
 const keepalivePing = utf8ToBytes('keepaliv');
 const drainPing = utf8ToBytes('draining');
 
@@ -161,8 +164,8 @@ export class ServerConnection extends Http2Connection<ServerCall> {
     this.lastPeerStreamId = streamId;
     this.guard.usefulFrames++;
     if (streamId > this.lastAcceptedId) {
-      // The client sent the request before it received the last GOAWAY, after which it retries on another connection. The server ignores
-      // the request and its body.
+      // The client sent the request before it received the last GOAWAY, after which it retries on another connection.
+      // The server ignores the request and its body.
       this.recordReset(streamId);
       return;
     }
@@ -184,7 +187,10 @@ export class ServerConnection extends Http2Connection<ServerCall> {
     return head.blockBytes < largeHeadBytes || this.headBytes + head.blockBytes <= unfinishedBytesMax / 3;
   }
 
-  /** Refuses a request, which the client then sends again later. This is not an error of the client, so it does not count as one. */
+  /**
+   * Refuses a request, which the client then sends again later. This is not an error of the client, so it does not
+   * count as one.
+   */
   private refuse(streamId: number): void {
     this.recordReset(streamId);
     sendReset(this.output, streamId, Http2Code.refusedStream);
@@ -354,8 +360,8 @@ export class ServerConnection extends Http2Connection<ServerCall> {
   }
 
   /**
-   * Returns true if the streams of this connection, or of all connections together, have queued so much that slow readers get no more
-   * messages.
+   * Returns true if the streams of this connection, or of all connections together, have queued so much that slow
+   * readers get no more messages.
    */
   get isOverStreamLimit(): boolean {
     return (
@@ -379,7 +385,8 @@ export class ServerConnection extends Http2Connection<ServerCall> {
     if (call.remoteClosed) {
       this.remove(call);
     } else {
-      // If the response is complete before the request, RST_STREAM with NO_ERROR stops the client (RFC 9113 section 8.1).
+      // If the response is complete before the request, RST_STREAM with NO_ERROR stops the client (RFC 9113 section
+      // 8.1).
       call.remoteClosed = true;
       sendReset(this.output, call.id, Http2Code.noError);
       this.removeReset(call);
@@ -390,7 +397,10 @@ export class ServerConnection extends Http2Connection<ServerCall> {
     return (streamId & 1) === 0 || streamId > this.lastPeerStreamId;
   }
 
-  /** Sent headers and data reset the ping strikes. Go's clients send pings when they receive data, to measure the bandwidth. */
+  /**
+   * Sent headers and data reset the ping strikes. Go's clients send pings when they receive data, to measure the
+   * bandwidth.
+   */
   override onSent(): void {
     super.onSent();
     this.pings.onSent();
@@ -443,8 +453,8 @@ export class ServerConnection extends Http2Connection<ServerCall> {
     if (this.drainPhase !== 'none' || !this.isOpen) return;
     this.drainPhase = 'announced';
     this.drainStartedMs = this.clock.nowMs();
-    // The server still serves the streams that the client opens before it receives this GOAWAY. The response to the ping shows that it has
-    // received it (RFC 9113 section 6.8).
+    // The server still serves the streams that the client opens before it receives this GOAWAY. The response to the
+    // ping shows that it has received it (RFC 9113 section 6.8).
     this.sendGoaway(streamIdMax, Http2Code.noError);
     sendPing(this.output, false, drainPing, 0);
   }
@@ -483,8 +493,8 @@ export class ServerConnection extends Http2Connection<ServerCall> {
   }
 
   private checkCalls(nowMs: number): void {
-    // A client may stop reading a watch for any time, and the handler limits what is queued for it. But a client always reads some of its
-    // unary responses.
+    // A client may stop reading a watch for any time, and the handler limits what is queued for it. But a client always
+    // reads some of its unary responses.
     if (this.sender.queuedBytes > 0 && nowMs - this.sender.progressMs >= this.limits.stallMs) {
       this.connectionError(Http2Code.enhanceYourCalm, 'responses are not read');
       return;

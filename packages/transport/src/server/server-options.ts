@@ -4,15 +4,21 @@ import type { Metadata } from '../grpc/metadata.ts';
 import { defaultHttp2Limits, type Http2Limits } from '../http2/limits.ts';
 import type { GrpcType, HandlerWrapper } from './calls.ts';
 
-/** The keepalive options of a server. Times are in milliseconds; `Infinity` means never. The defaults are those of etcd's flags. */
+/**
+ * The keepalive options of a server. Times are in milliseconds; `Infinity` means never. The defaults are those of
+ * etcd's flags.
+ */
 export interface ServerKeepalive {
   /** The server sends a ping when it has read nothing for this time (grpc-keepalive-interval). */
   readonly intervalMs: number;
-  /** The time in which the client must respond to a ping. After it the server closes the connection (grpc-keepalive-timeout). */
+  /**
+   * The time in which the client must respond to a ping. After it the server closes the connection
+   * (grpc-keepalive-timeout).
+   */
   readonly timeoutMs: number;
   /**
-   * The minimum time between two pings of a client (grpc-keepalive-min-time). The third early ping in a row ends the connection. With 0 any
-   * interval is allowed.
+   * The minimum time between two pings of a client (grpc-keepalive-min-time). The third early ping in a row ends the
+   * connection. With 0 any interval is allowed.
    */
   readonly minTimeMs: number;
   /** Allows pings at this rate without an active call. Otherwise a client without calls may ping once in two hours. */
@@ -47,8 +53,8 @@ export interface GrpcServerOptions {
   /** `write` returns false if more bytes than this are queued on the stream. */
   readonly streamHighWaterBytes: number;
   /**
-   * The bytes that are queued on the stream calls of all connections together. Above it, every connection behaves as above
-   * `limits.streamBytesMax`.
+   * The bytes that are queued on the stream calls of all connections together. Above it, every connection behaves as
+   * above `limits.streamBytesMax`.
    */
   readonly allStreamBytesMax: number;
   /** Decompresses gzip requests. Without it, gzip is an unsupported encoding. */

@@ -10,7 +10,8 @@ import type { CallConnection } from './server-call.ts';
 import { WritableServerCall } from './writable-server-call.ts';
 
 /**
- * After a pause, the buffered data is delivered in parts of this size, one per turn, since it may contain tens of thousands of messages.
+ * After a pause, the buffered data is delivered in parts of this size, one per turn, since it may contain tens of
+ * thousands of messages.
  */
 const partBytes = 16 * 1024;
 
@@ -24,7 +25,10 @@ export class StreamServerCall extends WritableServerCall implements StreamCall {
   /** True if the client has half-closed and the handler is not notified yet. */
   private ended = false;
   private delivering = false;
-  /** `readingPaused` is true while the handler has paused the call, and while the delivery of the next part is scheduled. */
+  /**
+   * `readingPaused` is true while the handler has paused the call, and while the delivery of the next part is
+   * scheduled.
+   */
   private isPausedByReader = false;
   private isPartScheduled = false;
   /** Compresses the messages for a client that compresses its own. */
@@ -162,7 +166,10 @@ export class StreamServerCall extends WritableServerCall implements StreamCall {
     this.afterDelivery();
   }
 
-  /** Delivers the messages in `source[start, end)` until the reader is paused. Returns the position after the processed bytes. */
+  /**
+   * Delivers the messages in `source[start, end)` until the reader is paused. Returns the position after the processed
+   * bytes.
+   */
   private deliverMessages(source: Uint8Array, start: number, end: number): number {
     const reader = this.reader;
     let position = start;

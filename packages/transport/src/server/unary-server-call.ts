@@ -10,8 +10,8 @@ import type { Route } from './route.ts';
 import { ServerCall } from './server-call.ts';
 
 /**
- * A unary call. The handler gets the request when the client has half-closed. Nearly always the whole request arrives in one chunk, and
- * nothing is copied.
+ * A unary call. The handler gets the request when the client has half-closed. Nearly always the whole request arrives
+ * in one chunk, and nothing is copied.
  */
 export class UnaryServerCall extends ServerCall implements UnaryCall, EndedCall {
   private reader: MessageReader | null = null;

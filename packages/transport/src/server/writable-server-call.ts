@@ -28,7 +28,10 @@ export abstract class WritableServerCall extends ServerCall {
     this.drainCallback?.();
   }
 
-  /** If all streams together have queued too much, only a stream with an empty queue and an open window gets another message. */
+  /**
+   * If all streams together have queued too much, only a stream with an empty queue and an open window gets another
+   * message.
+   */
   private isWithinLimit(queuedBytes: number, bytesMax: number): boolean {
     return this.connection.isOverStreamLimit ? queuedBytes === 0 && this.sendWindow > 0 : queuedBytes <= bytesMax;
   }

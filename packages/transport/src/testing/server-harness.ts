@@ -21,7 +21,10 @@ export class ServerHarness {
     this.stream = new CapturedStream(this.clock);
   }
 
-  /** Connects the client. If `preface` is true, it also sends the client's preface and drops the first frames of the server. */
+  /**
+   * Connects the client. If `preface` is true, it also sends the client's preface and drops the first frames of the
+   * server.
+   */
   connect(preface = true, settings: readonly number[] = [], onHttpRequest: HttpFallback | null = null): this {
     this.server.accept(this.stream, onHttpRequest);
     if (preface) {

@@ -14,8 +14,8 @@ interface PendingStream {
 }
 
 /**
- * A client that respects its windows and sends one frame of each stream in turn, like gRPC clients. With a limited buffer it is a proxy: the
- * data of all streams passes through that buffer.
+ * A client that respects its windows and sends one frame of each stream in turn, like gRPC clients. With a limited
+ * buffer it is a proxy: the data of all streams passes through that buffer.
  */
 export class WindowedClient {
   /** The frames of the server, without those for flow control. */

@@ -27,8 +27,8 @@ interface CredentialsOptions {
 }
 
 /**
- * Chooses the source in the order of the AWS CLI: keys in variables, a web identity, keys in the profile, the role of a container, the role
- * of an instance. The user learns of missing credentials here, before the first request to S3.
+ * Chooses the source in the order of the AWS CLI: keys in variables, a web identity, keys in the profile, the role of a
+ * container, the role of an instance. The user learns of missing credentials here, before the first request to S3.
  */
 export async function chooseCredentials(deps: RoleDeps, options: CredentialsOptions): Promise<CredentialsSource> {
   const { env, profile, region, limits, addresses } = options;

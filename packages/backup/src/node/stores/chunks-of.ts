@@ -1,6 +1,6 @@
 /**
- * Yields the content of a write. When `signal` aborts, it throws the reason at once, even while the source has nothing to yield. It tells
- * the source to stop if the write ends early.
+ * Yields the content of a write. When `signal` aborts, it throws the reason at once, even while the source has nothing
+ * to yield. It tells the source to stop if the write ends early.
  */
 export async function* chunksOf(
   content: Uint8Array | AsyncIterable<Uint8Array>,

@@ -26,7 +26,10 @@ export interface HttpRequest {
   readonly body: Uint8Array | undefined;
   /** Limits each silence of the server, not the whole request. */
   readonly timeoutMs: number;
-  /** Adds one timeout for this many bytes of the body that the peer has accepted, because a proxy may still be forwarding them. */
+  /**
+   * Adds one timeout for this many bytes of the body that the peer has accepted, because a proxy may still be
+   * forwarding them.
+   */
   readonly bytesPerTimeout?: number;
   /** Ignores the settings for proxies. */
   readonly isDirect?: boolean;
@@ -50,7 +53,10 @@ interface Exchange {
   writtenBytes: number;
 }
 
-/** Sends requests over connections that it keeps open. It does not use `fetch()`, which copies bodies and needs much more memory. */
+/**
+ * Sends requests over connections that it keeps open. It does not use `fetch()`, which copies bodies and needs much
+ * more memory.
+ */
 export class HttpClient {
   private readonly plain = new http.Agent({ keepAlive: true, timeout: idleTimeoutMs });
   private readonly secure: TlsAgent;

@@ -4,8 +4,8 @@ import { DirectoryStore } from './directory-store.ts';
 import { parseTarget } from './parse-target.ts';
 
 /**
- * Returns the store for a directory or for `s3://BUCKET/PREFIX`. It creates nothing, and uses the network only to ask EC2 for a role if
- * there are no other credentials.
+ * Returns the store for a directory or for `s3://BUCKET/PREFIX`. It creates nothing, and uses the network only to ask
+ * EC2 for a role if there are no other credentials.
  */
 export async function openStore(target: string, settings: StoreSettings): Promise<BackupStore> {
   const parsed = parseTarget(target);

@@ -55,7 +55,10 @@ function parseS3(rest: string): S3Target {
   return { kind: 's3', bucket, prefix, encryptionHeaders: parseEncryption(new URLSearchParams(query)) };
 }
 
-/** A prefix may contain a question mark. It begins a query only before a parameter of the encryption, or before a last `NAME=VALUE`. */
+/**
+ * A prefix may contain a question mark. It begins a query only before a parameter of the encryption, or before a last
+ * `NAME=VALUE`.
+ */
 function splitQuery(rest: string): { readonly path: string; readonly query: string } {
   const start = rest.search(/\?(?:(?:[^?]*&)?sse(?:[-_=&]|$)|[^/?]*=[^/]*$)/i);
   return start < 0 ? { path: rest, query: '' } : { path: rest.slice(0, start), query: rest.slice(start) };

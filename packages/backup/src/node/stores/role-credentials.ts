@@ -1,4 +1,5 @@
-// The providers of the AWS SDK are not used: they read `process.env` instead of the store's variables, and `close()` could not stop them.
+// The providers of the AWS SDK are not used: they read `process.env` instead of the store's variables, and `close()`
+// could not stop them.
 import { messageOf } from '@quorate/base';
 import { type AwsProfile, type Env, readTextFile, variable } from './aws-profile.ts';
 import { type IssuedCredentials, withLifetime } from './credentials-cache.ts';

@@ -1,7 +1,10 @@
 export interface S3Limits {
   /** Limits each silence of the server. */
   readonly timeoutMs: number;
-  /** A proxy may hold bytes that it forwards slowly. A request waits one more timeout for this many bytes that it has sent. */
+  /**
+   * A proxy may hold bytes that it forwards slowly. A request waits one more timeout for this many bytes that it has
+   * sent.
+   */
   readonly bytesPerTimeout: number;
   /** Replaces `timeoutMs` while the store opens and asks whether this machine is an instance of EC2. */
   readonly probeTimeoutMs: number;
@@ -11,7 +14,9 @@ export interface S3Limits {
   /** Applies to reads and multipart uploads. */
   readonly patientAttemptsMax: number;
   readonly firstDelayMs: number;
-  /** All parts but the last have this size, as R2 demands. An upload holds two parts in memory, and has at most 10,000. */
+  /**
+   * All parts but the last have this size, as R2 demands. An upload holds two parts in memory, and has at most 10,000.
+   */
   readonly partBytes: number;
   readonly concurrentRemovesMax: number;
 }

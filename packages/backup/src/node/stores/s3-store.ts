@@ -69,7 +69,9 @@ class S3Store implements BackupStore {
     this.location = options.location;
   }
 
-  /** Asks for the state of restores only after it has seen an archived file, because not every server knows that header. */
+  /**
+   * Asks for the state of restores only after it has seen an archived file, because not every server knows that header.
+   */
   async list(folder: string): Promise<Listing> {
     if (this.restoreStatus === 'wanted') return this.listWith(folder, restoreStatusHeaders);
     const listing = await this.listWith(folder, {});

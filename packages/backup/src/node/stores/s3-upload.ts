@@ -6,7 +6,10 @@ import { escapeXml, textOf } from './xml.ts';
 /** S3 accepts no more parts than this. */
 export const partsMax = 10_000;
 
-/** Returns the headers of a request that creates a file. S3 rejects those of the encryption on the later requests of an upload. */
+/**
+ * Returns the headers of a request that creates a file. S3 rejects those of the encryption on the later requests of an
+ * upload.
+ */
 function creationHeaders({ encryptionHeaders }: S3Client): Record<string, string> {
   return { 'content-type': 'application/octet-stream', ...encryptionHeaders };
 }
@@ -123,7 +126,8 @@ class StreamUpload {
         timeoutMs: this.client.limits.completeTimeoutMs,
       });
     } catch (error) {
-      // If only the response was lost, the retry finds no upload. A name always has the same content, so the size is proof enough.
+      // If only the response was lost, the retry finds no upload. A name always has the same content, so the size is
+      // proof enough.
       const stored = await this.call({ method: 'HEAD', isPatient: false }).catch(() => undefined);
       if (Number(stored?.headers['content-length']) !== this.totalBytes) throw error;
     }

@@ -5,8 +5,8 @@ import { detailsOf } from './store-error.ts';
 import { elementsOf, textOf } from './xml.ts';
 
 /**
- * Warns once if the bucket keeps removed files as versions. It starts from the responses to writes and removals, so it needs no permission
- * and costs a restore no request. It runs in the background and never fails a write.
+ * Warns once if the bucket keeps removed files as versions. It starts from the responses to writes and removals, so it
+ * needs no permission and costs a restore no request. It runs in the background and never fails a write.
  */
 export class VersioningCheck {
   private readonly logger: Logger;
@@ -75,7 +75,9 @@ function neededRule(prefix: string): object {
   };
 }
 
-/** Several rules may share the work. None has to abort uploads, because the job also does that, and warns if it cannot. */
+/**
+ * Several rules may share the work. None has to abort uploads, because the job also does that, and warns if it cannot.
+ */
 function freesSpace(xml: string, prefix: string): boolean {
   const rules = elementsOf(xml, 'Rule').filter(
     (rule) =>

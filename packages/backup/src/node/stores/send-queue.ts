@@ -12,7 +12,10 @@ const retransmissionsMin = 3;
 
 type Ports = Pick<Socket, 'localPort' | 'remotePort'>;
 
-/** Node.js reports a write as done when it is in the kernel's buffer, which holds megabytes. Only Linux shows how that buffer drains. */
+/**
+ * Node.js reports a write as done when it is in the kernel's buffer, which holds megabytes. Only Linux shows how that
+ * buffer drains.
+ */
 export async function readSendQueue(socket: Socket): Promise<SendQueue | undefined> {
   if (process.platform !== 'linux') return undefined;
   const file = socket.remoteFamily === 'IPv6' ? '/proc/net/tcp6' : '/proc/net/tcp';

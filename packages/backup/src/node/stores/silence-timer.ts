@@ -8,8 +8,8 @@ export interface Progress {
 }
 
 /**
- * Calls `onTimeout` when `measure` has shown no progress for the timeout, and returns a function that stops the timer. It counts its checks
- * instead of reading a clock, so that a blocked event loop does not look like a silent server.
+ * Calls `onTimeout` when `measure` has shown no progress for the timeout, and returns a function that stops the timer.
+ * It counts its checks instead of reading a clock, so that a blocked event loop does not look like a silent server.
  */
 export function startSilenceTimer(
   timeoutMs: number,

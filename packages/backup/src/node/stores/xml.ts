@@ -1,4 +1,5 @@
-// The responses of S3 and STS have no CDATA and no element inside another of the same name, so patterns suffice to read them.
+// The responses of S3 and STS have no CDATA and no element inside another of the same name, so patterns suffice to read
+// them.
 
 const entities: Readonly<Record<string, string>> = { amp: '&', lt: '<', gt: '>', quot: '"', apos: "'" };
 

@@ -82,7 +82,10 @@ export class ClusterView {
     return this.failed.some(({ endpoint, hangs }) => hangs && clientUrls.some((url) => isSameAddress(url, endpoint)));
   }
 
-  /** Tells whether all voters that respond run the autopilot. The others then probably do too. A learner counts only if no voter responds. */
+  /**
+   * Tells whether all voters that respond run the autopilot. The others then probably do too. A learner counts only if
+   * no voter responds.
+   */
   get hasAutopilot(): boolean {
     const voters = this.responders.filter(({ now }) => !now.isLearner);
     return this.responders.length > 0 && (voters.length > 0 ? voters : this.responders).every(hasAutopilot);
@@ -93,8 +96,8 @@ export class ClusterView {
   }
 
   /**
-   * Tells whether a learner is meant to stay one, because it runs without the autopilot of its cluster. A learner that the doctor cannot
-   * examine counts too if it serves clients, which a learner with the autopilot normally does not.
+   * Tells whether a learner is meant to stay one, because it runs without the autopilot of its cluster. A learner that
+   * the doctor cannot examine counts too if it serves clients, which a learner with the autopilot normally does not.
    */
   isPermanentLearner({ id, isLearner, presence, clientUrls }: ViewedMember): boolean {
     if (!this.hasAutopilot || !isLearner) return false;
@@ -123,7 +126,10 @@ export class ClusterView {
     });
   }
 
-  /** A learner starts no election, so it remembers a leader that is long gone. It counts only if no voter responds, and it has a peer. */
+  /**
+   * A learner starts no election, so it remembers a leader that is long gone. It counts only if no voter responds, and
+   * it has a peer.
+   */
   get hasLeader(): boolean {
     const voters = this.responders.filter(({ now }) => !now.isLearner);
     if (voters.length > 0) return voters.some(({ now }) => now.hasLeader);
@@ -210,8 +216,8 @@ function isOfOtherInstance(
 }
 
 /**
- * A higher commit index includes all entries of a lower one. The term only breaks ties, because an isolated member without pre-vote raises
- * its term without receiving entries.
+ * A higher commit index includes all entries of a lower one. The term only breaks ties, because an isolated member
+ * without pre-vote raises its term without receiving entries.
  */
 function newestFirst({ now: a }: Responder, { now: b }: Responder): number {
   return (

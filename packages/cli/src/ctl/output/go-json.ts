@@ -1,8 +1,8 @@
 import { type AnyMessageCodec, encodeBase64, type Field } from '@quorate/api';
 
 /**
- * JSON as Go writes it for the messages of the API: the field names of the .proto files, numbers for 64-bit integers and enums, base64 for
- * bytes, and no zero values.
+ * JSON as Go writes it for the messages of the API: the field names of the .proto files, numbers for 64-bit integers
+ * and enums, base64 for bytes, and no zero values.
  */
 
 /** Text of JSON that is already complete. */

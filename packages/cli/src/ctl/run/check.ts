@@ -66,7 +66,10 @@ class Writer {
     this.value = Buffer.alloc(valueBytes);
   }
 
-  /** Fails if there are keys already, because they will be deleted. @param quote differs between the checks of etcdctl */
+  /**
+   * Fails if there are keys already, because they will be deleted.
+   * @param quote differs between the checks of etcdctl
+   */
   async checkPrefix(quote: string): Promise<void> {
     const request = Range.request.create({ key: this.prefix, rangeEnd: prefixRangeEnd(this.prefix), limit: 1 });
     if ((await this.session.call(Range, request)).kvs.length === 0) return;
@@ -77,7 +80,10 @@ class Writer {
     );
   }
 
-  /** Lets each client write one key after the other while there is work. @param next waits until the next write is due */
+  /**
+   * Lets each client write one key after the other while there is work.
+   * @param next waits until the next write is due
+   */
   async run(next: () => Promise<boolean>): Promise<void> {
     const work = async (client: Client): Promise<void> => {
       while (await next()) await this.write(client);

@@ -62,7 +62,8 @@ class HistoryPrinter {
     let check: Promise<void> | undefined;
     const pause = setTimeout(() => {
       check = this.checkCluster().then(async () => {
-        // No event marks the end for a key that does not exist. Old servers do not confirm it either, so that a pause must do.
+        // No event marks the end for a key that does not exist. Old servers do not confirm it either, so that a pause
+        // must do.
         if (this.exists) pause.refresh();
         else await watch.close();
       });
@@ -82,7 +83,10 @@ class HistoryPrinter {
     }
   }
 
-  /** A watch is silent both while the server reads old revisions and when the server is gone. @throws EtcdError in the second case */
+  /**
+   * A watch is silent both while the server reads old revisions and when the server is gone.
+   * @throws EtcdError in the second case
+   */
   private async checkCluster(): Promise<void> {
     await this.session.client.count(this.key, { timeoutMs: this.session.timeoutMs });
   }

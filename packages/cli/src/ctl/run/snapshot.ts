@@ -15,7 +15,10 @@ import { writeLog } from '../log.ts';
 import { type Session, withSession } from '../session.ts';
 import { elapsed } from './endpoints.ts';
 
-/** Writes the database of one member to a file. The file has its name only when it is complete, verified and on the disk. */
+/**
+ * Writes the database of one member to a file. The file has its name only when it is complete, verified and on the
+ * disk.
+ */
 export async function save(invocation: Invocation): Promise<void> {
   const { args, program } = invocation;
   const [path] = args;

@@ -16,7 +16,10 @@ const { Compare, CompareResult, CompareTarget, RequestOp } = etcdserverpb;
 type Compare = etcdserverpb.Compare;
 type RequestOp = etcdserverpb.RequestOp;
 
-/** Reads a transaction from the input: comparisons, then the requests for success and those for failure, each part with an empty line after it. */
+/**
+ * Reads a transaction from the input: comparisons, then the requests for success and those for failure, each part with
+ * an empty line after it.
+ */
 export async function transaction(invocation: Invocation): Promise<void> {
   const { args, flags, program } = invocation;
   if (args.length > 0) throw badArguments('txn command does not accept argument');

@@ -137,7 +137,10 @@ class Printer {
     return true;
   }
 
-  /** Asks the server for a notice that it has sent all events. The client knows only a moment after the creation whether the server can do it. */
+  /**
+   * Asks the server for a notice that it has sent all events. The client knows only a moment after the creation whether
+   * the server can do it.
+   */
   requestNotice(): void {
     this.awaitedNotices++;
     const ask = () => {
@@ -178,7 +181,9 @@ function encodeEvent({ type, key, keyBytes, revision, current, previous }: KeyEv
   return Event.create({ type: type === 'delete' ? EventType.DELETE : EventType.PUT, kv, prevKv });
 }
 
-/** The interactive mode: each line of the input creates a watch, or asks for a progress notice. It ends with an error. */
+/**
+ * The interactive mode: each line of the input creates a watch, or asks for a progress notice. It ends with an error.
+ */
 async function readWatches(session: Session, environment: readonly string[]): Promise<void> {
   const lines = new InputLines(session.program.stdin);
   try {

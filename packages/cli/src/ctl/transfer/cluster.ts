@@ -18,7 +18,10 @@ const firstPageKeys = 16;
 const pageKeysMax = 5_000;
 const pageBytes = 1024 * 1024;
 
-/** Reads the keys at one revision. The client's `range` needs more memory: it begins with 500 values of any size, and converts each key. */
+/**
+ * Reads the keys at one revision. The client's `range` needs more memory: it begins with 500 values of any size, and
+ * converts each key.
+ */
 export async function* pagesOf({ client, prefix, revision = 0 }: KeySource): AsyncGenerator<readonly StoredKey[]> {
   const key = prefix.length === 0 ? Buffer.of(0) : prefix;
   const request = RangeRequest.create({ key, rangeEnd: prefixRangeEnd(prefix), revision, limit: firstPageKeys });

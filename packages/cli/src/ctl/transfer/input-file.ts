@@ -9,8 +9,8 @@ const chunkBytes = 64 * 1024;
 const readAt = promisify(read);
 
 /**
- * Yields the content of a file, or of the input for `-`. A regular file passes `check` as a whole first, also if the shell has opened it. A pipe
- * can be read only once.
+ * Yields the content of a file, or of the input for `-`. A regular file passes `check` as a whole first, also if the
+ * shell has opened it. A pipe can be read only once.
  */
 export async function* checkedInput(program: Program, path: string, check?: (file: Chunks) => Promise<void>): Chunks {
   const file = path === '-' ? undefined : await open(path);

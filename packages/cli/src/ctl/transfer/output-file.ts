@@ -19,12 +19,15 @@ function createPart(path: string): string {
 }
 
 /**
- * Writes a file that only its owner can read. It replaces an earlier file only when it is complete, so that a failed backup leaves the last one.
- * Devices and pipes are written directly.
+ * Writes a file that only its owner can read. It replaces an earlier file only when it is complete, so that a failed
+ * backup leaves the last one. Devices and pipes are written directly.
  */
 export class OutputFile {
   private readonly name: string;
-  /** Is set exactly while the partial file exists. The file is created and renamed synchronously, because a signal can arrive at any `await`. */
+  /**
+   * Is set exactly while the partial file exists. The file is created and renamed synchronously, because a signal can
+   * arrive at any `await`.
+   */
   private partPath: string | undefined;
 
   constructor(name: string) {

@@ -13,7 +13,9 @@ export interface MemberState {
   readonly status: StatusResponse | undefined;
   /** The endpoint that leads to the member. */
   readonly endpoint: number | undefined;
-  /** The number of log entries that the leader has and this member has not applied; undefined if one of them is unknown. */
+  /**
+   * The number of log entries that the leader has and this member has not applied; undefined if one of them is unknown.
+   */
   readonly lag: number | undefined;
 }
 

@@ -10,7 +10,10 @@ export async function fetchMetrics(endpoint?: number, signal: AbortSignal | null
   return response.text();
 }
 
-/** Returns the hexadecimal ids of a member and of its connected peers, or undefined if these are not the metrics of a member. */
+/**
+ * Returns the hexadecimal ids of a member and of its connected peers, or undefined if these are not the metrics of a
+ * member.
+ */
 export function connectedMembers(text: string): ReadonlySet<string> | undefined {
   const metrics = parseMetrics(text, new Set(['etcd_server_id', 'etcd_network_active_peers']));
   const own = metrics.get('etcd_server_id')?.[0]?.labels.server_id;

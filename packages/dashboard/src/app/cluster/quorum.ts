@@ -1,4 +1,7 @@
-/** A member is `leaderless` if it responds but follows no leader, and `unknown` if neither a status nor metrics tell about it. */
+/**
+ * A member is `leaderless` if it responds but follows no leader, and `unknown` if neither a status nor metrics tell
+ * about it.
+ */
 export type Condition = 'connected' | 'leaderless' | 'unreachable' | 'unknown';
 
 /** Numbers of voting members. */

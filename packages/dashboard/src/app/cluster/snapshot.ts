@@ -10,7 +10,8 @@ const hashBytes = 32;
 const bytesInMemoryMax = 16 * 1024 * 1024;
 
 /**
- * Downloads the database of the member. The last 32 bytes are the SHA-256 of the others, and `etcdutl snapshot restore` checks them.
+ * Downloads the database of the member. The last 32 bytes are the SHA-256 of the others, and `etcdutl snapshot restore`
+ * checks them.
  * @param onProgress called with the number of received bytes and of all bytes
  */
 export async function downloadSnapshot(

@@ -27,8 +27,8 @@ export interface HistoryState {
 }
 
 /**
- * The versions of a key since the last compaction, and each new one. The cluster has no request for the history of a key, but a watch from an old
- * revision sends it.
+ * The versions of a key since the last compaction, and each new one. The cluster has no request for the history of a
+ * key, but a watch from an old revision sends it.
  */
 export class KeyHistory {
   readonly state: Signal<HistoryState> = signal({ versions: [], oldestRevision: 0, isLoading: true });

@@ -29,7 +29,10 @@ export interface ReadChildrenOptions {
 const keysPerRequestMin = 8;
 const keysPerRequestMax = 256;
 
-/** Returns the folder of a key below a prefix, or undefined if the key is directly there. Separators at the start belong to the name. */
+/**
+ * Returns the folder of a key below a prefix, or undefined if the key is directly there. Separators at the start belong
+ * to the name.
+ */
 export function folderOf(key: ByteString, prefix: ByteString, separator: ByteString): ByteString | undefined {
   if (separator === '') return undefined;
   let start = prefix.length;
@@ -56,8 +59,9 @@ function groupKeys(keys: readonly ByteString[], prefix: ByteString, separator: B
 }
 
 /**
- * Reads a page of the keys and folders below a prefix. It reads a few keys of each folder only and continues after it, so the time depends on the
- * number of children and not on the number of keys. Each response tells how many keys follow; the difference is the size of a folder.
+ * Reads a page of the keys and folders below a prefix. It reads a few keys of each folder only and continues after it,
+ * so the time depends on the number of children and not on the number of keys. Each response tells how many keys
+ * follow; the difference is the size of a folder.
  */
 export async function readChildren(
   gateway: Gateway,

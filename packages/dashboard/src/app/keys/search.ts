@@ -12,8 +12,8 @@ export interface SearchProgress {
 export const matchesMax = 200;
 
 /**
- * Finds the keys with a prefix whose name or value contains a text, without regard to case. The cluster has no such request, so this reads all
- * of them. It reports after each page.
+ * Finds the keys with a prefix whose name or value contains a text, without regard to case. The cluster has no such
+ * request, so this reads all of them. It reports after each page.
  */
 export async function* searchKeys(
   gateway: Gateway,

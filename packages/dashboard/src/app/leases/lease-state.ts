@@ -50,7 +50,10 @@ async function mapInParallel<Item, Result>(
   return results;
 }
 
-/** The keys of etcd's locks and elections end with the lease of their owner. Returns the name of the lock, or undefined for other keys. */
+/**
+ * The keys of etcd's locks and elections end with the lease of their owner. Returns the name of the lock, or undefined
+ * for other keys.
+ */
 export function contestNameOf(key: ByteString, lease: string): ByteString | undefined {
   const ending = `/${BigInt(lease).toString(16)}`;
   return key.endsWith(ending) ? key.slice(0, -ending.length) : undefined;

@@ -55,7 +55,10 @@ interface ActionDialogProps extends DialogProps {
   readonly confirmation?: string | undefined;
   readonly disabled?: boolean;
   readonly cancelLabel?: string;
-  /** Runs the action. The dialog closes after it, unless it returns `stayOpen` or throws an error, which the dialog shows. */
+  /**
+   * Runs the action. The dialog closes after it, unless it returns `stayOpen` or throws an error, which the dialog
+   * shows.
+   */
   readonly onAction: () => Promise<unknown>;
 }
 

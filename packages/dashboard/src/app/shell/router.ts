@@ -10,7 +10,9 @@ export interface Route {
   readonly parameters: Readonly<Record<string, ByteString>>;
 }
 
-/** Writes each byte that is not plain in an address as `%NN`, so that UTF-8 looks as usual and other bytes survive too. */
+/**
+ * Writes each byte that is not plain in an address as `%NN`, so that UTF-8 looks as usual and other bytes survive too.
+ */
 function encodePart(string: ByteString): string {
   return string.replace(/[^\w./:@-]/g, (byte) => `%${byte.charCodeAt(0).toString(16).padStart(2, '0').toUpperCase()}`);
 }

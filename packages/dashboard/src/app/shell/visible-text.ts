@@ -28,7 +28,10 @@ const names: Readonly<Record<string, string>> = {
   '\ufeff': 'byte order mark',
 };
 
-/** Splits a text so that its invisible characters can be shown. @param isLine shows tabs and line ends too, for a text on one line */
+/**
+ * Splits a text so that its invisible characters can be shown.
+ * @param isLine shows tabs and line ends too, for a text on one line
+ */
 export function visibleParts(text: string, isLine: boolean): readonly TextPart[] {
   const parts: TextPart[] = [];
   let end = 0;

@@ -42,7 +42,9 @@ function HighlightedText({
   return <div ref={parent} />;
 }
 
-/** Edits a text with highlighting. A text area replaces the editor if the text is long or the editor cannot be loaded. */
+/**
+ * Edits a text with highlighting. A text area replaces the editor if the text is long or the editor cannot be loaded.
+ */
 export function CodeField({ label, onLanguage, ...props }: CodeFieldProps) {
   const { text, language, onInput } = props;
   const id = useId();

@@ -70,7 +70,10 @@ const hexText = (value: ByteString): string =>
     .map(({ digits }) => digits)
     .join('\n');
 
-/** Returns both values in the most readable form that shows a difference. Formatting hides some, such as those in white space. */
+/**
+ * Returns both values in the most readable form that shows a difference. Formatting hides some, such as those in white
+ * space.
+ */
 export function comparableTexts(before: ByteString, after: ByteString): readonly [string, string] {
   for (const convert of [comparableText, toText]) {
     const [a, b] = [convert(before), convert(after)];

@@ -11,7 +11,8 @@ interface FollowedKey extends Loading<ReadKey> {
 }
 
 /**
- * Reads a key and follows its changes. A hidden tab does not watch, because all tabs share six HTTP/1 connections to a server.
+ * Reads a key and follows its changes. A hidden tab does not watch, because all tabs share six HTTP/1 connections to a
+ * server.
  * @param revision 0 for the current state; other revisions do not change
  */
 export function useFollowedKey(key: ByteString, revision: number): FollowedKey {

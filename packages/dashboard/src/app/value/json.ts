@@ -1,6 +1,8 @@
 import { JsonNumber, JsonObject, type JsonValue, parseJsonDocument } from '@quorate/api';
 
-/** A JSON value that keeps its numbers as they are written, because 64-bit integers do not fit into those of JavaScript. */
+/**
+ * A JSON value that keeps its numbers as they are written, because 64-bit integers do not fit into those of JavaScript.
+ */
 export type JsonNode =
   | { readonly kind: 'object'; readonly entries: readonly (readonly [name: string, node: JsonNode])[] }
   | { readonly kind: 'array'; readonly items: readonly JsonNode[] }

@@ -14,8 +14,8 @@ export interface KubernetesObject {
 }
 
 /**
- * Reads `k8s\0` and a runtime.Unknown message: field 1 has the apiVersion (1) and the kind (2), and field 2 has the object. The first field of
- * each object is its metadata, with the name (1) and the namespace (3).
+ * Reads `k8s\0` and a runtime.Unknown message: field 1 has the apiVersion (1) and the kind (2), and field 2 has the
+ * object. The first field of each object is its metadata, with the name (1) and the namespace (3).
  */
 export function readKubernetesObject(value: ByteString): KubernetesObject | undefined {
   if (!value.startsWith(magic)) return undefined;

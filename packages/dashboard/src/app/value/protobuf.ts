@@ -69,7 +69,10 @@ export function bytesField(fields: readonly Field[] | undefined, number: number)
 
 const depthMax = 12;
 
-/** Shows a message whose schema is unknown: fields have their numbers as names, and bytes are text, a message or hexadecimal digits. */
+/**
+ * Shows a message whose schema is unknown: fields have their numbers as names, and bytes are text, a message or
+ * hexadecimal digits.
+ */
 export function describeMessage(fields: readonly Field[], depth = 0): JsonNode {
   return {
     kind: 'object',

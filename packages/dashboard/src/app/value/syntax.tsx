@@ -17,7 +17,10 @@ function guessLanguage(text: string): Language | undefined {
   return isYaml(text) ? 'yaml' : undefined;
 }
 
-/** Returns the language that the user has chosen. Until then the name of the key, the stored text and the typed text decide, in this order. */
+/**
+ * Returns the language that the user has chosen. Until then the name of the key, the stored text and the typed text
+ * decide, in this order.
+ */
 export function useLanguage(
   key: string,
   stored: string,

@@ -1,7 +1,7 @@
 /**
- * One event of a simulated cluster, as plain data. Nodes are numbers from 1. Every event is allowed in every state. If it is not possible
- * (the node is stopped, the link is empty), it does nothing. Therefore any part of a list of events is a valid run, and a failing run can
- * be shrunk by removing events.
+ * One event of a simulated cluster, as plain data. Nodes are numbers from 1. Every event is allowed in every state. If
+ * it is not possible (the node is stopped, the link is empty), it does nothing. Therefore any part of a list of events
+ * is a valid run, and a failing run can be shrunk by removing events.
  */
 export type ClusterEvent =
   | LinkEvent
@@ -29,8 +29,8 @@ export interface LinkEvent {
 
 export interface PlainNodeEvent {
   /**
-   * `work` completes all work of the node, and `stage` only its next stage. With asynchronous storage writes, `stage` processes a Ready,
-   * and `append` and `apply` run the next stage of the work of these threads.
+   * `work` completes all work of the node, and `stage` only its next stage. With asynchronous storage writes, `stage`
+   * processes a Ready, and `append` and `apply` run the next stage of the work of these threads.
    */
   readonly kind: 'work' | 'stage' | 'append' | 'apply' | 'campaign' | 'forget' | 'start';
   readonly node: number;

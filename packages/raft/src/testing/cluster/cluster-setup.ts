@@ -79,7 +79,10 @@ const plainOptions: Partial<NodeOptions> = {
   maxUncommittedEntriesSize: Number.POSITIVE_INFINITY,
 };
 
-/** Returns simpler variants of a setup. Each one differs in one setting, or is undefined when that setting is already simple. */
+/**
+ * Returns simpler variants of a setup. Each one differs in one setting, or is undefined when that setting is already
+ * simple.
+ */
 export const plainer: readonly ((setup: ClusterSetup) => ClusterSetup | undefined)[] = [
   (setup) => (setup.sendsEarly ? { ...setup, sendsEarly: false } : undefined),
   (setup) => (setup.durableApply ? undefined : { ...setup, durableApply: true }),

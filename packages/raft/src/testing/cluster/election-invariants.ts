@@ -55,7 +55,9 @@ export class ElectionInvariants {
     }
   }
 
-  /** Checks that with pre-votes a candidate has the pre-votes of a quorum, unless the leader has requested the election. */
+  /**
+   * Checks that with pre-votes a candidate has the pre-votes of a quorum, unless the leader has requested the election.
+   */
   checkPreElection(raft: Raft, config: Halves): void {
     const { id, term } = raft;
     const agreed = (voter: bigint) => voter === id || this.preGrants.has(`${term}/${voter}/${id}`);

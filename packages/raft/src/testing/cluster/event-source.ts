@@ -46,7 +46,8 @@ const variedKinds: readonly Kind[] = [
 const faultKinds: readonly Kind[] = ['transfer', 'forget', 'campaign', 'crash', 'cut', 'report'];
 
 /**
- * In a `healthy` phase there are no faults, in a `faulty` one there are all kinds, and a `partitioned` one begins with a network partition.
+ * In a `healthy` phase there are no faults, in a `faulty` one there are all kinds, and a `partitioned` one begins with
+ * a network partition.
  */
 type Phase = 'healthy' | 'faulty' | 'partitioned';
 
@@ -56,8 +57,8 @@ const phases: readonly Phase[] = ['healthy', 'healthy', 'faulty', 'faulty', 'par
 const PHASE_EVENTS = 150;
 
 /**
- * Draws the next event. It uses the state of the cluster, because most events would have no effect if they were completely random. The
- * result is still plain data.
+ * Draws the next event. It uses the state of the cluster, because most events would have no effect if they were
+ * completely random. The result is still plain data.
  */
 export class EventSource {
   private readonly random: SeededRandom;

@@ -12,12 +12,16 @@ import { MembershipInvariants } from './membership-invariants.ts';
 import { SimulatedDisk } from './simulated-disk.ts';
 import type { SimulatedNode } from './simulated-node.ts';
 
-// These tests break the invariants on purpose, to show that the checks report it. `npm run raft:mutations` also tests most of the checks.
+// These tests break the invariants on purpose, to show that the checks report it. `npm run raft:mutations` also tests
+// most of the checks.
 
 const entry = (term: number, index: number, value = 0, type: EntryType = EntryType.Normal) =>
   createEntry(term, index, type, Uint8Array.of(value));
 
-/** Creates the part of a node that a check uses. Its entries have term 1 before `lastIndex`, and those from `offset` on are not stored. */
+/**
+ * Creates the part of a node that a check uses. Its entries have term 1 before `lastIndex`, and those from `offset` on
+ * are not stored.
+ */
 function raftWith(lastIndex: number, committed: number, offset = lastIndex + 1): Raft {
   const log = {
     committed,

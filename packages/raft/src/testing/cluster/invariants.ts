@@ -32,8 +32,8 @@ function halvesOf(raft: Raft): Halves {
 }
 
 /**
- * Checks all invariants over all nodes during a run. A violation throws an error, whose text begins with the name of the invariant and a
- * colon.
+ * Checks all invariants over all nodes during a run. A violation throws an error, whose text begins with the name of
+ * the invariant and a colon.
  */
 export class Invariants {
   readonly log: LogInvariants;
@@ -106,8 +106,8 @@ export class Invariants {
   }
 
   /**
-   * Checks a new commit where it happens first. Only a leader may do that, for an entry that a quorum has on its disks. From then on, no
-   * node without the entry could win an election, even if all nodes crashed and restarted now.
+   * Checks a new commit where it happens first. Only a leader may do that, for an entry that a quorum has on its disks.
+   * From then on, no node without the entry could win an election, even if all nodes crashed and restarted now.
    */
   private checkFirstCommit(raft: Raft): void {
     const { log, id } = raft;

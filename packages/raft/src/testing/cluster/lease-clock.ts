@@ -4,10 +4,10 @@ import type { SimulatedNode } from './simulated-node.ts';
 export const LEADER_TICKS = 4;
 
 /**
- * Creates the conditions under which lease-based reads are correct. A leader checks its quorum once in each election timeout, so it may
- * lead for up to two timeouts after it has lost contact. The other nodes wait for only one. So even with equal clocks, a lease would not
- * last long enough. Therefore the clocks of leaders run faster here, old messages are lost, a node restarts only after all leases have
- * ended, and only ticks start elections.
+ * Creates the conditions under which lease-based reads are correct. A leader checks its quorum once in each election
+ * timeout, so it may lead for up to two timeouts after it has lost contact. The other nodes wait for only one. So even
+ * with equal clocks, a lease would not last long enough. Therefore the clocks of leaders run faster here, old messages
+ * are lost, a node restarts only after all leases have ended, and only ticks start elections.
  */
 export class LeaseClock {
   private readonly nodes: readonly SimulatedNode[];

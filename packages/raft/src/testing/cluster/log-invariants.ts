@@ -46,8 +46,8 @@ export class LogInvariants {
   }
 
   /**
-   * Checks entries that raft returns to be stored. The same index and term must mean the same entry. By induction over the previous
-   * entries, it then also means the same log.
+   * Checks entries that raft returns to be stored. The same index and term must mean the same entry. By induction over
+   * the previous entries, it then also means the same log.
    */
   entriesReturned(raft: Raft, entries: readonly Entry[]): void {
     const first = entries[0];
@@ -90,7 +90,10 @@ export class LogInvariants {
     }
   }
 
-  /** Checks an entry that is about to be applied. It must be committed, on the node's own disk, and the same for all nodes. */
+  /**
+   * Checks an entry that is about to be applied. It must be committed, on the node's own disk, and the same for all
+   * nodes.
+   */
   beforeApplying(entry: Entry, disk: SimulatedDisk): void {
     const { index, term } = entry;
     if (index > disk.lastIndex()) broken(`applied but not stored: ${term}/${index}`);
@@ -100,7 +103,10 @@ export class LogInvariants {
     assert(this.commits[index]?.term === term, `applied early: ${term}/${index} is not committed`);
   }
 
-  /** Checks the indexes of a log after each step of a node. Texts are created only when needed, because this runs very often. */
+  /**
+   * Checks the indexes of a log after each step of a node. Texts are created only when needed, because this runs very
+   * often.
+   */
   checkIndexes({ log, id }: Raft, disk: SimulatedDisk, commitBefore: number): void {
     const { committed, unstable } = log;
     if (committed < commitBefore) broken(`commit went back: on ${id} from ${commitBefore} to ${committed}`);

@@ -10,13 +10,17 @@ export class MembershipInvariants {
   /** The configuration after each change, by the index of the change. */
   private readonly configurations: (ConfState | undefined)[] = [];
   /**
-   * It is true after a change whose new voters could not have elected a leader before it. Then the cluster may be unable to elect one. The
-   * reason is that a configuration is in force when it is applied, and not when it is appended: a leader that has removed itself may be
-   * stopped while it has the longest log, and the others do not know yet that they no longer need its vote.
+   * It is true after a change whose new voters could not have elected a leader before it. Then the cluster may be
+   * unable to elect one. The reason is that a configuration is in force when it is applied, and not when it is
+   * appended: a leader that has removed itself may be stopped while it has the longest log, and the others do not know
+   * yet that they no longer need its vote.
    */
   mayBeStuck = false;
 
-  /** Checks the change that a node's state machine has applied at this index. The disk still has the previous configuration. */
+  /**
+   * Checks the change that a node's state machine has applied at this index. The disk still has the previous
+   * configuration.
+   */
   applied(node: CheckedNode, index: number, after: ConfState): void {
     const previous = node.disk.confState;
     const known = this.configurations[index];

@@ -9,7 +9,9 @@ interface QueuedMessage {
   readonly sentAt: number;
 }
 
-/** The links between the nodes 1 to `size`, one for each direction. Messages wait on a link until an event moves them. */
+/**
+ * The links between the nodes 1 to `size`, one for each direction. Messages wait on a link until an event moves them.
+ */
 export class Network {
   private readonly size: number;
   private readonly links: QueuedMessage[][];

@@ -1,6 +1,6 @@
 /**
- * A second, simple implementation of quorums, with which the library is compared. A configuration with outgoing voters is joint and needs a
- * majority of both halves.
+ * A second, simple implementation of quorums, with which the library is compared. A configuration with outgoing voters
+ * is joint and needs a majority of both halves.
  */
 export interface Halves {
   readonly voters: readonly bigint[];
@@ -15,7 +15,10 @@ export function isQuorum(config: Halves, has: (id: bigint) => boolean): boolean 
   return isMajority(config.voters, has) && isMajority(config.votersOutgoing, has);
 }
 
-/** Tells whether each quorum of one configuration shares a node with each quorum of the other, by trying all sets of nodes. */
+/**
+ * Tells whether each quorum of one configuration shares a node with each quorum of the other, by trying all sets of
+ * nodes.
+ */
 export function quorumsOverlap(a: Halves, b: Halves): boolean {
   const ids = [...new Set([...a.voters, ...a.votersOutgoing, ...b.voters, ...b.votersOutgoing])];
   for (let split = 0; split < 1 << ids.length; split++) {

@@ -9,8 +9,8 @@ import type { SimulatedNode } from './simulated-node.ts';
 const ROUNDS_MAX = 2000;
 
 /**
- * Ends all faults and waits until all members have applied a new entry and have the same log. It throws if that does not happen although
- * the library guarantees it.
+ * Ends all faults and waits until all members have applied a new entry and have the same log. It throws if that does
+ * not happen although the library guarantees it.
  */
 export function recover(cluster: SimulatedCluster): void {
   const { nodes, network, invariants } = cluster;
@@ -66,7 +66,10 @@ function nobodyCanWin(nodes: readonly SimulatedNode[]): boolean {
   });
 }
 
-/** Runs everything that happens between two ticks. The rounds are limited, because a node may reject a snapshot again and again. */
+/**
+ * Runs everything that happens between two ticks. The rounds are limited, because a node may reject a snapshot again
+ * and again.
+ */
 function settle(cluster: SimulatedCluster): void {
   const { nodes, network } = cluster;
   for (let exchange = 0; exchange < 20; exchange++) {
@@ -78,8 +81,8 @@ function settle(cluster: SimulatedCluster): void {
 }
 
 /**
- * Stops nodes that are no longer members, as operators do, because they would start elections. It waits until all members know the change,
- * since the votes may be needed until then.
+ * Stops nodes that are no longer members, as operators do, because they would start elections. It waits until all
+ * members know the change, since the votes may be needed until then.
  */
 function stopRemoved({ nodes }: SimulatedCluster): void {
   const byId = new Map(nodes.map((node) => [node.id, node]));
@@ -94,8 +97,8 @@ function stopRemoved({ nodes }: SimulatedCluster): void {
 }
 
 /**
- * Tells whether a node has a higher term than the leader. Without pre-votes and leases, a learner with a higher term ignores the leader and
- * cannot make it step down. This is a known gap, which ends with the next term.
+ * Tells whether a node has a higher term than the leader. Without pre-votes and leases, a learner with a higher term
+ * ignores the leader and cannot make it step down. This is a known gap, which ends with the next term.
  */
 function hasHigherTerm({ nodes, setup: { options } }: SimulatedCluster): boolean {
   const term = leaderOf(nodes)?.raft?.term ?? Number.POSITIVE_INFINITY;

@@ -58,7 +58,9 @@ function run(
   return { scenario, activity: cluster.activity, failure };
 }
 
-/** Returns the kind of a failure, which is the same for the same cause: its text up to the first colon, without numbers. */
+/**
+ * Returns the kind of a failure, which is the same for the same cause: its text up to the first colon, without numbers.
+ */
 export function failureKind(failure: Error): string {
   return (failure.message.split(':')[0] as string).replace(/\d+/g, '#');
 }

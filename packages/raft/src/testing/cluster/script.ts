@@ -7,8 +7,9 @@ import type { SimulatedCluster } from './simulated-cluster.ts';
 import { isUpToDate } from './simulated-disk.ts';
 
 /**
- * Creates sequences of events that are too unlikely to occur at random, because they need many steps in the right order. An example is a
- * partitioned leader with a successor that commits entries. The events between these steps are still random.
+ * Creates sequences of events that are too unlikely to occur at random, because they need many steps in the right
+ * order. An example is a partitioned leader with a successor that commits entries. The events between these steps are
+ * still random.
  */
 export type ScriptItem = ClusterEvent | Exchange;
 
@@ -55,7 +56,10 @@ export class ScriptWriter {
     return this.cluster.setup.options.readOnlyOption === ReadOnlyOption.LeaseBased;
   }
 
-  /** Partitions a leader, alone or with a few nodes. It gets entries that it cannot commit, and the others can elect another leader. */
+  /**
+   * Partitions a leader, alone or with a few nodes. It gets entries that it cannot commit, and the others can elect
+   * another leader.
+   */
   split(leader: number): ScriptItem[] {
     const { random } = this;
     const { nodes } = this.cluster.setup;
@@ -67,7 +71,8 @@ export class ScriptWriter {
     if (outgoing.size === 0 && voters.length > 2 && ally !== undefined && random.chance(0.2)) {
       return this.splitJointConfiguration(leader, ally, voters);
     }
-    // The group is smaller than a majority; in a joint configuration it may be a majority of the new half, which is not sufficient.
+    // The group is smaller than a majority; in a joint configuration it may be a majority of the new half, which is not
+    // sufficient.
     const count = outgoing.size > 0 && random.chance(0.5) ? (voters.length >> 1) + 1 : (voters.length - 1) >> 1;
     const few = new Set([leader, ...voters.slice(0, count).filter(() => random.chance(0.4))]);
     const group = nodes.filter((node) => few.has(node));
@@ -82,7 +87,8 @@ export class ScriptWriter {
   }
 
   /**
-   * Blocks messages from the leader to one voter, whose election timeout then ends. The lease of the other nodes must prevent an election.
+   * Blocks messages from the leader to one voter, whose election timeout then ends. The lease of the other nodes must
+   * prevent an election.
    */
   private isolateVoter(leader: number, voters: readonly number[]): ScriptItem[] {
     const { random } = this;
@@ -117,8 +123,9 @@ export class ScriptWriter {
   }
 
   /**
-   * The leader enters a joint configuration whose new half is the leader and one other node. The other voters, a majority of the old half,
-   * have stored the change but are partitioned before they know that it is committed. They elect a leader with the old configuration.
+   * The leader enters a joint configuration whose new half is the leader and one other node. The other voters, a
+   * majority of the old half, have stored the change but are partitioned before they know that it is committed. They
+   * elect a leader with the old configuration.
    */
   private splitJointConfiguration(leader: number, ally: number, voters: readonly number[]): ScriptItem[] {
     const others = voters.filter((node) => node !== leader && node !== ally);
@@ -138,7 +145,9 @@ export class ScriptWriter {
     return script;
   }
 
-  /** Starts an election, usually by the node with the longest log. In lease-based clusters the leases must end first. */
+  /**
+   * Starts an election, usually by the node with the longest log. In lease-based clusters the leases must end first.
+   */
   election(nodes: readonly number[], leader: number | undefined): ScriptItem[] {
     const script: ScriptItem[] = [];
     const candidates = nodes.filter((node) => this.cluster.node(node)?.raft?.isPromotable());

@@ -3,17 +3,19 @@ import { reportFailure } from './report.ts';
 import { runSeed } from './run.ts';
 import type { Activity } from './simulated-cluster.ts';
 
-// Random clusters of the whole library, with checks after every step. `cluster-even.test.ts` and `cluster-odd.test.ts` run them.
+// Random clusters of the whole library, with checks after every step. `cluster-even.test.ts` and `cluster-odd.test.ts`
+// run them.
 //
 //     npm test -- packages/raft/dist/testing/cluster                        as in every test run
 //     QUORATE_SEED=17 npm test -- packages/raft/dist/testing/cluster        only this seed
 //     QUORATE_ROUNDS=100000 npm test -- packages/raft/dist/testing/cluster  more seeds
 //     QUORATE_STEPS=10000 ...                                               longer runs
 //
-// A seed defines a setup (cluster-setup.ts) and a list of events (event-source.ts, script.ts), which simulated-cluster.ts executes.
-// invariants.ts and the files next to it check what must always be true, and recovery.ts checks that the cluster makes progress at the end.
-// A failing run is reduced (shrink.ts) and reported event by event (report.ts). `npm run raft:mutations` tests whether all this finds
-// errors in the library, see packages/raft/scripts/mutations.mjs.
+// A seed defines a setup (cluster-setup.ts) and a list of events (event-source.ts, script.ts), which
+// simulated-cluster.ts executes. invariants.ts and the files next to it check what must always be true, and recovery.ts
+// checks that the cluster makes progress at the end. A failing run is reduced (shrink.ts) and reported event by event
+// (report.ts). `npm run raft:mutations` tests whether all this finds errors in the library, see
+// packages/raft/scripts/mutations.mjs.
 
 /** The seeds of a mutation, and the events for each seed. */
 export const ROUNDS = 3000;
@@ -33,7 +35,8 @@ const activityMin: Omit<Activity, 'steps'> = {
 
 /**
  * Runs every `stride`-th seed, beginning with `first`, and throws a report of the first failure.
- * @param env `QUORATE_SEED` selects one seed, `QUORATE_ROUNDS` the number of seeds, `QUORATE_STEPS` the number of events for each seed
+ * @param env `QUORATE_SEED` selects one seed, `QUORATE_ROUNDS` the number of seeds, `QUORATE_STEPS` the number of
+ * events for each seed
  */
 export function runSeeds(env: Readonly<Record<string, string | undefined>>, first: number, stride: number): void {
   const steps = Number(env.QUORATE_STEPS ?? STEPS);

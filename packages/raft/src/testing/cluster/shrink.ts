@@ -13,8 +13,9 @@ export interface Shrunk {
 }
 
 /**
- * Reduces a failing run. It removes events (delta debugging: large pieces first), then nodes, and simplifies options and events, as long as
- * the run fails for the same reason. It repeats this until nothing helps or the work limit is reached.
+ * Reduces a failing run. It removes events (delta debugging: large pieces first), then nodes, and simplifies options
+ * and events, as long as the run fails for the same reason. It repeats this until nothing helps or the work limit is
+ * reached.
  * @param run executes a scenario
  */
 export function shrink(scenario: Scenario, failure: Error, run: (scenario: Scenario) => Outcome = replay): Shrunk {

@@ -39,8 +39,8 @@ const transitions = {
 } as const;
 
 /**
- * A cluster in which events control the network and the crashes and restarts of the nodes. All invariants are checked after every step. A
- * violation throws an error.
+ * A cluster in which events control the network and the crashes and restarts of the nodes. All invariants are checked
+ * after every step. A violation throws an error.
  */
 export class SimulatedCluster {
   readonly setup: ClusterSetup;

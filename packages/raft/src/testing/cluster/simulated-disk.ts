@@ -5,8 +5,8 @@ import type { EntryId } from '../../log/raft-log.ts';
 import { type ConfState, emptyConfState, emptyHardState, type HardState, type Snapshot } from '../../state.ts';
 
 /**
- * The data of a node that survive a crash: the log, the hard state, snapshots, and the index and configuration of the state machine. An
- * unsynced commit index may be lost, see {@link crash}.
+ * The data of a node that survive a crash: the log, the hard state, snapshots, and the index and configuration of the
+ * state machine. An unsynced commit index may be lost, see {@link crash}.
  */
 export class SimulatedDisk extends MemoryStorage {
   /** The last index that the state machine has applied. */
@@ -29,7 +29,10 @@ export class SimulatedDisk extends MemoryStorage {
     this.confState = snapshot.metadata.confState;
   }
 
-  /** Writes entries and hard state. The write is synced with all earlier ones, unless it contains only a commit index, which may wait. */
+  /**
+   * Writes entries and hard state. The write is synced with all earlier ones, unless it contains only a commit index,
+   * which may wait.
+   */
   write(entries: readonly Entry[], hardState: HardState | undefined): void {
     const { hard } = this;
     this.append(entries);
@@ -83,7 +86,10 @@ export class SimulatedDisk extends MemoryStorage {
   }
 }
 
-/** Tells whether a node with the last entry `other` would vote for a candidate with the last entry `last` (section 5.4.1 of the paper). */
+/**
+ * Tells whether a node with the last entry `other` would vote for a candidate with the last entry `last` (section 5.4.1
+ * of the paper).
+ */
 export function isUpToDate(last: EntryId, other: EntryId): boolean {
   return last.term > other.term || (last.term === other.term && last.index >= other.index);
 }

@@ -80,8 +80,8 @@ export class SimulatedNode {
 
   /**
    * Stops the node.
-   * @param torn the number of entries that the current write or apply has completed. The hard state is written last, as the library
-   * requires.
+   * @param torn the number of entries that the current write or apply has completed. The hard state is written last, as
+   * the library requires.
    */
   crash(losesUnsynced: boolean, torn: number): void {
     if (this.raw === undefined) return;

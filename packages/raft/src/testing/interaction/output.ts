@@ -3,7 +3,10 @@ import type { RaftLogger } from '../../logger.ts';
 const levels = ['DEBUG', 'INFO', 'WARN', 'ERROR', 'FATAL', 'NONE'] as const;
 const NONE = levels.length - 1;
 
-/** The output of a scenario: lines of the test harness, and log lines of the nodes from a certain level. At level NONE it is empty. */
+/**
+ * The output of a scenario: lines of the test harness, and log lines of the nodes from a certain level. At level NONE
+ * it is empty.
+ */
 export class Output {
   private text = '';
   private level = 0;

@@ -6,8 +6,8 @@ import { join, posix } from 'node:path';
 import { after, before, test } from 'node:test';
 import { fileURLToPath } from 'node:url';
 
-// Packs the library as `npm publish` does, and uses it like an application that has installed it. The build uses its own folder, because
-// `dist` may contain old files, and other tests read it.
+// Packs the library as `npm publish` does, and uses it like an application that has installed it. The build uses its
+// own folder, because `dist` may contain old files, and other tests read it.
 
 const folder = fileURLToPath(new URL('../../../', import.meta.url));
 const root = fileURLToPath(new URL('../../../../../', import.meta.url));

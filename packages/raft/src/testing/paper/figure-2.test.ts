@@ -1,4 +1,5 @@
-// Figure 2 of the Raft paper (extended version). Each rule of the summary is tested on a single server. The servers are 1, 2 and 3.
+// Figure 2 of the Raft paper (extended version). Each rule of the summary is tested on a single server. The servers are
+// 1, 2 and 3.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { type Message, type MessageInit, MessageType } from '../../message.ts';

@@ -1,5 +1,5 @@
-// Figure 7 of the Raft paper: when the leader at the top is elected, each of the logs (a) to (f) is possible. The consistency check of
-// AppendEntries alone makes each of them equal to the leader's log.
+// Figure 7 of the Raft paper: when the leader at the top is elected, each of the logs (a) to (f) is possible. The
+// consistency check of AppendEntries alone makes each of them equal to the leader's log.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { type Message, MessageType } from '../../message.ts';
@@ -17,7 +17,9 @@ const followerLogs = {
   f: [1, 1, 1, 2, 2, 2, 3, 3, 3, 3, 3],
 };
 
-/** Creates the leader of term 8, server 2 with this log, and five servers with the leader's log, which elect the leader. */
+/**
+ * Creates the leader of term 8, server 2 with this log, and five servers with the leader's log, which elect the leader.
+ */
 function repair(followerLog: readonly number[]): { rejections: number } {
   const others = Object.fromEntries([3, 4, 5, 6, 7].map((id) => [id, leaderLog]));
   const terms = Object.fromEntries([1, 2, 3, 4, 5, 6, 7].map((id) => [id, 7]));

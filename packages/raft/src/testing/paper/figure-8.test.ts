@@ -1,6 +1,6 @@
-// Figure 8 of the Raft paper: why a leader must not commit an entry of an older term because a majority has stored it. A leader of this
-// library begins its term with its own entry, so these are the entries at index 2. Each message contains only one entry here, so that each
-// entry can be blocked separately.
+// Figure 8 of the Raft paper: why a leader must not commit an entry of an older term because a majority has stored it.
+// A leader of this library begins its term with its own entry, so these are the entries at index 2. Each message
+// contains only one entry here, so that each entry can be blocked separately.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { MessageType } from '../../message.ts';

@@ -1,5 +1,5 @@
-// How fast a leader sends to each follower: section 10.2 of the thesis (batching and pipelining), and the three states of a follower in
-// etcd's library.
+// How fast a leader sends to each follower: section 10.2 of the thesis (batching and pipelining), and the three states
+// of a follower in etcd's library.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { RaftConfig } from '../../core/config.ts';

@@ -1,6 +1,6 @@
-// Section 6.4.1 of the thesis: reads that depend on a lease. While a majority has promised not to elect another leader, a leader may
-// confirm reads alone. Decision 0009 (docs/decisions) defines how far the library follows this. Time is counted in ticks, which have the
-// same length on all servers here.
+// Section 6.4.1 of the thesis: reads that depend on a lease. While a majority has promised not to elect another leader,
+// a leader may confirm reads alone. Decision 0009 (docs/decisions) defines how far the library follows this. Time is
+// counted in ticks, which have the same length on all servers here.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { ReadOnlyOption } from '../../core/config.ts';
@@ -98,7 +98,8 @@ test('Thesis 6.4.1: a leadership transfer ends the lease, because its target is 
   cluster.settle();
   const [timeoutNow] = cluster.filtered.splice(0) as [Message];
   assert.equal(readWithoutOthers(cluster, 1n), undefined);
-  // The message is late. The leader has aborted the transfer, and its followers have responded to heartbeats since then.
+  // The message is late. The leader has aborted the transfer, and its followers have responded to heartbeats since
+  // then.
   cluster.tick(2 * ELECTION_TICK);
   assert.equal(cluster.node(1n).raw.basicStatus().leadTransferee, 0n);
   cluster.isolate(1n);

@@ -1,7 +1,10 @@
 import { assert } from '../../assert.ts';
 import { equalEntries, type Peer } from './peer.ts';
 
-/** Checks the Log Matching Property (figure 3): if two logs have an entry with the same index and term, all earlier entries are equal. */
+/**
+ * Checks the Log Matching Property (figure 3): if two logs have an entry with the same index and term, all earlier
+ * entries are equal.
+ */
 export function assertLogsMatch(peers: readonly Peer[]): void {
   for (const one of peers) for (const other of peers) if (one.id < other.id) assertPairMatches(one, other);
 }

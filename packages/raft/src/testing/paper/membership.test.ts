@@ -78,8 +78,9 @@ test('Thesis 4.1: a server accepts leaders and candidates that are not in its co
   assert.equal(server.receive(requestVote(8n, 2, { index: 1, term: 1 }))[0]?.reject, false);
 });
 
-// The bug of 2015, with the servers 1 to 4. Server 1 begins to add 5. Then server 2, as the next leader, begins to remove 1. Then 1 leads
-// again. By the rules of the thesis both could decide without the other: 2 together with 3, and 1 together with 4 and 5.
+// The bug of 2015, with the servers 1 to 4. Server 1 begins to add 5. Then server 2, as the next leader, begins to
+// remove 1. Then 1 leads again. By the rules of the thesis both could decide without the other: 2 together with 3, and
+// 1 together with 4 and 5.
 
 test('Thesis 4.1, the bug of 2015: two leaders with different changes can never decide without each other', () => {
   const cluster = new PaperCluster({ logs: emptyLogs(5), voters: [1n, 2n, 3n, 4n] });

@@ -1,5 +1,5 @@
-// Section 9.6 of the thesis (PreVote), and sections 4.2.3 and 6.2 (the checks of the lease and of the quorum, which CheckQuorum enables). A
-// partitioned or removed server must not disrupt a working leader.
+// Section 9.6 of the thesis (PreVote), and sections 4.2.3 and 6.2 (the checks of the lease and of the quorum, which
+// CheckQuorum enables). A partitioned or removed server must not disrupt a working leader.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { type Message, type MessageInit, MessageType } from '../../message.ts';

@@ -1,5 +1,6 @@
-// Section 10.2.1 of the thesis: a leader writes to its disk in parallel with its followers. Section 3.8: a server must store a promise
-// before it sends it. The tests use asynchronous storage writes, where each promise names the write that it waits for.
+// Section 10.2.1 of the thesis: a leader writes to its disk in parallel with its followers. Section 3.8: a server must
+// store a promise before it sends it. The tests use asynchronous storage writes, where each promise names the write
+// that it waits for.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { Entry } from '../../entry.ts';

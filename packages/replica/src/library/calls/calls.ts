@@ -52,8 +52,8 @@ export class Call<Value> {
 type AnyCall = Pick<Call<unknown>, 'signal' | 'fail' | 'isOver' | 'waitsFor'>;
 
 /**
- * Calls that time out together. One set of all calls would be simpler, but V8 keeps the former tables of a set until a full collection, and
- * with them every call.
+ * Calls that time out together. One set of all calls would be simpler, but V8 keeps the former tables of a set until a
+ * full collection, and with them every call.
  */
 interface CallGroup {
   readonly timeoutMs: number;

@@ -36,7 +36,10 @@ const sentBytesMax = 8 * 1024 * 1024;
 /** The time until batches are sent again doubles from one election timeout up to this number of them. */
 const retryFactorMax = 4;
 
-/** Sends the commands of this node as numbered batches in its session, and repeats each batch until the session has its results. */
+/**
+ * Sends the commands of this node as numbered batches in its session, and repeats each batch until the session has its
+ * results.
+ */
 export class CommandSender {
   private readonly context: NodeContext;
   private readonly deps: CommandSenderDeps;

@@ -19,7 +19,10 @@ type Goal = () => (() => void) | undefined;
 /** A step is repeated after this number of ticks. */
 const retryTicks = 3;
 
-/** Changes the members and the leader. Raft may drop each step silently, so it is repeated until the state shows its effect. */
+/**
+ * Changes the members and the leader. Raft may drop each step silently, so it is repeated until the state shows its
+ * effect.
+ */
 export class MembershipCalls {
   private readonly context: NodeContext;
   private readonly loop: NodeLoop;

@@ -4,10 +4,15 @@ import type { NodeContext } from '../node-context.ts';
 import type { Address } from '../state/membership.ts';
 import type { Call } from './calls.ts';
 
-/** The node warns once when the new node has not responded to this number of attempts, of which there is one for each heartbeat. */
+/**
+ * The node warns once when the new node has not responded to this number of attempts, of which there is one for each
+ * heartbeat.
+ */
 const warningAttempts = 30;
 
-/** Checks that a new node responds at its URL. A URL stays with its node, so a mistyped one must never reach the log. */
+/**
+ * Checks that a new node responds at its URL. A URL stays with its node, so a mistyped one must never reach the log.
+ */
 export class NewNodeProbe {
   private readonly context: NodeContext;
   private readonly call: Call<void>;

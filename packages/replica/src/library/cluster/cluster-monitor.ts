@@ -17,7 +17,10 @@ export interface ClusterMonitorDeps {
 const firstWarningChecks = 5;
 const warnEveryChecks = 60;
 
-/** Finds out why a node does not work, and stops it when its directory belongs to another cluster than most of its peers. */
+/**
+ * Finds out why a node does not work, and stops it when its directory belongs to another cluster than most of its
+ * peers.
+ */
 export class ClusterMonitor {
   private readonly context: NodeContext;
   private readonly deps: ClusterMonitorDeps;
@@ -57,7 +60,10 @@ export class ClusterMonitor {
     deps.logger.warn('some peers are not known as members; only addMember adds a node to an existing cluster', { ids });
   }
 
-  /** Compares the directory with the other nodes, now and while something is wrong. @throws ReplicaError replica/other-cluster */
+  /**
+   * Compares the directory with the other nodes, now and while something is wrong.
+   * @throws ReplicaError replica/other-cluster
+   */
   async start(): Promise<void> {
     await this.check();
     this.task.start();

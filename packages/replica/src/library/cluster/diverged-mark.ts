@@ -5,7 +5,10 @@ import type { Settings } from '../settings.ts';
 
 const pathOf = ({ dataDir }: Settings): string => `${dataDir}/replica/diverged`;
 
-/** Records the error, because the wrong state may be in a snapshot or in the machine, and a supervisor starts the node again. */
+/**
+ * Records the error, because the wrong state may be in a snapshot or in the machine, and a supervisor starts the node
+ * again.
+ */
 export async function markDiverged(disk: Disk, settings: Settings, { message }: ReplicaError): Promise<void> {
   await writeFileDurably(disk, pathOf(settings), utf8ToBytes(message));
 }

@@ -16,7 +16,10 @@ const bytesPerMs = 500_000;
 /** A node asks the others for their digests this often. */
 const surveysMax = 60;
 
-/** Compares the states of all nodes after one entry of the log, and stops this node if a majority of the voters has another state. */
+/**
+ * Compares the states of all nodes after one entry of the log, and stops this node if a majority of the voters has
+ * another state.
+ */
 export class StateComparison {
   digest: Description['digest'];
   private readonly context: NodeContext;

@@ -34,7 +34,10 @@ export interface OpenSession {
   readonly member: string;
   /** A random text that identifies the process. */
   readonly nonce: string;
-  /** The member's previous session, or 0. The request is ignored if it has another one, so that a late copy cannot end a newer session. */
+  /**
+   * The member's previous session, or 0. The request is ignored if it has another one, so that a late copy cannot end a
+   * newer session.
+   */
   readonly replaces: number;
   /** The first session of a cluster tells the digest of its initial state, and the version of its machine. */
   readonly initial?: number | undefined;

@@ -21,7 +21,8 @@ const hasToJson = (value: unknown): value is { toJSON(key: string): unknown } =>
 /**
  * Returns the first part that would be lost. A property that is undefined counts as absent.
  * @param key is the name of the property, or the index of the item, that has the value
- * @param isConverted is true inside the result of a `toJSON`, whose author expects that dates become strings and methods are left out
+ * @param isConverted is true inside the result of a `toJSON`, whose author expects that dates become strings and
+ * methods are left out
  */
 function findLoss(value: unknown, key: string | number, depth: number, isConverted: boolean): Loss | undefined {
   if (typeof value === 'string' || typeof value === 'boolean' || value === null) return undefined;

@@ -1,6 +1,6 @@
 /**
- * The number of levels of objects that the codecs accept. V8 decodes structured values recursively, and the default stack ends at about
- * 1,500 levels. The limit is fixed, so that all nodes decide in the same way.
+ * The number of levels of objects that the codecs accept. V8 decodes structured values recursively, and the default
+ * stack ends at about 1,500 levels. The limit is fixed, so that all nodes decide in the same way.
  */
 export const depthMax = 1000;
 
@@ -31,7 +31,9 @@ export function describeLoss({ steps, cause }: Loss): string {
 /** Returns the name that `Object.prototype.toString` shows, which is the same in every realm. */
 export const typeOf = (value: unknown): string => Object.prototype.toString.call(value).slice('[object '.length, -1);
 
-/** Finds an instance that shows its state only through getters, such as one with private fields. Its copy would be `{}`. */
+/**
+ * Finds an instance that shows its state only through getters, such as one with private fields. Its copy would be `{}`.
+ */
 export function findHiddenState(object: object): Loss | undefined {
   const own = Object.getPrototypeOf(object);
   if (own === Object.prototype || own === null || Object.keys(object).length > 0) return undefined;

@@ -11,8 +11,8 @@ export interface ClientSession {
 export const clientsMax = 100_000;
 const expiredAtOnce = 1_000;
 /**
- * Above this size old results are dropped, and their sessions stay. The size of a result may differ between releases of a codec, so it
- * must not decide which commands are applied.
+ * Above this size old results are dropped, and their sessions stay. The size of a result may differ between releases of
+ * a codec, so it must not decide which commands are applied.
  */
 const resultBytesMax = 64 * 1024 * 1024;
 
@@ -21,7 +21,10 @@ export const droppedResult = errorResult(
   'the command was applied before, but its result is no longer stored',
 );
 
-/** The last command of each client that has a `clientId` (Raft thesis, section 6.3). The least recently used sessions expire. */
+/**
+ * The last command of each client that has a `clientId` (Raft thesis, section 6.3). The least recently used sessions
+ * expire.
+ */
 export class ClientSessions {
   /** The oldest one is the first. */
   private readonly sessions = new Map<string, ClientSession>();

@@ -21,7 +21,10 @@ interface Header {
   readonly version?: number;
   readonly founding?: Founding | undefined;
   readonly members: readonly Member[];
-  /** With a version above 1 the name is `sessions`. A release without versions then fails, instead of applying commands as version 1. */
+  /**
+   * With a version above 1 the name is `sessions`. A release without versions then fails, instead of applying commands
+   * as version 1.
+   */
   readonly nodes?: readonly SavedSession[];
   readonly sessions?: readonly SavedSession[];
   readonly clients: number;

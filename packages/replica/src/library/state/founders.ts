@@ -11,8 +11,8 @@ export const otherInitialStateError = (ids: readonly string[]): ReplicaError =>
   );
 
 /**
- * Refuses the snapshot of a cluster that this node was meant to found with another state, such as imported data. A node that has served
- * before is being repaired, and its machine may have any state.
+ * Refuses the snapshot of a cluster that this node was meant to found with another state, such as imported data. A node
+ * that has served before is being repaired, and its machine may have any state.
  * @throws ReplicaError replica/other-cluster
  */
 export function checkFounder(

@@ -8,13 +8,16 @@ export interface NodeSession {
   readonly nonce: string;
   /** The last applied batch. */
   sequence: number;
-  /** The results of the last batches, which the node has not acknowledged. It needs them when it gets a snapshot instead of the entries. */
+  /**
+   * The results of the last batches, which the node has not acknowledged. It needs them when it gets a snapshot instead
+   * of the entries.
+   */
   readonly results: (readonly StoredResult[])[];
 }
 
 /**
- * The sessions through which nodes send their commands (Raft thesis, section 6.3). A member has one. It expires when the member's next
- * process opens another, or when the member is removed.
+ * The sessions through which nodes send their commands (Raft thesis, section 6.3). A member has one. It expires when
+ * the member's next process opens another, or when the member is removed.
  */
 export class NodeSessions {
   all: readonly NodeSession[] = [];
@@ -33,7 +36,9 @@ export class NodeSessions {
     this.all = this.all.filter((session) => session.member !== member);
   }
 
-  /** Returns the session if this is its next batch. Any other batch is a copy, or has overtaken one, and is sent again. */
+  /**
+   * Returns the session if this is its next batch. Any other batch is a copy, or has overtaken one, and is sent again.
+   */
   expecting({ session: id, sequence }: BatchHeader): NodeSession | undefined {
     const session = this.all.find((each) => each.id === id);
     return session !== undefined && sequence === session.sequence + 1 ? session : undefined;

@@ -125,7 +125,10 @@ export class SnapshotStream {
     return digest.value;
   }
 
-  /** Visits the items of the machine in slices. It yields only when `visit` returns true, because a promise for each item would be slow. */
+  /**
+   * Visits the items of the machine in slices. It yields only when `visit` returns true, because a promise for each
+   * item would be slow.
+   */
   private async *visitItems(visit: (item: Item) => boolean): AsyncGenerator<void> {
     const { clock, slices, codec } = this.deps;
     try {

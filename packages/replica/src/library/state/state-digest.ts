@@ -44,7 +44,10 @@ function hashValue(value: unknown, known: Map<object, number>): number {
   return hash;
 }
 
-/** Sums the hashes of the values of a snapshot. Equal states may have other bytes, and records in another order, after a restore. */
+/**
+ * Sums the hashes of the values of a snapshot. Equal states may have other bytes, and records in another order, after a
+ * restore.
+ */
 export class StateDigest {
   value = 0;
 

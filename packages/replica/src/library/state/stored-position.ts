@@ -7,7 +7,10 @@ import { ReplicaError } from '../replica-error.ts';
 import type { ClusterState } from './cluster-state.ts';
 import type { SnapshotDeps } from './snapshot-stream.ts';
 
-/** Returns the position up to which the machine has the commands of this directory, or 0 if the machine needs the snapshot. */
+/**
+ * Returns the position up to which the machine has the commands of this directory, or 0 if the machine needs the
+ * snapshot.
+ */
 export function usablePosition({ machine, logger }: SnapshotDeps, snapshot: ClusterState, log: Storage): number {
   const { position, instance } = storedPositionOf(machine);
   if (position === 0 || instance === '') return 0;

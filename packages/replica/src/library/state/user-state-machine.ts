@@ -49,7 +49,10 @@ interface Batch {
   offset: number;
 }
 
-/** Applies entries to the user's machine. Each entry has the result `true`; those of its commands are in the session of their node. */
+/**
+ * Applies entries to the user's machine. Each entry has the result `true`; those of its commands are in the session of
+ * their node.
+ */
 export class UserStateMachine implements StateMachine<true>, AppliedEntries {
   /** A snapshot replaces this object. */
   cluster = new ClusterState();

@@ -17,8 +17,8 @@ interface Pending {
 let thread: { readonly worker: Worker; readonly pending: Pending[] } | undefined;
 
 /**
- * Runs a task in the worker thread, which all members of the process share. The first task starts it. Results arrive in the order of the
- * tasks.
+ * Runs a task in the worker thread, which all members of the process share. The first task starts it. Results arrive in
+ * the order of the tasks.
  */
 export function runBcryptTask(task: BcryptTask): Promise<BcryptResult> {
   thread ??= startThread();

@@ -74,8 +74,8 @@ function readKeyPair(algorithm: string, files: JwtKeyFiles): JwtKeys {
     throw new CodedError('auth/token-keys', "auth: public and private keys don't match");
   }
   const { digest, padding } = method;
-  // An ECDSA signature in a JWS consists of just the two numbers (RFC 7518, section 3.4). The salt of PSS is as long as the digest (section
-  // 3.5), but a verifier accepts any length.
+  // An ECDSA signature in a JWS consists of just the two numbers (RFC 7518, section 3.4). The salt of PSS is as long as
+  // the digest (section 3.5), but a verifier accepts any length.
   const options = (saltLength: number) => ({
     dsaEncoding: 'ieee-p1363' as const,
     ...(padding === undefined ? {} : { padding, saltLength }),

@@ -154,8 +154,8 @@ function fill(etcd: Etcd, count: number, value: string): void {
 }
 
 /**
- * Adds a learner, and another one that is rejected when it is applied. The key after them makes sure that the database contains both
- * entries.
+ * Adds a learner, and another one that is rejected when it is applied. The key after them makes sure that the database
+ * contains both entries.
  */
 function addLearners(etcd: Etcd): void {
   etcd.control('member', 'add', 'b', '--learner', '--peer-urls=http://127.0.0.1:1');

@@ -17,7 +17,10 @@ export interface FirstStartDeps {
 export interface FirstStart {
   readonly memberId: bigint;
   readonly clusterId: bigint;
-  /** The first log entries of a new cluster; undefined for a member that joins, because it receives its log from the leader. */
+  /**
+   * The first log entries of a new cluster; undefined for a member that joins, because it receives its log from the
+   * leader.
+   */
   readonly bootstrap: Bootstrap | undefined;
   /** The other members of the cluster. The transport must know them before the log lists them. */
   readonly firstPeers: readonly MemberInfo[];

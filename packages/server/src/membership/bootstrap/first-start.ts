@@ -57,8 +57,8 @@ export async function describeNewCluster(
 }
 
 /**
- * Returns whether the other members list this member with client URLs. Then it has started before and has lost its data, so it could vote
- * twice in a term.
+ * Returns whether the other members list this member with client URLs. Then it has started before and has lost its
+ * data, so it could vote twice in a term.
  */
 async function isBootstrapped(deps: FirstStartDeps, config: MemberConfig, id: bigint): Promise<boolean> {
   const ask = async (url: string): Promise<boolean | undefined> => {

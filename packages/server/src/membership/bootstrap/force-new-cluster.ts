@@ -26,8 +26,8 @@ export interface ForcedLog {
 }
 
 /**
- * Changes a log so that this member is the only one (`--force-new-cluster`). All its entries count as committed, because the
- * stored commit index may be lower than the last acknowledged write. New entries remove all other members.
+ * Changes a log so that this member is the only one (`--force-new-cluster`). All its entries count as committed,
+ * because the stored commit index may be lower than the last acknowledged write. New entries remove all other members.
  * @param log the entries after the snapshot at the start of the log.
  * @param database the configuration at the database's index.
  */

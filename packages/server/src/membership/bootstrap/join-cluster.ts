@@ -64,7 +64,8 @@ async function fetchCluster(deps: FirstStartDeps, config: MemberConfig): Promise
 }
 
 /**
- * Returns the id of this member in the cluster. The peer URLs of each of the cluster's members must match a member in the configuration.
+ * Returns the id of this member in the cluster. The peer URLs of each of the cluster's members must match a member in
+ * the configuration.
  */
 async function findOwnId(deps: FirstStartDeps, config: MemberConfig, existing: ExistingCluster): Promise<bigint> {
   const invalid = (why: string) =>
@@ -96,8 +97,8 @@ function noMatch({ id, peerUrls }: MemberInfo, detail: string): string {
 }
 
 /**
- * Checks that this release is compatible with the cluster. At least one member must report the cluster version, and no reported version may
- * be too high or conflict with a downgrade.
+ * Checks that this release is compatible with the cluster. At least one member must report the cluster version, and no
+ * reported version may be too high or conflict with a downgrade.
  */
 async function checkVersions(deps: FirstStartDeps, config: MemberConfig, others: readonly MemberInfo[]): Promise<void> {
   const timeoutMs = requestTimeoutMs(config);
@@ -129,7 +130,9 @@ function allowedVersions(isDowngrading: boolean): { readonly lowest: string; rea
   return { lowest: oneAbove, highest: oneAbove };
 }
 
-/** The first response decides, because it is valid for the whole cluster. Without any response there is no downgrade. */
+/**
+ * The first response decides, because it is valid for the whole cluster. Without any response there is no downgrade.
+ */
 async function isDowngrading(deps: FirstStartDeps, others: readonly MemberInfo[], timeoutMs: number): Promise<boolean> {
   for (const member of others) {
     for (const url of member.peerUrls) {

@@ -3,7 +3,10 @@ import { formatDuration } from '@quorate/text-formats';
 import type { MemberConfig } from '../../config/config.ts';
 import type { MemberDeps } from '../../member/member-deps.ts';
 
-/** Opens the database of a snapshot in place of `old`, so that `path` names a locked file at all times. The caller closes `old`. */
+/**
+ * Opens the database of a snapshot in place of `old`, so that `path` names a locked file at all times. The caller
+ * closes `old`.
+ */
 export async function replaceDatabase(
   deps: MemberDeps,
   config: MemberConfig,

@@ -220,8 +220,8 @@ async function openExistingDatabase(
 }
 
 /**
- * Returns the database for a log that starts at this snapshot. If a crash interrupted the installation of a snapshot from the leader after
- * the log had recorded it, this installs its database.
+ * Returns the database for a log that starts at this snapshot. If a crash interrupted the installation of a snapshot
+ * from the leader after the log had recorded it, this installs its database.
  */
 async function databaseAt(
   deps: MemberDeps,
@@ -262,8 +262,9 @@ function checkMembership(cluster: Cluster, memberId: bigint): void {
 }
 
 /**
- * Repeats a first start that was interrupted after the log was created and before it had entries. No other member has received anything
- * from this one, so that is safe if the identity is the same. Without it raft would wait for members that it does not know.
+ * Repeats a first start that was interrupted after the log was created and before it had entries. No other member has
+ * received anything from this one, so that is safe if the identity is the same. Without it raft would wait for members
+ * that it does not know.
  */
 async function repeatFirstStart(
   deps: MemberDeps,
@@ -296,10 +297,10 @@ async function repeatFirstStart(
 }
 
 /**
- * Checks that the database belongs to the log. Entries up to its index count as applied, and those between the snapshot and this index must
- * still exist.
- * @throws CodedError member/database-mismatch instead of skipping entries or applying them to the wrong state; its data is `log` if the
- * log is at fault
+ * Checks that the database belongs to the log. Entries up to its index count as applied, and those between the snapshot
+ * and this index must still exist.
+ * @throws CodedError member/database-mismatch instead of skipping entries or applying them to the wrong state; its data
+ * is `log` if the log is at fault
  */
 function checkDatabase(path: string, index: number, snapshotIndex: number, lastIndex: number): void {
   if (index > lastIndex) {

@@ -25,8 +25,8 @@ class AdvisedError extends CodedError {
 }
 
 /**
- * Returns the finding without the advice, if an error or its cause shows that the files of this member are damaged or outdated. A failing
- * system call does not.
+ * Returns the finding without the advice, if an error or its cause shows that the files of this member are damaged or
+ * outdated. A failing system call does not.
  */
 export function describeDamage(error: unknown): string | undefined {
   if (error instanceof DecodeError) return error.message;
@@ -85,7 +85,10 @@ export function staleLogError(finding: string, config: AdviceConfig, id: bigint,
   );
 }
 
-/** Returns the error of a restored member that meets the cluster from before the restore, which has the same ids and another history. */
+/**
+ * Returns the error of a restored member that meets the cluster from before the restore, which has the same ids and
+ * another history.
+ */
 export function oldClusterError({ dataDir }: AdviceConfig): CodedError {
   return new AdvisedError(
     'member/old-cluster',

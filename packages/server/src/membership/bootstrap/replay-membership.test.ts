@@ -77,7 +77,8 @@ test('replaying the log gives the membership, with both entry formats and with t
 });
 
 test('a replay from a later start can accept a change that was rejected, so it must start where the log does', () => {
-  // The change for 3 was rejected because 2 had the same URL. A replay from the membership after all entries, without 2, accepts it.
+  // The change for 3 was rejected because 2 had the same URL. A replay from the membership after all entries, without
+  // 2, accepts it.
   const log = entriesOf(add(1n, 'http://a:1'), add(2n, 'http://b:1'), add(3n, 'http://b:1'), change(RemoveNode, 2n));
   const replayed = replayMembership(noMembers, log, 1);
   assert.deepEqual(replayed.confState.voters, [1n]);

@@ -26,8 +26,8 @@ export interface Membership {
 const noBackend: MembershipBackend = { put() {}, delete() {}, get: () => undefined, range() {} };
 
 /**
- * Computes the membership after `entries` from the membership before them. Each change is validated against the same state as the first
- * time, so a change that was rejected then is rejected again.
+ * Computes the membership after `entries` from the membership before them. Each change is validated against the same
+ * state as the first time, so a change that was rejected then is rejected again.
  */
 export function replayMembership(from: Membership, entries: readonly Entry[], learnersMax: number): Membership {
   const cluster = new Cluster({ backend: noBackend }, { learnersMax });

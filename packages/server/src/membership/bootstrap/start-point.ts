@@ -39,9 +39,9 @@ export interface StartPoint extends WalSnapshot {
 const noMembers: MembershipState = { members: [], removedIds: [], version: undefined };
 
 /**
- * Chooses where a restart starts to read the log. Up to 3.5 the membership is in the newest snapshot file and the log entries after it.
- * From 3.6 on it is in the database, which then has a storage version, and the newest snapshot record in the log is enough (3.7 does not
- * read the files).
+ * Chooses where a restart starts to read the log. Up to 3.5 the membership is in the newest snapshot file and the log
+ * entries after it. From 3.6 on it is in the database, which then has a storage version, and the newest snapshot record
+ * in the log is enough (3.7 does not read the files).
  */
 export function chooseStart({ record, file }: Snapshots, backend: Backend, logger: Logger): StartPoint {
   const isInDatabase = hasMembership(backend);
@@ -57,15 +57,16 @@ export function chooseStart({ record, file }: Snapshots, backend: Backend, logge
   if (record.index === 0 || record.confState !== undefined) {
     return { ...record, confState: record.confState ?? emptyConfState, membership: undefined };
   }
-  // etcd 3.4 wrote this record, and its snapshot file is missing. An older file works if the log still reaches back that far.
+  // etcd 3.4 wrote this record, and its snapshot file is missing. An older file works if the log still reaches back
+  // that far.
   return file === undefined
     ? { ...zeroSnapshot, confState: emptyConfState, membership: undefined }
     : { ...file.metadata, membership: undefined };
 }
 
 /**
- * Restores the member list at the database's index, and returns raft's configuration there. Entries up to that index are never validated
- * again (docs/decisions/0007).
+ * Restores the member list at the database's index, and returns raft's configuration there. Entries up to that index
+ * are never validated again (docs/decisions/0007).
  * @param entries the log entries after the start point.
  */
 export function restoreMembership(
@@ -89,8 +90,8 @@ export function restoreMembership(
 }
 
 /**
- * Returns the configuration in the database. Restoring a directory from a backup replaces the members and leaves the configuration
- * unchanged. In this case, and without a stored configuration, it is derived from the members.
+ * Returns the configuration in the database. Restoring a directory from a backup replaces the members and leaves the
+ * configuration unchanged. In this case, and without a stored configuration, it is derived from the members.
  */
 function storedConfState(backend: Backend, cluster: Cluster): ConfState {
   const { members } = cluster;

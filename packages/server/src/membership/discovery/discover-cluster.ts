@@ -4,7 +4,10 @@ import { type MemberConfig, parseInitialCluster } from '../../config/config.ts';
 import { joinByRegistry, type Registry } from './registry-cluster.ts';
 import { findSrvCluster, type SrvResolver } from './srv-cluster.ts';
 
-/** Returns the configuration with the initial cluster from the DNS SRV records of its domain. @throws CodedError config/start */
+/**
+ * Returns the configuration with the initial cluster from the DNS SRV records of its domain.
+ * @throws CodedError config/start
+ */
 export async function discoverBySrv(
   deps: { readonly logger: Logger; readonly resolver: SrvResolver },
   config: MemberConfig,
@@ -17,7 +20,8 @@ export async function discoverBySrv(
     const problem = `cannot find local etcd member ${JSON.stringify(name)} in SRV records`;
     throw new CodedError('config/start', `error setting up initial cluster: ${problem}`);
   }
-  // The system's certificate authorities sign certificates for many domains, so the members' certificates must be valid for this one.
+  // The system's certificate authorities sign certificates for many domains, so the members' certificates must be valid
+  // for this one.
   const isOfDomain = text.includes('https://') && peerTls.trustedCaFile === '';
   return { ...config, initialCluster, ...(isOfDomain ? { peerTls: { ...peerTls, serverName: domain } } : {}) };
 }

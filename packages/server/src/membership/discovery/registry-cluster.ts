@@ -41,7 +41,8 @@ function refuse(problem: string): never {
 }
 
 /**
- * Registers this member and waits until all members have registered. Retries without end while the registry is unreachable.
+ * Registers this member and waits until all members have registered. Retries without end while the registry is
+ * unreachable.
  * @returns the initial cluster, `name=url,…`
  * @throws CodedError discovery/refused with etcd's text
  */
@@ -85,7 +86,10 @@ interface Registered {
   readonly revision: number;
 }
 
-/** Reads the registered members. @throws CodedError discovery/refused when the cluster is full or the size is invalid */
+/**
+ * Reads the registered members.
+ * @throws CodedError discovery/refused when the cluster is full or the size is invalid
+ */
 async function checkCluster({ logger, registry }: RegistryDeps, root: string, ownKey: string): Promise<Registered> {
   const text = await registry.get(`${root}/_config/size`);
   if (text === undefined) refuse('size key not found');

@@ -9,7 +9,10 @@ export interface SrvRecord {
 
 /** Sends DNS queries. */
 export interface SrvResolver {
-  /** Returns the SRV records of a name such as `_etcd-server._tcp.example.org`, ordered by priority. Rejects when there are none. */
+  /**
+   * Returns the SRV records of a name such as `_etcd-server._tcp.example.org`, ordered by priority. Rejects when there
+   * are none.
+   */
   records(name: string): Promise<readonly SrvRecord[]>;
   /** Returns the first IP address of a host name. An address is returned unchanged. Rejects when there is none. */
   address(host: string): Promise<string>;
@@ -30,8 +33,8 @@ const services = [
 ] as const;
 
 /**
- * Returns the initial cluster from the SRV records of a domain, `name=url,…`. The record of this member gets its name; the others are
- * numbered.
+ * Returns the initial cluster from the SRV records of a domain, `name=url,…`. The record of this member gets its name;
+ * the others are numbered.
  * @throws CodedError config/start when no record is found
  */
 export async function findSrvCluster(

@@ -1,5 +1,6 @@
 /*
- * A member proposes an instance id as one more field of the entry that publishes its attributes. etcd and earlier releases skip the field.
+ * A member proposes an instance id as one more field of the entry that publishes its attributes. etcd and earlier
+ * releases skip the field.
  *
  *     | the request | tag of field 50,000 | length | "INSTANCE AFTER-INDEX" |
  */

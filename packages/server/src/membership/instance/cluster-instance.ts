@@ -26,7 +26,10 @@ export interface ClusterInstanceOptions {
   readonly watchedIndex: number;
 }
 
-/** Holds the instance of this member, and takes its id from the first candidate in the log. docs/decisions/0027 has the argument. */
+/**
+ * Holds the instance of this member, and takes its id from the first candidate in the log. docs/decisions/0027 has the
+ * argument.
+ */
 export class ClusterInstance {
   /** Other members learn only what is durable. */
   record: InstanceRecord;

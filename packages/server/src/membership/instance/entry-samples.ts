@@ -1,4 +1,5 @@
-/* Two logs with the same request at the same index and term have the same beginning: a request has a unique id, unlike an empty entry. */
+// Two logs with the same request at the same index and term have the same beginning: a request has a unique id, unlike
+// an empty entry.
 import { crc32c } from '@quorate/base';
 import { EntryType, type MemoryStorage } from '@quorate/raft';
 
@@ -33,7 +34,9 @@ export function sampleEntries(log: AppliedLog): EntrySample[] {
   return found.flatMap((each) => (each?.isRequest === true ? [each.sample] : []));
 }
 
-/** Compares all samples that this log has. Raft may have appended the same entries to two logs that differ before them. */
+/**
+ * Compares all samples that this log has. Raft may have appended the same entries to two logs that differ before them.
+ */
 export function compareEntries(log: AppliedLog, samples: readonly EntrySample[]): LogComparison {
   const matches = samples.flatMap((sample) => {
     const own = sampleAt(log, sample[0]);

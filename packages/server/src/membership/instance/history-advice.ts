@@ -4,7 +4,10 @@ import { layoutOf } from '@quorate/storage';
 import type { MemberConfig } from '../../config/config.ts';
 import { type AdviceConfig, quote, replaceAdvice } from '../bootstrap/recovery-advice.ts';
 
-/** Words the steps for an operator. An emptied member always gets `--join`, because its usual flags may found a second cluster. */
+/**
+ * Words the steps for an operator. An emptied member always gets `--join`, because its usual flags may found a second
+ * cluster.
+ */
 export function makeHistoryAdvice(clock: Clock, config: AdviceConfig & Pick<MemberConfig, 'autopilot'>): Advice {
   const { member, wal } = layoutOf(config.dataDir, config.walDir);
   // The data directory itself is often a mount point.

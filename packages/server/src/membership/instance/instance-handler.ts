@@ -29,7 +29,8 @@ export class InstanceHandler implements InstanceSource {
     const other = instanceFromText(text);
     if (other === undefined) return 'refused';
     if (areCompatible(instance.current, other)) return 'admitted';
-    // Raft's routes tell such a member that it was removed. Otherwise those that --force-new-cluster has removed would continue.
+    // Raft's routes tell such a member that it was removed. Otherwise those that --force-new-cluster has removed would
+    // continue.
     const mayBeFormer =
       other.id === undefined ? other.origin !== 'restored' : instance.record.formerIds.includes(other.id);
     if (sender !== undefined && mayBeFormer && cluster.isRemoved(sender.id)) return 'admitted';

@@ -45,7 +45,10 @@ const dialSlackMs = 1_000;
 /** The pause between two rounds while members lack an id or run etcd. A refused request shortens it. */
 const pauseElections = 3;
 
-/** Asks other members for their instance: to adopt its id, to find that none has one, and to report those with another history. */
+/**
+ * Asks other members for their instance: to adopt its id, to find that none has one, and to report those with another
+ * history.
+ */
 export class InstanceMonitor {
   private readonly deps: InstanceMonitorDeps;
   private readonly electionMs: number;
@@ -89,7 +92,10 @@ export class InstanceMonitor {
     return this.deps.others.members.some((other) => instanceText(other.instance) === instanceText(instance));
   }
 
-  /** Asks these members whether this one has committed entries that they lack. It also works after this member has failed. */
+  /**
+   * Asks these members whether this one has committed entries that they lack. It also works after this member has
+   * failed.
+   */
   async hasForked(urls: readonly string[]): Promise<boolean> {
     const appliedIndex = this.deps.appliedIndex();
     const { current } = this.deps.instance;
@@ -131,7 +137,10 @@ export class InstanceMonitor {
       this.deps.propose(instance.laterCandidate(index));
   }
 
-  /** Tells whether all members say that they have no id. One that is silent, or runs etcd for now, may have an id in its directory. */
+  /**
+   * Tells whether all members say that they have no id. One that is silent, or runs etcd for now, may have an id in its
+   * directory.
+   */
   private mayPropose(reports: readonly Report[]): boolean {
     const { instance, cluster, memberId, raft } = this.deps;
     if (instance.current.id !== undefined || !raft.isLeader) return false;

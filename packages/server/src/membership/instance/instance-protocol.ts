@@ -21,7 +21,10 @@ export interface InstanceRequest extends Introduction {
 const standings = ['confirmed', 'served', 'unserved', 'removed', 'unlisted'] as const;
 
 export interface InstanceReport extends Introduction {
-  /** What the receiver knows of the sender's member id. `confirmed` means that this id has shown the receiver's instance id before. */
+  /**
+   * What the receiver knows of the sender's member id. `confirmed` means that this id has shown the receiver's instance
+   * id before.
+   */
   readonly standing: (typeof standings)[number];
   readonly log: LogComparison;
   readonly hasCaughtUp: boolean;

@@ -12,8 +12,8 @@ export interface DirectoryView {
 }
 
 /**
- * Returns the evidence that another member has another history; undefined if there is none. A member without an instance id adopts the id
- * of a member against which there is no evidence.
+ * Returns the evidence that another member has another history; undefined if there is none. A member without an
+ * instance id adopts the id of a member against which there is no evidence.
  */
 export function findOtherHistory(own: DirectoryView, other: InstanceReport): string | undefined {
   if (areCompatible(own.instance, other.instance)) return undefined;

@@ -59,7 +59,9 @@ export async function recordForcedStart({ disk, random }: Deps, layout: DataDire
   });
 }
 
-/** Reads the instance of an open member. It recognizes a restored directory by its log, because etcdutl restores too. */
+/**
+ * Reads the instance of an open member. It recognizes a restored directory by its log, because etcdutl restores too.
+ */
 export async function openInstance(
   { disk, random }: Deps,
   storage: MemberStorage,

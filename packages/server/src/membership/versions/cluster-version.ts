@@ -8,8 +8,8 @@ export type VersionDecision = string | undefined | { readonly problem: string };
 export const placeholderVersion = '3.0.0';
 
 /**
- * Decides the cluster version, which the leader sets. It is the minor version of the oldest member. It is raised only when every member has
- * responded, and lowered only by an enabled downgrade, by one minor version.
+ * Decides the cluster version, which the leader sets. It is the minor version of the oldest member. It is raised only
+ * when every member has responded, and lowered only by an enabled downgrade, by one minor version.
  * @param versions the versions of all members.
  */
 export function decideClusterVersion(

@@ -14,9 +14,9 @@ export interface DowngradesDeps {
 }
 
 /**
- * Validates, enables and cancels a downgrade of the cluster by one minor version. After it is enabled, the leader lowers the cluster
- * version (`version-monitor.ts`) and each member the version of its database (`storage-version.ts`). It ends when all members run the
- * target version.
+ * Validates, enables and cancels a downgrade of the cluster by one minor version. After it is enabled, the leader
+ * lowers the cluster version (`version-monitor.ts`) and each member the version of its database (`storage-version.ts`).
+ * It ends when all members run the target version.
  */
 export class Downgrades {
   private readonly deps: DowngradesDeps;

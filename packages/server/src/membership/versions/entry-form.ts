@@ -3,13 +3,16 @@ import { placeholderVersion } from './cluster-version.ts';
 import type { VersionTable } from './member-versions.ts';
 
 /**
- * The format of entries that set member attributes or the cluster version (docs/spec/peer-protocol.md#entries-for-older-members). `v2` is a
- * request of the v2 store: 3.4 supports nothing else, 3.7 fails on it up to 3.7.3, and later releases ignore it. `v3` is a normal
- * InternalRaftRequest, supported since 3.5.
+ * The format of entries that set member attributes or the cluster version
+ * (docs/spec/peer-protocol.md#entries-for-older-members). `v2` is a request of the v2 store: 3.4 supports nothing else,
+ * 3.7 fails on it up to 3.7.3, and later releases ignore it. `v3` is a normal InternalRaftRequest, supported since 3.5.
  */
 export type EntryForm = 'v2' | 'v3';
 
-/** The first release that supports `v3`. 3.7, the first one without `v2`, never runs in a cluster with a member that needs `v2`. */
+/**
+ * The first release that supports `v3`. 3.7, the first one without `v2`, never runs in a cluster with a member that
+ * needs `v2`.
+ */
 const firstWithV3 = '3.5.0';
 
 /**

@@ -34,11 +34,11 @@ export interface StorageVersionDeps {
 }
 
 /**
- * Keeps the database's format at the cluster version, so that the releases that can run in the cluster can open the data directory. 3.6 and
- * 3.7 differ only in the version text; up to 3.5 there is none.
+ * Keeps the database's format at the cluster version, so that the releases that can run in the cluster can open the
+ * data directory. 3.6 and 3.7 differ only in the version text; up to 3.5 there is none.
  *
- * Before a downgrade the log must not contain entries that the older release does not support. So a snapshot must first cover everything
- * that was written under the higher version.
+ * Before a downgrade the log must not contain entries that the older release does not support. So a snapshot must first
+ * cover everything that was written under the higher version.
  */
 export class StorageVersion {
   private readonly deps: StorageVersionDeps;
@@ -70,7 +70,8 @@ export class StorageVersion {
   }
 
   /**
-   * Compares the storage version with the cluster version. Call it also in the turn of the event loop that applies a new cluster version.
+   * Compares the storage version with the cluster version. Call it also in the turn of the event loop that applies a
+   * new cluster version.
    */
   update(): void {
     const target = this.deps.cluster.version;

@@ -27,13 +27,15 @@ export interface VersionMonitorOptions {
 
 const checkIntervalMs = 4_000;
 /**
- * While members of a new cluster are still starting, the leader repeats the check at this interval. After `peerWaitMs` it sets the version
- * without those that do not respond.
+ * While members of a new cluster are still starting, the leader repeats the check at this interval. After `peerWaitMs`
+ * it sets the version without those that do not respond.
  */
 const retryMs = 500;
 export const peerWaitMs = 3_000;
 
-/** Runs on the leader: keeps the cluster version at that of the oldest member, and ends a downgrade that is complete. */
+/**
+ * Runs on the leader: keeps the cluster version at that of the oldest member, and ends a downgrade that is complete.
+ */
 export class VersionMonitor {
   private readonly deps: VersionMonitorDeps;
   private readonly options: VersionMonitorOptions;
@@ -42,7 +44,9 @@ export class VersionMonitor {
   private isChecking = false;
   private isProposing = false;
   private isStopped = false;
-  /** The time when this member, as the leader of a cluster without a version, first found members that do not respond. */
+  /**
+   * The time when this member, as the leader of a cluster without a version, first found members that do not respond.
+   */
   private undecidedSinceMs: number | undefined;
 
   constructor(deps: VersionMonitorDeps, options: VersionMonitorOptions) {
@@ -62,8 +66,8 @@ export class VersionMonitor {
   }
 
   /**
-   * Checks the cluster version. Call it when the first entry of this member's term as the leader is applied; before that the member must
-   * not decide.
+   * Checks the cluster version. Call it when the first entry of this member's term as the leader is applied; before
+   * that the member must not decide.
    */
   firstCommitInTerm(): void {
     this.check();

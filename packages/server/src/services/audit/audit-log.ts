@@ -36,9 +36,9 @@ interface Entry {
 }
 
 /**
- * Logs each call as one line of JSON when it ends, while authentication is enabled: time, user, address, method, keys, request and response
- * size, duration in milliseconds, status. A line never contains values or passwords. For an Authenticate call the user is the requested
- * name.
+ * Logs each call as one line of JSON when it ends, while authentication is enabled: time, user, address, method, keys,
+ * request and response size, duration in milliseconds, status. A line never contains values or passwords. For an
+ * Authenticate call the user is the requested name.
  */
 export class AuditLog implements HandlerWrapper {
   private readonly deps: AuditDeps;
@@ -112,8 +112,8 @@ function userNameOf(message: Uint8Array): string {
 }
 
 /**
- * Returns the client's address. An HTTP request becomes a call within the process; the last address in its x-forwarded-for header is the
- * one that the gateway saw.
+ * Returns the client's address. An HTTP request becomes a call within the process; the last address in its
+ * x-forwarded-for header is the one that the gateway saw.
  */
 function addressOf(call: Call): string {
   if (call.peer !== localPeer) return call.peer.address;

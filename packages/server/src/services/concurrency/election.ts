@@ -11,8 +11,8 @@ const { Txn } = services.KV.methods;
 const { PUT, DELETE } = mvccpb.EventType;
 
 /**
- * Starts a candidacy and waits until it wins. A client that is already a candidate with another value updates the value and keeps its
- * position.
+ * Starts a candidacy and waits until it wins. A client that is already a candidate with another value updates the value
+ * and keeps its position.
  */
 export async function campaign(
   calls: LocalCalls,
@@ -85,7 +85,8 @@ async function deleteLeaderKey(calls: LocalCalls, { key, rev }: v3electionpb.Lea
 export type LeaderListener = (header: Header, kv: mvccpb.KeyValue, flow: Flow) => boolean;
 
 /**
- * Reports the current leader, each new value of it, and each later leader. Resolves only when one of its watches ends by itself.
+ * Reports the current leader, each new value of it, and each later leader. Resolves only when one of its watches ends
+ * by itself.
  * @throws concurrency/cancelled (as a rejection) when the caller cancels
  */
 export async function observe(

@@ -10,8 +10,9 @@ import { cancelledError, type LocalCalls } from './local-calls.ts';
  *     <name>/<lease id, hex>   create revision 9   waits until 7 is deleted
  *     <name>/<lease id, hex>   create revision 12  waits until 9 is deleted, then reads the queue again
  *
- * The create revisions, which the cluster assigns, define the order. The create revision of a key is also its owner's fencing token. It
- * grows from owner to owner, so a resource that stores the largest token it has seen can reject a former owner.
+ * The create revisions, which the cluster assigns, define the order. The create revision of a key is also its owner's
+ * fencing token. It grows from owner to owner, so a resource that stores the largest token it has seen can reject a
+ * former owner.
  */
 
 const { SortOrder, SortTarget, CompareResult, CompareTarget, FilterType } = etcdserverpb;
@@ -67,7 +68,8 @@ export interface QueueEntry {
 }
 
 /**
- * Appends a key to its queue, unless the queue already contains it. If the caller has cancelled meanwhile, the new key is deleted again.
+ * Appends a key to its queue, unless the queue already contains it. If the caller has cancelled meanwhile, the new key
+ * is deleted again.
  */
 export async function enqueue(
   calls: LocalCalls,

@@ -35,7 +35,10 @@ export class LocalCalls {
     return method.response.decode(await this.client.unary(method.path, bytes, options));
   }
 
-  /** Reads a range. It retries the read when the leader has changed, so that a client in a queue does not lose its position. */
+  /**
+   * Reads a range. It retries the read when the leader has changed, so that a client in a queue does not lose its
+   * position.
+   */
   async read(
     request: Init<etcdserverpb.RangeRequest>,
     cancellation?: Cancellation,

@@ -7,8 +7,8 @@ import type { LocalCalls } from './local-calls.ts';
 type Response<M> = Omit<M, 'unknown'>;
 
 /**
- * Waits for the lock with this name. A lease that already has the lock gets it again at once. A caller that cancels while it waits leaves
- * no key.
+ * Waits for the lock with this name. A lease that already has the lock gets it again at once. A caller that cancels
+ * while it waits leaves no key.
  */
 export async function lock(
   calls: LocalCalls,

@@ -13,8 +13,8 @@ const bearer = 'Bearer';
 const lineEnd = 0x0a;
 
 /**
- * Accepts WebSockets on all paths of the gateway, always as POST requests. Each frame of the client is a line of the request, and each line
- * of the response is a frame.
+ * Accepts WebSockets on all paths of the gateway, always as POST requests. Each frame of the client is a line of the
+ * request, and each line of the response is a frame.
  */
 export function webSocketUpgrade(
   server: Server,
@@ -41,7 +41,10 @@ export function isWebSocketRequest({ headers, url = '/' }: IncomingMessage): boo
   return headers.upgrade?.toLowerCase() === 'websocket' && /^\/v3(?:beta)?\//.test(originTarget(url).target);
 }
 
-/** Serves a request whose `Upgrade` header names an unsupported protocol as if it had no such header. curl does that with h2c. */
+/**
+ * Serves a request whose `Upgrade` header names an unsupported protocol as if it had no such header. curl does that
+ * with h2c.
+ */
 function serveWithoutUpgrade(server: Server, message: IncomingMessage, socket: Socket, head: Buffer): void {
   const lines = [`${message.method} ${message.url} HTTP/${message.httpVersion}`];
   const { rawHeaders } = message;
@@ -77,8 +80,8 @@ function serveWebSocket(message: IncomingMessage, webSocket: WebSocket, handler:
 }
 
 /**
- * Returns the headers for the call. It uses few headers of the upgrade request. The token is in a cookie, or follows the subprotocol
- * `Bearer`.
+ * Returns the headers for the call. It uses few headers of the upgrade request. The token is in a cookie, or follows
+ * the subprotocol `Bearer`.
  */
 function headersOf(message: IncomingMessage): RequestHeaders {
   const { host, origin, referer, cookie = '' } = message.headers;

@@ -1,7 +1,10 @@
 import type { Attributes } from '@opentelemetry/api';
 import type { SpanAttributes } from '../../services/request-spans.ts';
 
-/** These attributes of spans are 64-bit integers. OpenTelemetry's library does not support them, so they are texts there. */
+/**
+ * These attributes of spans are 64-bit integers. OpenTelemetry's library does not support them, so they are texts
+ * there.
+ */
 export const int64Names: ReadonlySet<string> = new Set(['id', 'success_first_lease']);
 
 export function toAttributes(given: SpanAttributes): Attributes {

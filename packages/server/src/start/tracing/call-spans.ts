@@ -48,8 +48,8 @@ export interface CallSpansDeps {
 }
 
 /**
- * Creates a span for each sampled call, and child spans for its parts. A call that another call makes, for example in the lock service, has
- * no span of its own.
+ * Creates a span for each sampled call, and child spans for its parts. A call that another call makes, for example in
+ * the lock service, has no span of its own.
  */
 export class CallSpans implements HandlerWrapper, RequestSpans {
   private readonly deps: CallSpansDeps;

@@ -30,8 +30,8 @@ export interface Tracing {
 const closeTimeoutMs = 5_000;
 
 /**
- * Sets up tracing like etcd, with its flags and with OpenTelemetry's environment variables for batches, headers, timeouts and resources.
- * This module loads OpenTelemetry's libraries, so it is imported only if tracing is on.
+ * Sets up tracing like etcd, with its flags and with OpenTelemetry's environment variables for batches, headers,
+ * timeouts and resources. This module loads OpenTelemetry's libraries, so it is imported only if tracing is on.
  */
 export function openTracing(deps: TracingDeps, config: TracingConfig): Tracing {
   const exporter = new OtlpExporter(deps, {

@@ -11,8 +11,8 @@ import { int64Names } from './attributes.ts';
  *     ResourceSpans             { 1: Resource, 2: ScopeSpans }
  *     Resource                  { 1: KeyValue }
  *     ScopeSpans                { 1: InstrumentationScope { 1: name, 2: version }, 2: Span }
- *     Span                      { 1: trace id, 2: span id, 3: trace state, 4: parent's span id, 5: name, 6: kind, 7: start, 8: end,
- *                                 9: KeyValue, 15: Status { 2: message, 3: code }, 16: flags }
+ *     Span                      { 1: trace id, 2: span id, 3: trace state, 4: parent's span id, 5: name, 6: kind,
+ *                                 7: start, 8: end, 9: KeyValue, 15: Status { 2: message, 3: code }, 16: flags }
  *     KeyValue                  { 1: key, 2: AnyValue { 1: string | 2: bool | 3: int | 4: double } }
  */
 export function encodeSpans(spans: readonly ReadableSpan[]): Uint8Array {

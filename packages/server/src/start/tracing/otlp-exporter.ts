@@ -38,7 +38,8 @@ function withPort(address: string): string {
 }
 
 /**
- * Sends spans to a collector with OTLP over gRPC. If the collector does not accept a batch in time, the batch is dropped with a warning.
+ * Sends spans to a collector with OTLP over gRPC. If the collector does not accept a batch in time, the batch is
+ * dropped with a warning.
  */
 export class OtlpExporter implements SpanExporter {
   private readonly deps: OtlpExporterDeps;

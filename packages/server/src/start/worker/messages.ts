@@ -11,7 +11,9 @@ export interface WorkerData {
 
 export type MemberIdentity = Pick<RunningMember, 'memberId' | 'clusterId' | 'clientUrls'>;
 
-/** The worker thread sends these messages. `failed` means that the start or the stop has failed, and is the last one. */
+/**
+ * The worker thread sends these messages. `failed` means that the start or the stop has failed, and is the last one.
+ */
 export type WorkerMessage =
   | { readonly kind: 'log'; readonly level: LogLevel; readonly text: string; readonly fields: LogFields }
   | { readonly kind: 'ready'; readonly identity: MemberIdentity }

@@ -57,7 +57,9 @@ export async function startInWorker(
   };
 }
 
-/** @throws CodedError `embed/option` in the bundle of a program, which lacks the file, and in CommonJS also its own URL */
+/**
+ * @throws CodedError `embed/option` in the bundle of a program, which lacks the file, and in CommonJS also its own URL
+ */
 function workerModule(): URL {
   const base: string | undefined = import.meta.url;
   const url = base === undefined ? undefined : new URL('./member-worker.js', base);

@@ -37,7 +37,10 @@ export class HistoryBuilder {
     return this.record(request, response === undefined ? rejectedWith(error) : { kind: 'ok', response }, call);
   }
 
-  /** Adds a call with another outcome than that of the model, by default an unknown one. It is in the log when `isApplied` is true. */
+  /**
+   * Adds a call with another outcome than that of the model, by default an unknown one. It is in the log when
+   * `isApplied` is true.
+   */
   lost(request: KeyValueRequest, isApplied: boolean, outcome?: Outcome): this {
     if (isApplied) this.perform(request);
     return this.record(

@@ -17,8 +17,8 @@ export interface RandomHistoryOptions {
 }
 
 /**
- * Generates a correct history. The model executes the requests one after the other, each at a time between its invocation and its response;
- * the watches receive the resulting events.
+ * Generates a correct history. The model executes the requests one after the other, each at a time between its
+ * invocation and its response; the watches receive the resulting events.
  */
 export function randomHistory(seed: number, options: RandomHistoryOptions): History {
   return new RandomHistory(seed, options).build();

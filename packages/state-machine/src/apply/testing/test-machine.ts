@@ -21,7 +21,8 @@ import type { ApplyResult } from '../types.ts';
 type Init<T> = { [Key in keyof T]?: T[Key] | undefined };
 
 /**
- * Runs the whole state machine on a backend in memory. Like the RPC layer, it checks a request first and then applies it as a log entry.
+ * Runs the whole state machine on a backend in memory. Like the RPC layer, it checks a request first and then applies
+ * it as a log entry.
  */
 export class TestMachine {
   readonly backend: Backend;

@@ -10,8 +10,9 @@ export interface NaiveGrant {
 }
 
 /**
- * This reference model of the permission check uses sets of keys. The tests use a few keys of one letter, so an interval is a list of such
- * keys. One more key after each letter, and one after all letters, represent the keys in between.
+ * This reference model of the permission check uses sets of keys. The tests use a few keys of one letter, so an
+ * interval is a list of such keys. One more key after each letter, and one after all letters, represent the keys in
+ * between.
  */
 export class NaivePermissions {
   private readonly readable: ReadonlySet<string>;

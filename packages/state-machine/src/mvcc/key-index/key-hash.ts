@@ -25,8 +25,8 @@ export function hashKey(seed: number, bytes: Uint8Array, start: number, end: num
 }
 
 /**
- * Finds ids by key with linear hashing (Litwin 1980). The table grows by one bucket per insertion, so that it never pauses to rehash. The
- * records link the ids of a bucket.
+ * Finds ids by key with linear hashing (Litwin 1980). The table grows by one bucket per insertion, so that it never
+ * pauses to rehash. The records link the ids of a bucket.
  */
 export class KeyHash {
   private readonly records: KeyRecords;
@@ -90,8 +90,8 @@ export class KeyHash {
   }
 
   /**
-   * Doubles the table and links all records again. They are read in order, so this is much faster than to split one bucket after the other.
-   * Nothing else may use the table before the last step.
+   * Doubles the table and links all records again. They are read in order, so this is much faster than to split one
+   * bucket after the other. Nothing else may use the table before the last step.
    */
   *grow(): Steps<void> {
     const { records, chunks } = this;
@@ -112,8 +112,8 @@ export class KeyHash {
   }
 
   /**
-   * Reads everything that {@link find} needs for the hashes of these records. Unlike the reads of `find`, these do not depend on each other,
-   * so the processor waits for many of them at once, and finds them in its cache later.
+   * Reads everything that {@link find} needs for the hashes of these records. Unlike the reads of `find`, these do not
+   * depend on each other, so the processor waits for many of them at once, and finds them in its cache later.
    */
   warmUp(ids: Int32Array, count: number): void {
     const { records } = this;

@@ -20,8 +20,8 @@ export type IdVisitor = (id: number) => boolean | undefined;
 /**
  * Stores all keys and their revisions in memory. A key has a small integer id as long as any of its revisions is kept.
  *
- * A key of 20 bytes needs about 80 bytes, and each older revision needs 12 to 20 bytes. They are in typed arrays, so the garbage collector
- * does not visit them.
+ * A key of 20 bytes needs about 80 bytes, and each older revision needs 12 to 20 bytes. They are in typed arrays, so
+ * the garbage collector does not visit them.
  *
  * A revision is a pair (main, sub), as in etcd. The revisions of one key must be added in strictly ascending order.
  */
@@ -120,7 +120,9 @@ export class KeyIndex {
     return this.add(key, start, end, main, sub, main, 1);
   }
 
-  /** Adds a put of a key that has an id. The create revision and the version follow from the current state of the key. */
+  /**
+   * Adds a put of a key that has an id. The create revision and the version follow from the current state of the key.
+   */
   put(id: number, main: number, sub: number): void {
     const wasLive = this.pushNewest(id);
     const floats = this.records.floats[id >>> idBits] as Float64Array;
@@ -142,8 +144,9 @@ export class KeyIndex {
   }
 
   /**
-   * Adds a put that is read from the backend, and returns the id of its key. Many records are added faster by {@link restoreRecord}. Call
-   * {@link restoreOrder} after the last one, because restored keys are not in key order yet.
+   * Adds a put that is read from the backend, and returns the id of its key. Many records are added faster by
+   * {@link restoreRecord}. Call {@link restoreOrder} after the last one, because restored keys are not in key order
+   * yet.
    */
   restorePut(
     key: Uint8Array,
@@ -169,8 +172,8 @@ export class KeyIndex {
   }
 
   /**
-   * Adds a put that is read from the backend, or a tombstone, which has `create` and `version` 0. The index finds it only after
-   * {@link finishBatch}, which must follow after at most {@link restoreBatchMax} calls.
+   * Adds a put that is read from the backend, or a tombstone, which has `create` and `version` 0. The index finds it
+   * only after {@link finishBatch}, which must follow after at most {@link restoreBatchMax} calls.
    */
   restoreRecord(
     key: Uint8Array,
@@ -187,8 +190,8 @@ export class KeyIndex {
   }
 
   /**
-   * Finishes the records added by {@link restoreRecord}, and passes the id of the key of each to `visit`, in order. When it returns false,
-   * {@link growTable} must run before the next record.
+   * Finishes the records added by {@link restoreRecord}, and passes the id of the key of each to `visit`, in order.
+   * When it returns false, {@link growTable} must run before the next record.
    */
   finishBatch(visit: (id: number, place: number) => void): boolean {
     const { records, hash, batch, batchCount } = this;
@@ -231,8 +234,8 @@ export class KeyIndex {
   }
 
   /**
-   * Finds the key at revision `atMain`, which must not be below the compacted revision. If the key exists there, {@link foundMain} and
-   * {@link foundSub} identify its record.
+   * Finds the key at revision `atMain`, which must not be below the compacted revision. If the key exists there,
+   * {@link foundMain} and {@link foundSub} identify its record.
    */
   findAt(id: number, atMain: number): boolean {
     const main = this.main(id);
@@ -313,11 +316,12 @@ export class KeyIndex {
   }
 
   /**
-   * Compacts at most `limit` ids, starting with `from`, at revision `atMain`. Each key keeps its newest revision at or below `atMain`,
-   * unless that is a tombstone below `atMain`. `dropped` receives the removed revisions.
+   * Compacts at most `limit` ids, starting with `from`, at revision `atMain`. Each key keeps its newest revision at or
+   * below `atMain`, unless that is a tombstone below `atMain`. `dropped` receives the removed revisions.
    *
    * This method only detaches the long history of a key. {@link releaseDropped} frees it.
-   * @returns the id at which the next call must start, or 0 at the end. Keys that are added meanwhile need no compaction.
+   * @returns the id at which the next call must start, or 0 at the end. Keys that are added meanwhile need no
+   * compaction.
    */
   compactIds(
     from: number,
@@ -337,7 +341,8 @@ export class KeyIndex {
   }
 
   /**
-   * Frees at most `blocks` blocks that {@link compactIds} has detached, each with up to 512 revisions, and reports their revisions.
+   * Frees at most `blocks` blocks that {@link compactIds} has detached, each with up to 512 revisions, and reports
+   * their revisions.
    * @returns true when all blocks are freed
    */
   releaseDropped(blocks: number, dropped: DroppedRevisions): boolean {

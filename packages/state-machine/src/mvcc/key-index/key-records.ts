@@ -1,8 +1,8 @@
 import { KeySlab } from './key-slab.ts';
 
 /**
- * Stores one record per key, in chunks that never move. A small integer id identifies the record. Id 0 means no record, and freed ids are
- * reused.
+ * Stores one record per key, in chunks that never move. A small integer id identifies the record. Id 0 means no record,
+ * and freed ids are reused.
  *
  * A record has 48 bytes, which a Float64Array and an Int32Array share:
  *

@@ -1,11 +1,13 @@
 import { allocateUnsafe } from '@quorate/base';
 
 /**
- * Packs the keys into chunks of 1 MiB, which the garbage collector does not scan. One 32-bit number (ref) identifies the position of a key:
+ * Packs the keys into chunks of 1 MiB, which the garbage collector does not scan. One 32-bit number (ref) identifies
+ * the position of a key:
  *
  *     ref (unsigned) = chunk << 17 | position in units of 8 bytes
  *
- * So 32 GiB of keys fit. Freed positions are reused by size class. The owner of a ref must also store the length of the key.
+ * So 32 GiB of keys fit. Freed positions are reused by size class. The owner of a ref must also store the length of the
+ * key.
  */
 const chunkBytes = 1 << 20;
 const unitBits = 17;
@@ -99,7 +101,10 @@ export class KeySlab {
     (this.freeRefs[index] as number[]).push(ref);
   }
 
-  /** Compares the stored key with `bytes[start, end)`. The result is negative, 0 or positive. The first `skip` bytes must be equal. */
+  /**
+   * Compares the stored key with `bytes[start, end)`. The result is negative, 0 or positive. The first `skip` bytes
+   * must be equal.
+   */
   compare(ref: number, length: number, bytes: Uint8Array, start: number, end: number, skip: number): number {
     const chunk = this.chunks[ref >>> unitBits] as Uint8Array;
     const base = (ref & unitMask) << 3;
@@ -116,7 +121,10 @@ export class KeySlab {
     return length - otherLength;
   }
 
-  /** Compares the first `prefixLength` bytes of the stored key with `bytes[start, end)`. Returns 0 when `bytes` begins with them. */
+  /**
+   * Compares the first `prefixLength` bytes of the stored key with `bytes[start, end)`. Returns 0 when `bytes` begins
+   * with them.
+   */
   comparePrefix(ref: number, prefixLength: number, bytes: Uint8Array, start: number, end: number): number {
     const chunk = this.chunks[ref >>> unitBits] as Uint8Array;
     const base = (ref & unitMask) << 3;

@@ -26,8 +26,9 @@ const branchMinimum = branchCapacity >> 2;
 const depthMax = 12;
 
 /**
- * Stores record ids in a B+tree, in the byte order of their keys. Each branch counts the live keys of its subtrees, so that the keys of an
- * interval can be counted in O(log n). Deleted keys stay in the tree, but are not counted, until a compaction removes them.
+ * Stores record ids in a B+tree, in the byte order of their keys. Each branch counts the live keys of its subtrees, so
+ * that the keys of an interval can be counted in O(log n). Deleted keys stay in the tree, but are not counted, until a
+ * compaction removes them.
  */
 export class KeyTree {
   private readonly records: KeyRecords;
@@ -41,7 +42,8 @@ export class KeyTree {
   /** Holds the leaf and the position of the key that {@link seek} or a similar method found. */
   leaf: Leaf = this.root as Leaf;
   position = 0;
-  // The last search in a leaf sets these fields: whether the leaf contains the key, and whether the key begins with the leaf's prefix.
+  // The last search in a leaf sets these fields: whether the leaf contains the key, and whether the key begins with the
+  // leaf's prefix.
   private exact = false;
   private sharesPrefix = false;
 

@@ -1,9 +1,9 @@
 /**
- * Stores the older revisions of all keys in one pool. The history of a key is a chain of blocks, newest first, with the capacities 2, 8,
- * 32, 128, 512, 512 …
+ * Stores the older revisions of all keys in one pool. The history of a key is a chain of blocks, newest first, with the
+ * capacities 2, 8, 32, 128, 512, 512 …
  *
- * A key that is overwritten once needs 40 bytes. A key that is overwritten a million times needs about 12 bytes per revision, and a search
- * visits few blocks and does a binary search in one of them.
+ * A key that is overwritten once needs 40 bytes. A key that is overwritten a million times needs about 12 bytes per
+ * revision, and a search visits few blocks and does a binary search in one of them.
  *
  * A block has this layout, in words of 8 bytes that a Float64Array and an Int32Array share:
  *
@@ -104,7 +104,8 @@ export class RevisionHistory {
 
   /**
    * Removes the entries that a compaction at `atMain` drops. The key must have a newer revision than the chain.
-   * @param keepNewest true when the newest entry <= `atMain` is the state at `atMain`, and false when the newest revision of the key is
+   * @param keepNewest true when the newest entry <= `atMain` is the state at `atMain`, and false when the newest
+   * revision of the key is
    * @returns the new first block of the chain
    */
   compact(head: number, atMain: number, keepNewest: boolean, dropped: DroppedRevisions): number {
@@ -143,7 +144,8 @@ export class RevisionHistory {
   }
 
   /**
-   * Frees at most `blocks` detached blocks and reports their entries. The limit is necessary because a key can have any number of blocks.
+   * Frees at most `blocks` detached blocks and reports their entries. The limit is necessary because a key can have any
+   * number of blocks.
    * @returns true when all are freed
    */
   releaseDetached(blocks: number, dropped: DroppedRevisions): boolean {
@@ -230,7 +232,10 @@ function capacitiesAsLists(): number[][] {
   return Array.from(capacities, () => []);
 }
 
-/** Returns the index of the last entry in [start, end) that is <= `value`. The entries ascend, and the first one must be <= `value`. */
+/**
+ * Returns the index of the last entry in [start, end) that is <= `value`. The entries ascend, and the first one must
+ * be <= `value`.
+ */
 function lastAtOrBelow(floats: Float64Array, base: number, start: number, end: number, value: number): number {
   let low = start;
   let high = end - 1;

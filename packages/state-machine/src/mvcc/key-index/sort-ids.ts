@@ -3,18 +3,21 @@ import { HeadSorter, type SortedHeads } from './head-sorter.ts';
 import type { KeyRecords } from './key-records.ts';
 import { headBytes } from './key-slab.ts';
 
-/** At most this many ids are sorted at once. That takes a few milliseconds, and their keys fit into the processor's cache. */
+/**
+ * At most this many ids are sorted at once. That takes a few milliseconds, and their keys fit into the processor's
+ * cache.
+ */
 const groupMax = 1 << 14;
 /** Smaller groups are visited together. */
 const visitMin = 1 << 10;
 const insertionSortMax = 12;
 
 /**
- * Sorts ids by their keys and passes them to `visit` in groups. It sorts them by four bytes of their keys as numbers, and then sorts each run
- * of equal numbers by the next bytes.
+ * Sorts ids by their keys and passes them to `visit` in groups. It sorts them by four bytes of their keys as numbers,
+ * and then sorts each run of equal numbers by the next bytes.
  *
- * A comparison of two keys usually misses the processor's cache twice. This method misses it about once per key and level, and the
- * processor can wait for many of these misses at once.
+ * A comparison of two keys usually misses the processor's cache twice. This method misses it about once per key and
+ * level, and the processor can wait for many of these misses at once.
  * @param prefix the number of bytes with which all keys begin
  */
 export function* sortIds(
@@ -105,7 +108,10 @@ function sortRun(records: KeyRecords, ids: Int32Array, prefix: number): void {
   }
 }
 
-/** Packs the heads after the prefix, with their positions. @returns the number of bytes that all heads have in common */
+/**
+ * Packs the heads after the prefix, with their positions.
+ * @returns the number of bytes that all heads have in common
+ */
 function readHeads(records: KeyRecords, ids: Int32Array, prefix: number, packed: Float64Array): number {
   let different = 0;
   const first = records.headOf(ids[0] as number, prefix);
@@ -118,8 +124,8 @@ function readHeads(records: KeyRecords, ids: Int32Array, prefix: number, packed:
 }
 
 /**
- * Moves the keys that have at most `length` bytes to the front, in order. All keys have the same first `length` bytes, where a short key
- * counts as filled with zeros, so that it comes before all longer ones.
+ * Moves the keys that have at most `length` bytes to the front, in order. All keys have the same first `length` bytes,
+ * where a short key counts as filled with zeros, so that it comes before all longer ones.
  * @param head the last four of these bytes. If they do not end in a zero, there is no short key.
  * @returns the number of these keys, which is small because their lengths differ
  */

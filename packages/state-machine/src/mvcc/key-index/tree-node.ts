@@ -5,11 +5,11 @@ export const leafCapacity = 128;
 export const branchCapacity = 64;
 
 /**
- * Describes a node whose sorted keys can be searched fast. All keys begin with the same `prefixLength` bytes. `heads` has the next four
- * bytes of each key, big-endian, with zeros after the end of a short key.
+ * Describes a node whose sorted keys can be searched fast. All keys begin with the same `prefixLength` bytes. `heads`
+ * has the next four bytes of each key, big-endian, with zeros after the end of a short key.
  *
- * A search compares the prefix once and then reads only the heads, which are next to each other in memory. It compares whole keys only
- * where heads are equal.
+ * A search compares the prefix once and then reads only the heads, which are next to each other in memory. It compares
+ * whole keys only where heads are equal.
  */
 interface SearchableNode {
   count: number;
@@ -63,7 +63,10 @@ export function linkLeaves(left: Leaf, right: Leaf | undefined): void {
   if (right !== undefined) right.previous = left;
 }
 
-/** Returns the index of the first of the ascending `heads[from, to)` that is at least `head`, or `to` when there is none. */
+/**
+ * Returns the index of the first of the ascending `heads[from, to)` that is at least `head`, or `to` when there is
+ * none.
+ */
 export function firstHeadAtLeast(heads: Uint32Array, from: number, to: number, head: number): number {
   let low = from;
   let high = to;

@@ -49,7 +49,9 @@ export class WatchChecker {
   private readonly streams: CheckedStream[] = [];
   readonly counts = { events: 0, progress: 0, compacted: 0, fragments: 0, batches: 0 };
 
-  /** @param isReal uses the real store. Otherwise the hub reads the naive store, and the test also includes snapshots. */
+  /**
+   * @param isReal uses the real store. Otherwise the hub reads the naive store, and the test also includes snapshots.
+   */
   constructor(seed: number, isReal: boolean) {
     this.random = new SeededRandom(seed);
     this.isReal = isReal;

@@ -1,8 +1,9 @@
 import net from 'node:net';
 
 /**
- * Keeps all connections of this process on loopback, so that a mistake in a test or in the store cannot reach AWS or a metadata service.
- * Names that end in `.test` lead to loopback without DNS, because the store uses no proxy for the address itself.
+ * Keeps all connections of this process on loopback, so that a mistake in a test or in the store cannot reach AWS or a
+ * metadata service. Names that end in `.test` lead to loopback without DNS, because the store uses no proxy for the
+ * address itself.
  */
 export function allowOnlyLoopback(): void {
   const { connect } = net.Socket.prototype;

@@ -55,7 +55,10 @@ function advertisedUrlsOf(view: ClusterView, id: bigint): readonly string[] | un
   return responder && metricsOf(responder.now)?.probes?.advertisedUrls;
 }
 
-/** Returns the other member at whose listed URL this member runs. The id comes from the data directory, and the URLs from the flags. */
+/**
+ * Returns the other member at whose listed URL this member runs. The id comes from the data directory, and the URLs
+ * from the flags.
+ */
 function ownerOfAddress(view: ClusterView, id: bigint): ViewedMember | undefined {
   const advertised = advertisedUrlsOf(view, id) ?? [];
   return view.members.find((other) => other.id !== id && other.peerUrls.some((url) => advertised.includes(url)));

@@ -62,7 +62,9 @@ function revisionDifference({ view }: Context): Difference | undefined {
 
 const differenceOf = (context: Context) => hashDifference(context) ?? revisionDifference(context);
 
-/** Returns the members whose data equals that of a majority of all voters, including the voters that were not compared. */
+/**
+ * Returns the members whose data equals that of a majority of all voters, including the voters that were not compared.
+ */
 function confirmedBy({ view }: Context, { groups }: Difference): readonly bigint[] {
   if (view.members.length === 0) return [];
   const votersIn = (group: readonly bigint[]) => view.voters.filter(({ id }) => group.includes(id)).length;
@@ -76,8 +78,9 @@ export function alarmsOf({ view }: Context, name: string): Alarm[] {
 }
 
 /**
- * Returns the members whose data may be wrong. They must not lead, get a vote or start a new cluster, because others would copy their data.
- * Once members differ, that includes those that were not compared: they may have a snapshot of either side.
+ * Returns the members whose data may be wrong. They must not lead, get a vote or start a new cluster, because others
+ * would copy their data. Once members differ, that includes those that were not compared: they may have a snapshot of
+ * either side.
  */
 export function disputedMembers(context: Context): bigint[] {
   const { members, responders } = context.view;
@@ -144,7 +147,10 @@ function decisionSteps(context: Context, ids: readonly bigint[]): Step[] {
   ];
 }
 
-/** `--force-new-cluster` would keep the log, from which new members would compute other data than the chosen database has. */
+/**
+ * `--force-new-cluster` would keep the log, from which new members would compute other data than the chosen database
+ * has.
+ */
 function restoreSteps({ view }: Context, ids: readonly bigint[]): Step[] {
   const sources = view.members.filter(({ id }) => ids.includes(id));
   const restore = step(

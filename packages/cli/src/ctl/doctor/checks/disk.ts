@@ -5,13 +5,19 @@ import { isFailure, metricsOf, type Responder } from '../observations.ts';
 import { type Context, skippedFor } from './context.ts';
 import { successors } from './data.ts';
 
-/** A note begins at the latency that etcd recommends to stay below. A warning begins where the default heartbeats are delayed. */
+/**
+ * A note begins at the latency that etcd recommends to stay below. A warning begins where the default heartbeats are
+ * delayed.
+ */
 const histograms = [
   { name: 'walFsync', title: 'WAL fsync', noteMs: 10, warningMs: 100 },
   { name: 'backendCommit', title: 'backend commit', noteMs: 25, warningMs: 250 },
 ] as const;
 
-/** The histograms count since the start of the member, which hides a recent change. The median of the examination shows that. */
+/**
+ * The histograms count since the start of the member, which hides a recent change. The median of the examination shows
+ * that.
+ */
 const periods = [
   { isRecent: true, quantile: 0.5, countMin: 5, title: 'median now' },
   { isRecent: false, quantile: 0.99, countMin: 100, title: 'p99 since its start' },

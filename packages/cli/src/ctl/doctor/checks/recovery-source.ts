@@ -43,7 +43,8 @@ export function compareMembers(context: Context): Comparison {
   ];
   const [metrics] = view.responders.flatMap(({ now }) => metricsOf(now) ?? []);
   const program = metrics && (metrics.isQuorate ? 'quorate' : 'etcd');
-  // Only the log shows the last acknowledged writes. Quorate keeps all of it for a new cluster, but etcd only the committed part.
+  // Only the log shows the last acknowledged writes. Quorate keeps all of it for a new cluster, but etcd only the
+  // committed part.
   const isByLog = program !== 'etcd' && all.every(({ directory }) => directory !== undefined);
   const candidates = all.sort((a, b) => (isByLog ? byLog(a, b) || byCommit(a, b) : byCommit(a, b) || byLog(a, b)));
   const [members = view.members] = candidates.flatMap(({ responder, directory }) => {

@@ -126,7 +126,10 @@ function comparison(situation: Situation, source: Candidate | undefined): Step[]
   ];
 }
 
-/** No call tells the flags of a member. The shell rejects the placeholder, so that nobody starts an empty cluster by accident. */
+/**
+ * No call tells the flags of a member. The shell rejects the placeholder, so that nobody starts an empty cluster by
+ * accident.
+ */
 function forceCommand({ members, program }: Situation, { id }: Candidate): string {
   const name = members.find((member) => member.id === id)?.name;
   return `${program ?? '<quorate or etcd>'} --force-new-cluster ${name ? `--name=${shellWord(name)} ` : ''}<its other flags>`;

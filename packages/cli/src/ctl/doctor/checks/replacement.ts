@@ -40,15 +40,18 @@ export function replaceStep(context: Context, opening: string, id: bigint, repla
 export const wipeText =
   'stop it, move its data directory and any --wal-dir aside, and start it with this flag, which it can keep';
 
-/** Returns the flag that names members with data. The shell rejects the placeholder for members whose URLs are unknown. */
+/**
+ * Returns the flag that names members with data. The shell rejects the placeholder for members whose URLs are unknown.
+ */
 export function joinFlag(sources: readonly Pick<ListedMember, 'peerUrls'>[]): string {
   const urls = sources.flatMap(({ peerUrls }) => peerUrls);
   return `--join=${urls.length === 0 ? '<peer URLs of that member>' : shellWord(urls.join(','))}`;
 }
 
 /**
- * Returns the command that starts a member with the autopilot and an empty directory. Without `--join`, a member whose flags name only
- * itself would found a second cluster. The flag is the last one, so that it overrides a `--join` that names former members.
+ * Returns the command that starts a member with the autopilot and an empty directory. Without `--join`, a member whose
+ * flags name only itself would found a second cluster. The flag is the last one, so that it overrides a `--join` that
+ * names former members.
  */
 export const joinCommand = (sources: readonly Pick<ListedMember, 'peerUrls'>[]): string =>
   `quorate <its usual flags> ${joinFlag(sources)}`;

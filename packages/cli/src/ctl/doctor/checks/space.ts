@@ -7,7 +7,10 @@ import { type Context, skippedFor } from './context.ts';
 import { alarmsOf } from './data.ts';
 
 const criticalQuotaShare = 0.95;
-/** A history that was never compacted needs attention from this number of old revisions on, or from this share of the quota. */
+/**
+ * A history that was never compacted needs attention from this number of old revisions on, or from this share of the
+ * quota.
+ */
 const oldRevisionsMin = 100_000;
 const historyQuotaShareMin = 0.25;
 /** A compaction that is not urgent keeps this share of the revisions, so that watches can continue. */
@@ -21,7 +24,10 @@ const pageFillMin = 0.4;
 
 const compactsItself = ({ now }: Responder): boolean => metricsOf(now)?.autopilot?.compacts === true;
 
-/** Estimates the size without history. The estimate is rather too low, because a high one leads to the advice to delete keys. */
+/**
+ * Estimates the size without history. The estimate is rather too low, because a high one leads to the advice to delete
+ * keys.
+ */
 function liveBytesOf(context: Context, responder: Responder): number {
   const { prefixes } = context.observations;
   const { now, before = now } = responder;
@@ -96,7 +102,10 @@ function fullDatabase(context: Context): Finding[] {
   return [{ code: 'quota-near', severity, summary, members: idsOf(near), steps }];
 }
 
-/** The shell rejects the placeholder: only a person knows which keys can go. The compaction needs the revision after the deletes. */
+/**
+ * The shell rejects the placeholder: only a person knows which keys can go. The compaction needs the revision after the
+ * deletes.
+ */
 function deleteSteps(context: Context, alarmed: readonly bigint[]): Step[] {
   const { view, command } = context;
   const endpoints = view.endpointsWithout();
@@ -112,7 +121,10 @@ function deleteSteps(context: Context, alarmed: readonly bigint[]): Step[] {
   ];
 }
 
-/** An autopilot ends its own alarm and those of former members. That of the leader also ends the alarms of members that are down. */
+/**
+ * An autopilot ends its own alarm and those of former members. That of the leader also ends the alarms of members that
+ * are down.
+ */
 function alarmSteps({ view, command }: Context, alarmed: readonly bigint[]): Step[] {
   if (alarmed.length === 0) return [];
   const piloted = idsOf(view.responders.filter(hasAutopilot));

@@ -8,7 +8,9 @@ import { watchConnections } from './connections.ts';
 
 type Timeline = (ms: number) => Partial<MetricsDetails>;
 
-/** Watches three members, of which m1 has the metrics of the timeline. Returns the failing connections and the duration. */
+/**
+ * Watches three members, of which m1 has the metrics of the timeline. Returns the failing connections and the duration.
+ */
 async function watch(timeline: Timeline, { isQuick = false, thirdStopsAtMs = Number.POSITIVE_INFINITY } = {}) {
   const clock = new ManualClock();
   const startMs = clock.nowMs();

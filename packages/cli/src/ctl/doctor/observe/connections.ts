@@ -13,7 +13,9 @@ import {
 
 /** A member probes one URL of each peer at this interval, and moves on to the next URL after a failure. */
 const probeMs = 4_000;
-/** While its probes fail, a member adds the mean round trip of the successful probes to a histogram at this interval. */
+/**
+ * While its probes fail, a member adds the mean round trip of the successful probes to a histogram at this interval.
+ */
 const reportMs = 5_000;
 const marginMs = 1_000;
 const pollMs = 500;
@@ -33,8 +35,8 @@ interface Sample extends MetricsDetails {
 type Verdict = 'works' | 'fails' | 'open';
 
 /**
- * Finds the members that do not reach a running peer at its listed URLs. It reads the metrics until each failure has ended, or has lasted
- * so long that a recent start of the peer cannot explain it.
+ * Finds the members that do not reach a running peer at its listed URLs. It reads the metrics until each failure has
+ * ended, or has lasted so long that a recent start of the peer cannot explain it.
  * @param isQuick omits the observation of members whose metrics do not show the last probe
  */
 export async function watchConnections(deps: WatchDeps, view: ClusterView, isQuick: boolean): Promise<Connections> {
@@ -85,15 +87,16 @@ function judge(samples: readonly Sample[], { id, peerUrls }: ListedMember, isQui
   // After this time a probe has reached a peer that had just started at the first reading.
   const settleMs = probeMs * Math.min(peerUrls.length, urlsMax) + marginMs;
   const elapsedMs = samples.at(-1)?.atMs ?? 0;
-  // A member that cannot open its streams counts the peer as inactive, even while it uses the streams that the peer has opened.
+  // A member that cannot open its streams counts the peer as inactive, even while it uses the streams that the peer has
+  // opened.
   const hasFailed = ({ connected, probes }: Sample) => !connected.includes(id) || probes?.failing.includes(id) === true;
   if (samples.every(hasFailed)) return elapsedMs >= settleMs ? 'fails' : 'open';
   return isQuick || showsProbes(samples) ? 'works' : judgeRoundTrips(samples, id, settleMs);
 }
 
 /**
- * Open streams outlast a change of the URLs, so only the probes notice a wrong URL. etcd shows them in its histogram of round trips: the
- * count grows without the sum as long as no probe of the current URLs has succeeded.
+ * Open streams outlast a change of the URLs, so only the probes notice a wrong URL. etcd shows them in its histogram of
+ * round trips: the count grows without the sum as long as no probe of the current URLs has succeeded.
  */
 function judgeRoundTrips(samples: readonly Sample[], id: bigint, settleMs: number): Verdict {
   const series = samples.map(({ atMs, roundTrips }) => ({ atMs, count: 0, seconds: 0, ...roundTrips.get(id) }));

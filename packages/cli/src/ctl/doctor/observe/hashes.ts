@@ -12,7 +12,10 @@ type Caller = Pick<Prober, 'call'>;
 
 const releaseOf = (version: string): string | undefined => /^3\.[0-5](?=\.)/.exec(version)?.[0];
 
-/** Reads the hashes of the members at one revision. It repeats that if a compaction interferes, and once to confirm a difference. */
+/**
+ * Reads the hashes of the members at one revision. It repeats that if a compaction interferes, and once to confirm a
+ * difference.
+ */
 export async function readHashes(
   prober: Caller,
   responders: readonly Responder[],

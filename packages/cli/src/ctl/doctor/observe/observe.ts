@@ -38,7 +38,10 @@ export interface ObserveOptions {
   readonly directories: Observations['directories'];
 }
 
-/** Reads everything that the checks need. A fixed number of phases follow each other, and each ends within `--command-timeout`. Beside them, the doctor watches the connections between the members for some seconds. */
+/**
+ * Reads everything that the checks need. A fixed number of phases follow each other, and each ends within
+ * `--command-timeout`. Beside them, the doctor watches the connections between the members for some seconds.
+ */
 export async function observe(
   session: Session,
   { separator, isQuick, directories }: ObserveOptions,
@@ -88,7 +91,10 @@ function advertisedUrls({ members }: ClusterView, tried: readonly string[]): str
     .slice(0, advertisedUrlsMax);
 }
 
-/** Reads the state again, which tells lasting states from momentary ones, and tests whether the leader that it names has a majority. */
+/**
+ * Reads the state again, which tells lasting states from momentary ones, and tests whether the leader that it names has
+ * a majority.
+ */
 async function conclude(prober: Prober, first: Responder): Promise<Responder> {
   const readAgain = async (last: Responder): Promise<Responder> => {
     const now = await prober.read(first.endpoint);

@@ -63,7 +63,10 @@ export async function surveyPrefixes(options: SurveyOptions): Promise<Prefixes |
 
 const isFolder = (prefix: Buffer, separator: Buffer): boolean => prefix.includes(separator, 1);
 
-/** Groups keys as the log of the autopilot does: by their folder, and without any folder by their first letters, up to a digit. */
+/**
+ * Groups keys as the log of the autopilot does: by their folder, and without any folder by their first letters, up to a
+ * digit.
+ */
 function groupOf(key: Buffer, parent: Buffer, separator: Buffer): Group {
   // A separator at the start belongs to the name, as in `/registry/`.
   const cut = key.indexOf(separator, Math.max(1, parent.length));
@@ -83,8 +86,8 @@ function withChildren(parent: PrefixSize, { sizes }: Level): PrefixSize {
 }
 
 /**
- * Reads the prefixes directly below `parent`. It skips the rest of a prefix after a page of its keys. Each response counts all keys up to the
- * end of the range, so the next one tells how many were skipped.
+ * Reads the prefixes directly below `parent`. It skips the rest of a prefix after a page of its keys. Each response
+ * counts all keys up to the end of the range, so the next one tells how many were skipped.
  */
 async function readLevel(options: SurveyOptions, parent: Buffer, spentMax: number): Promise<Level | Failure> {
   const { separator, pageKeys, read, spent } = options;

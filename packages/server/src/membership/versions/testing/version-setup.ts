@@ -10,8 +10,8 @@ const ownId = 1n;
 const requestNames = new Map<number, string>(Object.entries(RequestField).map(([name, field]) => [field, name]));
 
 /**
- * The dependencies of member 1 in a cluster, with a manual clock. The other members only report their versions. Proposals are recorded as
- * text.
+ * The dependencies of member 1 in a cluster, with a manual clock. The other members only report their versions.
+ * Proposals are recorded as text.
  */
 export class VersionSetup {
   readonly memberId = ownId;
@@ -93,7 +93,10 @@ function textOf(field: number, request: Uint8Array): string {
   return clusterVersionSet?.ver ?? `${downgradeInfoSet?.enabled}`;
 }
 
-/** Encodes the request as the replica does. Fields above 15 have tags of two bytes, and all requests here are shorter than 128 bytes. */
+/**
+ * Encodes the request as the replica does. Fields above 15 have tags of two bytes, and all requests here are shorter
+ * than 128 bytes.
+ */
 function wrapped(field: number, request: Uint8Array): Uint8Array {
   const tag = (field << 3) | 2;
   return Uint8Array.from([(tag & 0x7f) | 0x80, tag >> 7, request.length, ...request]);
