@@ -86,9 +86,10 @@ export class IncomingStream {
     this.lastReadMs = clock.nowMs();
     if (!supportsStreams(header, local.serverVersion)) {
       this.picker.onFailure(url);
-      this.logRejection('the remote peer does not speak this stream', {
-        version: header('x-server-version') ?? 'none',
-      });
+      const version = header('x-server-version');
+      // A node that is starting responds with 503, and tells no version yet.
+      if (status !== 503 || version !== undefined)
+        this.logRejection('the remote peer does not speak this stream', { version: version ?? 'none' });
       this.release();
       this.pause();
       return;

@@ -163,6 +163,8 @@ export interface ReplicaStatus {
   readonly commitIndex: number;
   readonly appliedIndex: number;
   readonly snapshotIndex: number;
+  /** The last entry of the log. The node with the highest term, and then the highest index, has the newest data. */
+  readonly lastEntry: { readonly term: number; readonly index: number };
   readonly members: readonly MemberStatus[];
 }
 

@@ -19,7 +19,7 @@ import { type Description, describingHandler, fetchDescription, isOtherCluster }
 import { removedError } from './cluster/first-start.ts';
 import { StateComparison } from './cluster/state-comparison.ts';
 import { VersionUpgrade } from './cluster/version-upgrade.ts';
-import { EntryKind, entryEncoder } from './format/entries.ts';
+import { countCommands, EntryKind, entryEncoder } from './format/entries.ts';
 import type { NodeContext, NodeLoop } from './node-context.ts';
 import { loopMetrics } from './node-metrics.ts';
 import { type NodeFiles, staleLogError } from './open-files.ts';
@@ -249,7 +249,32 @@ export class NodeParts {
     const served = nodes.all.map(({ member }) => member);
     const initial = instance === undefined && this.files.identity.isFounder ? this.state.initialDigest : undefined;
     const machine = { position, version: this.context.settings.version, initial, digest: this.comparison.digest };
-    return { cluster, clusterId, instance, id, url, members: membership.all, served, ...machine };
+    return {
+      cluster,
+      clusterId,
+      instance,
+      id,
+      url,
+      members: membership.all,
+      served,
+      unconfirmed: this.countUnconfirmed(),
+      ...machine,
+    };
+  }
+
+  /** A crash loses the latest commit index, so only a leader can tell whether the last entries are committed. */
+  private countUnconfirmed(): number {
+    const { raftStorage } = this.files;
+    const first = Math.max(this.loop.committedIndex + 1, raftStorage.firstIndex());
+    const end = raftStorage.lastIndex() + 1;
+    if (this.loop.leader !== 0n || first >= end) return 0;
+    return countCommands(raftStorage.entries(first, end, Number.POSITIVE_INFINITY));
+  }
+
+  lastEntry(): { term: number; index: number } {
+    const { raftStorage } = this.files;
+    const index = raftStorage.lastIndex();
+    return { term: raftStorage.term(index), index };
   }
 
   private makeNode(): RawNode {

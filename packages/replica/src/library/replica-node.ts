@@ -170,6 +170,7 @@ export class ReplicaNode implements Replica {
       commitIndex: loop.committedIndex,
       appliedIndex: state.appliedIndex,
       snapshotIndex: snapshotter.index,
+      lastEntry: this.parts.lastEntry(),
       members: membership.current.map(({ id, url, stage }) => ({
         id,
         url,

@@ -199,3 +199,24 @@ test('the advice for a node whose majority has founded a second cluster keeps it
   await recovered.addMember(1, peers[1] as string);
   assert.deepEqual(await joined.list(), ['real']);
 });
+
+test('commands at the end of the log count, although no leader has confirmed them since the start', async (t) => {
+  const { start, startThree, pathOf } = await listCluster(t, 3, { electionMs: 1000 });
+  const [first, ...others] = await startThree();
+  await first.list();
+  if (first.status().role !== 'leader') await first.transferLeadership(1);
+  await first.list();
+  await Promise.all(others.map((node) => node.stop()));
+  const options = { timeoutMs: 100 };
+  await Promise.allSettled([first.propose('a', options), first.propose('b', { ...options, clientId: 'key' })]);
+  const [own, other] = [first.status(), others[0].status()];
+  assert.ok(own.lastEntry.index > Math.max(own.commitIndex, other.lastEntry.index));
+  await first.stop();
+  for (const id of [2, 3]) rmSync(pathOf(id), { recursive: true });
+  await Promise.all([2, 3].map(async (id) => (await start(id, { electionMs: 300 })).list()));
+  const { message } = await start(1).then(
+    ({ failure }) => failure,
+    (error: Error) => error,
+  );
+  assert.match(message, /This node has 2 commands, and they have 0. To keep the data of this node/);
+});

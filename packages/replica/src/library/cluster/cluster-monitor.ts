@@ -134,16 +134,18 @@ export class ClusterMonitor {
   /** Either side may have the only data, so the advice discards none. */
   private twoClustersError(others: Survey['responses']): Error {
     const ids = others.map(({ id }) => id).join(', ');
-    const { position = 0, members } = this.deps.describe();
-    const theirs = Math.max(...others.map(({ description }) => description.position ?? Infinity));
-    const counts = `This node has ${position} commands${theirs === Infinity ? '' : `, and they have ${theirs}`}.`;
+    const own = this.deps.describe();
+    const commandsOf = ({ position = Infinity, unconfirmed = 0 }: Description) => position + unconfirmed;
+    const count = commandsOf(own);
+    const theirs = Math.max(...others.map(({ description }) => commandsOf(description)));
+    const counts = `This node has ${count} commands${theirs === Infinity ? '' : `, and they have ${theirs}`}.`;
     // Members that have lost their logs do not vote, so this node would find no majority with them.
-    const keepOwn = others.some(({ id }) => members.some((member) => member.id === id))
+    const keepOwn = others.some(({ id }) => own.members.some((member) => member.id === id))
       ? `To keep the data of this node, stop all nodes. ${lostMajorityAdvice}`
       : `To keep the data of this node, stop the nodes ${ids}, move their directories aside, start them with join: true, and call addMember for them.`;
     const advice = [
-      ...(position > 0 || theirs === 0 ? [keepOwn] : []),
-      ...(theirs > 0 || position === 0 ? [emptyDirectoryAdvice] : []),
+      ...(count > 0 || theirs === 0 ? [keepOwn] : []),
+      ...(theirs > 0 || count === 0 ? [emptyDirectoryAdvice] : []),
     ];
     return otherCluster(
       `${this.context.settings.dataDir} belongs to another cluster than the nodes ${ids}. Check dataDir and peers. ${counts} ${advice.join(' ')}`,

@@ -18,6 +18,8 @@ export interface Description extends Address {
   readonly served: readonly string[];
   /** Earlier releases tell none of the following. */
   readonly position?: number;
+  /** The commands at the end of the log of a node without a leader. The cluster may have acknowledged them. */
+  readonly unconfirmed?: number;
   /** The version of the machine of this node. */
   readonly version?: number;
   /** The digest of its initial state, until the cluster has an instance. */

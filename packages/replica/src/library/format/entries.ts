@@ -1,6 +1,8 @@
 import { allocate } from '@quorate/api';
 import { readUint64BE, writeUint32BE, writeUint64BE } from '@quorate/base';
+import { type Entry, EntryType } from '@quorate/raft';
 import type { EntryEncoder } from '../../loop/proposer.ts';
+import { ItemTag, itemHeaderBytes, readItem } from './items.ts';
 
 /**
  * The kinds of normal entries. All numbers are big-endian.
@@ -64,4 +66,18 @@ export function readBatchHeader(data: Uint8Array): BatchHeader {
     sequence: readUint64BE(data, entryHeaderBytes + 8),
     acknowledged: readUint64BE(data, entryHeaderBytes + 16),
   };
+}
+
+/** Counts the commands in these entries. A batch that its node has sent twice counts twice. */
+export function countCommands(entries: readonly Entry[]): number {
+  let count = 0;
+  for (const { type, data } of entries) {
+    if (type !== EntryType.Normal || data[0] !== EntryKind.commands) continue;
+    for (let offset = entryHeaderBytes + batchHeaderBytes; offset < data.length; ) {
+      const { tag, bytes } = readItem(data, offset);
+      if (tag !== ItemTag.json) count++;
+      offset += itemHeaderBytes + bytes.length;
+    }
+  }
+  return count;
 }
