@@ -1,14 +1,15 @@
 import { allocate } from './allocate.ts';
 
 /**
- * The functions of Node's Buffer that are much faster than TextEncoder and TextDecoder. They do not exist in a browser.
+ * Undocumented functions of Node's Buffer that are faster than TextEncoder and TextDecoder. Other runtimes may lack
+ * them.
  */
 interface NativeText {
   utf8Slice(this: Uint8Array, start: number, end: number): string;
   utf8Write(this: Uint8Array, text: string, offset: number, length: number): number;
 }
 interface NativeStatics {
-  readonly prototype: NativeText;
+  readonly prototype: Partial<NativeText>;
   byteLength(text: string): number;
 }
 interface TextEncoderLike {
@@ -24,6 +25,7 @@ const globals = globalThis as unknown as {
   TextDecoder: new (label: string, options: { fatal: boolean; ignoreBOM: boolean }) => TextDecoderLike;
 };
 const native = globals.Buffer;
+const { utf8Slice, utf8Write } = native?.prototype ?? {};
 const encoder = new globals.TextEncoder();
 const strictDecoder = new globals.TextDecoder('utf-8', { fatal: true, ignoreBOM: true });
 const lossyDecoder = new globals.TextDecoder('utf-8', { fatal: false, ignoreBOM: true });
@@ -60,8 +62,8 @@ function decodeAscii(bytes: Uint8Array, start: number, end: number): string | un
 }
 
 /** Decodes UTF-8. Invalid sequences become U+FFFD. */
-export const decodeUtf8Lossy: (bytes: Uint8Array, start: number, end: number) => string = native
-  ? (bytes, start, end) => native.prototype.utf8Slice.call(bytes, start, end)
+export const decodeUtf8Lossy: (bytes: Uint8Array, start: number, end: number) => string = utf8Slice
+  ? (bytes, start, end) => utf8Slice.call(bytes, start, end)
   : (bytes, start, end) => lossyDecoder.decode(bytes.subarray(start, end));
 
 export function encodeUtf8(text: string): Uint8Array {
@@ -91,7 +93,7 @@ const isLowSurrogate = (unit: number): boolean => unit >= 0xdc00 && unit <= 0xdf
 export function writeUtf8(text: string, length: number, target: Uint8Array, position: number): number {
   if (length === text.length && length <= shortWrite) {
     for (let i = 0; i < length; i++) target[position + i] = text.charCodeAt(i);
-  } else if (native) native.prototype.utf8Write.call(target, text, position, length);
+  } else if (utf8Write) utf8Write.call(target, text, position, length);
   else target.set(encoder.encode(text), position);
   return position + length;
 }

@@ -1,19 +1,18 @@
-/** The functions of Node's Buffer that are much faster than a loop. They do not exist in a browser. */
+/** Undocumented functions of Node's Buffer that are much faster than a loop. Other runtimes may lack them. */
 interface NativeBytes {
   latin1Slice(this: Uint8Array, start: number, end: number): string;
   latin1Write(this: Uint8Array, text: string, offset: number, length: number): number;
-  utf8Slice(this: Uint8Array, start: number, end: number): string;
-  utf8Write(this: Uint8Array, text: string, offset: number, length: number): number;
 }
 
 interface BufferStatics {
-  readonly prototype: NativeBytes;
+  readonly prototype: Partial<NativeBytes>;
   byteLength(text: string, encoding?: string): number;
   compare(a: Uint8Array, b: Uint8Array): number;
   allocUnsafeSlow(size: number): Uint8Array;
 }
 
 const native = (globalThis as { Buffer?: BufferStatics }).Buffer;
+const { latin1Slice, latin1Write } = native?.prototype ?? {};
 
 export const emptyBytes: Uint8Array = new Uint8Array(0);
 
@@ -65,8 +64,8 @@ export function concatBytes(chunks: readonly Uint8Array[]): Uint8Array {
  * Converts each byte to one character. Such strings sort (`<`) like the bytes and are fast to hash. Therefore maps and
  * indexes store keys in this form, with an overhead of 12 bytes instead of about a hundred for a typed array.
  */
-export const latin1FromBytes: (bytes: Uint8Array, start?: number, end?: number) => string = native
-  ? (bytes, start = 0, end = bytes.length) => native.prototype.latin1Slice.call(bytes, start, end)
+export const latin1FromBytes: (bytes: Uint8Array, start?: number, end?: number) => string = latin1Slice
+  ? (bytes, start = 0, end = bytes.length) => latin1Slice.call(bytes, start, end)
   : (bytes, start = 0, end = bytes.length) => {
       let text = '';
       for (let i = start; i < end; i++) text += String.fromCharCode(bytes[i] as number);
@@ -74,8 +73,8 @@ export const latin1FromBytes: (bytes: Uint8Array, start?: number, end?: number) 
     };
 
 /** Writes a latin1 string at `position` and returns the position after it. */
-export const writeLatin1: (text: string, target: Uint8Array, position: number) => number = native
-  ? (text, target, position) => position + native.prototype.latin1Write.call(target, text, position, text.length)
+export const writeLatin1: (text: string, target: Uint8Array, position: number) => number = latin1Write
+  ? (text, target, position) => position + latin1Write.call(target, text, position, text.length)
   : (text, target, position) => {
       for (let i = 0; i < text.length; i++) target[position + i] = text.charCodeAt(i);
       return position + text.length;

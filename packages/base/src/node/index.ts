@@ -1,4 +1,4 @@
-export * from './is-node.ts';
 export * from './node-clock.ts';
 export * from './node-random.ts';
+export * from './socket-internals.ts';
 export * from './try-write.ts';

@@ -1,5 +1,5 @@
 import { writeSync } from 'node:fs';
-import { isNode } from './is-node.ts';
+import { usesSocketInternals } from './socket-internals.ts';
 
 /** The parts of a `net.Socket` that matter here. */
 export interface WritableSocket {
@@ -17,7 +17,14 @@ export interface WritableSocket {
  * @returns the number of written bytes. The caller passes the rest to `socket.write`, which also reports any error.
  */
 export function tryWrite(socket: WritableSocket, bytes: Uint8Array, length = bytes.length): number {
-  if (!isNode || socket.encrypted === true || socket.timeout || socket.writableLength > 0 || !socket.writable) return 0;
+  if (
+    !usesSocketInternals ||
+    socket.encrypted === true ||
+    socket.timeout ||
+    socket.writableLength > 0 ||
+    !socket.writable
+  )
+    return 0;
   const fd = socket._handle?.fd ?? -1;
   if (fd < 0) return 0;
   try {

@@ -1,5 +1,5 @@
 import type { Socket } from 'node:net';
-import { isNode } from '@quorate/base/node';
+import { usesSocketInternals } from '@quorate/base/node';
 
 export const readBytesMax = 256 * 1024;
 
@@ -22,7 +22,7 @@ export function readIntoSharedBuffer(socket: Socket, bytesMax: number, onData: (
   const fields = Object.getOwnPropertySymbols(socket);
   const bufferField = fields.find(({ description }) => description === 'kBuffer');
   const callbackField = fields.find(({ description }) => description === 'kBufferCb');
-  if (!isNode || !bufferField || !callbackField || internals._handle?.useUserBuffer === undefined) return;
+  if (!usesSocketInternals || !bufferField || !callbackField || internals._handle?.useUserBuffer === undefined) return;
   memory ??= new Uint8Array(readBytesMax);
   const buffer = memory.subarray(0, bytesMax);
   internals[bufferField] = buffer;
