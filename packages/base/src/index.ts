@@ -1,4 +1,5 @@
 export * from './assert.ts';
+export { backoffMs } from './backoff.ts';
 export { ByteQueue } from './byte-queue.ts';
 export * from './bytes.ts';
 export { CleanupStack } from './cleanup-stack.ts';

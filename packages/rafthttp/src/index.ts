@@ -1,3 +1,4 @@
+export { fetchPeerHash, type PeerHashResponse } from './client/fetch-peer-hash.ts';
 export { makePeerClient } from './client/http-peer-client.ts';
 export { decodeMessage, encodeMessage } from './codec/message-codec.ts';
 export { entryBytesMax } from './codec/message-stream-codec.ts';

@@ -7,7 +7,14 @@ export { PackedStorage } from './log/packed-storage.ts';
 export { findSnapshots, type RaftLog, raftStorageOf, type Snapshots } from './log/recovery.ts';
 export { SizeMarks } from './log/size-marks.ts';
 export { type SnapshotPolicy, Snapshotter } from './log/snapshotter.ts';
-export type { AppliedConfChange, AppliedEntries, RaftStatus, RoleStatus, StateMachine } from './loop/contract.ts';
+export type {
+  AppliedConfChange,
+  AppliedEntries,
+  AppliedRequest,
+  RaftStatus,
+  RoleStatus,
+  StateMachine,
+} from './loop/contract.ts';
 export {
   InitialElectionTickAdvance,
   type InitialElectionTickAdvanceOptions,

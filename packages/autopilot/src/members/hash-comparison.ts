@@ -1,6 +1,6 @@
 import type { MemberInfo } from '@quorate/api';
-import { CodedError, delay, hasCode } from '@quorate/base';
-import { type PeerHash, storeErrorText } from '@quorate/rafthttp';
+import { CodedError, delay } from '@quorate/base';
+import { fetchPeerHash, type PeerHash } from '@quorate/rafthttp';
 import { compareVersions, hashKeys, type KeyHashResult, memberIdText } from '@quorate/state-machine';
 import type { ActionLog } from '../actions.ts';
 import { catchUpPeer } from '../catch-up-peer.ts';
@@ -153,16 +153,11 @@ export class HashComparison {
     const { peerClient, member } = this.deps;
     const timeoutMs = 3 * this.options.electionMs;
     const hashTimeoutMs = timeoutMs + hashMsPerByte * member.store().backend.sizeInUse();
-    for (const url of peerUrls) {
-      try {
-        await catchUpPeer(peerClient, url, timeoutMs, versionMin);
-        return await peerClient.hashKeys(url, revision, member.clusterId, hashTimeoutMs);
-      } catch (error) {
-        const isFuture = (error as Error).message.includes(storeErrorText('ErrGRPCFutureRev'));
-        if (isFuture && hasCode(error, 'peer/refused')) return 'fewer revisions';
-      }
-    }
-    return 'unknown';
+    const { hash, reason } = await fetchPeerHash(peerUrls, async (url) => {
+      await catchUpPeer(peerClient, url, timeoutMs, versionMin);
+      return peerClient.hashKeys(url, revision, member.clusterId, hashTimeoutMs);
+    });
+    return hash ?? (reason === 'behind' ? 'fewer revisions' : 'unknown');
   }
 
   /**

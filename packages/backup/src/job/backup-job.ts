@@ -1,4 +1,4 @@
-import { assert, hasCode, unreachable } from '@quorate/base';
+import { assert, backoffMs, hasCode, unreachable } from '@quorate/base';
 import { AuthenticationError, PermissionDeniedError } from '@quorate/client';
 import { formatDuration } from '@quorate/text-formats';
 import { loadCatalog } from '../catalog/load-catalog.ts';
@@ -12,7 +12,7 @@ import { type BackupStatus, type Progress, statusOf, unsavedUsers } from './heal
 import { JobReport } from './job-report.ts';
 import { OpenTimeline, reportClusterError } from './open-timeline.ts';
 import type { SnapshotProgress } from './save-snapshot.ts';
-import { backoffMs, Scope } from './scope.ts';
+import { Scope } from './scope.ts';
 
 const retryMsMax = 2_000;
 /** Timelines that end before their first snapshot follow each other at least this slowly in the end. */

@@ -1,5 +1,5 @@
-import { type Clock, type Logger, type Metrics, messageOf } from '@quorate/base';
-import { backoffMs, type Scope } from './scope.ts';
+import { backoffMs, type Clock, type Logger, type Metrics, messageOf } from '@quorate/base';
+import type { Scope } from './scope.ts';
 
 const steps = {
   cluster: 'cannot follow the cluster',

@@ -1,4 +1,4 @@
-import { hasCode } from '@quorate/base';
+import { backoffMs, hasCode } from '@quorate/base';
 import { ClosedError } from '@quorate/client';
 import { periodsOf } from '../catalog/periods.ts';
 import { type Timeline, timelineOf } from '../catalog/timeline.ts';
@@ -15,7 +15,7 @@ import { ManifestKeeper, manifestWaitMs } from './manifest-keeper.ts';
 import { ProxyGuard } from './proxy-guard.ts';
 import { RevisionWatch } from './revision-watch.ts';
 import type { SnapshotProgress } from './save-snapshot.ts';
-import { backoffMs, type Scope } from './scope.ts';
+import type { Scope } from './scope.ts';
 import { type Session, sessionOf } from './session.ts';
 import { SnapshotKeeper } from './snapshot-keeper.ts';
 import { TargetKeeper } from './target-keeper.ts';

@@ -60,7 +60,3 @@ export class Scope {
     for (const check of this.waiting) check();
   }
 }
-
-/** Returns the pause after a number of failures in a row. */
-export const backoffMs = (firstMs: number, failures: number, msMax: number): number =>
-  Math.min(msMax, firstMs * 2 ** (failures - 1));

@@ -1,4 +1,4 @@
-import { humanBytes } from '@quorate/base';
+import { backoffMs, humanBytes } from '@quorate/base';
 import { formatDuration } from '@quorate/text-formats';
 import type { Period } from '../catalog/periods.ts';
 import type { Snapshot } from '../catalog/timeline.ts';
@@ -8,7 +8,6 @@ import type { JobContext, JobOptions } from './contract.ts';
 import { HashKeeper } from './hash-keeper.ts';
 import type { ManifestKeeper } from './manifest-keeper.ts';
 import { type SnapshotProgress, saveSnapshot } from './save-snapshot.ts';
-import { backoffMs } from './scope.ts';
 import type { Session } from './session.ts';
 import type { TimelineWriter } from './timeline-writer.ts';
 import { UserPoller, type UsersPoll } from './user-poller.ts';

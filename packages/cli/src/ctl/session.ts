@@ -1,4 +1,5 @@
 import { GrpcStatus, type Method, services } from '@quorate/api';
+import { backoffMs } from '@quorate/base';
 import {
   type CallPolicy,
   type Client,
@@ -120,7 +121,7 @@ export class Session {
     const isRead = readMethods.has(method.path);
     const policy = isRead ? callPolicies.localRead : writePolicy;
     const endMs = performance.now() + timeoutMs;
-    for (let pauseMs = firstRetryMs; ; pauseMs = Math.min(2 * pauseMs, retryMsMax)) {
+    for (let failures = 1; ; failures++) {
       try {
         return await client.call(method, request, {
           timeoutMs: Math.max(1, Math.ceil(endMs - performance.now())),
@@ -128,6 +129,7 @@ export class Session {
         });
       } catch (error) {
         const failure = describeFailure(error);
+        const pauseMs = backoffMs(firstRetryMs, failures, retryMsMax);
         const canWait = failure.isUnreachable && performance.now() + pauseMs < endMs;
         if (!canWait) {
           if (!isExpected?.(error)) this.logFailure(client, method.path, failure);

@@ -1,5 +1,5 @@
 import { errorSymbolOf } from '@quorate/api';
-import { type Clock, nextBelow, type Random, type Timer } from '@quorate/base';
+import { backoffMs, type Clock, nextBelow, type Random, type Timer } from '@quorate/base';
 import type { ClientDeps } from './channel.ts';
 import { type Endpoint, EndpointConnection } from './endpoint-connection.ts';
 import { SilenceMonitor, type SilenceOptions } from './silence-monitor.ts';
@@ -131,7 +131,7 @@ export class Balancer {
   private admitReconnect(connection: EndpointConnection, problem: string): boolean {
     const { retryMsMin, retryMsMax, keepaliveMs } = this.options;
     const ageMs = this.clock.nowMs() - this.usedSinceMs;
-    if (ageMs < Math.min(retryMsMax, retryMsMin * 2 ** this.reconnects)) return false;
+    if (ageMs < backoffMs(retryMsMin, this.reconnects + 1, retryMsMax)) return false;
     if (errorSymbolOf(problem) === 'ErrGRPCRequestTooManyRequests') return false;
     if ([...connection.movables].some(({ isBoundToMember }) => isBoundToMember)) return false;
     this.reconnects = ageMs > keepaliveMs ? 0 : this.reconnects + 1;
@@ -288,8 +288,7 @@ export class Balancer {
   /** All endpoints have failed. */
   private endRound(): void {
     this.endAttempts();
-    const delayMs = Math.min(this.options.retryMsMax, this.options.retryMsMin * 2 ** this.failedRounds);
-    this.failedRounds++;
+    const delayMs = backoffMs(this.options.retryMsMin, ++this.failedRounds, this.options.retryMsMax);
     this.nextTimer = this.clock.setTimer(delayMs / 2 + nextBelow(this.random, Math.ceil(delayMs / 2)), () => {
       this.nextTimer = undefined;
       if (this.waiters.size > 0 || this.suspect !== undefined) this.connect();

@@ -1,5 +1,5 @@
 import { type ErrorSymbol, errorSymbolOf, GrpcStatus } from '@quorate/api';
-import { nextBelow, type Timer } from '@quorate/base';
+import { backoffMs, nextBelow, type Timer } from '@quorate/base';
 import type { RequestMetadata } from '@quorate/transport';
 import { timeoutOr } from '../arguments.ts';
 import { whenAborted } from '../cancel-signal.ts';
@@ -146,7 +146,7 @@ export class UnaryCall implements Waiter, Movable {
         this.stopWaiting();
         this.lastProblem = `the client cannot get a token: ${error}`;
         if (error instanceof EtcdError || ++this.rejectedTokens >= tokensMax) this.failWith(error);
-        else this.pause(retryMsMin * 2 ** this.rejectedTokens);
+        else this.pause(backoffMs(retryMsMin, this.rejectedTokens + 1, Number.POSITIVE_INFINITY));
       },
     );
   }
@@ -237,7 +237,7 @@ export class UnaryCall implements Waiter, Movable {
   private retryMs(): number {
     const further = this.attempts - this.parts.balancer.urls.length;
     if (further < 0) return 0;
-    const limitMs = Math.min(retryMsMax, retryMsMin * 2 ** further);
+    const limitMs = backoffMs(retryMsMin, further + 1, retryMsMax);
     return limitMs / 2 + nextBelow(this.parts.random, limitMs / 2);
   }
 

@@ -1,5 +1,5 @@
 import { services } from '@quorate/api';
-import { emptyBytes, nextBelow } from '@quorate/base';
+import { backoffMs, emptyBytes, nextBelow } from '@quorate/base';
 import { requireFunction, timeoutOr } from '../arguments.ts';
 import { withCallerStack } from '../caller-stack.ts';
 import type { ClientParts } from '../client-parts.ts';
@@ -167,7 +167,7 @@ export class KeySpace<Value = string> {
       } catch (error) {
         if (!(error instanceof ConflictError) || clock.nowMs() >= endMs) throw error;
       }
-      const pauseMs = nextBelow(random, Math.min(conflictPauseMsMax, 2 ** conflicts));
+      const pauseMs = nextBelow(random, backoffMs(2, conflicts, conflictPauseMsMax));
       await new Promise<void>((resolve) => clock.setTimer(pauseMs, resolve));
     }
   }

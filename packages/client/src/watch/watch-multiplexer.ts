@@ -1,5 +1,5 @@
 import { errorSymbolOf, etcdserverpb, GrpcStatus, services } from '@quorate/api';
-import { type Clock, Fifo, type Timer } from '@quorate/base';
+import { backoffMs, type Clock, Fifo, type Timer } from '@quorate/base';
 import type { Caller } from '../connection/caller.ts';
 import { failureOf, isOutage } from '../connection/failure.ts';
 import type { StreamCall } from '../connection/stream-call.ts';
@@ -79,7 +79,7 @@ export class WatchMultiplexer {
   /** Servers let the client choose the ids, but some proxies do not. Undefined until the first watch is created. */
   private acceptsIds: boolean | undefined;
   private reopenTimer: Timer | undefined;
-  private reopenMs = reopenMsMin;
+  private reopenings = 0;
   /** It is set from the first attempt to open a stream until a server creates a watch. */
   private outage: { readonly timer: Timer; problem: string; isReported: boolean } | undefined;
 
@@ -267,7 +267,7 @@ export class WatchMultiplexer {
     } else if (canceled) {
       this.onRejected(attachment, response);
     } else {
-      this.reopenMs = reopenMsMin;
+      this.reopenings = 0;
       this.endOutage();
       this.acceptsIds = watchId === attachment.id;
       attachment.state = 'created';
@@ -301,7 +301,7 @@ export class WatchMultiplexer {
   private onEnd(code: number, message: string): void {
     const failure = failureOf(code, message);
     if (failure !== 'final') {
-      this.reopen(failure === 'token' ? 0 : this.reopenMs);
+      this.reopen(failure === 'token' ? 0 : backoffMs(reopenMsMin, this.reopenings + 1, reopenMsMax));
       if (this.outage !== undefined) this.outage.problem = message;
       // The endpoints are probably wrong.
       if (!this.caller.parts.balancer.wasConnected) this.reportOutage();
@@ -322,7 +322,7 @@ export class WatchMultiplexer {
     }
     if (this.attachments.size === 0) return;
     this.reopenTimer = this.clock.setTimer(delayMs, () => this.open());
-    this.reopenMs = Math.min(reopenMsMax, this.reopenMs * 2);
+    this.reopenings++;
   }
 }
 

@@ -1,3 +1,4 @@
+import { backoffMs } from '@quorate/base';
 import { type ByteString, prefixEnd } from './bytes.ts';
 import { GatewayError } from './errors.ts';
 import type { Gateway } from './gateway.ts';
@@ -39,12 +40,12 @@ const retryMsMax = 5_000;
 export async function watch(gateway: Gateway, key: ByteString, options: WatchOptions): Promise<void> {
   const { signal, onInterrupted = () => {} } = options;
   const position = { next: options.startRevision ?? 0 };
-  let retryMs = retryMsMin;
+  let failures = 0;
   while (!signal.aborted) {
     const token = gateway.currentToken;
     try {
       const isCompacted = await watchOnce(gateway, key, options, position, () => {
-        retryMs = retryMsMin;
+        failures = 0;
       });
       if (signal.aborted) return;
       if (isCompacted) continue;
@@ -60,8 +61,7 @@ export async function watch(gateway: Gateway, key: ByteString, options: WatchOpt
       }
       onInterrupted(error);
     }
-    await delay(retryMs, signal);
-    retryMs = Math.min(retryMs * 2, retryMsMax);
+    await delay(backoffMs(retryMsMin, ++failures, retryMsMax), signal);
   }
 }
 

@@ -14,6 +14,7 @@ import {
 import {
   type AppliedConfChange,
   type AppliedEntries,
+  type AppliedRequest,
   entryHeaderBytes,
   type StateMachine,
 } from '@quorate/replica/core';
@@ -71,11 +72,7 @@ export class Register implements StateMachine<true>, AppliedEntries {
   removed: readonly number[] = [];
   appliedIndex = 0;
   appliedTerm = 0;
-  idHigh = 0;
-  idLow = 0;
   readonly appliedBytes = 0;
-  readonly isUnfinished = false;
-  readonly lastAppliedMs = undefined;
   private confState = emptyConfState;
   private readonly deps: RegisterDeps;
 
@@ -83,21 +80,19 @@ export class Register implements StateMachine<true>, AppliedEntries {
     this.deps = deps;
   }
 
-  apply(entry: Entry): true | undefined {
+  apply(entry: Entry): AppliedRequest<true> | undefined {
     const { data, index } = entry;
     const me = nameOf(this.deps.id);
     if (data.length === 0) {
       this.finish(entry, { by: 'ApplyQueue.apply', text: `${me} applies the empty entry ${index}.` });
       return undefined;
     }
-    this.idHigh = readUint32BE(data, 1);
-    this.idLow = readUint32BE(data, 5);
     this.value = readUint32BE(data, entryHeaderBytes);
     this.finish(entry, {
       by: 'ApplyQueue.apply',
       text: `${me} applies entry ${index}, which sets x to ${this.value}.`,
     });
-    return true;
+    return { idHigh: readUint32BE(data, 1), idLow: readUint32BE(data, 5), result: true };
   }
 
   applyConfChange(entry: Entry): AppliedConfChange<true> {
@@ -160,13 +155,5 @@ export class Register implements StateMachine<true>, AppliedEntries {
 
   batchApplied(): void {
     this.deps.onBatchApplied();
-  }
-
-  resume(): undefined {
-    return undefined;
-  }
-
-  whenDiskCaughtUp(): undefined {
-    return undefined;
   }
 }

@@ -1,5 +1,5 @@
 import { etcdserverpb, type mvccpb, services } from '@quorate/api';
-import type { Clock, Timer } from '@quorate/base';
+import { backoffMs, type Clock, type Timer } from '@quorate/base';
 import { GrpcStatus, type RequestMetadata, type StreamStatus } from '@quorate/transport';
 import type { Namespace } from '../namespace.ts';
 import type { Upstream, UpstreamStream } from '../upstream.ts';
@@ -59,7 +59,7 @@ export class SharedWatch {
   private readonly creationCallbacks: ((created: Created) => void)[] = [];
   private stream: UpstreamStream | undefined;
   private timer: Timer | undefined;
-  private pauseMs = pauseMinMs;
+  private failures = 0;
   private header: etcdserverpb.ResponseHeader | undefined;
   private hasEnded = false;
   /** It is true while only some fragments of a response have arrived. */
@@ -139,7 +139,7 @@ export class SharedWatch {
   }
 
   private created(header: etcdserverpb.ResponseHeader): void {
-    this.pauseMs = pauseMinMs;
+    this.failures = 0;
     if (this.header === undefined) {
       this.deliveredRevision = this.nextRevision > 0 ? this.nextRevision - 1 : header.revision;
       this.nextRevision = this.deliveredRevision + 1;
@@ -199,8 +199,7 @@ export class SharedWatch {
       for (const receiver of [...this.receivers]) receiver.onFailed(status);
       return;
     }
-    this.timer = this.deps.clock.setTimer(this.pauseMs, () => this.open());
-    this.pauseMs = Math.min(this.pauseMs * 2, pauseMaxMs);
+    this.timer = this.deps.clock.setTimer(backoffMs(pauseMinMs, ++this.failures, pauseMaxMs), () => this.open());
   }
 
   private end(): void {

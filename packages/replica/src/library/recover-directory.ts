@@ -130,9 +130,8 @@ async function replay(
   let slice = new Slice(user.clock, 0);
   for (const entry of entries) {
     if (slice.isOver()) slice = await user.slices.next();
-    if (entry.type === EntryType.Normal) state.apply(entry, slice);
-    else state.applyConfChange(entry);
-    while (state.isUnfinished) state.resume(await user.slices.next());
+    if (entry.type !== EntryType.Normal) state.applyConfChange(entry);
+    else while (state.apply(entry, slice) === 'unfinished') slice = await user.slices.next();
   }
   return state.cluster;
 }

@@ -36,8 +36,6 @@ export class ApplyQueue<Result> {
   /** Entries to apply, and callbacks to run after all entries before them. */
   private queue: (Entry | (() => void))[] = [];
   private next = 0;
-  /** The term of the unfinished entry. */
-  private unfinishedTerm = 0;
   private isStopped = false;
   private idle: Promise<void> | undefined;
 
@@ -63,7 +61,7 @@ export class ApplyQueue<Result> {
     }
     const { clock } = this.deps;
     const applied = this.apply(entries, 0, new Slice(clock, clock.nowMs() + this.sliceMs));
-    if (applied === entries.length && !this.deps.machine.isUnfinished) return;
+    if (applied === entries.length) return;
     this.queue = entries.slice(applied);
     this.idle = this.applyRemaining();
     this.idle.catch(this.deps.onFatal);
@@ -97,8 +95,8 @@ export class ApplyQueue<Result> {
   }
 
   private async applyRemaining(): Promise<void> {
-    const { machine, slices, onCaughtUp } = this.deps;
-    while (!this.isStopped && (this.next < this.queue.length || machine.isUnfinished)) {
+    const { slices, onCaughtUp } = this.deps;
+    while (!this.isStopped && this.next < this.queue.length) {
       await slices.run((slice) => this.applySlice(slice), 'apply');
     }
     this.idle = undefined;
@@ -107,54 +105,34 @@ export class ApplyQueue<Result> {
 
   private applySlice(slice: Slice): void {
     if (this.isStopped) return;
-    const { machine } = this.deps;
-    let term: number | undefined;
-    if (machine.isUnfinished) {
-      this.complete(machine.resume(slice));
-      if (machine.isUnfinished) return;
-      term = this.unfinishedTerm;
-    }
-    this.next += this.apply(this.queue, this.next, slice, term);
+    this.next += this.apply(this.queue, this.next, slice);
     // A queue that stays busy must not keep its applied entries in memory.
     if (this.next * 2 < this.queue.length) return;
     this.queue = this.queue.slice(this.next);
     this.next = 0;
   }
 
-  /**
-   * Applies entries from position `from` until the slice ends.
-   * @param previousTerm the term of an entry that was finished earlier in this slice.
-   * @returns the number of entries processed, including an unfinished one.
-   */
-  private apply(entries: readonly (Entry | (() => void))[], from: number, slice: Slice, previousTerm?: number): number {
-    const { machine, onApplied } = this.deps;
-    let term = previousTerm;
+  /** Applies entries from position `from` until the slice ends. Returns the number of finished entries. */
+  private apply(entries: readonly (Entry | (() => void))[], from: number, slice: Slice): number {
+    const { machine, proposer, onApplied } = this.deps;
+    let term: number | undefined;
     let at = from;
     while (at < entries.length) {
-      const entry = entries[at++] as Entry | (() => void);
-      if (typeof entry === 'function') {
-        entry();
-        continue;
+      const entry = entries[at] as Entry | (() => void);
+      if (typeof entry === 'function') entry();
+      else {
+        const applied = entry.type === EntryType.Normal ? machine.apply(entry, slice) : this.applyConfChange(entry);
+        if (applied === 'unfinished') break;
+        if (applied !== undefined) proposer.complete(applied.idHigh, applied.idLow, applied.result);
+        term = entry.term;
       }
-      if (entry.type === EntryType.Normal) this.complete(machine.apply(entry, slice));
-      else this.applyConfChange(entry);
-      if (machine.isUnfinished) {
-        this.unfinishedTerm = entry.term;
-        break;
-      }
-      term = entry.term;
-      if (machine.lastAppliedMs !== undefined && machine.lastAppliedMs >= slice.endMs) break;
+      if (++at < entries.length && slice.isOver()) break;
     }
     onApplied(term);
     return at - from;
   }
 
-  private complete(result: Result | undefined): void {
-    const { machine, proposer } = this.deps;
-    if (result !== undefined) proposer.complete(machine.idHigh, machine.idLow, result);
-  }
-
-  private applyConfChange(entry: Entry): void {
+  private applyConfChange(entry: Entry): undefined {
     const { machine, proposer, onConfState } = this.deps;
     const applied = machine.applyConfChange(entry);
     if (applied === undefined) return;

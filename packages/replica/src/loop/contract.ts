@@ -11,6 +11,13 @@ export interface EntryLog {
   sync(): Promise<void>;
 }
 
+export interface AppliedRequest<Result> {
+  /** The id of the request, as two 32-bit halves. */
+  readonly idHigh: number;
+  readonly idLow: number;
+  readonly result: Result;
+}
+
 export interface AppliedConfChange<Result> {
   /** The id of the request. */
   readonly id: bigint;
@@ -24,19 +31,10 @@ export interface StateMachine<Result> {
   /** The index of the last applied entry. */
   readonly appliedIndex: number;
   /**
-   * Applies a committed entry of type `EntryNormal` and returns its result; undefined when it has none. When the slice
-   * ends before a long entry is done, the entry stays unfinished: {@link resume} continues it, and no other entry is
-   * applied before it is done.
+   * Applies a committed entry of type `EntryNormal` and returns its result; undefined when it has none. If the slice
+   * ends before a long entry is done, the result is `unfinished`, and the next call passes the same entry.
    */
-  apply(entry: Entry, slice: Slice): Result | undefined;
-  readonly isUnfinished: boolean;
-  /** Returns the result of the unfinished entry once it is done. */
-  resume(slice: Slice): Result | undefined;
-  /** The id of the request that has the last result, as two 32-bit halves. */
-  readonly idHigh: number;
-  readonly idLow: number;
-  /** The time (`Clock.nowMs`) when the last entry of the current batch was applied; undefined before the first one. */
-  readonly lastAppliedMs: number | undefined;
+  apply(entry: Entry, slice: Slice): AppliedRequest<Result> | 'unfinished' | undefined;
   /**
    * Applies a membership change to raft and to the member list. Returns undefined when the state machine already
    * contains it.
@@ -54,7 +52,7 @@ export interface StateMachine<Result> {
    * promise resolves once the disk has caught up. It rejects when the disk has failed; the state machine reports that
    * failure itself.
    */
-  whenDiskCaughtUp(): Promise<void> | undefined;
+  whenDiskCaughtUp?(): Promise<void> | undefined;
 }
 
 export interface ReplicaDeps<Result, Failure, Author> {

@@ -72,18 +72,13 @@ function makeReplica(limits: Partial<ReplicaLimits> = {}, voters: readonly bigin
         get appliedIndex() {
           return appliedIndex - setup.lag;
         },
-        get isUnfinished() {
-          return setup.isUnfinished;
-        },
-        resume: () => undefined,
-        idHigh: 0,
-        idLow: 0,
-        lastAppliedMs: undefined,
         apply(entry) {
-          appliedIndex = entry.index;
-          setup.applied.push(entry);
-          setup.onApply();
-          return undefined;
+          if (entry.index > appliedIndex) {
+            appliedIndex = entry.index;
+            setup.applied.push(entry);
+            setup.onApply();
+          }
+          return setup.isUnfinished ? 'unfinished' : undefined;
         },
         applyConfChange(entry) {
           appliedIndex = entry.index;

@@ -1,4 +1,3 @@
-import type { Timer } from '@quorate/base';
 import {
   type ConfChange,
   type ConfState,
@@ -20,8 +19,8 @@ import type { Proposer } from './proposer.ts';
 import { ReplicaRole } from './replica-role.ts';
 import { SnapshotRestore } from './snapshot-restore.ts';
 import { markRestoring, Successors } from './successors.ts';
+import { Ticker } from './ticker.ts';
 import { TurnTime } from './turn-time.ts';
-import { Watchdog } from './watchdog.ts';
 
 const readRetryMs = 500;
 const resolved = Promise.resolve();
@@ -43,7 +42,7 @@ export class Replica<Result, Failure, Author = never> {
   private readonly proposer: Proposer<Result, Failure, Author>;
   private readonly lostProposals: LostProposals;
   private readonly turnTime: TurnTime;
-  private readonly watchdog: Watchdog;
+  private readonly ticker: Ticker;
   /**
    * A read runs only when `machine.appliedIndex` has reached its read index, and never during the installation of a
    * snapshot.
@@ -72,8 +71,6 @@ export class Replica<Result, Failure, Author = never> {
   private appliedTerm = 0;
   /** True while proposals wait for the disk to catch up. */
   private isWaitingForDisk = false;
-  private ticker: Timer | undefined;
-  private lastTickMs: number;
   private readonly nextTurn = () => this.turn();
 
   constructor(deps: ReplicaDeps<Result, Failure, Author>, options: ReplicaOptions) {
@@ -95,8 +92,6 @@ export class Replica<Result, Failure, Author = never> {
         else metrics.readIndexesFailed(batches);
       },
     });
-    this.lastTickMs = clock.nowMs();
-    this.watchdog = new Watchdog({ ...options, onStall: (what, ms) => this.reportStall(what, ms) }, this.lastTickMs);
     this.commitIndex = node.basicStatus().hardState.commit;
     this.successors = new Successors(node);
     this.role = this.makeRole();
@@ -104,6 +99,22 @@ export class Replica<Result, Failure, Author = never> {
     this.restore = new SnapshotRestore(
       { node, snapshotter, applying: this.applying },
       this.limits.installBacklogBytesMax,
+    );
+    this.ticker = new Ticker(
+      {
+        clock,
+        logger: deps.logger,
+        metrics,
+        node,
+        role: this.role,
+        restore: this.restore,
+        mayCampaign: () => this.mayCampaign,
+        syncSinceMs: () => (this.state === 'persisting' ? this.persistingSinceMs : undefined),
+        stepReceivedMessages: () => this.stepReceivedMessages(),
+        onTick: (nowMs) => this.expireCalls(nowMs),
+        onFatal: (error) => this.fail(error),
+      },
+      options,
     );
   }
 
@@ -153,14 +164,14 @@ export class Replica<Result, Failure, Author = never> {
 
   /** Starts the ticks. A member that is the only voter starts an election at once. */
   start(): void {
-    this.ticker = this.deps.clock.setTimer(this.options.heartbeatMs, () => this.tick());
+    if (this.state !== 'stopped') this.ticker.start();
     this.schedule();
   }
 
   /** Fails all waiting calls and leaves raft. A sync in flight completes by itself. */
   stop(): void {
     this.state = 'stopped';
-    this.ticker?.cancel();
+    this.ticker.stop();
     this.applying.stop();
     this.proposer.failAll(this.failures.stopped);
     this.reads.failAll(this.failures.stopped);
@@ -283,7 +294,7 @@ export class Replica<Result, Failure, Author = never> {
       read.failed(this.failures.overloaded);
       return;
     }
-    this.reads.add(read, this.lastTickMs);
+    this.reads.add(read, this.ticker.lastTickMs);
     this.schedule();
   }
 
@@ -319,7 +330,7 @@ export class Replica<Result, Failure, Author = never> {
 
   /** Lets the election timer run ahead, unless this member must not campaign. */
   advanceTicks(ticks: number): void {
-    for (let i = 0; i < ticks && this.mayCampaign && !this.isRestoring; i++) this.deps.node.tick();
+    this.ticker.advance(ticks);
     this.schedule();
   }
 
@@ -329,47 +340,18 @@ export class Replica<Result, Failure, Author = never> {
     this.deps.clock.defer(this.nextTurn);
   }
 
-  private tick(): void {
-    if (this.state === 'stopped') return;
-    const { clock } = this.deps;
-    this.ticker = clock.setTimer(this.options.heartbeatMs, () => this.tick());
-    const nowMs = clock.nowMs();
-    this.lastTickMs = nowMs;
-    try {
-      this.tickRaft(this.watchdog.tick(nowMs, this.state === 'persisting' ? this.persistingSinceMs : undefined));
-      const { machine, raftStorage } = this.deps;
-      const log = {
-        appliedTerm: this.appliedTerm,
-        appliedIndex: machine.appliedIndex,
-        lastIndex: raftStorage.lastIndex(),
-      };
-      this.proposer.failLost(this.lostProposals.tick(nowMs, log));
-      this.proposer.expire(nowMs, (sinceMs) => this.failures[this.role.timeoutFailure(sinceMs)]);
-      for (const context of this.reads.tick(nowMs, this.failures.timeout)) this.requestReadIndex(context);
-    } catch (error) {
-      this.fail(error);
-    }
+  /** Fails the calls that are lost or have timed out, and repeats the ReadIndex requests without a response. */
+  private expireCalls(nowMs: number): void {
+    const { machine, raftStorage } = this.deps;
+    const log = {
+      appliedTerm: this.appliedTerm,
+      appliedIndex: machine.appliedIndex,
+      lastIndex: raftStorage.lastIndex(),
+    };
+    this.proposer.failLost(this.lostProposals.tick(nowMs, log));
+    this.proposer.expire(nowMs, (sinceMs) => this.failures[this.role.timeoutFailure(sinceMs)]);
+    for (const context of this.reads.tick(nowMs, this.failures.timeout)) this.requestReadIndex(context);
     this.schedule();
-  }
-
-  /**
-   * Advances raft's logical clock. Queued messages are processed first, so that a blocked member does not count unread
-   * heartbeats as missing. But a leader whose disk is stalled processes none: it then counts its followers as lost and
-   * steps down.
-   */
-  private tickRaft(intervals: number): void {
-    const { isLeader } = this.role;
-    const isPersisting = this.state === 'persisting';
-    if (isPersisting && !(isLeader && this.watchdog.isDiskStalled)) this.stepReceivedMessages();
-    if (!this.mayCampaign) return;
-    // After the event loop was blocked, the followers may have elected another leader. So the blocked time counts too,
-    // up to the point where this leader steps down.
-    const { electionMs, heartbeatMs } = this.options;
-    if (isLeader && intervals > 2 && !this.role.isSoleVotingLeader) this.deps.metrics.heartbeatsLate();
-    const ticks = isLeader ? Math.min(intervals, 2 * Math.ceil(electionMs / heartbeatMs)) : 1;
-    if (this.isRestoring) this.restore.tick();
-    else for (let i = 0; i < ticks; i++) this.deps.node.tick();
-    this.role.refresh();
   }
 
   /**
@@ -416,7 +398,7 @@ export class Replica<Result, Failure, Author = never> {
       !this.role.isLeaderDisconnected()
     )
       this.lostProposals.proposed(this.role, this.proposer.proposeAll(this.deps.node));
-    const context = this.reads.startReadIndex(this.lastTickMs);
+    const context = this.reads.startReadIndex(this.ticker.lastTickMs);
     if (context !== undefined) this.requestReadIndex(context);
   }
 
@@ -447,7 +429,7 @@ export class Replica<Result, Failure, Author = never> {
    */
   private isThrottled(): boolean {
     if (this.isWaitingForDisk || this.applying.isBusy) return true;
-    const caughtUp = this.deps.machine.whenDiskCaughtUp();
+    const caughtUp = this.deps.machine.whenDiskCaughtUp?.();
     if (caughtUp === undefined) return false;
     this.isWaitingForDisk = true;
     caughtUp.then(
@@ -569,12 +551,6 @@ export class Replica<Result, Failure, Author = never> {
     this.reads.applied(machine.appliedIndex);
     this.deps.flushResponses?.();
     if (term !== undefined) this.proposer.reportCompleted(this.deps.clock.nowMs());
-  }
-
-  private reportStall(what: 'disk' | 'loop', stalledMs: number): void {
-    const text = what === 'disk' ? 'slow fdatasync' : 'the event loop was blocked';
-    this.deps.logger.warn(text, { took: `${Math.round(stalledMs)}ms`, 'is-leader': this.isLeader });
-    this.deps.metrics.stalled(what);
   }
 
   private fail(error: unknown): void {

@@ -1,7 +1,13 @@
 import { type Clock, type Logger, latin1ToBytes, type Slice } from '@quorate/base';
 import type { ConfChange, ConfState, Entry, RawNode, Snapshot } from '@quorate/raft';
 import type { AppliedConfChange, AppliedEntries, StateMachine } from '@quorate/replica/core';
-import { type Applier, type ApplyResult, type ChangeOutcome, encodeConfStateJson } from '@quorate/state-machine';
+import {
+  type AppliedRequest,
+  type Applier,
+  type ApplyResult,
+  type ChangeOutcome,
+  encodeConfStateJson,
+} from '@quorate/state-machine';
 import { BucketId, MetaKey } from '@quorate/storage';
 import { simpleChangeOf } from '../membership/bootstrap/replay-membership.ts';
 import type { Notify } from './member-part.ts';
@@ -28,11 +34,12 @@ export class MemberStateMachine implements StateMachine<ApplyResult>, AppliedEnt
   appliedTerm = 0;
   /** The size of all entries applied since the start. */
   appliedBytes = 0;
-  /** The time when the last entry of the current batch was applied; undefined before the first one. */
-  lastAppliedMs: number | undefined;
-  private startMs = 0;
-  /** The current entry, if it takes longer than one slice. */
-  private entry: Entry | undefined;
+  /**
+   * The time when the current entry began: the end of the entry before it in the same batch, which saves a read of the
+   * clock. It is undefined between batches.
+   */
+  private startMs: number | undefined;
+  private isInsideEntry = false;
 
   constructor(deps: MemberStateMachineDeps) {
     this.deps = deps;
@@ -40,18 +47,6 @@ export class MemberStateMachine implements StateMachine<ApplyResult>, AppliedEnt
 
   get appliedIndex(): number {
     return this.deps.applier.appliedIndex;
-  }
-
-  get isUnfinished(): boolean {
-    return this.deps.applier.isUnfinished;
-  }
-
-  get idHigh(): number {
-    return this.deps.applier.idHigh;
-  }
-
-  get idLow(): number {
-    return this.deps.applier.idLow;
   }
 
   async restore(snapshot: Snapshot): Promise<void> {
@@ -67,30 +62,19 @@ export class MemberStateMachine implements StateMachine<ApplyResult>, AppliedEnt
     logger.info('applied snapshot', { 'current-applied-index': index });
   }
 
-  apply(entry: Entry, slice: Slice): ApplyResult | undefined {
-    const { applier, clock } = this.deps;
-    this.startMs = this.lastAppliedMs ?? clock.nowMs();
-    const result = applier.apply(entry, slice);
-    if (applier.isUnfinished) this.entry = entry;
-    else this.finishEntry(entry, result);
-    return result;
-  }
-
-  resume(slice: Slice): ApplyResult | undefined {
-    const { applier } = this.deps;
-    const result = applier.resume(slice);
-    if (applier.isUnfinished) return undefined;
-    this.finishEntry(this.entry as Entry, result);
-    this.entry = undefined;
-    return result;
-  }
-
-  private finishEntry(entry: Entry, result: ApplyResult | undefined): void {
+  apply(entry: Entry, slice: Slice): AppliedRequest | 'unfinished' | undefined {
+    const { applier, clock, onApplied } = this.deps;
+    this.startMs ??= clock.nowMs();
+    const { startMs } = this;
+    const applied = applier.apply(entry, slice);
+    this.isInsideEntry = applied === 'unfinished';
+    if (applied === 'unfinished') return applied;
     this.appliedTerm = entry.term;
     this.appliedBytes += entry.data.length;
-    this.lastAppliedMs = this.deps.clock.nowMs();
-    const isSuccess = result?.kind !== 'error' || result.symbol === 'ErrGRPCCompacted';
-    this.deps.onApplied(entry.data, this.lastAppliedMs - this.startMs, isSuccess);
+    this.startMs = clock.nowMs();
+    const result = applied?.result;
+    onApplied(entry.data, this.startMs - startMs, result?.kind !== 'error' || result.symbol === 'ErrGRPCCompacted');
+    return applied;
   }
 
   /**
@@ -127,7 +111,7 @@ export class MemberStateMachine implements StateMachine<ApplyResult>, AppliedEnt
   }
 
   batchApplied(): void {
-    this.lastAppliedMs = undefined;
+    if (!this.isInsideEntry) this.startMs = undefined;
     this.deps.notify((part, entries, raft) => part.entriesApplied?.(entries, raft));
   }
 

@@ -11,34 +11,16 @@ export function observeStateMachine(
   machine: StateMachine<ApplyResult>,
   onApplied: AppliedObserver,
 ): StateMachine<ApplyResult> {
-  let current: Entry | undefined;
-  const report = (result: ApplyResult | undefined) => {
-    if (current !== undefined && !machine.isUnfinished) {
-      onApplied(current, result?.kind === 'error' ? result.symbol : undefined);
-    }
-    return result;
-  };
   return {
     get appliedIndex() {
       return machine.appliedIndex;
     },
-    get isUnfinished() {
-      return machine.isUnfinished;
-    },
-    get lastAppliedMs() {
-      return machine.lastAppliedMs;
-    },
-    get idHigh() {
-      return machine.idHigh;
-    },
-    get idLow() {
-      return machine.idLow;
-    },
     apply(entry, slice) {
-      current = entry;
-      return report(machine.apply(entry, slice));
+      const applied = machine.apply(entry, slice);
+      if (applied !== 'unfinished')
+        onApplied(entry, applied?.result.kind === 'error' ? applied.result.symbol : undefined);
+      return applied;
     },
-    resume: (slice) => report(machine.resume(slice)),
     applyConfChange(entry) {
       const applied = machine.applyConfChange(entry);
       onApplied(entry, undefined);
@@ -46,6 +28,6 @@ export function observeStateMachine(
     },
     restore: (snapshot) => machine.restore(snapshot),
     batchApplied: () => machine.batchApplied(),
-    whenDiskCaughtUp: () => machine.whenDiskCaughtUp(),
+    whenDiskCaughtUp: () => machine.whenDiskCaughtUp?.(),
   };
 }

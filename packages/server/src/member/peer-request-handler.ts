@@ -1,7 +1,7 @@
 import { errors } from '@quorate/api';
 import type { Autopilot } from '@quorate/autopilot';
 import { CodedError, type Disk } from '@quorate/base';
-import type { MemoryStorage, Message, RawNode } from '@quorate/raft';
+import type { Message, RawNode } from '@quorate/raft';
 import {
   type AutopilotHandler,
   type InstanceSource,
@@ -13,26 +13,20 @@ import {
   storeErrorText,
 } from '@quorate/rafthttp';
 import { readBarrier } from '@quorate/replica/core';
-import { type Cluster, encodeV2Store, hashKeys, type MemberInfo } from '@quorate/state-machine';
+import { type Cluster, hashKeys, type MemberInfo } from '@quorate/state-machine';
 import { inspectDatabase, type SnapshotStore } from '@quorate/storage';
 import type { MembershipChanges } from '../membership/membership-changes.ts';
-import type { MembershipHistory } from '../membership/membership-history.ts';
 import type { LinearizableReads } from '../replica/member-replica.ts';
 import type { Access } from '../services/access.ts';
 import type { LeaderLeases, LeaseResult } from '../services/leader-leases.ts';
-import type { DatabaseSnapshots } from './database-snapshots.ts';
 import type { MemberDeps } from './member-deps.ts';
-import type { MemberState } from './member-state.ts';
+import { type OutgoingSnapshotDeps, openOutgoingSnapshot } from './outgoing-snapshot.ts';
 
-export interface PeerRequestHandlerDeps extends Pick<MemberDeps, 'clock' | 'logger'> {
+export interface PeerRequestHandlerDeps extends Pick<MemberDeps, 'clock' | 'logger'>, OutgoingSnapshotDeps {
   readonly disk: Disk;
   readonly memberId: bigint;
   readonly clusterId: bigint;
-  readonly state: MemberState;
   readonly snapshots: SnapshotStore;
-  readonly policy: Pick<DatabaseSnapshots, 'retainEntries'>;
-  readonly history: MembershipHistory;
-  readonly raftStorage: MemoryStorage;
   readonly replica: Pick<LinearizableReads, 'linearizableRead'> & {
     withNode(action: (node: RawNode) => void): void;
   };
@@ -103,38 +97,8 @@ export class PeerRequestHandler implements PeerSource {
     if (!deliver(message)) throw new CodedError('peer/overloaded', 'too many messages wait');
   }
 
-  /** Opens a snapshot of the current database, with the membership at the same index. */
-  async openSnapshot(message: Message): Promise<OutgoingSnapshot> {
-    const { state, policy, history, raftStorage, autopilot } = this.deps;
-    if (autopilot?.isDisputed === true)
-      throw new CodedError('peer/no-snapshot', 'the keys of this member differ from those of another one');
-    const releaseEntries = policy.retainEntries(message.to);
-    try {
-      const image = await state.backend.snapshot();
-      const index = image.consistentIndex;
-      const membership = history.at(index);
-      const term = image.consistentTerm || raftStorage.term(index);
-      if (membership === undefined) {
-        image.close();
-        throw new CodedError('peer/no-snapshot', `the membership at entry ${index} is not known any more`);
-      }
-      const snapshot = {
-        data: encodeV2Store(membership.state),
-        metadata: { index, term, confState: membership.confState },
-      };
-      return {
-        message: { ...message, snapshot },
-        sizeBytes: image.sizeBytes,
-        chunks: () => image.chunks(),
-        close: () => {
-          image.close();
-          releaseEntries(index);
-        },
-      };
-    } catch (error) {
-      releaseEntries();
-      throw error;
-    }
+  openSnapshot(message: Message): Promise<OutgoingSnapshot> {
+    return openOutgoingSnapshot(this.deps, message);
   }
 
   reportUnreachable(id: bigint): void {

@@ -1,4 +1,5 @@
-import { putCost, readShortLength, shortLength } from '@quorate/state-machine';
+import { varintLength } from '@quorate/api';
+import { putCost, readShortLength } from '@quorate/state-machine';
 
 /**
  * Returns the quota's cost of a put that has only a key and a value, without decoding the request. Returns -1 for any
@@ -8,14 +9,11 @@ import { putCost, readShortLength, shortLength } from '@quorate/state-machine';
  */
 export function costOfPlainPut(bytes: Uint8Array): number {
   if (bytes[0] !== 0x0a) return -1;
-  const keyStart = readShortLength(bytes, 1);
-  const keyLength = shortLength.value;
-  if (keyStart < 0 || keyLength === 0) return -1;
-  const keyEnd = keyStart + keyLength;
+  const keyLength = readShortLength(bytes, 1);
+  if (keyLength <= 0) return -1;
+  const keyEnd = 1 + varintLength(keyLength) + keyLength;
   if (keyEnd === bytes.length) return putCost(keyLength, 0);
-  if (bytes[keyEnd] !== 0x12) return -1;
-  const valueStart = readShortLength(bytes, keyEnd + 1);
-  return valueStart >= 0 && valueStart + shortLength.value === bytes.length
-    ? putCost(keyLength, shortLength.value)
-    : -1;
+  const valueLength = bytes[keyEnd] === 0x12 ? readShortLength(bytes, keyEnd + 1) : -1;
+  if (valueLength < 0) return -1;
+  return keyEnd + 1 + varintLength(valueLength) + valueLength === bytes.length ? putCost(keyLength, valueLength) : -1;
 }

@@ -41,7 +41,7 @@ export const autopilotModel = [
   {
     name: 'disputed member sends a snapshot',
     why: 'Its damage becomes the majority.',
-    edits: [edit('member/peer-request-handler.js', 'autopilot?.isDisputed === true', 'false')],
+    edits: [edit('member/outgoing-snapshot.js', 'autopilot?.isDisputed === true', 'false')],
   },
   {
     name: 'repair deletes its own copy',

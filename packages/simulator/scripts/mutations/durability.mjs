@@ -64,13 +64,13 @@ export const durability = [
     edits: [
       edit(
         'apply/applier.js',
-        'const result = this.applyPutEntry();\n            this.advance(entry.index, entry.term);',
-        'this.advance(entry.index, entry.term);\n            const result = this.applyPutEntry();',
+        'const result = this.put(putEntry.call, anonymous);\n            this.advance(entry.index, entry.term);',
+        'this.advance(entry.index, entry.term);\n            const result = this.put(putEntry.call, anonymous);',
       ),
       edit(
         'apply/applier.js',
-        "assert(this.unfinished === undefined, 'another entry is not finished');",
-        'this.advance(entry.index, entry.term);',
+        'this.unfinished = { entry, steps',
+        'this.advance(entry.index, entry.term);\n        this.unfinished = { entry, steps',
       ),
       edit(
         'apply/applier.js',

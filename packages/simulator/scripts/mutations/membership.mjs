@@ -33,7 +33,7 @@ export const membership = [
     seeds: 200,
     edits: [
       edit(
-        'member/peer-request-handler.js',
+        'member/outgoing-snapshot.js',
         'const membership = history.at(index);',
         'const membership = history.at(Number.POSITIVE_INFINITY);',
       ),

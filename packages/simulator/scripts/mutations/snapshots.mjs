@@ -80,7 +80,7 @@ export const snapshots = [
     seeds: 20,
     edits: [
       edit(
-        'member/peer-request-handler.js',
+        'member/outgoing-snapshot.js',
         'const index = image.consistentIndex;',
         'const index = Math.max(message.snapshot.metadata.index, raftStorage.firstIndex());',
       ),

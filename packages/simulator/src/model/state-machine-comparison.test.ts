@@ -37,7 +37,7 @@ function perform({ store, applier }: StateMachine, request: ModelRequest): unkno
     return typeof result === 'string' ? result : decodeRange(result, result.revision);
   }
   const index = applier.appliedIndex + 1;
-  const result = applier.apply({ index, term: 1, data: encodeEntry(request, index) });
+  const result = applier.apply({ index, term: 1, data: encodeEntry(request, index) })?.result;
   assert.ok(result !== undefined);
   return result.kind === 'error' ? result.symbol : responseOf(result);
 }

@@ -86,10 +86,10 @@ test('entries that the backend already contains are not applied again', async ()
   again.applier.appliedIndex = 0;
   const resultIds: number[] = [];
   for (const entry of entries) {
-    const result = again.applier.apply(entry);
-    if (result === undefined) continue;
-    assert.equal(result.kind, 'put');
-    resultIds.push(again.applier.idLow);
+    const applied = again.applier.apply(entry);
+    if (applied === undefined) continue;
+    assert.equal(applied.result.kind, 'put');
+    resultIds.push(applied.idLow);
   }
   assert.deepEqual(resultIds, [6, 7, 8, 9]);
   assert.deepEqual([again.applier.appliedIndex, again.store.currentRevision], [10, 10]);

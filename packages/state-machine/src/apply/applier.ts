@@ -9,7 +9,13 @@ import { isAutopilot } from './autopilot-identity.ts';
 import { applyMembershipRequest } from './membership-entry.ts';
 import { PutEntry } from './put-entry.ts';
 import { leaseCost, putCost, type Quota, txnCost } from './quota.ts';
-import type { ApplyResult, CommittedEntry, LeaseStateMachine, MembershipStateMachine } from './types.ts';
+import type {
+  AppliedRequest,
+  ApplyResult,
+  CommittedEntry,
+  LeaseStateMachine,
+  MembershipStateMachine,
+} from './types.ts';
 import { applyV2Request, readV2Request } from './v2-request.ts';
 
 const { AlarmAction, AlarmType } = etcdserverpb;
@@ -43,10 +49,13 @@ const leaseErrors = {
   'lease/not-found': 'ErrGRPCLeaseNotFound',
 } as const satisfies Record<string, ErrorSymbol>;
 
+const highOf = (id: bigint): number => Number(id >> 32n);
+const lowOf = (id: bigint): number => Number(id & 0xffff_ffffn);
+
 /** Describes the entry that is being applied. */
 interface UnfinishedEntry {
   readonly entry: CommittedEntry;
-  readonly steps: Steps<ApplyResult>;
+  readonly steps: Steps<AppliedRequest>;
   /** It is true when an earlier turn has written a part of the changes. */
   isSuspended: boolean;
 }
@@ -64,9 +73,6 @@ export class Applier {
   private readonly auth: AuthStore;
   private readonly putEntry = new PutEntry();
   private unfinished: UnfinishedEntry | undefined;
-  /** These fields hold the id of the last request, as two 32-bit halves. */
-  idHigh = 0;
-  idLow = 0;
   /** Holds the index of the last entry. The next entry must have the index after it. */
   appliedIndex: number;
 
@@ -94,34 +100,33 @@ export class Applier {
    * Applies one entry and returns its result. An empty entry, and one that the backend already contains, are skipped
    * and have no result.
    *
-   * An entry that takes longer than the slice remains unfinished and has no result yet. {@link resume} must finish it
-   * before the next entry is applied.
+   * If the slice ends before a long entry is done, the result is `unfinished`. The next call must pass the same entry.
    */
-  apply(entry: CommittedEntry, slice?: Slice): ApplyResult | undefined {
+  apply(entry: CommittedEntry): AppliedRequest | undefined;
+  apply(entry: CommittedEntry, slice: Slice): AppliedRequest | 'unfinished' | undefined;
+  apply(entry: CommittedEntry, slice?: Slice): AppliedRequest | 'unfinished' | undefined {
     const { data } = entry;
+    if (this.unfinished !== undefined) {
+      assert(this.unfinished.entry.index === entry.index, 'another entry is not finished');
+      return this.resume(this.unfinished, slice);
+    }
     if (entry.index <= this.store.backend.consistentIndex || data.length === 0) {
       this.advance(entry.index, entry.term);
       return undefined;
     }
-    if (this.putEntry.read(data)) {
-      const result = this.applyPutEntry();
+    const { putEntry } = this;
+    if (putEntry.read(data)) {
+      const result = this.put(putEntry.call, anonymous);
       this.advance(entry.index, entry.term);
-      return result;
+      return { idHigh: putEntry.idHigh, idLow: putEntry.idLow, result };
     }
-    assert(this.unfinished === undefined, 'another entry is not finished');
     this.unfinished = { entry, steps: this.applyOther(data, entry.index), isSuspended: false };
-    return this.resume(slice);
+    return this.resume(this.unfinished, slice);
   }
 
-  /** Returns whether the last entry is only partly applied. */
-  get isUnfinished(): boolean {
-    return this.unfinished !== undefined;
-  }
-
-  /** Continues the unfinished entry until it is applied or the slice is over. Returns its result once it is applied. */
-  resume(slice?: Slice): ApplyResult | undefined {
-    const { unfinished, store } = this;
-    assert(unfinished !== undefined, 'no entry is unfinished');
+  /** Continues an entry until it is applied or the slice is over. */
+  private resume(unfinished: UnfinishedEntry, slice: Slice | undefined): AppliedRequest | 'unfinished' {
+    const { store } = this;
     const { entry, steps } = unfinished;
     if (unfinished.isSuspended) store.resume();
     for (let step = steps.next(); ; step = steps.next()) {
@@ -136,7 +141,7 @@ export class Applier {
     unfinished.isSuspended = true;
     store.suspend();
     store.backend.holdBatch();
-    return undefined;
+    return 'unfinished';
   }
 
   /** Records that an entry is applied. The caller also does so for configuration changes and empty entries. */
@@ -147,41 +152,35 @@ export class Applier {
     if (index > backend.consistentIndex) backend.setConsistentIndex(index, term);
   }
 
-  private applyPutEntry(): ApplyResult {
-    const { putEntry } = this;
-    this.idHigh = putEntry.idHigh;
-    this.idLow = putEntry.idLow;
-    return this.put(putEntry.call, anonymous);
-  }
-
-  private *applyOther(data: Uint8Array, index: number): Steps<ApplyResult> {
+  private *applyOther(data: Uint8Array, index: number): Steps<AppliedRequest> {
     const old = readV2Request(data);
     if (old !== undefined) {
-      this.setId(old.id);
       if (!applyV2Request(old, this.deps.membership)) {
         this.deps.logger.warn('ignored a request of the version 2 store', { method: old.method, path: old.path });
       }
       this.deps.onMembershipEntry?.(data, index);
-      return this.done();
+      return { idHigh: highOf(old.id), idLow: lowOf(old.id), result: this.done() };
     }
     const request = etcdserverpb.InternalRaftRequest.decode(data);
-    this.setId(request.id !== 0n ? request.id : (request.header?.id ?? 0n));
-    const { header } = request;
-    const identity = header === undefined ? anonymous : header;
-    if (request.deleteRange !== undefined) return yield* this.deleteRange(request.deleteRange, identity);
-    if (request.txn !== undefined) return yield* this.txn(request.txn, identity);
-    if (request.leaseRevoke !== undefined) return yield* this.revokeLease(request.leaseRevoke.id, identity);
-    if (request.clusterMemberAttrSet !== undefined) this.deps.onMembershipEntry?.(data, index);
-    return (
-      this.applyKeyValue(request, identity) ??
-      this.applyLease(request) ??
-      (applyMembershipRequest(request, this.deps.membership) ? this.done() : this.applyAuth(request, identity, index))
-    );
-  }
-
-  private setId(id: bigint): void {
-    this.idHigh = Number(id >> 32n);
-    this.idLow = Number(id & 0xffff_ffffn);
+    const id = request.id !== 0n ? request.id : (request.header?.id ?? 0n);
+    const idHigh = highOf(id);
+    const idLow = lowOf(id);
+    const isAwaited = this.deps.isAwaited?.(idHigh, idLow) ?? true;
+    const identity = request.header ?? anonymous;
+    let result: ApplyResult;
+    if (request.deleteRange !== undefined) result = yield* this.deleteRange(request.deleteRange, identity, isAwaited);
+    else if (request.txn !== undefined) result = yield* this.txn(request.txn, identity, isAwaited);
+    else if (request.leaseRevoke !== undefined) result = yield* this.revokeLease(request.leaseRevoke.id, identity);
+    else {
+      if (request.clusterMemberAttrSet !== undefined) this.deps.onMembershipEntry?.(data, index);
+      result =
+        this.applyKeyValue(request, identity) ??
+        this.applyLease(request) ??
+        (applyMembershipRequest(request, this.deps.membership)
+          ? this.done()
+          : this.applyAuth(request, identity, index));
+    }
+    return { idHigh, idLow, result };
   }
 
   private applyKeyValue(request: InternalRaftRequest, identity: Identity): ApplyResult | undefined {
@@ -208,28 +207,32 @@ export class Applier {
     return isWithinQuota ? { kind: 'put', revision: store.currentRevision, prevKv } : this.overQuota();
   }
 
-  private *deleteRange(request: etcdserverpb.DeleteRangeRequest, identity: Identity): Steps<ApplyResult> {
+  private *deleteRange(
+    request: etcdserverpb.DeleteRangeRequest,
+    identity: Identity,
+    isAwaited: boolean,
+  ): Steps<ApplyResult> {
     const { store } = this;
     const error =
       this.checkAlarms(0) ??
       (this.auth.isEnabled ? this.auth.permissions.checkDeleteRange(identity, request) : undefined);
     if (error !== undefined) return this.error(error);
     store.begin();
-    const wantsPrevKvs = request.prevKv && this.isAwaited();
+    const wantsPrevKvs = request.prevKv && isAwaited;
     const { deleted, prevKvs } = yield* store.deleteRangeInSteps(request.key, request.rangeEnd, wantsPrevKvs);
     const remainingSteps = store.end();
     if (remainingSteps !== undefined) yield* remainingSteps;
     return { kind: 'delete', revision: store.currentRevision, deleted, prevKvs };
   }
 
-  private *txn(request: etcdserverpb.TxnRequest, identity: Identity): Steps<ApplyResult> {
+  private *txn(request: etcdserverpb.TxnRequest, identity: Identity, isAwaited: boolean): Steps<ApplyResult> {
     const { store, deps } = this;
     const cost = txnCost(request);
     const error =
       this.checkAlarms(cost) ?? (this.auth.isEnabled ? this.auth.permissions.checkTxn(identity, request) : undefined);
     if (error !== undefined) return this.error(error);
     const isWithinQuota = deps.quota.allows(cost);
-    const result = yield* writeTxn(store, request, this.isAwaited());
+    const result = yield* writeTxn(store, request, isAwaited);
     if (typeof result === 'string') return this.error(result);
     if (!isWithinQuota) return this.overQuota();
     return { kind: 'txn', revision: store.currentRevision, succeeded: result.succeeded, responses: result.responses };
@@ -318,10 +321,6 @@ export class Applier {
   private overQuota(): ApplyResult {
     if (!this.deps.alarms.hasNoSpace) this.deps.onOverQuota?.();
     return this.error('ErrGRPCNoSpace');
-  }
-
-  private isAwaited(): boolean {
-    return this.deps.isAwaited?.(this.idHigh, this.idLow) ?? true;
   }
 
   private done(): ApplyResult {

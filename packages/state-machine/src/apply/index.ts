@@ -3,6 +3,6 @@ export { Applier, type ApplierDeps } from './applier.ts';
 export { autopilotIdentity } from './autopilot-identity.ts';
 export { applyMembershipEntry } from './membership-entry.ts';
 export { defaultQuotaBytes, leaseCost, putCost, Quota, txnCost } from './quota.ts';
-export { readShortLength, shortLength } from './short-length.ts';
+export { readShortLength } from './short-length.ts';
 export * from './types.ts';
 export { readV2Request } from './v2-request.ts';

@@ -10,7 +10,7 @@ import { makeHeaderWriter } from '../watch/response-header.ts';
 import { type DecodedEvent, TestOutput } from '../watch/testing/watch-response.ts';
 import { WatchHub } from '../watch/watch-hub.ts';
 import { compare, deleteOp, putOp, rangeOp, TestMachine, txnOp } from './testing/test-machine.ts';
-import type { ApplyResult, CommittedEntry } from './types.ts';
+import type { AppliedRequest, CommittedEntry } from './types.ts';
 
 const clock = new NodeClock();
 const { CompareResult, CompareTarget, InternalRaftRequest, RequestHeader, TxnRequest } = etcdserverpb;
@@ -113,18 +113,19 @@ class Pair {
   }
 
   /** Returns the result, or `crash` when `sliced` must crash while it applies the entry. */
-  private async applySliced(index: number): Promise<ApplyResult | 'crash'> {
+  private async applySliced(index: number): Promise<AppliedRequest | 'crash'> {
     const { applier } = this.sliced;
     const slice = new Slice({ nowMs: () => this.below(6) }, 5);
-    let result = applier.apply(this.log[index - 1] as CommittedEntry, slice);
-    while (applier.isUnfinished) {
+    const entry = this.log[index - 1] as CommittedEntry;
+    let result = applier.apply(entry, slice);
+    while (result === 'unfinished') {
       this.interruptions += 1;
       // The revision is already higher while a finished transaction is reported to the watchers.
       if (this.sliced.store.currentRevision === this.steady.store.currentRevision) await this.compareReads();
       if (this.below(4) === 0) this.watch();
       if (this.below(3) === 0) await nextTurn(clock);
       if (this.below(150) === 0) return 'crash';
-      result = applier.resume(slice);
+      result = applier.apply(entry, slice);
     }
     assert.ok(result !== undefined);
     return result;

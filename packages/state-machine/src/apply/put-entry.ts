@@ -1,6 +1,6 @@
-import { cursor, readInt64 } from '@quorate/api';
+import { cursor, readInt64, varintLength } from '@quorate/api';
 import { PutCall } from '../mvcc/put-call.ts';
-import { readShortLength, shortLength } from './short-length.ts';
+import { readShortLength } from './short-length.ts';
 
 /**
  * Decodes the most frequent log entry without creating objects: an InternalRaftRequest with a put and a header, exactly
@@ -9,7 +9,7 @@ import { readShortLength, shortLength } from './short-length.ts';
  *     22 len | 0a len key  12 len value  18 lease  20 prev_kv  28 ignore_value  30 ignore_lease
  *     a2 06 len | 08 id                (zero fields are omitted)
  *
- * The generated codec decodes all other forms.
+ * The generated codec decodes all other forms. `bench/store.mjs` measures both ways.
  */
 export class PutEntry {
   readonly call = new PutCall();
@@ -19,9 +19,10 @@ export class PutEntry {
   /** Returns false when the entry has another form. The fields are not valid then. */
   read(data: Uint8Array): boolean {
     if (data[0] !== 0x22) return false;
-    const start = readShortLength(data, 1);
-    if (start < 0) return false;
-    const end = start + shortLength.value;
+    const length = readShortLength(data, 1);
+    if (length < 0) return false;
+    const start = 1 + varintLength(length);
+    const end = start + length;
     return end <= data.length && this.readHeader(data, end) && this.readPut(data, start, end);
   }
 
@@ -37,16 +38,18 @@ export class PutEntry {
       if (tag <= lastTag) return false;
       lastTag = tag;
       if (tag === 0x0a || tag === 0x12) {
-        position = readShortLength(data, position);
-        if (position < 0 || position + shortLength.value > end) return false;
+        const length = readShortLength(data, position);
+        if (length < 0) return false;
+        position += varintLength(length);
+        if (position + length > end) return false;
         if (tag === 0x0a) {
           call.keyStart = position;
-          call.keyEnd = position + shortLength.value;
+          call.keyEnd = position + length;
         } else {
           call.valueStart = position;
-          call.valueEnd = position + shortLength.value;
+          call.valueEnd = position + length;
         }
-        position += shortLength.value;
+        position += length;
       } else if (tag === 0x18) {
         call.lease = readInt64(data, position, end);
         position = cursor.position;

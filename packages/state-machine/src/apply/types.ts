@@ -74,3 +74,10 @@ export interface MembershipStateMachine {
   setAttributes(memberId: bigint, name: string, clientUrls: readonly string[]): void;
   setDowngrade(enabled: boolean, targetVersion: string): void;
 }
+
+/** The result of an entry, with the id of its request as two 32-bit halves. */
+export interface AppliedRequest {
+  readonly idHigh: number;
+  readonly idLow: number;
+  readonly result: ApplyResult;
+}

@@ -1,4 +1,4 @@
-import type { Timer } from '@quorate/base';
+import { backoffMs, type Timer } from '@quorate/base';
 import { DeadlineWheel } from '../grpc/deadline-wheel.ts';
 import { GrpcStatus, GrpcStatusError } from '../grpc/status.ts';
 import type { ByteStream } from '../http2/byte-stream.ts';
@@ -218,8 +218,7 @@ export class GrpcClient implements ClientConnectionOwner {
 
   private backOff(reason: string): void {
     const options = this.options;
-    const fullMs = Math.min(options.backoffMaxMs, options.backoffMinMs * 1.5 ** this.failures);
-    this.failures++;
+    const fullMs = backoffMs(options.backoffMinMs, ++this.failures, options.backoffMaxMs, 1.5);
     // The delay varies by 20 %, so that clients do not all reconnect at the same time.
     const delayMs = fullMs * (0.8 + (0.4 * this.deps.random.nextUint32()) / 0x1_0000_0000);
     const timer = this.deps.clock.setTimer(delayMs, () => {

@@ -1,15 +1,16 @@
 import { setTimeout } from 'node:timers/promises';
+import { backoffMs } from '@quorate/base';
 import { detailsOf } from './store-error.ts';
 
-const doublingsMax = 6;
+const growthMax = 64;
 
 /** Counts the failed attempts of one operation and waits between them. */
-export class Backoff {
+export class Attempts {
   private readonly signal: AbortSignal;
   private readonly options: { readonly attemptsMax: number; readonly firstDelayMs: number };
   private failures = 0;
 
-  constructor(signal: AbortSignal, options: Backoff['options']) {
+  constructor(signal: AbortSignal, options: Attempts['options']) {
     this.signal = signal;
     this.options = options;
   }
@@ -17,7 +18,8 @@ export class Backoff {
   /** Resolves when the next attempt is due. Throws `error` if there is to be none. */
   async waitAfter(error: unknown): Promise<void> {
     if (detailsOf(error).isTransient !== true || ++this.failures >= this.options.attemptsMax) throw error;
-    const delayMs = this.options.firstDelayMs * 2 ** Math.min(this.failures - 1, doublingsMax);
+    const { firstDelayMs } = this.options;
+    const delayMs = backoffMs(firstDelayMs, this.failures, growthMax * firstDelayMs);
     // After an abort, the next attempt fails with the reason.
     await setTimeout(delayMs * (0.5 + Math.random() / 2), undefined, { signal: this.signal }).catch(() => {});
   }

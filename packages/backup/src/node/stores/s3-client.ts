@@ -3,7 +3,7 @@ import type { IncomingHttpHeaders } from 'node:http';
 import { setImmediate } from 'node:timers/promises';
 import type { Logger } from '@quorate/base';
 import aws4 from 'aws4';
-import { Backoff } from './backoff.ts';
+import { Attempts } from './attempts.ts';
 import type { Credentials, CredentialsCache } from './credentials-cache.ts';
 import { type HttpClient, type HttpResponse, readText } from './http-client.ts';
 import type { S3Target } from './parse-target.ts';
@@ -78,7 +78,7 @@ export class S3Client {
 
   /** Sends a request with retries and returns its whole response. */
   async call(request: S3Request): Promise<S3Result> {
-    const backoff = this.backoffFor(request);
+    const attempts = this.attemptsFor(request);
     const hashed = { ...request, headers: { ...request.headers, ...(await bodyHeaders(request.body)) } };
     for (let timeouts = 0; ; ) {
       try {
@@ -95,7 +95,7 @@ export class S3Client {
         return { headers: response.headers, xml };
       } catch (error) {
         if (detailsOf(error).isTimeout === true) timeouts++;
-        await backoff.waitAfter(this.failure(request, error));
+        await attempts.waitAfter(this.failure(request, error));
       }
     }
   }
@@ -105,9 +105,9 @@ export class S3Client {
     return (await this.send(request)).response;
   }
 
-  backoffFor({ isPatient, signal = this.signal }: S3Request): Backoff {
+  attemptsFor({ isPatient, signal = this.signal }: S3Request): Attempts {
     const { attemptsMax, patientAttemptsMax, firstDelayMs } = this.limits;
-    return new Backoff(signal, { attemptsMax: isPatient === true ? patientAttemptsMax : attemptsMax, firstDelayMs });
+    return new Attempts(signal, { attemptsMax: isPatient === true ? patientAttemptsMax : attemptsMax, firstDelayMs });
   }
 
   /** Adds the action and the file to the message of an error. */

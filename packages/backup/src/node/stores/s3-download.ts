@@ -5,7 +5,7 @@ import { storeError, transientError } from './store-error.ts';
 /** Yields the content of a file. After a broken connection it asks for the rest of the same version. */
 export async function* download(client: S3Client, name: string): AsyncGenerator<Uint8Array> {
   const request: S3Request = { action: 'read', name, method: 'GET', isPatient: true };
-  const backoff = client.backoffFor(request);
+  const attempts = client.attemptsFor(request);
   let first: HttpResponse['headers'] = {};
   let position = 0;
   for (;;) {
@@ -19,7 +19,7 @@ export async function* download(client: S3Client, name: string): AsyncGenerator<
         throw storeError('the response has no ETag: is the endpoint the address of the S3 API?');
       for await (const chunk of response.body) {
         position += chunk.length;
-        backoff.reset();
+        attempts.reset();
         yield chunk;
       }
       if (position < Number(first['content-length'])) throw transientError('the response ends too early');
@@ -27,7 +27,7 @@ export async function* download(client: S3Client, name: string): AsyncGenerator<
     } catch (error) {
       // S3 would reject a range that starts at the end.
       if (position > 0 && position === Number(first['content-length'])) return;
-      await backoff.waitAfter(client.failure(request, error));
+      await attempts.waitAfter(client.failure(request, error));
     } finally {
       response?.discard();
     }

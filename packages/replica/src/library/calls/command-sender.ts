@@ -1,4 +1,4 @@
-import { nextUint64 } from '@quorate/base';
+import { backoffMs, nextUint64 } from '@quorate/base';
 import { batchHeaderBytes, EntryKind, type OpenSession, writeBatchHeader } from '../format/entries.ts';
 import { type Item, ItemWriter, jsonBytes } from '../format/items.ts';
 import { loadResult, type StoredResult } from '../format/values.ts';
@@ -57,7 +57,7 @@ export class CommandSender {
   /** The session that the request in flight replaces. */
   private replaces: number | undefined;
   private progressMs = 0;
-  private retryFactor = 1;
+  private retries = 0;
 
   constructor(context: NodeContext, deps: CommandSenderDeps) {
     this.context = context;
@@ -103,7 +103,7 @@ export class CommandSender {
 
   /** The previous leader may have lost the proposals. */
   leaderChanged(): void {
-    this.retryFactor = 1;
+    this.retries = 0;
     this.resend();
   }
 
@@ -114,8 +114,9 @@ export class CommandSender {
       this.queuedBytes = this.queue.reduce((sum, { command }) => sum + command.bytes.length, 0);
     }
     if (this.hasSession && this.sent.length === 0) return;
-    if (deps.clock.nowMs() - this.progressMs < this.retryFactor * settings.electionMs) return;
-    this.retryFactor = Math.min(2 * this.retryFactor, retryFactorMax);
+    const pauseMs = backoffMs(settings.electionMs, this.retries + 1, retryFactorMax * settings.electionMs);
+    if (deps.clock.nowMs() - this.progressMs < pauseMs) return;
+    this.retries++;
     this.resend();
   }
 
@@ -187,6 +188,6 @@ export class CommandSender {
 
   private noteProgress(): void {
     this.progressMs = this.context.deps.clock.nowMs();
-    this.retryFactor = 1;
+    this.retries = 0;
   }
 }

@@ -1,7 +1,7 @@
 import { messageOf, readUint32BE, type Slice } from '@quorate/base';
 import { decodeConfChange, type Entry, type RawNode, type Snapshot, type Storage } from '@quorate/raft';
 import type { SnapshotStore } from '@quorate/storage';
-import type { AppliedConfChange, AppliedEntries, StateMachine } from '../../loop/contract.ts';
+import type { AppliedConfChange, AppliedEntries, AppliedRequest, StateMachine } from '../../loop/contract.ts';
 import type { Codec } from '../api.ts';
 import {
   type BatchHeader,
@@ -49,6 +49,12 @@ interface Batch {
   offset: number;
 }
 
+const appliedRequestOf = ({ data }: Entry): AppliedRequest<true> => ({
+  idHigh: readUint32BE(data, 1),
+  idLow: readUint32BE(data, 5),
+  result: true,
+});
+
 /**
  * Applies entries to the user's machine. Each entry has the result `true`; those of its commands are in the session of
  * their node.
@@ -61,9 +67,6 @@ export class UserStateMachine implements StateMachine<true>, AppliedEntries {
   appliedBytes = 0;
   /** The size of the last snapshot on disk, and the position of its last command. */
   lastSnapshot = { bytes: 0, position: 0 };
-  idHigh = 0;
-  idLow = 0;
-  lastAppliedMs: number | undefined;
   isRestoring = false;
   /** The digest of the initial state of this node, if it has started from that state. */
   initialDigest: number | undefined;
@@ -78,24 +81,19 @@ export class UserStateMachine implements StateMachine<true>, AppliedEntries {
     this.deps = deps;
   }
 
-  get isUnfinished(): boolean {
-    return this.batch !== undefined;
-  }
-
   /** Tells whether the state is exactly that of {@link appliedIndex}. After an error of the machine it never is. */
   get isBetweenEntries(): boolean {
     return this.batch === undefined && !this.isRestoring && this.cluster.position >= this.stored.position;
   }
 
-  apply(entry: Entry, slice: Slice): true | undefined {
+  apply(entry: Entry, slice: Slice): AppliedRequest<true> | 'unfinished' | undefined {
+    if (this.batch !== undefined) return this.resume(this.batch, slice);
     const { data } = entry;
     const kind = data[0];
     if (kind === undefined) {
       this.finish(entry);
       return undefined;
     }
-    this.idHigh = readUint32BE(data, 1);
-    this.idLow = readUint32BE(data, 5);
     if (kind === EntryKind.commands) {
       const header = readBatchHeader(data);
       const session = this.cluster.nodes.expecting(header);
@@ -110,14 +108,14 @@ export class UserStateMachine implements StateMachine<true>, AppliedEntries {
     }
     this.finish(entry);
     if (kind === EntryKind.flush && data.length > entryHeaderBytes && this.isBetweenEntries) this.deps.onComparison();
-    return true;
+    return appliedRequestOf(entry);
   }
 
-  resume(slice: Slice): true | undefined {
-    const result = this.applyCommands(this.batch as Batch, slice);
+  private resume(batch: Batch, slice: Slice): AppliedRequest<true> | 'unfinished' {
+    const applied = this.applyCommands(batch, slice);
     // Under load nearly every slice ends inside an entry, so this may be the only chance for a snapshot.
-    if (result) this.deps.onApplied();
-    return result;
+    if (applied !== 'unfinished') this.deps.onApplied();
+    return applied;
   }
 
   private openSession({ index, data }: Entry): void {
@@ -140,7 +138,7 @@ export class UserStateMachine implements StateMachine<true>, AppliedEntries {
     this.cluster.version = Math.max(this.cluster.version, version);
   }
 
-  private applyCommands(batch: Batch, slice: Slice): true | undefined {
+  private applyCommands(batch: Batch, slice: Slice): AppliedRequest<true> | 'unfinished' {
     const { entry, results } = batch;
     while (batch.offset < entry.data.length) {
       const item = nextItem(batch);
@@ -150,12 +148,12 @@ export class UserStateMachine implements StateMachine<true>, AppliedEntries {
         const [clientId, sequence] = parseJson<[string, number]>(item.bytes);
         results.push(this.cluster.clients.applyOnce(clientId, sequence, () => this.applyCommand(command)));
       }
-      if (batch.offset < entry.data.length && slice.isOver()) return undefined;
+      if (batch.offset < entry.data.length && slice.isOver()) return 'unfinished';
     }
     recordBatch(batch.session, batch.header, results);
     this.batch = undefined;
     this.finish(entry);
-    return true;
+    return appliedRequestOf(entry);
   }
 
   private applyCommand(command: Item): StoredResult {
@@ -188,7 +186,6 @@ export class UserStateMachine implements StateMachine<true>, AppliedEntries {
     this.appliedIndex = index;
     this.appliedTerm = term;
     this.appliedBytes += data.length;
-    this.lastAppliedMs = this.deps.user.clock.nowMs();
     this.checkStoredPosition();
   }
 
@@ -251,12 +248,7 @@ export class UserStateMachine implements StateMachine<true>, AppliedEntries {
   }
 
   batchApplied(): void {
-    this.lastAppliedMs = undefined;
     this.deps.onApplied();
-  }
-
-  whenDiskCaughtUp(): undefined {
-    return undefined;
   }
 }
 

@@ -1,4 +1,4 @@
-import { type Clock, CodedError, delay, type Logger } from '@quorate/base';
+import { backoffMs, type Clock, CodedError, delay, type Logger } from '@quorate/base';
 
 export interface RegistryEntry {
   readonly key: string;
@@ -29,7 +29,7 @@ export interface DiscoveryRequest {
 }
 
 /** The pause between retries doubles from 2 seconds up to 2 to this power. */
-const doublingsMax = 8;
+const pauseMsMax = 256_000;
 
 /*
  *     /_etcd/registry/<token>/_config/size          the initial number of members, written by the creator of the token
@@ -127,15 +127,14 @@ class RetryLoop {
         return result;
       } catch (error) {
         if (error instanceof CodedError && error.code === 'discovery/refused') throw error;
-        this.failures++;
-        const seconds = 2 ** Math.min(this.failures, doublingsMax);
+        const pauseMs = backoffMs(2_000, ++this.failures, pauseMsMax);
         const { message } = error as Error;
         this.deps.logger.warn('retry connecting to discovery service', {
           reason,
-          backoff: `${seconds}s`,
+          backoff: `${pauseMs / 1_000}s`,
           error: message,
         });
-        await delay(this.deps.clock, seconds * 1_000);
+        await delay(this.deps.clock, pauseMs);
       }
     }
   }

@@ -94,10 +94,10 @@ export class TestMachine {
   /** Applies data as the next entry and checks that the result has the id of the request. */
   applyBytes(data: Uint8Array, id: bigint): ApplyResult {
     const { applier } = this;
-    const result = applier.apply({ index: applier.appliedIndex + 1, term: 1, data });
-    const resultId = (BigInt(applier.idHigh) << 32n) | BigInt(applier.idLow);
-    if (result === undefined || resultId !== id) throw new Error(`response to ${resultId} instead of ${id}`);
-    return result;
+    const applied = applier.apply({ index: applier.appliedIndex + 1, term: 1, data });
+    const resultId = applied && (BigInt(applied.idHigh) << 32n) | BigInt(applied.idLow);
+    if (applied === undefined || resultId !== id) throw new Error(`response to ${resultId} instead of ${id}`);
+    return applied.result;
   }
 
   range(init: Init<etcdserverpb.RangeRequest>): etcdserverpb.RangeResponse | ErrorSymbol {
