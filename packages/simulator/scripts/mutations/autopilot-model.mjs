@@ -5,7 +5,7 @@ import { edit } from './edit.mjs';
 export const autopilotModel = [
   {
     name: 'silent peers count as empty',
-    why: 'A wiped member that is cut off forms a second cluster.',
+    why: 'A wiped member that cannot reach its peers forms a second cluster.',
     edits: [edit('start/decide-start.js', "kind === 'empty'", "kind === 'empty' || kind === 'silent'")],
   },
   {
@@ -24,7 +24,7 @@ export const autopilotModel = [
   },
   {
     name: 'one other hash outvotes a member',
-    why: 'Healthy members stop beside a damaged one.',
+    why: 'Healthy members stop because one damaged member has a different hash.',
     edits: [
       edit(
         'members/judge-hashes.js',
@@ -35,17 +35,17 @@ export const autopilotModel = [
   },
   {
     name: 'outvoted member continues',
-    why: 'It serves a damaged value for ever.',
+    why: 'A member whose keys differ from the keys of the majority serves a damaged value forever.',
     edits: [edit('members/judge-hashes.js', 'others.some(hasMajority)', 'false')],
   },
   {
     name: 'disputed member sends a snapshot',
-    why: 'Its damage becomes the majority.',
+    why: 'A damaged member sends a snapshot while no majority agrees on the keys. A majority then has the damaged data.',
     edits: [edit('member/outgoing-snapshot.js', 'autopilot?.isDisputed === true', 'false')],
   },
   {
     name: 'repair deletes its own copy',
-    why: 'The files of the damaged member are gone.',
+    why: 'The repair deletes the old files of the damaged member instead of keeping them.',
     edits: [
       edit(
         'start/repair-journal.js',
@@ -56,17 +56,17 @@ export const autopilotModel = [
   },
   {
     name: 'former leader forwards its decision',
-    why: 'The next leader carries out a change that was decided on an old view.',
+    why: 'The next leader executes a membership change that the former leader chose with outdated information.',
     edits: [edit('member/make-autopilot.js', 'proposeAsLeader(change, term,', 'proposeAsLeader(change, undefined,')],
   },
   {
     name: 'repairs overlap',
-    why: 'A member is removed although its successor cannot be added.',
+    why: 'The leader removes the old id of a member, although it cannot add the new id yet.',
     edits: [edit('members/decide-change.js', 'blocking.length > 0', '(former === undefined && blocking.length > 0)')],
   },
   {
     name: 'files are moved without a majority',
-    why: 'A damaged member gives up files that a recovery may need.',
+    why: 'A damaged member moves its files aside while the cluster has no majority. A recovery may need these files.',
     edits: [
       edit('start/place-search.js', '!(await diagnosis.hasMajority(running))', 'false'),
       edit('start/decide-start.js', 'isOneOfTwo && view.damage === undefined', 'isOneOfTwo || !isLeader(newest)'),

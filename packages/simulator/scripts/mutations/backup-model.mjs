@@ -5,17 +5,17 @@ import { edit } from './edit.mjs';
 export const backupModel = [
   {
     name: 'ended timeline expires at once',
-    why: 'A machine that returns empty after a long pause deletes the history before it.',
+    why: 'A cluster starts with empty data after a long pause. The job at once deletes the backup of the earlier history.',
     edits: [edit('job/retention.js', 'if (isOver)', 'if (true)')],
   },
   {
     name: 'last state of a history expires',
-    why: 'The backup of an empty cluster replaces the only one with data.',
+    why: 'The job keeps the backup of an empty cluster, and deletes the only backup that has data.',
     edits: [edit('job/retention.js', 'usable.length > 0 && (', 'false && (')],
   },
   {
     name: 'retention follows the wall clock',
-    why: 'A clock that jumps a year ahead deletes the history.',
+    why: 'If the clock jumps a year ahead, the job deletes the saved history.',
     edits: [
       edit('job/clocks.js', 'startRunMs - clock.nowMs()', 'startRunMs - clock.wallMs()'),
       edit('job/clocks.js', 'this.clock.nowMs() + this.offsetMs', 'this.clock.wallMs() + this.offsetMs'),
@@ -24,17 +24,17 @@ export const backupModel = [
   },
   {
     name: 'pause counts in full',
-    why: 'A clock that is set ahead between two runs deletes the history.',
+    why: 'If the clock is set ahead between two runs of the job, the job deletes the saved history.',
     edits: [edit('job/retention.js', 'Math.min(wallMs, retentionMs * pauseShare)', 'wallMs')],
   },
   {
     name: 'age of a snapshot follows the wall clock',
-    why: 'A clock that was ahead for seconds stops all snapshots.',
+    why: 'If the clock showed a future time for a few seconds, the job saves no more snapshots.',
     edits: [edit('job/snapshot-keeper.js', 'deps.run.next() - last.runMs', 'deps.wall.read().wallMs - last.timeMs')],
   },
   {
     name: 'snapshots are ordered by the wall clock',
-    why: 'A deleted user comes back.',
+    why: 'A restore uses an older snapshot, so a deleted user exists again.',
     edits: [edit('catalog/timeline.js', 'comparePlaces(a, b) || a.timeMs', 'a.high - b.high || a.timeMs')],
   },
   {
@@ -55,27 +55,27 @@ export const backupModel = [
   },
   {
     name: 'timeline that grows stays a predecessor',
-    why: 'A restore takes the other one of two clusters with equal ids.',
+    why: 'Two clusters with equal ids share a target, and a restore uses the timeline of the wrong cluster.',
     edits: [edit('catalog/succession.js', ' && end.runMs <= runMs && end.revision <= revision', '')],
   },
   {
     name: 'new timeline follows all others',
-    why: 'After a restart, the cluster of a stopped job is no longer offered.',
+    why: 'A new timeline counts as the successor of all other timelines. So a restore no longer offers another cluster whose job is stopped.',
     edits: [edit('job/choose-timeline.js', 'likely.length === 1 ? [...likely] : []', '[...latest]')],
   },
   {
     name: 'copies of a cluster keep one timeline',
-    why: 'Two healthy jobs write a timeline that cannot be restored.',
+    why: 'Two jobs write the changes of two copies of a cluster into one timeline. Both jobs report that they are healthy, but the timeline cannot be restored.',
     edits: [edit('job/target-keeper.js', 'await this.divergence.find(found)', '[]')],
   },
   {
     name: 'missing files are not noticed',
-    why: 'A job without its snapshot stays healthy.',
+    why: 'A job reports that it is healthy, although its snapshot is missing from the target.',
     edits: [edit('job/target-keeper.js', 'snapshots.takePeriod(period);', '')],
   },
   {
     name: 'stop does not wait for users',
-    why: 'A change of users before SIGTERM is dropped.',
+    why: 'The job does not save a change of users that happened shortly before SIGTERM.',
     edits: [edit('job/open-timeline.js', 'Math.min(writer.savedUntilMs, snapshots.usersMs)', 'writer.savedUntilMs')],
   },
 ].map((mutation) => ({ ...mutation, name: `backup: ${mutation.name}`, seeds: 200, model: 'backup' }));

@@ -4,27 +4,27 @@ import { edit } from './edit.mjs';
 const bugs = [
   {
     name: 'revision of a watch is the end of its batch',
-    why: 'A program that leaves its loop and resumes loses the rest of the batch.',
+    why: 'A program leaves its loop in the middle of a batch of events. When the program resumes the watch, it misses the rest of the batch.',
     edits: [edit('watch/watch.js', 'Math.min(event.revision, next.revision - 1)', 'batch.revision')],
   },
   {
     name: 'watch continues in a restored cluster',
-    why: 'Watches fall silent or mix two histories, and mirrors stay wrong.',
+    why: 'Watches report no more events, or mix the events of two histories. Mirrors keep wrong data.',
     edits: [edit('watch/watch.js', 'if (history.isEmpty)', 'if (true)')],
   },
   {
     name: 'watch compares only id and revision',
-    why: 'It overlooks a restored cluster that has passed the old revision.',
+    why: 'The watch does not detect a restore if the restored cluster has already reached a higher revision.',
     edits: [edit('watch/seen-history.js', 'if (change === undefined)', 'if (true)')],
   },
   {
     name: 'mirror keeps the revision of the old cluster',
-    why: 'It claims to contain writes that it lacks.',
+    why: 'The revision of the mirror is too high, so the mirror seems to contain writes that it lacks.',
     edits: [edit('mirror/mirror.js', 'this.appliedRevision = revision;', '')],
   },
   {
     name: 'write waits only a second for a watch',
-    why: 'After a longer time without a leader, the watch misses the write.',
+    why: 'If the cluster has no leader for more than a second, the client sends a write before its watch exists. The watch misses the write.',
     edits: [
       edit(
         'watch/watch.js',
@@ -40,22 +40,22 @@ const bugs = [
   },
   {
     name: 'ended watch delivers the rest of its batch',
-    why: 'A former leader goes on working.',
+    why: 'A program gets events after its watch has ended. For example, it continues to work after it has lost an election.',
     edits: [edit('watch/watch.js', 'this.queue.clear();\n        this.batch = undefined;', 'this.queue.clear();')],
   },
   {
     name: 'aborted watch delivers its queue',
-    why: 'A former leader goes on working.',
+    why: 'A program gets events after it has aborted its watch. For example, it continues to work after it has lost an election.',
     edits: [edit('watch/watch.js', 'this.stop(reason)', 'this.finish(reason)')],
   },
   {
     name: 'condition of a lock depends on the namespace',
-    why: 'The writes of the holder fail in other namespaces.',
+    why: 'If the holder of a lock uses the condition of the lock in another namespace, its writes fail.',
     edits: [edit('keys/compare.js', 'condition[fixedComparisons]', 'undefined')],
   },
   {
     name: 'closed client accepts a grant',
-    why: 'The renewals keep the process alive.',
+    why: 'A lease is granted after the client was closed. The renewals of this lease prevent the process from exiting.',
     edits: [edit('leases/leases.js', 'this.isClosed = true;', '')],
   },
 ];

@@ -5,7 +5,7 @@ import { edit } from './edit.mjs';
 export const client = [
   {
     name: 'client trusts an expired lease',
-    why: 'It believes that it has a lock that another client has by now.',
+    why: 'The client believes that it holds a lock, but another client holds the lock now.',
     seeds: 60,
     edits: [edit('leases/lease.js', 'this.ttl * 1000 - elapsedMs', 'this.ttl * 4000 - elapsedMs')],
   },
@@ -19,13 +19,13 @@ export const client = [
   },
   {
     name: 'client resumes a watch one revision too late',
-    why: 'It loses the change that happened right after the last one that it has seen.',
+    why: 'The client misses the change that directly follows the last received change.',
     seeds: 30,
     edits: [edit('watch/watch-position.js', 'this.repeated = this.arrived;', 'this.next += this.next > 0 ? 1 : 0;')],
   },
   {
     name: 'client keeps deleted keys when it lists again',
-    why: 'Its copy has keys that were deleted in the compacted history.',
+    why: 'After a compaction, the client reads all keys again. Its local copy still has keys that were deleted in the compacted revisions.',
     seeds: 200,
     edits: [edit('mirror/mirror.js', 'this.loading = new SortedEntries();', 'this.loading = this.entries;')],
   },

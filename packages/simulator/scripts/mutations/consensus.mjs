@@ -5,13 +5,13 @@ import { edit } from './edit.mjs';
 export const consensus = [
   {
     name: 'follower applies before commit',
-    why: 'Another leader may overwrite entries that the leader has sent to one member only.',
+    why: 'The follower applies entries that only it has received. Another leader may overwrite these entries.',
     seeds: 100,
     edits: [edit('log/raft-log.js', 'this.commitTo(Math.min(committed, lastNew));', 'this.commitTo(lastNew);')],
   },
   {
     name: 'heartbeat commits entries that do not match',
-    why: 'The last entries of an isolated member may differ from those of the leader.',
+    why: 'A member that was isolated commits its last entries, although they may differ from the entries of the leader.',
     seeds: 20,
     edits: [
       edit(
@@ -23,7 +23,7 @@ export const consensus = [
   },
   {
     name: 'vote for an outdated log',
-    why: 'A leader without all committed entries overwrites them.',
+    why: 'A candidate that lacks committed entries becomes the leader, and overwrites these entries.',
     seeds: 100,
     edits: [edit('core/election.js', 'canVote && raft.log.isUpToDate(message.logTerm, message.index)', 'canVote')],
   },
@@ -49,7 +49,7 @@ export const consensus = [
   },
   {
     name: 'read index context is reused',
-    why: 'A late response to an earlier request counts for the current one, whose index is higher.',
+    why: 'A late response to an earlier read request counts as the response to the current request. The current request needs a higher index.',
     seeds: 20,
     script: 'stale-leader',
     edits: [
@@ -62,7 +62,7 @@ export const consensus = [
   },
   {
     name: 'read is confirmed by an earlier heartbeat response',
-    why: 'The member that was leader at the earlier request may not be leader any more.',
+    why: 'The response only proves that the member was the leader at an earlier time. Another member may be the leader now.',
     seeds: 150,
     script: 'stale-leader',
     edits: [
@@ -93,7 +93,7 @@ export const consensus = [
   },
   {
     name: 'request IDs restart with each process',
-    why: 'After a restart, an entry of the previous process completes another request of the new one.',
+    why: 'After a restart, an entry from before the restart completes a new request that has the same ID.',
     seeds: 250,
     edits: [
       edit(
@@ -105,7 +105,7 @@ export const consensus = [
   },
   {
     name: 'request IDs are equal on all members',
-    why: 'An entry of another member completes a request that is not applied yet.',
+    why: 'An entry of another member completes a local request with the same ID, although that request is not applied yet.',
     seeds: 20,
     edits: [
       edit('member/make-replica.js', 'new RequestIds(storage.memberId, deps.clock.wallMs())', 'new RequestIds(0n, 0)'),

@@ -12,7 +12,7 @@ const commitsBatchAtOnce = edit(
 export const durability = [
   {
     name: 'follower acknowledges before fsync',
-    why: 'After a power loss the follower lacks entries that the leader counted as stored there.',
+    why: 'After a power loss, the follower lacks entries that the leader has counted as stored on that follower.',
     seeds: 50,
     edits: [edit('loop/replica.js', 'const sendsBeforeSync = this.role.isLeader;', 'const sendsBeforeSync = true;')],
   },
@@ -24,7 +24,7 @@ export const durability = [
   },
   {
     name: 'term and vote are not synced',
-    why: 'After a power loss the member votes for a second candidate in the same term, which elects two leaders.',
+    why: 'After a power loss, the member votes for a second candidate in the same term. So the term gets two leaders.',
     seeds: 100,
     edits: [
       edit(
@@ -59,7 +59,7 @@ export const durability = [
   },
   {
     name: 'consistent index is stored without its data',
-    why: 'The index of an entry is in one transaction and its writes are in the next: a crash in between loses the writes.',
+    why: 'The member commits the index of an entry in one transaction, and the writes of the entry in the next transaction. A crash between the two loses the writes.',
     seeds: 100,
     edits: [
       edit(
@@ -100,7 +100,7 @@ export const durability = [
   },
   {
     name: 'torn last record is an error',
-    why: 'A power loss during a log write leaves a torn record. A member that treats it as corruption never starts again.',
+    why: 'A power loss during a log write leaves an incomplete (torn) record. The member treats this record as corruption, and never starts again.',
     seeds: 250,
     edits: [
       edit('wal/wal.js', "if (!hasCode(error, 'wal/unexpected-eof'))\n                throw error;", 'throw error;'),
@@ -120,7 +120,7 @@ export const durability = [
   },
   {
     name: 'new log segment without a synced directory',
-    why: 'A power loss removes the whole segment, with all acknowledged entries in it.',
+    why: 'A power loss removes the new segment file, with all its acknowledged entries.',
     seeds: 20,
     edits: [edit('wal/segment-writer.js', 'await this.disk.syncDirectory(directory);', '')],
   },
@@ -146,13 +146,13 @@ export const durability = [
   },
   {
     name: 'meta page is written before its pages are synced',
-    why: 'With one sync for both, the disk may store the meta page first: it then refers to old pages.',
+    why: 'The data pages and the meta page share one sync, so the disk may store the meta page first. After a power loss, the meta page refers to pages with old content.',
     seeds: 150,
     edits: [edit('dist/write-pages.js', 'await file.datasync();', '')],
   },
   {
     name: 'database commit without a sync',
-    why: 'After a snapshot the member deletes old log entries, and a power loss removes them from the database as well.',
+    why: 'After a snapshot, the member deletes old log entries. A power loss then removes the writes of these entries from the database too.',
     seeds: 50,
     edits: [
       edit('bbolt/dist/database.js', 'await file.datasync();\n        const { rebalanceMs }', 'const { rebalanceMs }'),
@@ -160,7 +160,7 @@ export const durability = [
   },
   {
     name: 'defragmentation commits an old index',
-    why: 'The commit before the copy has the index of the previous commit: after a crash its entries are applied again.',
+    why: 'The commit before a defragmentation stores the consistent index of the previous commit. After a crash, the member applies some entries twice.',
     seeds: 250,
     edits: [
       edit(
@@ -183,7 +183,7 @@ export const durability = [
   },
   {
     name: 'concurrent defragmentations',
-    why: 'Each replaces the file, and commits in between go to a file that is deleted.',
+    why: 'Both defragmentations replace the database file. Commits between the two replacements go to a file that is then deleted.',
     seeds: 100,
     edits: [
       edit(

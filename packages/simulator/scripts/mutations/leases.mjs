@@ -11,7 +11,7 @@ export const leases = [
   },
   {
     name: 'expired lease is renewed',
-    why: 'The log already contains its revocation, so the client loses a lease that it has just renewed.',
+    why: 'The log already contains the revocation of the lease. So the client loses a lease that it has just renewed.',
     seeds: 450,
     edits: [
       edit(
@@ -23,7 +23,7 @@ export const leases = [
   },
   {
     name: 'old leader forwards revocations',
-    why: 'The new leader has renewed leases that the old one considered expired while its disk stalled.',
+    why: 'While its disk stalls, the old leader considers leases expired. It then revokes them, although the new leader has renewed them.',
     seeds: 100,
     script: 'stalled-leader-disk',
     edits: [
@@ -36,13 +36,13 @@ export const leases = [
   },
   {
     name: 'old leader revokes leases after its demotion',
-    why: 'It keeps the expiry times from its last term, and the other members forward its revocations.',
+    why: 'The old leader still uses the expiry times from its term. Its revocations are forwarded to the new leader.',
     seeds: 20,
     edits: [edit('member/leadership.js', 'if (!role.isLeader)\n            this.deps.expiry.demote();', '')],
   },
   {
     name: 'new leader keeps the expiry times of the grants',
-    why: 'The log contains no renewals, so a new leader must extend all leases. Otherwise leases in use expire.',
+    why: 'The log contains no renewals, so a new leader must extend all leases. With the bug, leases expire although clients renew them.',
     seeds: 20,
     edits: [
       edit(
@@ -76,7 +76,7 @@ export const leases = [
   },
   {
     name: 'follower renews leases itself',
-    why: 'Only the leader knows when leases expire.',
+    why: 'The leader does not learn of the renewal, so the lease expires too early.',
     seeds: 50,
     edits: [
       edit(
@@ -98,7 +98,7 @@ export const leases = [
   },
   {
     name: 'leases are restored after the keys',
-    why: 'The keys find no lease to attach to, so on this member they remain when the lease expires.',
+    why: 'The member cannot attach the keys to their leases. So the keys remain on this member when the lease expires.',
     seeds: 20,
     edits: [edit('mvcc/store.js', 'if (lease === 0n || this.leases?.has(lease) !== true)', 'if (true)')],
   },
@@ -122,7 +122,7 @@ export const leases = [
   },
   {
     name: 'new leader ignores checkpoints',
-    why: 'Leases never expire when leaders change more often than the TTL.',
+    why: 'A lease never expires if the time between leader changes is shorter than its TTL.',
     seeds: 60,
     edits: [
       edit(

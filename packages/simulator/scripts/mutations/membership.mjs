@@ -11,7 +11,7 @@ const withoutLostLogGuard = edit(
 export const membership = [
   {
     name: 'membership comes from two sources',
-    why: 'After a restart raft has the voters of the last snapshot, while the database has those of later changes.',
+    why: 'After a restart, Raft has the voters of the last snapshot, but the database also contains later membership changes.',
     seeds: 200,
     edits: [
       edit(
@@ -23,13 +23,13 @@ export const membership = [
   },
   {
     name: 'membership change is validated again after a restart',
-    why: 'A change that was rejected becomes valid with the later membership, so this member gets other voters than the rest.',
+    why: 'A change that was rejected is valid with the later member list. So this member gets different voters than the other members.',
     seeds: 250,
     edits: [edit('member/member-state-machine.js', 'if (entry.index > backend.consistentIndex) {', 'if (true) {')],
   },
   {
     name: 'snapshot contains a later membership',
-    why: 'The receiver applies the membership changes in between again.',
+    why: 'The member list of the snapshot is newer than its database. So the receiver applies some membership changes twice.',
     seeds: 200,
     edits: [
       edit(
@@ -41,7 +41,7 @@ export const membership = [
   },
   {
     name: 'message for a former member is accepted',
-    why: 'A node that has become another member receives messages for a log that it does not have.',
+    why: 'A new member runs at the address of a removed member, and accepts messages that are meant for the removed member.',
     seeds: 150,
     script: 'replaced-member',
     edits: [
@@ -52,21 +52,21 @@ export const membership = [
   },
   {
     name: 'wiped member votes',
-    why: 'With a lagging minority it elects a leader that lacks acknowledged writes.',
+    why: 'The wiped member and a minority that lags behind elect a leader that lacks acknowledged writes.',
     seeds: 50,
     script: 'wiped-member',
     edits: [withoutLostLogGuard],
   },
   {
     name: 'wiped member votes after a restart',
-    why: 'Its directory is no longer empty, but it still lacks the log.',
+    why: 'The member votes because its directory is no longer empty, although it still lacks the lost entries.',
     seeds: 100,
     script: 'wiped-member',
     edits: [edit('bootstrap/open-storage.js', 'await files.logStatusFile.load()', "{ kind: 'complete' }")],
   },
   {
     name: 'wiped member follows a leader of its lost terms',
-    why: 'The leader counts entries that the member no longer has, and never sends them again.',
+    why: 'The leader believes that the member still has the entries that it acknowledged before the wipe. So the leader never sends these entries again.',
     seeds: 200,
     edits: [edit('lost-log/lost-log-guard.js', 'if (term <= lostTerm) {', 'if (false) {')],
   },
@@ -84,7 +84,7 @@ export const membership = [
   },
   {
     name: 'removed member is not notified',
-    why: 'A member that was down when it was removed keeps its old state, campaigns for election and serves stale reads.',
+    why: 'A member was down when it was removed. After its restart, the member campaigns and serves stale reads.',
     seeds: 150,
     edits: [
       edit(

@@ -11,7 +11,7 @@ export const permissions = [
   },
   {
     name: 'permissions are stale after a snapshot',
-    why: 'The member checks old users and roles, and accepts or rejects other requests than the rest.',
+    why: 'The member uses old users and roles. So it accepts or rejects different requests than the other members.',
     seeds: 1000,
     edits: [edit('auth/auth-store.js', 'this.permissions.clearCache();', '')],
   },
@@ -23,7 +23,7 @@ export const permissions = [
   },
   {
     name: 'tokens stay valid after a snapshot',
-    why: 'The password of the user may have changed. This member still accepts tokens of the old one.',
+    why: 'The snapshot may contain a new password for a user. The member still accepts tokens that were issued for the old password.',
     seeds: 300,
     edits: [edit('auth/auth-store.js', 'this.deps.tokens?.allInvalidated();', '')],
   },

@@ -10,27 +10,27 @@ export const replicaModel = [
   },
   {
     name: 'batch overtakes a lost one',
-    why: 'The lost commands count as applied.',
+    why: 'A batch is lost, and the next batch is applied. The commands of the lost batch then count as applied.',
     edits: [edit('state/node-sessions.js', 'sequence === session.sequence + 1', 'sequence > session.sequence')],
   },
   {
     name: 'snapshot lacks the clients',
-    why: 'A node that has restored it applies a retried command again.',
+    why: 'A node that has restored the snapshot applies a retried command a second time.',
     edits: [edit('state/cluster-state.js', 'clients = this.clients.list()', 'clients = []')],
   },
   {
     name: 'read has no barrier',
-    why: 'A node that is cut off returns old state.',
+    why: 'A read does not wait for a confirmation by the leader. So an isolated node returns old state.',
     edits: [edit('calls/when-readable.js', 'loop.linearizableRead({', '((pending) => pending.readable())({')],
   },
   {
     name: 'sent command counts as refused',
-    why: 'A caller that proposes it again has it applied twice.',
+    why: 'The error wrongly says that the command cannot be applied. If the caller proposes the command again, it is applied twice.',
     edits: [edit('calls/command-sender.js', 'call.mayBeApplied = true;', '')],
   },
   {
     name: 'wiped node counts as complete',
-    why: 'It votes and acknowledges without its log.',
+    why: 'The node votes and acknowledges entries, although it has lost its log.',
     edits: [edit('library/open-files.js', "? 'unverified' :", "? 'complete' :")],
   },
 ].map((mutation) => ({ ...mutation, name: `replica library: ${mutation.name}`, seeds: 200, model: 'replica' }));

@@ -5,7 +5,7 @@ import { edit, withoutCopyChecks } from './edit.mjs';
 export const snapshots = [
   {
     name: 'snapshot is recorded before the database commit',
-    why: 'The member deletes older log entries, and after a crash the database still needs them.',
+    why: 'The member deletes log entries whose writes are not committed in the database. After a crash, the member needs these entries.',
     seeds: 20,
     edits: [edit('member/database-snapshots.js', 'await backend.commit();', '')],
   },
@@ -24,7 +24,7 @@ export const snapshots = [
   },
   {
     name: 'snapshot is acknowledged before it is durable',
-    why: 'The leader counts its entries as stored there, and a crash removes them.',
+    why: 'The leader counts the entries of the snapshot as stored on the follower, but a crash of the follower removes them.',
     seeds: 300,
     edits: [
       edit(
@@ -36,7 +36,7 @@ export const snapshots = [
   },
   {
     name: 'second snapshot does not wait for the first',
-    why: 'The member installs two snapshots at a time, and the older one may finish last.',
+    why: 'The member installs two snapshots at a time, and the older snapshot may finish last.',
     seeds: 300,
     script: 'two-snapshots',
     edits: [
@@ -58,7 +58,7 @@ export const snapshots = [
   },
   {
     name: 'entries are applied during a snapshot installation',
-    why: 'They change the state that is about to be replaced, and the new state lacks them.',
+    why: 'The entries change the old state, which the snapshot then replaces. The new state lacks these entries.',
     seeds: 50,
     edits: [
       edit(
@@ -70,7 +70,7 @@ export const snapshots = [
   },
   {
     name: 'lessor keeps the old leases after a snapshot',
-    why: 'The member has leases that expired while it was isolated, and lacks those that were granted.',
+    why: 'The member keeps leases that expired while it was isolated, and lacks the leases that were granted in that time.',
     seeds: 20,
     edits: [edit('member/member-state.js', 'this.lessor.restore(backend);', '')],
   },
@@ -89,7 +89,7 @@ export const snapshots = [
   },
   {
     name: 'snapshot is installed during a defragmentation',
-    why: 'The defragmentation then replaces the new database with the old one.',
+    why: 'The defragmentation then replaces the new database with a copy of the old database.',
     seeds: 2000,
     edits: [edit('bootstrap/open-database.js', 'await old?.retire();', ''), ...withoutCopyChecks],
   },
@@ -118,7 +118,7 @@ export const snapshots = [
   },
   {
     name: 'interrupted compaction is hashed',
-    why: 'After a snapshot or crash during a compaction, the hash lacks the deleted revisions, and a correct member counts as corrupt.',
+    why: 'A snapshot or a crash interrupts a compaction. The hash then lacks the revisions that are already deleted, so a correct member counts as corrupt.',
     seeds: 250,
     edits: [
       edit('mvcc/store.js', 'this.compactor.schedule(scheduled);', 'this.compactor.schedule(scheduled, compacted);'),
@@ -132,7 +132,7 @@ export const snapshots = [
   },
   {
     name: 'pages of a saved snapshot are reused',
-    why: 'The reader is slow and the database continues to change, so later chunks contain newer pages.',
+    why: 'A client reads a snapshot slowly while the database changes. So the later parts of the snapshot contain newer pages.',
     seeds: 450,
     edits: [
       edit(
@@ -144,7 +144,7 @@ export const snapshots = [
   },
   {
     name: 'restored member uses the voters of the backup',
-    why: 'A restored database contains the voters of the old cluster, and raft waits for them forever.',
+    why: 'A restored database contains the voters of the old cluster, and Raft waits for these voters forever.',
     seeds: 40,
     edits: [
       edit(
@@ -161,7 +161,7 @@ export const snapshots = [
   },
   {
     name: 'scheduled compaction of a restored database is skipped',
-    why: 'A watch of the old cluster receives events of the restored one instead of a compaction error.',
+    why: 'A watch of the old cluster receives events of the restored cluster instead of a compaction error.',
     seeds: 40,
     edits: [
       edit(

@@ -7,31 +7,31 @@ const alarmsTest = 'autopilot/dist/alarms/alarms.test.js';
 export const space = [
   {
     name: 'live data counts as history',
-    why: 'A database that is 75% full loses all its history.',
+    why: 'If current values fill 75% of the quota, the autopilot compacts the whole history.',
     test: 'autopilot/dist/space/decide-compaction.test.js',
     edits: [edit('space/decide-compaction.js', 'superseded.bytes >= freeBytes', 'true')],
   },
   {
     name: 'client that compacts is overtaken',
-    why: 'The watches of Kubernetes lose their revisions.',
+    why: 'The autopilot compacts although a client such as Kubernetes compacts regularly. The watches of that client lose revisions that they need.',
     test: 'autopilot/dist/space/decide-compaction.test.js',
     edits: [edit('space/decide-compaction.js', 'clientCompacts ? isFull(', 'false ? isFull(')],
   },
   {
     name: 'alarm of a member that is down stays',
-    why: 'NOSPACE never ends.',
+    why: 'The NOSPACE alarm of a member that is down is never disarmed.',
     test: alarmsTest,
     edits: [edit('alarms/no-space-alarms.js', '?.isConnected !== false', '?.isConnected !== null')],
   },
   {
     name: 'CORRUPT ends without a majority',
-    why: 'Writes continue on data that may be wrong.',
+    why: 'The autopilot disarms the alarm although no majority has equal keys. Writes continue on data that may be wrong.',
     test: alarmsTest,
     edits: [edit('alarms/corrupt-alarms.js', "verdict !== 'agrees'", 'false')],
   },
   {
     name: 'CORRUPT from before a restore ends',
-    why: 'All members serve the same wrong data.',
+    why: 'All members were restored from a damaged member. The autopilot disarms the alarm, and all members serve the same wrong data.',
     test: alarmsTest,
     edits: [edit('alarms/corrupt-alarms.js', '!cluster.isRemoved(id)', 'false')],
   },

@@ -5,7 +5,7 @@ import { edit } from './edit.mjs';
 export const store = [
   {
     name: 'previous value is read after the put',
-    why: 'The response contains the new value instead of the previous one.',
+    why: 'The response contains the new value instead of the previous value.',
     seeds: 20,
     edits: [
       edit('mvcc/store.js', 'return call.prevKv ? prevKv : undefined;', 'return call.prevKv ? record : undefined;'),
@@ -13,7 +13,7 @@ export const store = [
   },
   {
     name: 'nested compare sees writes of the transaction',
-    why: 'All compares use the state before the transaction, including those of nested transactions.',
+    why: 'A compare in a nested transaction sees earlier writes of the same transaction. All compares must use the state before the transaction.',
     seeds: 20,
     edits: [
       edit(
@@ -27,7 +27,7 @@ export const store = [
   },
   {
     name: 'failed transaction keeps some writes',
-    why: 'A range at a compacted or future revision fails the transaction after earlier operations were executed.',
+    why: 'A range at a compacted or future revision makes the transaction fail, but the earlier writes of the transaction remain.',
     seeds: 20,
     edits: [
       edit('mvcc/txn.js', 'error = precheckRange(run.store, requestRange.revision);', 'error = undefined;'),
@@ -55,7 +55,7 @@ export const store = [
   },
   {
     name: 'ranges in transactions depend on the member',
-    why: 'Members without a waiting client skip ranges, and with them the error that rolls back the transaction elsewhere.',
+    why: 'A member without a waiting client skips the ranges of a transaction. If a range fails, only the other members roll back the transaction.',
     seeds: 20,
     edits: [
       edit(
@@ -67,7 +67,7 @@ export const store = [
   },
   {
     name: 'compaction is lost in a crash',
-    why: 'After a restart the member serves revisions that it has only partly.',
+    why: 'After a restart, the member serves revisions whose data it has partly deleted.',
     seeds: 50,
     edits: [
       edit(
@@ -79,7 +79,7 @@ export const store = [
   },
   {
     name: 'compaction removes the tombstone at its revision',
-    why: 'A watch from the compacted revision on never receives the delete event.',
+    why: 'A watch that starts at the revision of the compaction never receives the delete event of that revision.',
     seeds: 250,
     edits: [
       edit('key-index/key-index.js', 'if (main < atMain && !isLive) {', 'if (main <= atMain && !isLive) {'),
@@ -92,7 +92,7 @@ export const store = [
   },
   {
     name: 'revision decreases after a compaction and a crash',
-    why: 'A compaction at the newest revision removes its tombstone, and after a restart the revision is that of the last remaining key.',
+    why: 'The newest revision is a delete, and a compaction removes its tombstone. After a restart, the member has the lower revision of the last remaining key.',
     seeds: 250,
     edits: [
       edit('key-index/key-index.js', 'if (main < atMain && !isLive) {', 'if (main <= atMain && !isLive) {'),
@@ -105,7 +105,7 @@ export const store = [
   },
   {
     name: 'compacted revisions can be read',
-    why: 'The remains of a compacted revision look like a valid response.',
+    why: 'A read at a compacted revision returns incomplete data instead of an error.',
     seeds: 20,
     edits: [
       edit(
@@ -117,7 +117,7 @@ export const store = [
   },
   {
     name: 'key keeps the lease of an earlier put',
-    why: 'When the earlier lease expires, it deletes a key that has another lease now.',
+    why: 'When the earlier lease expires, the member deletes a key that has another lease now.',
     seeds: 20,
     edits: [edit('mvcc/store.js', 'if (from !== 0n)\n            leases.detach(from, key);', '')],
   },

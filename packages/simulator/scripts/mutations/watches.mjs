@@ -17,7 +17,7 @@ export const watches = [
   },
   {
     name: 'watch from the current revision misses it',
-    why: 'A watch that starts at the newest revision counts as one that waits for the next.',
+    why: 'A watch that starts at the newest revision does not receive the events of that revision.',
     seeds: 50,
     edits: [
       edit(
@@ -29,7 +29,7 @@ export const watches = [
   },
   {
     name: 'watch of a future revision receives earlier events',
-    why: 'It counts as synchronized and receives events from before its start revision.',
+    why: 'The member treats the watch as up to date, and sends it events from before its start revision.',
     seeds: 20,
     edits: [edit('watch/watch-hub.js', 'if (watcher.nextRevision > revision)\n                continue;', '')],
   },
@@ -41,7 +41,7 @@ export const watches = [
   },
   {
     name: 'previous value of a watch event is its own value',
-    why: 'The member reads it at the revision of the event instead of the one before.',
+    why: 'The member reads the previous value at the revision of the event, instead of the revision before the event.',
     seeds: 20,
     edits: [
       edit(
@@ -73,7 +73,7 @@ export const watches = [
   },
   {
     name: 'watch repeats events after a snapshot',
-    why: 'A synchronized watch receives again the events that it received before the snapshot.',
+    why: 'After the member has installed a snapshot, a watch that was up to date receives earlier events again.',
     seeds: 50,
     edits: [
       edit(
@@ -85,7 +85,7 @@ export const watches = [
   },
   {
     name: 'watch skips the events of a snapshot',
-    why: 'A synchronized watch resumes after the snapshot, without the events that the snapshot contained.',
+    why: 'After the member has installed a snapshot, a watch that was up to date misses the events in that snapshot.',
     seeds: 50,
     edits: [
       edit(
@@ -97,13 +97,13 @@ export const watches = [
   },
   {
     name: 'watch ignores the compaction of a snapshot',
-    why: 'The new history lacks the revisions that the watch needs, and the watch receives only the rest.',
+    why: 'The installed snapshot lacks compacted revisions that the watch needs. The watch receives the later events instead of an error.',
     seeds: 300,
     edits: [edit('watch/watch-hub.js', 'this.compacted(history.compactRevision);', '')],
   },
   {
     name: 'watches keep the old store after a snapshot',
-    why: 'They read the history of a database that nobody updates any more.',
+    why: 'The watches read the old database, which gets no more changes.',
     seeds: 20,
     edits: [edit('member/member-parts.js', 'hub.restore(state.store);', '')],
   },

@@ -74,7 +74,7 @@ test('Section 5.2: servers begin as followers and remain followers while they re
   assert.deepEqual([server.state, server.term], ['StateFollower', 1]);
 });
 
-test('Section 5.2: a winner sends a message to all others at once, and no other election begins', () => {
+test('Section 5.2: the winner of an election sends a message to all other servers at once, and no other election begins', () => {
   const cluster = new PaperCluster({ logs: emptyLogs(3) });
   cluster.elect(1n);
   assert.deepEqual(
@@ -93,7 +93,7 @@ test('Section 5.2: a candidate ignores a leader of an older term', () => {
   assert.deepEqual([server.state, server.term, server.leader], ['StateCandidate', 5, 0n]);
 });
 
-test('Section 5.2: a split vote leaves its term without a leader, and the next term has one', () => {
+test('Section 5.2: a split vote leaves its term without a leader, and the next term has a leader', () => {
   const cluster = new PaperCluster({ logs: emptyLogs(4) });
   splitVote(cluster, 1n, 2n);
   assert.deepEqual(cluster.leaders, []);
@@ -118,7 +118,7 @@ test('Section 5.2, as etcd does: a candidate that cannot win any more becomes a 
   assert.deepEqual([server.state, server.term, server.leader], ['StateFollower', 1, 0n]);
 });
 
-test('Section 5.2: votes of an earlier election are not valid in the next one', () => {
+test('Section 5.2: votes of an earlier election are not valid in the next election', () => {
   const server = new Peer(1n, { voters: [1n, 2n, 3n, 4n, 5n] });
   server.campaign();
   server.receive(grantVote(2n, 1));
@@ -139,7 +139,7 @@ test('Section 5.2: equal timeouts split the vote again and again', () => {
   }
 });
 
-test('Section 5.2: with different timeouts one server is the first and wins before the others begin', () => {
+test('Section 5.2: with different timeouts one server times out first, and wins before the other servers start an election', () => {
   const drawn: Record<number, number> = { 1: 5, 2: 2, 3: 8 };
   const optionsOf = (id: bigint) => ({ random: () => fractionOf(drawn[Number(id)] ?? 0) });
   const cluster = new PaperCluster({ logs: emptyLogs(3), optionsOf });
@@ -202,7 +202,7 @@ test('Section 5.6: after a crash of the leader the cluster has no leader for abo
   assert.equal(cluster.leaders.length, 1);
 });
 
-test('Section 5.6: safety does not depend on timing: when round trips are longer than most timeouts, leaders change, but no term has two', () => {
+test('Section 5.6: safety does not depend on timing: when round trips are longer than most timeouts, leaders change, but no term has two leaders', () => {
   const cluster = new PaperCluster({ logs: emptyLogs(3), options: { random: new SeededRandom(3) } });
   const leaderOfTerm = new Map<number, bigint>();
   const late: { readonly due: number; readonly message: Message }[] = [];

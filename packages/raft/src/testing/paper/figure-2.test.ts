@@ -101,7 +101,7 @@ test('Figure 2, AppendEntries 1: a request of an older term changes nothing', ()
   assert.deepEqual([server.log, server.commit, server.term, server.leader], [[1, 2], 0, 3, 0n]);
 });
 
-test('Figure 2, AppendEntries 1, as etcd does: an old request gets no response unless PreVote or CheckQuorum needs it', () => {
+test('Figure 2, AppendEntries 1, as etcd does: a request of an older term gets a response only if PreVote or CheckQuorum is enabled', () => {
   const responses = (options: object) => new Peer(2n, { term: 3, options }).receive(append(1n, 2, { terms: [2] }));
   assert.deepEqual(responses({}), []);
   for (const options of [{ preVote: true }, { checkQuorum: true }]) {
@@ -110,21 +110,21 @@ test('Figure 2, AppendEntries 1, as etcd does: an old request gets no response u
   }
 });
 
-test('Figure 2, AppendEntries 2: a log without an entry at the previous index rejects the request', () => {
+test('Figure 2, AppendEntries 2: a server rejects the request if its log has no entry at the previous index', () => {
   const server = new Peer(2n, { log: [1] });
   const response = last(server.receive(append(1n, 1, { previous: { index: 3, term: 1 }, terms: [1] })));
   assert.equal(response?.reject, true);
   assert.deepEqual(server.log, [1]);
 });
 
-test('Figure 2, AppendEntries 2: a log with another term at the previous index rejects the request', () => {
+test('Figure 2, AppendEntries 2: a server rejects the request if its entry at the previous index has another term', () => {
   const server = new Peer(2n, { log: [1, 2] });
   const response = last(server.receive(append(1n, 3, { previous: { index: 2, term: 1 }, terms: [3] })));
   assert.equal(response?.reject, true);
   assert.deepEqual(server.log, [1, 2], 'nothing is deleted yet');
 });
 
-test('Figure 2, AppendEntries 3: an entry with another term at the same index is deleted together with all later ones', () => {
+test('Figure 2, AppendEntries 3: if a new entry has another term than the stored entry at its index, the server deletes the stored entry and all later entries', () => {
   const server = new Peer(2n, { log: [1, 2, 2, 2] });
   const response = last(server.receive(append(1n, 3, { previous: { index: 1, term: 1 }, terms: [3] })));
   assert.deepEqual([response?.reject, response?.index], [false, 2]);
@@ -148,7 +148,7 @@ test('Figure 2, AppendEntries 4: only entries that are not in the log yet are ap
   );
 });
 
-test('Figure 2, AppendEntries 5: the commit index follows that of the leader', () => {
+test('Figure 2, AppendEntries 5: a follower raises its commit index to the commit index of the leader', () => {
   const server = new Peer(2n, { log: [1, 1, 1] });
   server.receive(append(1n, 1, { previous: { index: 3, term: 1 }, terms: [1], commit: 2 }));
   assert.equal(server.commit, 2);
@@ -160,7 +160,7 @@ test('Figure 2, AppendEntries 5: the commit index does not exceed the last new e
   assert.equal(server.commit, 1);
 });
 
-test('Figure 2, AppendEntries, arguments: the leader is known from its requests, so that clients can be redirected to it', () => {
+test('Figure 2, AppendEntries, arguments: a follower learns the id of the leader from the requests, so that it can redirect clients to the leader', () => {
   const server = new Peer(2n);
   server.receive(append(3n, 1));
   assert.equal(server.leader, 3n);
@@ -169,7 +169,7 @@ test('Figure 2, AppendEntries, arguments: the leader is known from its requests,
   assert.deepEqual([forwarded?.type, forwarded?.to], [MessageType.MsgProp, 3n]);
 });
 
-test('Figure 2, AppendEntries, as etcd does: heartbeats are separate messages and commit only matching entries', () => {
+test('Figure 2, AppendEntries, as etcd does: heartbeats are separate messages, and commit only the entries that are known to match the log of the leader', () => {
   const leader = new Peer(1n, { log: [1, 1] }).lead();
   leader.receive(acknowledge(2n, 2, 3));
   assert.equal(leader.commit, 3);
@@ -206,7 +206,7 @@ test('Figure 2, RequestVote 2: a server can vote again in the next term', () => 
   assert.equal(server.vote, 3n);
 });
 
-test('Figure 2, RequestVote 2: a candidate with an outdated log gets no vote, but its higher term is accepted', () => {
+test('Figure 2, RequestVote 2: a candidate with an outdated log gets no vote, but the server accepts the higher term of the candidate', () => {
   const server = new Peer(1n, { log: [1, 2] });
   assert.equal(last(server.receive(requestVote(2n, 5, { index: 1, term: 1 })))?.reject, true);
   assert.deepEqual([server.term, server.vote], [5, 0n]);
@@ -313,7 +313,7 @@ test('Figure 2, candidates 1: a candidate starts a new term, votes for itself, r
   assert.equal(server.term, 5, 'the timeout runs anew');
 });
 
-test('Figure 2, candidates 2: a candidate becomes leader with the votes of a majority, and not with one vote less', () => {
+test('Figure 2, candidates 2: a candidate becomes leader with the votes of a majority, and not with fewer votes', () => {
   const server = new Peer(1n, { voters: [1n, 2n, 3n, 4n, 5n] });
   server.campaign();
   server.receive(grantVote(2n, 1), grantVote(2n, 1));
@@ -345,7 +345,7 @@ test('Figure 2, candidates 4: when the timeout ends without a winner, the next e
   );
 });
 
-test('Figure 2, leaders 1, as etcd does: the first message of a new leader contains an empty entry and is not an empty request', () => {
+test('Figure 2, leaders 1, as etcd does: the first message of a new leader contains one entry without data, instead of no entries', () => {
   const server = new Peer(1n, { log: [1] });
   server.campaign();
   const requests = server.receive(grantVote(2n, 2));

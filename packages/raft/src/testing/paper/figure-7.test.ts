@@ -50,23 +50,23 @@ test("Figure 7 (b): a log with many missing entries becomes equal to the leader'
   assert.equal(repair(followerLogs.b).rejections, 1);
 });
 
-test("Figure 7 (c): a log with one extra entry, of a term that the leader has, becomes equal to the leader's log", () => {
+test("Figure 7 (c): a log with one extra entry, whose term also occurs in the leader's log, becomes equal to the leader's log", () => {
   assert.equal(repair(followerLogs.c).rejections, 0);
 });
 
-test("Figure 7 (d): a log with extra entries, of a term that the leader never had, becomes equal to the leader's log", () => {
+test("Figure 7 (d): a log with extra entries, whose term does not occur in the leader's log, becomes equal to the leader's log", () => {
   assert.equal(repair(followerLogs.d).rejections, 0);
 });
 
-test("Figure 7 (e): a log with missing entries, and entries of an older term instead, becomes equal to the leader's log", () => {
+test("Figure 7 (e): a log that has entries of an older term in place of the leader's entries becomes equal to the leader's log", () => {
   assert.equal(repair(followerLogs.e).rejections, 1);
 });
 
-test("Figure 7 (f): a log with missing entries, and entries of two terms that only it has, becomes equal to the leader's log", () => {
+test("Figure 7 (f): a log that has entries of two other terms in place of the leader's entries becomes equal to the leader's log", () => {
   assert.equal(repair(followerLogs.f).rejections, 1);
 });
 
-test('Figure 7: the leader at the top wins with the votes of a, b, e and f, and all logs become equal to its own', () => {
+test('Figure 7: the server at the top of the figure wins with the votes of a, b, e and f, and all logs become equal to its log', () => {
   const [a, b, c, d, e, f] = Object.values(followerLogs);
   const logs = { 1: leaderLog, 2: a ?? [], 3: b ?? [], 4: c ?? [], 5: d ?? [], 6: e ?? [], 7: f ?? [] };
   const terms = Object.fromEntries([1, 2, 3, 4, 5, 6, 7].map((id) => [id, 7]));

@@ -46,7 +46,7 @@ function logs(cluster: PaperCluster): number[][] {
   return cluster.all.sort((a, b) => Number(a.id - b.id)).map(({ log }) => log);
 }
 
-test('Figure 8 (a) to (c): an entry of an older term is on a majority of the servers and not committed', () => {
+test('Figure 8 (a) to (c): an entry of an older term can be on a majority of the servers without being committed', () => {
   const cluster = upToC();
   const { raw, commit } = cluster.node(1n);
   const matches = [...raw.status().progress.values()].map(({ match }) => match);
@@ -74,7 +74,7 @@ test('Figure 8 (d): server 5 can still win and overwrite the older entry', () =>
   for (const server of cluster.all) assert.deepEqual(server.applied, ['1/1'], 'nobody ever applied the lost entry');
 });
 
-test('Figure 8 (e): when an entry of the current term is on a majority, it commits the older one too', () => {
+test('Figure 8 (e): when an entry of the current term is on a majority, the older entry is committed too', () => {
   const cluster = upToC();
   cluster.filter = ({ type, to }) => type === MessageType.MsgApp && to === 4n;
   cluster.tick();

@@ -52,7 +52,7 @@ test('Flow control, probe: a new leader sends one message and waits for the resp
   assert.deepEqual(appends(propose(leader, 'a', 'b', 'c')), []);
 });
 
-test('Flow control, probe: a heartbeat response allows one more message', () => {
+test('Flow control, probe: after a heartbeat response, the leader may send one more message', () => {
   const leader = lead();
   propose(leader, 'a');
   assert.deepEqual(appends(leader.tick(3)), [], 'heartbeats alone do not');
@@ -60,7 +60,7 @@ test('Flow control, probe: a heartbeat response allows one more message', () => 
   assert.deepEqual(appends(propose(leader, 'b')), []);
 });
 
-test('Flow control, probe: a rejection decreases next, and the next probe is sent at once', () => {
+test('Flow control, probe: a rejection decreases nextIndex, and the next probe is sent at once', () => {
   const leader = new Peer(1n, { log: [1, 1, 1] }).lead();
   const sent = leader.receive({ ...rejection(3, 1, 1), term: 2 });
   assert.deepEqual(appends(sent), [[2, 3, 4]]);
@@ -75,7 +75,7 @@ test('Flow control, probe: the first acknowledgement changes the state to replic
 
 // Replicate.
 
-test('Flow control, replicate: entries are sent one after the other without waiting, and next increases at once (pipelining)', () => {
+test('Flow control, replicate: entries are sent one after the other without waiting, and nextIndex increases at once (pipelining)', () => {
   const leader = replicating();
   assert.deepEqual(appends(propose(leader, 'a', 'b', 'c')), [[2], [3], [4]]);
   assert.equal(stateOf(leader), 'StateReplicate match=1 next=5');
@@ -91,7 +91,7 @@ test('Flow control, replicate: entries that are proposed together are sent toget
   assert.deepEqual(appends(batching.work()), [[2, 3, 4]]);
 });
 
-test('Flow control, replicate: a rejection changes the state to probe, which begins after the last match', () => {
+test('Flow control, replicate: a rejection changes the state to probe, and the first probe begins after matchIndex', () => {
   const leader = replicating();
   propose(leader, 'a', 'b', 'c');
   const sent = leader.receive(rejection(3, 1, 1));
@@ -133,14 +133,14 @@ test('Flow control, window: an acknowledgement frees space for all messages that
   assert.deepEqual(appends(leader.receive(acknowledge(2n, 1, 3))), [], 'the same once more makes none');
 });
 
-test('Flow control, window: only a limited number of bytes may be unacknowledged, and the message that exceeds the limit is the last one', () => {
+test('Flow control, window: only a limited number of bytes may be unacknowledged, and the leader pauses after the message that exceeds the limit', () => {
   const leader = replicating({ maxSizePerMsg: 10, maxInflightBytes: 10 });
   const four = 'x'.repeat(4);
   assert.deepEqual(appends(propose(leader, four, four, four, four, four)), [[2], [3], [4]]);
   assert.deepEqual(appends(leader.receive(acknowledge(2n, 1, 2))), [[5]]);
 });
 
-test('Flow control, window: when the window is full, a heartbeat response allows an empty message, which shows whether messages were lost', () => {
+test('Flow control, window: when the window is full, the leader answers a heartbeat response with an empty append, which shows whether messages were lost', () => {
   const leader = replicating({ maxInflightMsgs: 2 });
   propose(leader, 'a', 'b', 'c');
   const [probe] = leader.receive(heartbeatResponse(2n, 1));
@@ -164,7 +164,7 @@ test('Flow control, window: each follower has its own window', () => {
 
 // Sizes.
 
-test('Flow control, sizes: a message contains as many entries as fit, and the others are in the next messages', () => {
+test('Flow control, sizes: a message contains as many entries as fit, and the remaining entries are in the next messages', () => {
   const size = entrySize(entryAt(2, 1));
   const leader = replicating({ maxSizePerMsg: 2 * size });
   leader.raw.proposeBatch([2, 3, 4, 5, 6].map((index) => entryAt(index, 1).data));
@@ -185,7 +185,7 @@ test('Flow control, sizes: without a limit one message contains all missing entr
   assert.deepEqual([sent?.length, more.length], [50, 0]);
 });
 
-test('Flow control, proposals: above the limit of uncommitted bytes they are rejected until entries are committed and applied', () => {
+test('Flow control, proposals: above the limit of uncommitted bytes, proposals are rejected until entries are committed and applied', () => {
   const leader = replicating({ maxUncommittedEntriesSize: 10 });
   assert.equal(leader.propose('123456'), undefined);
   assert.equal(leader.propose('123456')?.code, 'raft/proposal-dropped');
@@ -215,7 +215,7 @@ test('Flow control, snapshot: nothing else is sent while a snapshot is being sen
   assert.deepEqual(appends(leader.receive(heartbeatResponse(2n, leader.term))), []);
 });
 
-test('Flow control, snapshot: after a failure the follower is probed with its next response', () => {
+test('Flow control, snapshot: after a failed transfer, the leader probes the follower when the follower next responds', () => {
   const leader = sendingSnapshot();
   leader.raw.reportSnapshot(2n, 'failed');
   assert.equal(stateOf(leader), 'StateProbe match=0 next=1');
@@ -224,7 +224,7 @@ test('Flow control, snapshot: after a failure the follower is probed with its ne
   assert.equal(again?.type, MessageType.MsgSnap);
 });
 
-test('Flow control, snapshot: after a success probing continues after the snapshot', () => {
+test('Flow control, snapshot: after a successful transfer, the leader probes from the entry that follows the snapshot', () => {
   const leader = sendingSnapshot();
   leader.raw.reportSnapshot(2n, 'finished');
   assert.equal(stateOf(leader), 'StateProbe match=0 next=4');
@@ -246,7 +246,7 @@ test('Flow control, snapshot: a follower that no longer needs the snapshot gets 
 
 // Committed entries.
 
-test('Flow control, applying: committed entries are returned up to a limit, and more of them when the first ones are applied', () => {
+test('Flow control, applying: committed entries are returned up to a limit, and further entries are returned when the earlier entries are applied', () => {
   const limit = 2 * entrySize(entryAt(1, 1));
   const server = new Peer(2n, { log: [1, 1, 1, 1, 1], commit: 5, options: { maxCommittedSizePerReady: limit } });
   const batches: number[] = [];

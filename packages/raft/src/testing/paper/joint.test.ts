@@ -54,7 +54,7 @@ test('Section 6, figure 10: a change of several voters always uses a joint confi
   ]);
 });
 
-test('Section 6, figure 10: servers with only the old configuration and servers with the new one can never both decide', () => {
+test('Section 6, figure 10: servers with only the old configuration and servers with the new configuration can never decide independently of each other', () => {
   const cluster = new PaperCluster({ logs: emptyLogs(5), voters: [1n, 2n, 3n] });
   cluster.elect(3n);
   cluster.tick();
@@ -83,7 +83,7 @@ test('Section 6, figure 10: servers with only the old configuration and servers 
   for (const server of cluster.all) assert.deepEqual(server.applied, ['kept']);
 });
 
-test('Section 6: servers of both halves get the entries', () => {
+test('Section 6: the servers of the old and of the new configuration get the entries', () => {
   const cluster = joint();
   cluster.node(1n).propose('x');
   const receivers = cluster
@@ -125,7 +125,7 @@ test('Section 6: a candidate needs majorities of the old and of the new servers 
   assert.equal(winners([2n, 3n, 5n], 3n), true);
 });
 
-test('Section 6: servers of both halves may lead in a joint configuration', () => {
+test('Section 6: in a joint configuration, an old server or a new server may be the leader', () => {
   for (const id of [2n, 4n]) {
     const cluster = joint();
     cluster.elect(id);
@@ -162,7 +162,7 @@ test('Section 6: the joint configuration itself needs only the old majority to b
   assert.deepEqual(halves(cluster.node(1n))[0], [3n, 4n, 5n]);
 });
 
-test('Section 6, as etcd does: a configuration is in force when it is applied, and not when it is in the log', () => {
+test('Section 6, as etcd does: a configuration takes effect when its entry is applied, and not when its entry is appended', () => {
   const cluster = start();
   onlyAcknowledge(cluster, []);
   cluster.change(1n, 'r1 r2 v4 v5', JointExplicit);
@@ -181,7 +181,7 @@ test('Section 6: leaving the joint configuration needs both majorities', () => {
   assert.deepEqual(halves(cluster.node(3n)), [[3n, 4n, 5n], []]);
 });
 
-test('Section 6: the leader automatically continues to the new configuration when the joint one is applied', () => {
+test('Section 6: the leader automatically continues to the new configuration when the joint configuration is applied', () => {
   const cluster = start();
   cluster.change(1n, 'r2 v4 v5', JointImplicit);
   cluster.tick();
@@ -205,7 +205,7 @@ test('Section 6: when the leader crashes in a joint configuration, the next lead
   assert.deepEqual(halves(cluster.node(3n)), [[2n, 3n, 4n], []]);
 });
 
-test('Section 6: a leader that is not in the new configuration continues without counting itself', () => {
+test('Section 6: a leader that is not in the new configuration continues to lead, but does not count itself for a majority', () => {
   const cluster = joint();
   onlyAcknowledge(cluster, [2n, 3n]);
   cluster.propose(1n, 'x');
@@ -214,7 +214,7 @@ test('Section 6: a leader that is not in the new configuration continues without
   assert.deepEqual(cluster.node(1n).applied, ['x']);
 });
 
-test('Section 6: a leader that is not in the new configuration steps down when the configuration is applied', () => {
+test('Section 6: with stepDownOnRemoval, a leader that is not in the new configuration steps down when the configuration is applied', () => {
   const cluster = joint({ stepDownOnRemoval: true });
   leave(cluster, 1n);
   assert.deepEqual([cluster.leaders, cluster.node(1n).state], [[], 'StateFollower']);
@@ -223,7 +223,7 @@ test('Section 6: a leader that is not in the new configuration steps down when t
   assert.deepEqual(cluster.node(5n).applied, ['x']);
 });
 
-test('Section 6, as etcd does: without that option it remains a leader that rejects proposals until another one is elected', () => {
+test('Section 6, as etcd does: without stepDownOnRemoval, the removed leader remains leader and rejects proposals until another leader is elected', () => {
   const cluster = joint();
   leave(cluster, 1n);
   assert.deepEqual(cluster.leaders, [1n]);
@@ -245,7 +245,7 @@ test('Thesis 4.3: no other change begins while the configuration is joint', () =
   assert.deepEqual(halves(cluster.node(3n)), [[3n, 4n, 5n], []]);
 });
 
-test('Thesis 4.3: a voter that will become a learner votes in the old half until the joint configuration is left', () => {
+test('Thesis 4.3: a voter that will become a learner votes as a part of the old configuration until the joint configuration ends', () => {
   const cluster = start();
   cluster.change(1n, 'l3', JointExplicit);
   cluster.tick();

@@ -40,7 +40,7 @@ test('Thesis 6.4.1: a leader with a lease confirms reads without asking the othe
   }
 });
 
-test('Thesis 6.4.1: a read with a lease also waits until an entry of the term is committed', () => {
+test('Thesis 6.4.1: a read with a lease also waits until an entry of the current term is committed', () => {
   const cluster = new PaperCluster({ logs: { 1: [1, 1], 2: [1, 1], 3: [1] }, options });
   cluster.filter = ({ type }) => type === MessageType.MsgApp;
   cluster.elect(1n);
@@ -64,7 +64,7 @@ test('Thesis 6.4.1: a follower gets its read index from the leader, which does n
   assert.equal(cluster.node(3n).reads[0]?.index, 2);
 });
 
-test('Thesis 6.4.1: a server with an active leader gives no vote, so the lease is safe against a server that has lost contact with the leader', () => {
+test('Thesis 6.4.1: a server with an active leader gives no vote, so a server that has lost contact with the leader cannot win during the lease', () => {
   const cluster = start();
   // Server 3 gets messages from all servers except the leader.
   cluster.filter = ({ from, to }) => from === 1n && to === 3n;
@@ -83,7 +83,7 @@ test('Thesis 6.4.1: a leader without a quorum has no lease, because it steps dow
   assert.equal(readWithoutOthers(cluster, 1n), undefined);
 });
 
-test('Thesis 6.4.1: a server that has promised not to elect another leader does not forget its leader', () => {
+test('Thesis 6.4.1: during the lease, a follower has promised not to elect another leader, so it ignores forgetLeader', () => {
   const cluster = start();
   const server = cluster.node(2n);
   server.raw.forgetLeader();
@@ -91,7 +91,7 @@ test('Thesis 6.4.1: a server that has promised not to elect another leader does 
   assert.deepEqual(server.receive(requestVote(3n, 7, { index: 9, term: 7 })), []);
 });
 
-test('Thesis 6.4.1: a leadership transfer ends the lease, because its target is elected in spite of all promises', () => {
+test('Thesis 6.4.1: a leadership transfer ends the lease, because the followers vote for the target of the transfer even during the lease', () => {
   const cluster = start();
   cluster.filter = ({ type }) => type === MessageType.MsgTimeoutNow;
   cluster.node(1n).raw.transferLeader(3n);
@@ -111,7 +111,7 @@ test('Thesis 6.4.1: a leadership transfer ends the lease, because its target is 
   assert.equal(readWithoutOthers(cluster, 1n), undefined, 'it would not know of "y"');
 });
 
-test('Thesis 6.4.1: the lease is valid while a transfer only waits until its target has all entries', () => {
+test('Thesis 6.4.1: the lease stays valid while the target of a transfer is still receiving its missing entries', () => {
   const cluster = start();
   cluster.isolate(3n);
   cluster.propose(1n, 'y');
@@ -136,7 +136,7 @@ test('Thesis 6.4.1, as etcd does: the lease lasts until the leader checks its qu
   assert.equal(readWithoutOthers(cluster, 1n), undefined);
 });
 
-test('Thesis 6.4.1, as etcd does: a restarted server does not know what it has promised', () => {
+test('Thesis 6.4.1, as etcd does: a restarted server forgets its promise not to elect another leader', () => {
   const cluster = start();
   cluster.isolate(3n);
   cluster.tick(ELECTION_TICK);
@@ -148,7 +148,7 @@ test('Thesis 6.4.1, as etcd does: a restarted server does not know what it has p
   assert.equal(readWithoutOthers(cluster, 1n), 2);
 });
 
-test('Thesis 6.4.1, as etcd does: a promise ends with its term', () => {
+test('Thesis 6.4.1, as etcd does: the promise not to elect another leader ends when the server learns of a higher term', () => {
   const server = new Peer(2n, { options });
   server.receive(heartbeat(1n, 1));
   // This is a late response to a message that this server sent as leader.

@@ -18,7 +18,7 @@ function start(servers: number, options: object = {}): PaperCluster {
 
 const kindsOf = (server: Peer) => server.entries().map(({ type }) => type);
 
-test('Thesis 4.1: majorities before and after the change of one server always share a server', () => {
+test('Thesis 4.1: if a change adds or removes one server, each old majority shares a server with each new majority', () => {
   for (let size = 1; size <= 6; size++) {
     const before = voters(size);
     const after = voters(size + 1);
@@ -35,7 +35,7 @@ function voters(count: number): JointVoters {
   return { incoming: new Set(Array.from({ length: count }, (_, i) => BigInt(i))), outgoing: new Set() };
 }
 
-test('Thesis 4.1: the next change begins only when the previous one is committed', () => {
+test('Thesis 4.1: the next change begins only when the previous change is committed', () => {
   const cluster = start(5);
   cluster.filter = ({ type }) => type === MessageType.MsgAppResp;
   cluster.change(1n, 'v4');
@@ -50,7 +50,7 @@ test('Thesis 4.1: the next change begins only when the previous one is committed
   assert.deepEqual(cluster.node(1n).confState.voters, [1n, 2n, 3n, 4n, 5n]);
 });
 
-test('Thesis 4.1, as etcd does: a change is in force when it is applied, and not when it is in the log', () => {
+test('Thesis 4.1, as etcd does: a change takes effect when its entry is applied, and not when its entry is appended', () => {
   const cluster = start(4);
   cluster.filter = ({ type }) => type === MessageType.MsgAppResp;
   cluster.change(1n, 'v4');
@@ -60,7 +60,7 @@ test('Thesis 4.1, as etcd does: a change is in force when it is applied, and not
   assert.deepEqual(cluster.node(4n).log, [1, 1], 'two of the three old servers were enough');
 });
 
-test('Thesis 4.1, as etcd does: a change that is overwritten in the log was never in force, so nothing must be undone', () => {
+test('Thesis 4.1, as etcd does: a change that is overwritten in the log never took effect, so nothing must be undone', () => {
   const cluster = start(4);
   cluster.isolate(1n);
   cluster.change(1n, 'v4');
@@ -82,7 +82,7 @@ test('Thesis 4.1: a server accepts leaders and candidates that are not in its co
 // remove 1. Then 1 leads again. By the rules of the thesis both could decide without the other: 2 together with 3, and
 // 1 together with 4 and 5.
 
-test('Thesis 4.1, the bug of 2015: two leaders with different changes can never decide without each other', () => {
+test('Thesis 4.1, the bug of 2015: two leaders with different changes can never commit them with two separate majorities', () => {
   const cluster = new PaperCluster({ logs: emptyLogs(5), voters: [1n, 2n, 3n, 4n] });
   cluster.elect(1n);
   cluster.tick();
@@ -114,7 +114,7 @@ test('Thesis 4.1, the bug of 2015: a new leader starts no change before it has c
   assert.deepEqual(cluster.node(1n).confState.learners, [4n]);
 });
 
-test('Thesis 4.1, the bug of 2015, as etcd does: with nothing left to apply, the change may directly follow the first entry of the term', () => {
+test('Thesis 4.1, the bug of 2015, as etcd does: if a new leader has applied all earlier entries, a change may directly follow the first entry of its term', () => {
   const leader = new Peer(1n, { log: [1, 1], commit: 2 });
   leader.work();
   leader.lead();
@@ -143,7 +143,7 @@ test('Thesis 4.1, as etcd does: a server starts no election while a committed ch
   );
 });
 
-test('Thesis 4.1, as etcd does: a server that receives a change also learns that the previous one is committed', () => {
+test('Thesis 4.1, as etcd does: a server that receives a change also learns that the previous change is committed', () => {
   const cluster = start(5);
   cluster.change(1n, 'v4');
   cluster.tick();
@@ -157,7 +157,7 @@ test('Thesis 4.1, as etcd does: a server that receives a change also learns that
   for (const commit of commits) assert.ok(commit >= 2, 'the change to four servers is entry 2');
 });
 
-test('Thesis 4.2.1: a new voter with an empty log can leave a cluster without a majority until it has all entries', () => {
+test('Thesis 4.2.1: after a voter with an empty log is added, the cluster may be unable to commit until that voter has all entries', () => {
   const cluster = start(4);
   cluster.crash(3n);
   cluster.filter = ({ to }) => to === 4n;
@@ -223,7 +223,7 @@ test('Thesis 4.2.1: a learner starts no election', () => {
   assert.deepEqual([learner.state, learner.term], ['StateFollower', 0]);
 });
 
-test('Thesis 4.2.2: a leader that is being removed does not count itself as soon as the change is in force', () => {
+test('Thesis 4.2.2: a leader that is being removed stops counting itself for a majority when the change takes effect', () => {
   const cluster = start(3);
   cluster.filter = ({ type, from, index }) => type === MessageType.MsgAppResp && (from === 3n || index > 2);
   cluster.node(1n).raw.proposeConfChange(createConfChange({ type: ConfChangeType.RemoveNode, nodeId: 1n }));
@@ -235,7 +235,7 @@ test('Thesis 4.2.2: a leader that is being removed does not count itself as soon
   assert.deepEqual(cluster.node(1n).applied, ['x']);
 });
 
-test('Thesis 4.2.2: a removed leader steps down when the change is committed and applied', () => {
+test('Thesis 4.2.2: with stepDownOnRemoval, a removed leader steps down when the change is committed and applied', () => {
   const cluster = start(3, { stepDownOnRemoval: true });
   cluster.change(1n, 'r1');
   assert.deepEqual(cluster.leaders, []);
@@ -244,7 +244,7 @@ test('Thesis 4.2.2: a removed leader steps down when the change is committed and
   assert.equal(cluster.node(1n).term, 1, 'a server outside the configuration does not start an election');
 });
 
-test('Thesis 4.2.2, as etcd does: by default it remains leader, rejects proposals, and steps down when another leader is elected', () => {
+test('Thesis 4.2.2, as etcd does: by default a removed leader remains leader, rejects proposals, and steps down when another leader is elected', () => {
   const cluster = start(3);
   cluster.change(1n, 'r1');
   assert.deepEqual(cluster.leaders, [1n]);

@@ -47,7 +47,7 @@ test('Thesis 9.6: without PreVote a server returns from a partition with a highe
   assert.ok(cluster.node(1n).term > 6, 'with its next vote request');
 });
 
-test('Thesis 4.2.3: without the check of the lease a removed server makes leaders step down again and again', () => {
+test('Thesis 4.2.3: without CheckQuorum, a removed server makes leaders step down again and again', () => {
   const cluster = new PaperCluster({ logs: emptyLogs(4) });
   cluster.elect(1n);
   cluster.filter = ({ to, commit }) => to === 4n && commit > 1;
@@ -64,7 +64,7 @@ test('Thesis 9.6: an isolated server does not increase its term', () => {
   assert.deepEqual([server.state, server.term], ['StatePreCandidate', 1]);
 });
 
-test('Thesis 9.6: when the server returns, it follows the leader, which remains', () => {
+test('Thesis 9.6: when an isolated server returns, it follows the leader, and the leader does not change', () => {
   const cluster = withIsolatedServer(preVote);
   cluster.heal();
   cluster.propose(1n, 'x');
@@ -73,7 +73,7 @@ test('Thesis 9.6: when the server returns, it follows the leader, which remains'
   assert.deepEqual(cluster.node(3n).applied, ['x']);
 });
 
-test('Thesis 9.6: a minority of several servers does not increase its term either, and can return', () => {
+test('Thesis 9.6: several servers in an isolated minority do not increase their terms either, and can return to the cluster', () => {
   const cluster = new PaperCluster({ logs: emptyLogs(5), options: preVote });
   cluster.elect(1n);
   cluster.partition([1n, 2n, 3n], [4n, 5n]);
@@ -97,13 +97,13 @@ test('Thesis 9.6: a pre-vote asks about the next term, and changes neither term 
   assert.deepEqual([voter.term, voter.vote], [4, 3n]);
 });
 
-test('Thesis 9.6: a pre-vote is not binding, so several candidates may get it', () => {
+test('Thesis 9.6: a pre-vote is not binding, so a server may grant pre-votes to several candidates', () => {
   const server = new Peer(1n, { options: preVote });
   assert.equal(server.receive(requestPreVote(2n, 1))[0]?.reject, false);
   assert.equal(server.receive(requestPreVote(3n, 1))[0]?.reject, false);
 });
 
-test('Thesis 9.6: a granted pre-vote does not delay the election of the server that gives it', () => {
+test('Thesis 9.6: a server that grants a pre-vote does not restart its own election timeout', () => {
   const server = new Peer(1n, { options: preVote });
   server.tick(ELECTION_TICK - 1);
   server.receive(requestPreVote(2n, 1));
@@ -196,7 +196,7 @@ test('Thesis 4.2.3: a leader with active followers ignores vote requests too', (
   assert.equal(leader.state, 'StateLeader');
 });
 
-test('Thesis 4.2.3: with the check a removed server that does not know its removal disturbs nobody', () => {
+test('Thesis 4.2.3: with CheckQuorum, a removed server that does not know of its removal does not make the leader step down', () => {
   const cluster = new PaperCluster({ logs: emptyLogs(4), options: checkQuorum });
   cluster.elect(1n);
   cluster.filter = ({ to, commit }) => to === 4n && commit > 1;
@@ -206,7 +206,7 @@ test('Thesis 4.2.3: with the check a removed server that does not know its remov
   assert.ok(cluster.node(4n).term > 10);
 });
 
-test('Thesis 4.2.3: the log alone does not prevent the disruption: without the check, a removed server succeeds in spite of PreVote', () => {
+test('Thesis 4.2.3: PreVote without CheckQuorum is not enough: a removed server with a complete log still makes the leader step down', () => {
   const cluster = new PaperCluster({ logs: emptyLogs(4), options: preVote });
   cluster.elect(1n);
   cluster.filter = ({ to, commit }) => to === 4n && commit > 1;
@@ -227,7 +227,7 @@ test('Thesis 6.2: a leader steps down when it has no contact with a majority for
   assert.equal(leader.propose('x')?.code, 'raft/proposal-dropped', 'clients need not wait for it');
 });
 
-test('Thesis 6.2: a leader with an active majority remains, whatever the other servers do', () => {
+test('Thesis 6.2: a leader with an active majority remains leader, whatever the other servers do', () => {
   const cluster = new PaperCluster({ logs: emptyLogs(5), options: checkQuorum });
   cluster.elect(1n);
   cluster.crash(4n);
@@ -248,14 +248,14 @@ test('Thesis 6.2: any response shows that a server is active, even a rejection',
 
 // All checks together.
 
-test('Thesis 9.6, with CheckQuorum: a server that returns from a partition disturbs nobody', () => {
+test('Thesis 9.6, with CheckQuorum: a server that returns from a partition does not make the leader step down', () => {
   const cluster = withIsolatedServer(both);
   cluster.heal();
   cluster.tick(3 * ELECTION_TICK);
   assert.deepEqual([cluster.leaders, cluster.node(3n).term, cluster.node(3n).leader], [[1n], 1, 1n]);
 });
 
-test('Thesis 9.6, with CheckQuorum: an isolated leader steps down, and the others elect a new one', () => {
+test('Thesis 9.6, with CheckQuorum: an isolated leader steps down, and the other servers elect a new leader', () => {
   const cluster = new PaperCluster({
     logs: emptyLogs(3),
     options: both,
@@ -270,7 +270,7 @@ test('Thesis 9.6, with CheckQuorum: an isolated leader steps down, and the other
   assert.deepEqual([cluster.node(1n).state, cluster.node(1n).leader], ['StateFollower', 2n]);
 });
 
-test('Thesis 9.6, as etcd does: when a server still has a higher term, the leader learns it and steps down, and a leader of a higher term follows', () => {
+test('Thesis 9.6, as etcd does: when a server still has a higher term, the leader learns that term and steps down, and the cluster elects a leader in a higher term', () => {
   const cluster = new PaperCluster({ logs: emptyLogs(3), terms: { 3: 5 }, options: both });
   cluster.partition([1n, 2n]);
   cluster.elect(1n);
@@ -301,7 +301,7 @@ test('Thesis 9.6: a server that returns from a partition accepts appends of the 
   assert.deepEqual([response?.reject, server.state, server.leader], [false, 'StateFollower', 2n]);
 });
 
-test('Thesis 6.2: active learners do not replace inactive voters', () => {
+test('Thesis 6.2: the responses of learners do not count when the leader checks its quorum', () => {
   const leader = new Peer(1n, { learners: [4n, 5n], options: checkQuorum }).lead();
   leader.receive(heartbeatResponse(2n, 1));
   leader.tick(ELECTION_TICK);

@@ -68,7 +68,7 @@ test('Section 8: a leader commits an empty entry at the beginning of its term, t
   assert.equal(leader.commit, 3);
 });
 
-test('Thesis 6.4, step 1: a read waits until an entry of the term is committed', () => {
+test('Thesis 6.4, step 1: a read waits until an entry of the current term is committed', () => {
   const cluster = new PaperCluster({ logs: { 1: [1, 1], 2: [1, 1], 3: [1] } });
   cluster.filter = ({ type }) => type === MessageType.MsgApp;
   cluster.elect(1n);
@@ -80,7 +80,7 @@ test('Thesis 6.4, step 1: a read waits until an entry of the term is committed',
   assert.deepEqual(confirmedReads(cluster.node(1n)), ['read@3']);
 });
 
-test('Thesis 6.4, step 2: the read index is the commit index at the time of the request, not a later one', () => {
+test('Thesis 6.4, step 2: the read index is the commit index at the time of the request, not a later commit index', () => {
   const cluster = start();
   cluster.filter = isConfirmation;
   read(cluster, 1n);
@@ -125,7 +125,7 @@ test('Thesis 6.4, step 3: a replaced leader confirms no reads', () => {
   assert.deepEqual(confirmedReads(cluster.node(1n)), [], 'when it knows, its reads are gone');
 });
 
-test('Thesis 6.4, step 3: responses that confirmed an earlier read do not confirm a later one', () => {
+test('Thesis 6.4, step 3: responses that confirmed an earlier read do not confirm a later read', () => {
   const leader = lead();
   const heartbeats = new Map<string, Message>();
   for (const name of ['first', 'second']) {
@@ -141,7 +141,7 @@ test('Thesis 6.4, step 3: responses that confirmed an earlier read do not confir
   assert.deepEqual(confirmedReads(leader), ['first@1', 'second@1']);
 });
 
-test('Thesis 6.4, step 3: a read is confirmed only by responses to heartbeats that were sent for it or later', () => {
+test('Thesis 6.4, step 3: a read is confirmed only by responses to heartbeats that were sent for this read or after this read', () => {
   const leader = new Peer(1n, { voters: [1n, 2n, 3n, 4n, 5n] }).lead();
   leader.receive(acknowledge(2n, 1, 1), acknowledge(3n, 1, 1));
   const [first, second] = ['first', 'second'].map((name) => {
@@ -167,7 +167,7 @@ test('Thesis 6.4, step 3: a late response to an ordinary heartbeat from before t
   assert.deepEqual(confirmedReads(leader), []);
 });
 
-test('Thesis 6.4, step 3: a response to an earlier leadership of the same server confirms nothing in the current one', () => {
+test('Thesis 6.4, step 3: a response from an earlier term of the same leader confirms no read in the current term', () => {
   const leader = lead();
   leader.raw.readIndex(bytesOf('old'));
   const [, old] = leader.work().filter(isHeartbeat);
@@ -206,7 +206,7 @@ test('Thesis 6.4: one round of heartbeats confirms all earlier reads', () => {
   assert.deepEqual(confirmedReads(leader), ['a@1', 'b@1', 'c@1']);
 });
 
-test('Thesis 6.4: when a heartbeat is lost, the next one repeats the request', () => {
+test('Thesis 6.4: when a heartbeat is lost, the next heartbeat asks for the confirmation again', () => {
   const cluster = start();
   cluster.filter = isHeartbeat;
   read(cluster, 1n);
@@ -259,7 +259,7 @@ test('Thesis 6.4: responses of learners confirm nothing', () => {
   assert.deepEqual(confirmedReads(cluster.node(1n)), ['read@2']);
 });
 
-test('Thesis 6.4: a single server needs no confirmation, but it needs its first commit', () => {
+test('Thesis 6.4: a single server needs no confirmation, but it must first commit an entry of its term', () => {
   const server = new Peer(1n, { voters: [1n] });
   server.raw.campaign();
   handleReady(server);
@@ -270,7 +270,7 @@ test('Thesis 6.4: a single server needs no confirmation, but it needs its first 
   assert.deepEqual(confirmedReads(server), ['early@1']);
 });
 
-test('Thesis 6.4: reads that wait when the leadership ends are not confirmed in a later one', () => {
+test('Thesis 6.4: reads that are waiting when a leader steps down are not confirmed when that server becomes leader again', () => {
   const cluster = start();
   cluster.filter = isConfirmation;
   read(cluster, 1n);

@@ -38,7 +38,7 @@ test('Section 5.3: followers learn from the next request which entries are commi
   assert.deepEqual(follower.applied, ['1/1', '1/2']);
 });
 
-test('Section 5.3: committing an entry also commits all earlier ones, even those of earlier leaders', () => {
+test('Section 5.3: committing an entry also commits all earlier entries, even the entries of earlier leaders', () => {
   const cluster = new PaperCluster({ logs: { 1: [1, 2], 2: [1], 3: [] }, terms: { 3: 2 } });
   cluster.elect(1n);
   for (const server of cluster.all) assert.deepEqual(server.applied, ['1/1', '2/2']);
@@ -81,7 +81,7 @@ test('Section 5.3: a leader creates only one entry for an index, and entries nev
   );
 });
 
-test('Section 5.3: a new leader needs no special action: all logs become equal to its own', () => {
+test('Section 5.3: a new leader needs no special action: all logs become equal to its log', () => {
   const logs = { 1: [1, 1, 3], 2: [1, 2, 2], 3: [1, 1], 4: [], 5: [1, 1, 3] };
   const cluster = new PaperCluster({ logs, terms: { 1: 3, 2: 3, 3: 3, 4: 3, 5: 3 } });
   const previousIndexes: number[] = [];
@@ -94,7 +94,7 @@ test('Section 5.3: a new leader needs no special action: all logs become equal t
   assert.deepEqual(previousIndexes.slice(0, 3), [3, 2, 1], 'from the end back to where the logs agree');
 });
 
-test('Section 5.3: a rejection contains the index where to continue, so that entries are not tried one by one', () => {
+test('Section 5.3: a rejection contains a hint, the index at which to continue, so that the leader need not try each entry', () => {
   const follower = new Peer(2n, { log: [1, 1, 2, 2, 2, 2] });
   const [response] = follower.receive(append(1n, 5, { previous: { index: 5, term: 4 } }));
   assert.deepEqual([response?.reject, response?.index, response?.rejectHint, response?.logTerm], [true, 5, 5, 2]);
@@ -103,13 +103,13 @@ test('Section 5.3: a rejection contains the index where to continue, so that ent
   assert.deepEqual([shortLogResponse?.rejectHint, shortLogResponse?.logTerm], [2, 1]);
 });
 
-test('Section 5.3: the follower skips all of its entries with a higher term than the rejected index', () => {
+test('Section 5.3: for its hint, the follower skips all its entries whose term is higher than the previous term in the rejected request', () => {
   const follower = new Peer(2n, { log: [1, 1, 3, 3, 3], term: 4 });
   const [response] = follower.receive(append(1n, 4, { previous: { index: 4, term: 2 } }));
   assert.deepEqual([response?.rejectHint, response?.logTerm], [2, 1]);
 });
 
-test('Section 5.3: the leader skips all of its entries with a higher term than the hint', () => {
+test('Section 5.3: after a rejection, the leader skips all its entries whose term is higher than the term in the hint', () => {
   const leader = new Peer(1n, { log: [1, 1, 3, 3, 3, 3] }).lead();
   const rejection = { ...acknowledge(2n, 4, 6), reject: true, rejectHint: 5, logTerm: 2 };
   const [again] = leader.receive(rejection);
@@ -143,7 +143,7 @@ test('Section 5.3: a late rejection has no effect', () => {
   assert.deepEqual([leader.progress(3n).match, leader.progress(3n).next], [0, 4]);
 });
 
-test('Section 5.3: a late acknowledgement does not decrease anything', () => {
+test('Section 5.3: a late acknowledgement does not decrease matchIndex', () => {
   const leader = new Peer(1n, { log: [1, 1, 1] }).lead();
   leader.receive(acknowledge(2n, 2, 4));
   leader.receive(acknowledge(2n, 2, 2));
@@ -161,7 +161,7 @@ test('Section 5.5: requests to a stopped server are repeated until it is running
   assert.deepEqual(server.applied, ['x']);
 });
 
-test('Section 5.5: a server that stored entries and crashed before its response acknowledges them when they are sent again', () => {
+test('Section 5.5: a server that stored entries and crashed before its response acknowledges the entries when they are sent again', () => {
   const server = new Peer(2n);
   const request = append(1n, 1, { terms: [1, 1] });
   server.receive(request);
@@ -196,7 +196,7 @@ test('Section 5.5: every message may arrive twice', () => {
   }
 });
 
-test('Section 5.5: a candidate that crashes restarts as a follower in its new term, in which it has voted', () => {
+test('Section 5.5: a candidate that crashes restarts as a follower in the term of its election, and remembers its vote', () => {
   const server = new Peer(1n);
   server.campaign();
   server.restart();

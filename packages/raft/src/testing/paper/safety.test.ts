@@ -114,7 +114,7 @@ test('Section 5.4.2: the first entry of the current term commits all earlier ent
   for (const server of cluster.all) assert.deepEqual(server.applied, ['1/1', '2/2', '2/3']);
 });
 
-test('Section 5.4.3: in any majority that elects a leader, one server has the committed entry and rejects candidates without it', () => {
+test('Section 5.4.3: in any majority that elects a leader, one server has the committed entry and rejects candidates that lack this entry', () => {
   const cluster = new PaperCluster({ logs: emptyLogs(5) });
   cluster.elect(1n);
   // The entry is committed by 1, 2 and 3.

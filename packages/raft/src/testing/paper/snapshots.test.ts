@@ -55,7 +55,7 @@ test('Section 7: a snapshot contains the index and term of the last entry that i
   assert.deepEqual(metadata, { index: 2, term: 1, confState: createConfState({ voters, learners: [4n] }) });
 });
 
-test('Section 7: after a compaction the entry before the first one can still be compared, because the snapshot has its term', () => {
+test('Section 7: after a compaction the consistency check still works for the last compacted entry, because the snapshot has the term of that entry', () => {
   const server = new Peer(2n, { log: [1, 1, 2], commit: 2 });
   server.work();
   server.compact();
@@ -64,7 +64,7 @@ test('Section 7: after a compaction the entry before the first one can still be 
   assert.deepEqual([match?.reject, match?.index], [false, 4]);
 });
 
-test('Section 7: votes depend on the last entry, even when only the snapshot still knows it', () => {
+test('Section 7: votes depend on the last entry, even when that entry is compacted and only the snapshot has its index and term', () => {
   const server = new Peer(2n, { log: [1, 2], commit: 2 });
   server.work();
   server.compact();
@@ -143,7 +143,7 @@ test('Section 7, as etcd does: a server that was not active recently gets no sna
   assert.equal(leader.receive(heartbeatResponse(3n, 1)).some(isSnapshot), true, 'it is there again');
 });
 
-test('Section 7: the response to a late request for entries in the snapshot is the commit index', () => {
+test('Section 7: if a late request has entries that the snapshot already covers, the follower responds with its commit index', () => {
   const server = new Peer(2n, { log: [1, 1, 1], commit: 3 });
   server.work();
   server.compact();
@@ -164,7 +164,7 @@ test('Figure 13, InstallSnapshot 2 to 4, as etcd does: the snapshot is complete 
   assert.deepEqual(server.applied, ['a', 'b', 'c']);
 });
 
-test('Figure 13, InstallSnapshot 5: a snapshot that is not newer than the committed entries is ignored, and the response shows that', () => {
+test('Figure 13, InstallSnapshot 5: a snapshot that is not newer than the committed entries is ignored, and the response contains the commit index', () => {
   const server = new Peer(2n, { log: [1, 1, 1], commit: 3 });
   server.work();
   const [response] = server.receive(install(1n, 1, snapshotAt(2, 1)));
@@ -177,7 +177,7 @@ test('Figure 13, InstallSnapshot 5: a snapshot that is not newer than the commit
   assert.deepEqual(server.applied, ['1/1', '1/2', '1/3']);
 });
 
-test('Figure 13, InstallSnapshot 6: a log with the last entry of the snapshot keeps the later entries', () => {
+test('Figure 13, InstallSnapshot 6: if the log contains the last entry of the snapshot, the server keeps the later entries', () => {
   const server = new Peer(2n, { log: [1, 1, 2, 2] });
   const [response] = server.receive(install(1n, 2, snapshotAt(3, 2)));
   assert.deepEqual(server.log.at(-1), 2);
@@ -185,14 +185,14 @@ test('Figure 13, InstallSnapshot 6: a log with the last entry of the snapshot ke
   assert.deepEqual([response?.index, server.commit], [3, 3]);
 });
 
-test('Figure 13, InstallSnapshot 6, as etcd does: such a log is not cut, and its entries are applied instead of the snapshot', () => {
+test('Figure 13, InstallSnapshot 6, as etcd does: if the log contains the last entry of the snapshot, the server keeps the whole log and applies its entries instead of the snapshot', () => {
   const server = new Peer(2n, { log: [1, 1, 2, 2] });
   server.receive(install(1n, 2, snapshotAt(3, 2)));
   assert.deepEqual(server.log, [1, 1, 2, 2]);
   assert.deepEqual(server.applied, ['1/1', '1/2', '2/3']);
 });
 
-test('Figure 13, InstallSnapshot 7: a log without that entry is deleted completely', () => {
+test('Figure 13, InstallSnapshot 7: if the log lacks the last entry of the snapshot, the server deletes the whole log', () => {
   for (const log of [[1, 1], [1, 1, 1, 1, 1], []]) {
     const server = new Peer(2n, { log, term: 2 });
     server.receive(install(1n, 2, snapshotAt(3, 2)));
@@ -272,7 +272,7 @@ test('Section 7: a lost snapshot message does not stop the replication forever',
   assert.deepEqual(cluster.node(3n).applied, ['x', 'y']);
 });
 
-test('Section 7: an acknowledgement is sufficient to continue, even without a report about the snapshot', () => {
+test('Section 7: the leader continues when the follower acknowledges the snapshot, even without a call of reportSnapshot', () => {
   const cluster = withSlowServer();
   cluster.filter = ({ type }) => type === MessageType.MsgSnap;
   cluster.tick(1, [1n]);

@@ -93,7 +93,7 @@ test('Thesis 10.2.1: a leader sends entries to its followers while it writes the
   );
 });
 
-test('Thesis 10.2.1: a leader counts itself only when its own write is done', () => {
+test('Thesis 10.2.1: a leader counts itself for a majority only when its own write is done', () => {
   const server = leader();
   server.receive(acknowledge(2n, 1, 1));
   assert.equal(server.peer.commit, 0, 'of three only server 2 holds the entry for certain');
@@ -108,7 +108,7 @@ test('Thesis 10.2.1: a leader may commit entries that a majority of the others h
   assert.equal(server.writes.length > 0, true);
 });
 
-test('Thesis 10.2.1, as etcd does: no server applies an entry before its own write is done, even if the entry is committed', () => {
+test('Thesis 10.2.1, as etcd does: no server applies an entry before it has written the entry to its own disk, even if the entry is committed', () => {
   const server = leader();
   server.receive(acknowledge(2n, 1, 1), acknowledge(3n, 1, 1));
   assert.equal(server.applies.length, 0);
@@ -119,7 +119,7 @@ test('Thesis 10.2.1, as etcd does: no server applies an entry before its own wri
   );
 });
 
-test('Thesis 10.2.1: without asynchronous writes too, a leader that has not stored an entry does not count itself', () => {
+test('Thesis 10.2.1: with synchronous writes too, a leader counts itself for a majority only after it has stored the entry', () => {
   const peer = new Peer(1n).lead();
   peer.receive(acknowledge(2n, 1, 1));
   peer.propose('x');
@@ -132,7 +132,7 @@ test('Thesis 10.2.1: without asynchronous writes too, a leader that has not stor
   assert.equal(peer.commit, 2);
 });
 
-test('Thesis 10.2.1: several writes may be unfinished, and each one commits its entries when it is done', () => {
+test('Thesis 10.2.1: several writes may be unfinished, and the entries of each write are committed when that write is done', () => {
   const server = leader();
   while (server.writes.length > 0) server.written();
   server.receive(acknowledge(2n, 1, 1));
@@ -167,7 +167,7 @@ test('Thesis 3.8: a candidate counts its own vote only when the vote is on disk'
   assert.equal(server.peer.state, 'StateLeader');
 });
 
-test('Thesis 3.8: with the votes of a majority of the others a candidate need not wait for its own vote', () => {
+test('Thesis 3.8: with the votes of a majority of the others a candidate need not wait until its own vote is on disk', () => {
   const server = new SlowDisk(1n);
   server.peer.raw.campaign();
   server.turn();
@@ -195,14 +195,14 @@ test('Thesis 3.8: an acknowledgement waits for all earlier writes, even if it ac
   assert.deepEqual(typesOf(server.written()), [MessageType.MsgAppResp]);
 });
 
-test('Thesis 3.8: heartbeats promise nothing and get a response at once', () => {
+test('Thesis 3.8: a server responds to a heartbeat at once, because the response says nothing about its disk', () => {
   const server = new SlowDisk(2n);
   assert.deepEqual(typesOf(server.receive(heartbeat(1n, 1))), [MessageType.MsgHeartbeatResp]);
 });
 
 // Outdated writes.
 
-test('Asynchronous writes: a completed write does not make an entry stable that has replaced the written one meanwhile', () => {
+test('Asynchronous writes: if an entry is replaced during its write, the end of that write does not mark the new entry as stored', () => {
   const server = new SlowDisk(2n);
   // The write begins in the term in which the second entry is overwritten.
   server.receive(append(1n, 1, { terms: [1, 1] }), requestVote(3n, 2, { index: 2, term: 1 }));
@@ -219,7 +219,7 @@ function unstable({ peer }: SlowDisk): number[] {
   return entries.slice(entries.offset, entries.end).map(({ term }) => term);
 }
 
-test('Asynchronous writes: a response of an older term is ignored, because the same entry may be being written for the second time', () => {
+test('Asynchronous writes: a storage response of an older term is ignored, because a second write of the same entry may be unfinished', () => {
   const server = new SlowDisk(2n);
   server.receive(append(1n, 1, { terms: [1] }));
   server.receive(append(3n, 2, { terms: [2] }));
@@ -235,7 +235,7 @@ test('Asynchronous writes: a response of an older term is ignored, because the s
   assert.deepEqual(unstable(server), []);
 });
 
-test('Asynchronous writes: entries that a leader wrote in an earlier leadership are not counted in a later one', () => {
+test('Asynchronous writes: if a server becomes leader again, the writes from its earlier term as leader do not count for a majority', () => {
   const server = leader();
   server.propose('x');
   const old = server.writes.length;
@@ -251,7 +251,7 @@ test('Asynchronous writes: entries that a leader wrote in an earlier leadership 
   assert.equal(server.peer.commit, 3);
 });
 
-test('Asynchronous writes: a vote for the previous term is sent when it is on disk, and has no bad effect', () => {
+test('Asynchronous writes: a vote is sent with its own term when it is on disk, even if the server has a higher term by then', () => {
   const server = new SlowDisk(1n);
   server.receive(requestVote(2n, 1));
   server.receive(requestVote(3n, 2));
@@ -263,7 +263,7 @@ test('Asynchronous writes: a vote for the previous term is sent when it is on di
 
 // Applying.
 
-test('Asynchronous writes: the next entries may be applied before the previous ones are reported as applied', () => {
+test('Asynchronous writes: the next entries may be applied before the previous entries are reported as applied', () => {
   const server = new SlowDisk(2n);
   server.receive(append(1n, 1, { terms: [1, 1] }));
   server.written();

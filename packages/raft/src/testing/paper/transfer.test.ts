@@ -15,7 +15,7 @@ function settled(options: object = {}): PaperCluster {
   return cluster;
 }
 
-test('Thesis 3.10, step 1: the old leader rejects proposals, so that the target can get all entries', () => {
+test('Thesis 3.10, step 1: the old leader rejects proposals, so that the target of the transfer can get all entries', () => {
   const cluster = settled();
   const leader = cluster.node(1n);
   leader.raw.transferLeader(3n);
@@ -50,7 +50,7 @@ test('Thesis 3.10, step 2: the target is not told to campaign before it has ackn
   assert.equal(leader.receive(acknowledge(3n, 1, 1)).some(isTimeoutNow), true);
 });
 
-test('Thesis 3.10, step 3: a target with an up-to-date log is told at once, and campaigns without waiting', () => {
+test('Thesis 3.10, step 3: a target with an up-to-date log is told to campaign at once, and does not wait for its election timeout', () => {
   const cluster = settled();
   const leader = cluster.node(1n);
   leader.raw.transferLeader(3n);
@@ -99,7 +99,7 @@ test('Thesis 3.10: a transfer ends when another server is elected', () => {
   assert.equal(cluster.propose(1n, 'y'), undefined);
 });
 
-test('Thesis 3.10: the request to campaign now overrides the lease that the servers have granted to an active leader', () => {
+test('Thesis 3.10: servers vote for the target even while the lease of the active leader lasts', () => {
   const cluster = settled({ checkQuorum: true });
   cluster.tick();
   cluster.node(1n).raw.transferLeader(3n);
@@ -125,7 +125,7 @@ test('Thesis 3.10: the target skips the pre-election, because servers with an ac
   assert.deepEqual(cluster.leaders, [3n]);
 });
 
-test('Thesis 3.10: a transfer to another server replaces the current one', () => {
+test('Thesis 3.10: a transfer to another server replaces the current transfer', () => {
   const cluster = settled();
   cluster.crash(3n);
   const leader = cluster.node(1n);
@@ -136,7 +136,7 @@ test('Thesis 3.10: a transfer to another server replaces the current one', () =>
   assert.deepEqual(cluster.leaders, [2n]);
 });
 
-test('Thesis 3.10: repeating the request for the same target does not extend its time', () => {
+test('Thesis 3.10: repeating the request for the same target does not extend the timeout of the transfer', () => {
   const cluster = settled();
   cluster.crash(3n);
   const leader = cluster.node(1n);
@@ -175,14 +175,14 @@ test('Thesis 3.10: a transfer ends when its target is removed', () => {
   assert.equal(cluster.propose(1n, 'y'), undefined);
 });
 
-test('Thesis 3.10: a late request to campaign now, from a leader of an older term, does nothing', () => {
+test('Thesis 3.10: a late request to campaign (MsgTimeoutNow) from a leader of an older term does nothing', () => {
   const server = new Peer(3n);
   server.receive(heartbeat(2n, 5));
   assert.deepEqual(server.receive({ type: MessageType.MsgTimeoutNow, from: 1n, term: 4 }), []);
   assert.deepEqual([server.state, server.term], ['StateFollower', 5]);
 });
 
-test('Thesis 3.10: a server that may not lead does not campaign, even on request', () => {
+test('Thesis 3.10: a server that cannot become leader, such as a learner, does not campaign even on request', () => {
   const learner = new Peer(4n, { learners: [4n] });
   learner.receive(heartbeat(1n, 1));
   learner.receive({ type: MessageType.MsgTimeoutNow, from: 1n, term: 1 });
