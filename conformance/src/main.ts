@@ -7,6 +7,7 @@ import { runChaosSuite } from './cluster/chaos-suite.ts';
 import { runMixedSuite } from './cluster/mixed-suite.ts';
 import { runPartitionSuite } from './cluster/partition-suite.ts';
 import { runDashboardSuite } from './dashboard/suite.ts';
+import { runDeploySuite } from './deploy/suite.ts';
 import { runEtcd3Suite } from './etcd3-client.ts';
 import { runFlagsSuite } from './flags/suite.ts';
 import { runGatewaySuite } from './gateway/suite.ts';
@@ -14,6 +15,7 @@ import { runAuthSuite } from './grpc/auth-suite.ts';
 import { runGrpcSuite } from './grpc/suite.ts';
 import { runWatchSuite } from './grpc/watch-suite.ts';
 import { runKillSuite } from './kill/suite.ts';
+import { runBackupKubernetesSuite, runKubernetesSuite } from './kubernetes/suite.ts';
 import { runMaintenanceSuite } from './maintenance/suite.ts';
 import { runMetricsSuite } from './metrics/suite.ts';
 import { runMistakesSuite } from './mistakes/suite.ts';
@@ -56,6 +58,9 @@ const suites: Partial<Record<SuiteName, Suite>> = {
   tls: runTlsSuite,
   tracing: runTracingSuite,
   dashboard: runDashboardSuite,
+  deploy: runDeploySuite,
+  kubernetes: runKubernetesSuite,
+  'backup-kubernetes': runBackupKubernetesSuite,
   upstream: runUpstreamSuite,
   robustness: runRobustnessSuite,
 };

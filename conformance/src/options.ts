@@ -26,6 +26,9 @@ const suiteNames = [
   'tls',
   'tracing',
   'dashboard',
+  'deploy',
+  'kubernetes',
+  'backup-kubernetes',
   'upstream',
   'robustness',
 ] as const;
@@ -39,6 +42,9 @@ const slowSuites: readonly SuiteName[] = [
   'autopilot',
   'backup',
   'dashboard',
+  'deploy',
+  'kubernetes',
+  'backup-kubernetes',
   'upstream',
   'robustness',
 ];
@@ -50,6 +56,10 @@ export interface Options {
   readonly clients: readonly ClientVersion[];
   /** The tools that the suite `upstream` uses. */
   readonly tools: ToolVersion;
+  /** The delay until the DNS of the suite `kubernetes` knows a new pod. */
+  readonly dnsSeconds: number;
+  /** `quorate` or the path of an etcd, which the suite `backup-kubernetes` runs. */
+  readonly server: string;
   /** Runs only the step files or groups whose name contains this text. */
   readonly filter: string;
   readonly verbose: boolean;
@@ -74,6 +84,9 @@ export const usage = `usage: node conformance/dist/main.js [options]
   --client 3.4,3.7         etcdctl versions to run (default both; each has its own server as reference)
   --tools t                3.7 or quorate: the etcdctl and etcdutl of the suite upstream (default 3.7)
   --filter text            only step files and gRPC parts whose name contains text
+  --only p                 controllers or scenario: one part of the suite kubernetes
+  --dns-seconds n          delay of the DNS of the suite kubernetes (default 6)
+  --server s               quorate or the path of an etcd, for the suite backup-kubernetes (default quorate)
   --seed n                 seed of the random suites (default 1)
   --operations n           random operations of the gRPC suite (default 6000)
   --rounds n               rounds of the kill suite (default 20)
@@ -124,6 +137,9 @@ export function parseOptions(args: readonly string[]): Options | undefined {
       reference: { type: 'string', default: 'etcd37' },
       client: { type: 'string', default: '3.4,3.7' },
       tools: { type: 'string', default: '3.7' },
+      only: { type: 'string' },
+      'dns-seconds': { type: 'string', default: '6' },
+      server: { type: 'string', default: 'quorate' },
       filter: { type: 'string', default: '' },
       // This option has no effect, but scripts may still pass it.
       later: { type: 'boolean', default: false },
@@ -141,6 +157,7 @@ export function parseOptions(args: readonly string[]): Options | undefined {
     },
   });
   if (values.help) return undefined;
+  if (!(Number(values['dns-seconds']) >= 0)) throw new Error('--dns-seconds needs a number of 0 or more');
   return {
     // `upkeep` is the former name of a suite, which scripts may still use.
     suites: parseList(values.suite.replace('upkeep', 'maintenance'), suiteNames, 'suite'),
@@ -148,7 +165,9 @@ export function parseOptions(args: readonly string[]): Options | undefined {
     reference: oneOf(values.reference, serverKinds, 'reference'),
     clients: parseList(values.client, ['3.4', '3.7'] as const, 'client'),
     tools: oneOf(values.tools, ['3.7', 'quorate'] as const, 'tools'),
-    filter: values.filter,
+    dnsSeconds: Number(values['dns-seconds']),
+    server: values.server,
+    filter: values.only === undefined ? values.filter : oneOf(values.only, ['controllers', 'scenario'], 'only'),
     verbose: values.verbose,
     keep: values.keep,
     quick: values.quick,

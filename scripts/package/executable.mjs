@@ -15,9 +15,9 @@ import {
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { freePorts } from '@quorate/base/testing';
+import { waitUntil } from '@quorate/testing/network';
 import { inject } from 'postject';
 import { bundleCommonJs, root } from '../bundling.mjs';
-import { waitFor } from '../deploy/members.mjs';
 import { embeddedPages } from './embedded-pages.mjs';
 
 const folder = join(root, '.build', 'executable');
@@ -82,7 +82,8 @@ async function tryExecutable() {
   const child = spawn(program, args, { cwd: data, env: {}, stdio: 'inherit' });
   const ended = new Promise((resolve) => child.once('exit', resolve));
   try {
-    await waitFor(`${url}/readyz`);
+    const isReady = async () => (await fetch(`${url}/readyz`).catch(() => undefined))?.status === 200;
+    await waitUntil('the member to be ready', 30_000, isReady);
     const seconds = ((performance.now() - startMs) / 1000).toFixed(2);
     const body = JSON.stringify({ name: 'root', password: 'secret' });
     const { status } = await fetch(`${url}/v3/auth/user/add`, { method: 'POST', body });

@@ -1,9 +1,5 @@
-/**
- * Runs a step of a scenario, and prints its result. @template T
- * @param {string} name
- * @param {() => Promise<T>} action
- */
-export async function step(name, action) {
+/** Runs a step of a long scenario, and prints its result at once. */
+export async function step<T>(name: string, action: () => Promise<T>): Promise<T> {
   const startMs = performance.now();
   const result = await action().catch((error) => {
     console.log(`FAILED       ${name}`);

@@ -1,8 +1,8 @@
 // Answers queries for addresses and for the names of addresses, as the DNS of Kubernetes does.
 import { createSocket } from 'node:dgram';
 import { once } from 'node:events';
-import { dnsAddress } from './network.mjs';
 
+export const dnsAddress = '10.244.0.1';
 export const domain = 'default.svc.cluster.local';
 export const resolverSettings = `nameserver ${dnsAddress}\nsearch ${domain} svc.cluster.local cluster.local\noptions ndots:5\n`;
 
@@ -10,23 +10,18 @@ const headerBytes = 12;
 const types = { address: 1, pointer: 12 };
 const noSuchName = 3;
 
-/** @param {string} name */
-const encodeName = (name) => [...name.split('.').flatMap((label) => [label.length, ...Buffer.from(label)]), 0];
-/** @param {string} address */
-const reverseName = (address) => `${address.split('.').reverse().join('.')}.in-addr.arpa`;
+const encodeName = (name: string) => [...name.split('.').flatMap((label) => [label.length, ...Buffer.from(label)]), 0];
+const reverseName = (address: string) => `${address.split('.').reverse().join('.')}.in-addr.arpa`;
 
 export class Dns {
-  /** @type {Set<{ name: string, address: string }>} */
-  records = new Set();
+  readonly records = new Set<{ name: string; address: string }>();
   /** Counts the queries for the name of a pod that had no record. */
   misses = 0;
 
-  static async listen() {
-    const dns = new Dns();
+  async listen(): Promise<void> {
     const socket = createSocket('udp4');
-    socket.on('message', (query, { port, address }) => socket.send(dns.answer(query), port, address, () => {}));
+    socket.on('message', (query, { port, address }) => socket.send(this.answer(query), port, address, () => {}));
     await once(socket.bind(53, dnsAddress), 'listening');
-    return dns;
   }
 
   /**
@@ -35,12 +30,12 @@ export class Dns {
    *     message   id (2) | flags (2) | numbers of questions, answers, authorities, additions (2 each) | question | answers
    *     question  name | type (2) | class (2)
    *     answer    pointer to the name (2) | type (2) | class (2) | time to live (4) | length (2) | data
-   * @param {Buffer} query
    */
-  answer(query) {
+  private answer(query: Buffer): Buffer {
     const labels = [];
     let at = headerBytes;
-    for (; query[at] > 0; at += 1 + query[at]) labels.push(query.toString('latin1', at + 1, at + 1 + query[at]));
+    for (let length = query.readUInt8(at); length > 0; at += 1 + length, length = query.readUInt8(at))
+      labels.push(query.toString('latin1', at + 1, at + 1 + length));
     const asked = labels.join('.').toLowerCase();
     const type = query.readUInt16BE(at + 1);
     const found = [...this.records].flatMap(({ name, address }) => {

@@ -1,0 +1,49 @@
+// Checks the rules of the manifests that their schemas do not express. The suite `kubernetes` shows their effect.
+import assert from 'node:assert/strict';
+import { allOf, firstOf, podOf, portOf } from './settings.ts';
+
+/** The continuous backup may need this long after SIGTERM to save its last changes. */
+const backupStopSecondsMax = 25;
+
+/** Checks the fields that the level "restricted" demands, and that a pod lacks by default. */
+export function checkPodSecurity(): void {
+  for (const workload of [...allOf('StatefulSet'), ...allOf('Deployment'), ...allOf('CronJob')]) {
+    const { securityContext: ofPod, containers, initContainers = [] } = podOf(workload);
+    for (const container of [...containers, ...initContainers]) {
+      const context = { ...ofPod, ...container.securityContext };
+      assert.deepEqual(
+        [context.runAsNonRoot, context.allowPrivilegeEscalation, context.capabilities, context.seccompProfile],
+        [true, false, { drop: ['ALL'] }, { type: 'RuntimeDefault' }],
+        `the ${workload.kind} ${workload.metadata.name} fails the Pod Security level "restricted"`,
+      );
+    }
+  }
+}
+
+export function checkUpdateRules(): void {
+  const { podManagementPolicy, updateStrategy, selector } = firstOf('StatefulSet').spec;
+  assert.equal(podManagementPolicy, 'Parallel', 'the policy of an existing StatefulSet cannot change');
+  // A rolling update deletes a member while another member is down. The null removes it from an existing StatefulSet.
+  assert.deepEqual(updateStrategy, { type: 'OnDelete', rollingUpdate: null });
+  assert.deepEqual(firstOf('PodDisruptionBudget').spec, { maxUnavailable: 1, selector });
+}
+
+export function checkMetricsServices(): void {
+  for (const { kind, metadata, spec } of [...allOf('StatefulSet'), ...allOf('Deployment')]) {
+    const metricsPort = portOf(spec.template.spec.containers[0], 'metrics');
+    const service = allOf('Service')
+      .filter(({ spec: { selector } }) => selector.app === spec.template.metadata.labels.app)
+      .find(({ spec: { ports } }) => ports.some(({ port }) => port === metricsPort));
+    assert.ok(service, `no service has the metrics of ${metadata.name}`);
+    assert.ok(service.spec.publishNotReadyAddresses, 'the metrics matter most while a pod is not ready');
+    // Prometheus names a job after its service, and etcd's rules take each target of a job `.*etcd.*` for a member.
+    assert.equal(service.metadata.name.includes('etcd'), kind === 'StatefulSet');
+  }
+}
+
+export function checkBackupLifecycle(): void {
+  const { containers, terminationGracePeriodSeconds = 30 } = podOf(firstOf('Deployment'));
+  const [{ livenessProbe, startupProbe }] = containers;
+  assert.equal(livenessProbe ?? startupProbe, undefined, 'a restart does not cure what /health reports');
+  assert.ok(terminationGracePeriodSeconds >= 2 * backupStopSecondsMax, 'the job needs time to save its last changes');
+}

@@ -1,0 +1,87 @@
+// Reads the files in the folder `deploy`. The types have only the fields that the suites use.
+import assert from 'node:assert/strict';
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { repositoryDir } from '@quorate/harness';
+import { parseAllDocuments } from 'yaml';
+
+export type Environment = Record<string, string>;
+export type Probe = { httpGet: { path: string; port: string | number } };
+export type VolumeMount = { name: string; mountPath: string; readOnly?: boolean };
+
+export interface Container extends Partial<Record<`${'startup' | 'readiness' | 'liveness'}Probe`, Probe>> {
+  image: string;
+  command?: string[];
+  args?: string[];
+  env: { name: string; value?: string }[];
+  ports: { name: string; containerPort: number }[];
+  volumeMounts: VolumeMount[];
+  securityContext?: Record<string, unknown>;
+}
+
+export interface PodSpec {
+  containers: [Container];
+  initContainers?: Container[];
+  volumes: { name: string; secret?: { secretName: string } }[];
+  securityContext: Record<string, unknown>;
+  terminationGracePeriodSeconds?: number;
+}
+
+type Workload = { selector: object; template: { metadata: { labels: { app: string } }; spec: PodSpec } };
+
+export interface Specs {
+  StatefulSet: Workload & {
+    replicas: number;
+    serviceName: string;
+    podManagementPolicy?: string;
+    updateStrategy?: object;
+    volumeClaimTemplates: { metadata: { name: string } }[];
+  };
+  Deployment: Workload;
+  CronJob: { jobTemplate: { spec: Workload } };
+  Service: { selector: Environment; ports: [{ port: number }]; clusterIP?: string; publishNotReadyAddresses?: boolean };
+  PodDisruptionBudget: object;
+}
+
+type Kind = keyof Specs;
+type Resource<K extends Kind> = { kind: K; metadata: { name: string }; spec: Specs[K] };
+
+export const deployFile = (name: string) => join(repositoryDir, 'deploy', name);
+export const readDeployFile = (name: string) => readFileSync(deployFile(name), 'utf8');
+export const manifestFiles = ['quorate', 'backup', 'continuous-backup'].map((name) => `kubernetes/${name}.yaml`);
+
+export const readManifest = (name: string): Resource<Kind>[] =>
+  parseAllDocuments(readDeployFile(name)).map((document) => document.toJS());
+export const allOf = <K extends Kind>(kind: K, resources = manifestFiles.flatMap(readManifest)) =>
+  resources.filter((resource) => resource.kind === kind) as Resource<K>[];
+export const firstOf = <K extends Kind>(kind: K, resources?: Resource<Kind>[]) =>
+  allOf(kind, resources)[0] ?? assert.fail(`the manifests have no ${kind}`);
+
+export const podOf = ({ spec }: Resource<'StatefulSet' | 'Deployment' | 'CronJob'>) =>
+  ('jobTemplate' in spec ? spec.jobTemplate.spec : spec).template.spec;
+
+/** Returns a port of a container by its name or its number. */
+export const portOf = ({ ports }: Container, port: string | number) =>
+  ports.find(({ name }) => name === port)?.containerPort ?? port;
+
+/** Returns the environment and the command of a container in a pod, as Kubernetes expands them. */
+export function expandContainer({ env, command, args = [] }: Container, pod: string, entryPoint: string) {
+  const environment: Environment = {};
+  const expand = (text: string) => text.replace(/\$\((\w+)\)/g, (_, name) => environment[name] ?? '');
+  for (const { name, value } of env) environment[name] = value === undefined ? pod : expand(value);
+  return { environment, command: [...(command ?? [entryPoint]), ...args].map(expand) };
+}
+
+export function readDockerfile() {
+  const text = readDeployFile('Dockerfile').replaceAll('\\\n', '');
+  const [build = '', image = ''] = text.split(/\nFROM (?=\S+\n)/);
+  const values = (stage: string, instruction: string) =>
+    [...stage.matchAll(new RegExp(`^(?:HEALTHCHECK .*)?${instruction} (.*)$`, 'gm'))].map(([, value = '']) => value);
+  return {
+    buildSteps: values(build, 'RUN'),
+    environment: Object.fromEntries(values(image, 'ENV').map((value) => value.split(/=(.*)/s))) as Environment,
+    commands: /for name in ([^;]+);/.exec(image)?.[1]?.split(' ') ?? [],
+    user: values(image, 'USER')[0] ?? '',
+    healthCheck: (JSON.parse(values(image, 'CMD')[0] ?? '') as string[]).join(' '),
+  };
+}

@@ -1,0 +1,39 @@
+import { run, scratchDir } from '@quorate/harness';
+import type { Options } from '../options.ts';
+import type { Report } from '../support/report.ts';
+import { type DeploySite, runOnSites } from './deploy-site.ts';
+import { checkBackupLifecycle, checkMetricsServices, checkPodSecurity, checkUpdateRules } from './manifest-rules.ts';
+import { checkCompose, checkKubernetes } from './members.ts';
+import { checkImage, checkImageCommands, checkUnits } from './packaged-command.ts';
+import { deployFile, manifestFiles } from './settings.ts';
+
+/** A check is skipped if its shell command fails. The command `unshare` needs root on Linux. */
+type Check = [name: string, check: (site: DeploySite) => unknown, precondition?: string];
+
+/** Checks the files in `deploy` without a container engine. The filter may have several texts, with commas. */
+export async function runDeploySuite(options: Options, report: Report): Promise<void> {
+  const python = scratchDir('python');
+  async function checkSchemas(site: DeploySite): Promise<void> {
+    for (const file of manifestFiles.map(deployFile))
+      await site.run('env', `PYTHONPATH=${python}`, 'python3', '-m', 'kubernetes_validate', '--strict', file);
+  }
+  const checks: Check[] = [
+    ['the security settings of the pods', checkPodSecurity],
+    ['the rules for an update', checkUpdateRules],
+    ['the services for metrics', checkMetricsServices],
+    ['the probes and the end of the continuous backup', checkBackupLifecycle],
+    ['the units of systemd', checkUnits, 'systemd-analyze --version'],
+    ['the commands of the image', checkImageCommands],
+    ['the steps of the image', checkImage, 'unshare --mount wget --version && ip -Version'],
+    ['the members of compose.yaml', checkCompose, 'unshare --mount etcdctl version'],
+    ['the members and the backups of Kubernetes with TLS', checkKubernetes, 'unshare --mount etcdctl version'],
+    ['the schemas of the manifests', checkSchemas, 'python3 -m pip install --quiet --target . kubernetes-validate'],
+  ];
+  for (const [name, check, precondition = 'true'] of checks) {
+    if (!options.filter.split(',').some((text) => name.includes(text))) continue;
+    const { exit, stderr } = await run('sh', ['-c', precondition], { cwd: python, timeoutMs: 600_000 });
+    const scenario = { name, isQuick: true, run: async (site: DeploySite) => void (await check(site)) };
+    if (exit === 0) await runOnSites([scenario], { ...options, filter: '' }, report);
+    else report.skip(name, `\`${precondition}\` fails: ${stderr.trim()}`);
+  }
+}

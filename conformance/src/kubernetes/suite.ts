@@ -1,0 +1,36 @@
+import assert from 'node:assert/strict';
+import { fileURLToPath } from 'node:url';
+import { serverProgram, toolProgram } from '@quorate/harness';
+import { type DeploySite, runOnSites } from '../deploy/deploy-site.ts';
+import type { Options } from '../options.ts';
+import type { Report } from '../support/report.ts';
+import { kubernetesProgram } from './api-server.ts';
+import { checkControllers } from './controllers.ts';
+import { checkRestore } from './restore.ts';
+
+/** The scenario gets its own network, mounts and process ids, so the kernel removes all of them when it ends. */
+async function runInNamespaces(site: DeploySite, { dnsSeconds }: Options): Promise<void> {
+  for (const program of [serverProgram('etcd37'), toolProgram('etcdctl', '3.7')])
+    if (!program.found) assert.fail(program.reason);
+  const unshare = ['--pdeathsig=KILL', 'unshare', '--net', '--mount', '--pid', '--mount-proc', '--kill-child'];
+  await site.run('setpriv', ...unshare, 'ip', 'link', 'add', 'name', 'pods', 'type', 'bridge').catch(() => {
+    assert.fail('the scenario needs root on Linux, util-linux and iproute2');
+  });
+  const scenario = [process.execPath, fileURLToPath(new URL('scenario.js', import.meta.url)), String(dnsSeconds)];
+  const variable = `KUBE_APISERVER=${kubernetesProgram()}`;
+  const child = site.spawn('scenario', 'env', variable, 'setpriv', ...unshare, ...scenario);
+  child.process.stdout.pipe(process.stdout);
+  assert.ok((await child.exited) === 0, 'the scenario has failed; --keep keeps its logs and volumes');
+}
+
+/** Runs the manifests of `deploy/kubernetes` under a real kube-apiserver, without a container engine. */
+export function runKubernetesSuite(options: Options, report: Report): Promise<void> {
+  const parts = [
+    { name: 'controllers', run: checkControllers },
+    { name: 'scenario', run: runInNamespaces },
+  ];
+  return runOnSites(parts, options, report);
+}
+
+export const runBackupKubernetesSuite = (options: Options, report: Report): Promise<void> =>
+  runOnSites([{ name: 'a restore brings deleted objects back to kube-apiserver', run: checkRestore }], options, report);
