@@ -26,7 +26,9 @@ export function stopOnSignals(member: Stoppable, logger: Logger, exitsWithZero =
     );
   };
   for (const signal of endingSignals) {
-    process.removeAllListeners(signal);
+    // Node.js drops a pending signal when its last listener is removed, so the new listener comes first.
+    const earlier = process.listeners(signal);
     process.once(signal, stop);
+    for (const listener of earlier) process.off(signal, listener);
   }
 }

@@ -152,6 +152,8 @@ export interface ReplicaStatus {
   readonly id: string;
   readonly role: Role;
   readonly leader: string | undefined;
+  /** The id of the cluster; undefined until the node has data. A recovery starts a cluster with another id. */
+  readonly instance: string | undefined;
   readonly term: number;
   /** The position of the last applied command. */
   readonly position: number;

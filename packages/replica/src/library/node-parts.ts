@@ -25,6 +25,7 @@ import { loopMetrics } from './node-metrics.ts';
 import { type NodeFiles, staleLogError } from './open-files.ts';
 import { lostMajorityAdvice } from './replica-error.ts';
 import { confChangeOf, Membership, raftIdOf } from './state/membership.ts';
+import { storedPositionOf } from './state/stored-position.ts';
 import { UserStateMachine } from './state/user-state-machine.ts';
 import { StreamSnapshots } from './stream-snapshots.ts';
 
@@ -144,16 +145,20 @@ export class NodeParts {
   }
 
   /**
-   * A program without `storedPosition` changes the state of the machine, but leaves the position that another program
-   * has stored.
+   * The machine may have a wrong state from before this directory, or from a program without `storedPosition`. A
+   * restore replaces that state, but a power loss can bring it back, because the machine need not sync. So the stored
+   * position counts only once it has passed the position of that state.
    */
   private async loadState(): Promise<void> {
     const { start, isEmpty, raftStorage, snapshots } = this.files;
-    const storesPosition = typeof this.context.user.machine.storedPosition === 'function';
-    const isMarked = await snapshots.hasPositionMark();
-    if (isMarked && !storesPosition) await snapshots.setPositionMark(false);
-    await this.state.load(start, isMarked && !isEmpty ? raftStorage : undefined);
-    if (storesPosition && !isMarked) await snapshots.setPositionMark(true);
+    const { machine } = this.context.user;
+    const stored = storedPositionOf(machine);
+    const mark = await snapshots.readPositionMark();
+    if (typeof machine.storedPosition !== 'function') {
+      if (mark !== undefined) await snapshots.removePositionMark();
+    } else if (mark === undefined) await snapshots.setPositionMark(stored);
+    const isAfterMark = mark !== undefined && (stored.instance !== mark.instance || stored.position > mark.position);
+    await this.state.load(start, isAfterMark && !isEmpty ? raftStorage : undefined);
   }
 
   /** Stops all work at once. Resolves when no snapshot is being written. */

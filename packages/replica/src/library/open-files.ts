@@ -14,10 +14,12 @@ import {
   type WalDeps,
   type WalOptions,
   type WalSnapshot,
+  writeFileDurably,
 } from '@quorate/storage';
 import { PackedStorage } from '../log/packed-storage.ts';
 import { findSnapshots, raftStorageOf } from '../log/recovery.ts';
 import { type LogStatus, LogStatusFile } from '../lost-log/log-status.ts';
+import type { StoredPosition } from './api.ts';
 import { AppliedIndexFile } from './applied-index-file.ts';
 import { checkDivergedMark } from './cluster/diverged-mark.ts';
 import { findIdentity, type Identity, otherCluster } from './cluster/first-start.ts';
@@ -68,17 +70,26 @@ export class StateFiles extends SnapshotStore {
     return removeFiles(this.fileDeps, this.directory, names, 'removed a leftover file');
   }
 
-  /** Tells whether the machine has stored its position in every run since its last restore. */
-  hasPositionMark(): Promise<boolean> {
-    return this.fileDeps.disk.exists(`${this.directory}/${positionMark}`);
-  }
-
-  async setPositionMark(isSet: boolean): Promise<void> {
+  /**
+   * The mark says that the machine has stored its position in every run since the mark was set.
+   * @returns the position that the machine had before, whose state this directory cannot vouch for; undefined without a
+   * mark
+   */
+  async readPositionMark(): Promise<StoredPosition | undefined> {
     const { disk } = this.fileDeps;
     const path = `${this.directory}/${positionMark}`;
-    if (isSet) await (await disk.open(path, { write: true, create: true, mode: 0o600 })).close();
-    else await disk.remove(path);
-    await disk.syncDirectory(this.directory);
+    if (!(await disk.exists(path))) return undefined;
+    const content = await disk.readFile(path);
+    return content.length === 0 ? { position: 0, instance: '' } : parseJson(content);
+  }
+
+  setPositionMark(earlier: StoredPosition): Promise<void> {
+    return writeFileDurably(this.fileDeps.disk, `${this.directory}/${positionMark}`, jsonBytes(earlier));
+  }
+
+  async removePositionMark(): Promise<void> {
+    await this.fileDeps.disk.remove(`${this.directory}/${positionMark}`);
+    await this.fileDeps.disk.syncDirectory(this.directory);
   }
 
   async statesExcept(index: number): Promise<string[]> {

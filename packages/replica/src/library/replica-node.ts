@@ -30,6 +30,7 @@ import { checkCallOptions, checkId, checkInteger, checkType, checkUrl, type Sett
 import { StatusEvents } from './status-events.ts';
 import { userDepsOf } from './user-deps.ts';
 
+const foundingPollMs = 10;
 const noOptions = {};
 const proposeOptions = ['clientId', 'sequence'];
 const clientIdLengthMax = 256;
@@ -121,7 +122,15 @@ export class ReplicaNode implements Replica {
 
   async read<Value>(read: () => Value, options: CallOptions = noOptions): Promise<Awaited<Value>> {
     checkType('the first argument of read', read, 'function');
-    return await this.call<Value>(options, (call) => whenReadable(this.parts.loop, call, () => call.resolve(read())));
+    return await this.call<Value>(options, (call) => this.runRead(call, read));
+  }
+
+  /** The initial state of a founder may differ from that of the others, until the cluster has an instance. */
+  private runRead<Value>(call: Call<Value>, read: () => Value): void {
+    whenReadable(this.parts.loop, call, () => {
+      if (this.parts.state.cluster.instance !== undefined) call.resolve(read());
+      else this.context.deps.clock.setTimer(foundingPollMs, () => call.isOver || this.runRead(call, read));
+    });
   }
 
   async addMember(id: NodeId, url: string, options: AddMemberOptions = noOptions): Promise<void> {
@@ -163,6 +172,7 @@ export class ReplicaNode implements Replica {
       id: this.context.settings.id,
       role: this.role(),
       leader: this.reason === undefined ? membership.withRaftId(loop.leader)?.id : undefined,
+      instance: state.cluster.instance,
       term: loop.term,
       position,
       version,

@@ -220,3 +220,15 @@ test('commands at the end of the log count, although no leader has confirmed the
   );
   assert.match(message, /This node has 2 commands, and they have 0. To keep the data of this node/);
 });
+
+test('founders serve no read before they have compared their initial states', async (t) => {
+  const { start } = await listCluster(t, 3);
+  const reads = await Promise.allSettled(
+    [['imported'], [], []].map(async (items, i) => {
+      const node = await start(i + 1, { machine: new StoredList(items) });
+      return node.read(() => ({ items: String(items), instance: node.status().instance }), { timeoutMs: 2000 });
+    }),
+  );
+  const results = reads.flatMap((read) => (read.status === 'fulfilled' ? [read.value] : []));
+  assert.ok(results.every(({ items, instance }) => instance !== undefined && items === results[0]?.items));
+});

@@ -211,3 +211,28 @@ test('a recovery from a directory that is older than the machine, or has no data
   assert.deepEqual([machine.items, machine.storedPosition().position], [['a', 'b'], 2]);
   assert.equal((await recover(pathOf('b'))).position, 2);
 });
+
+test('a wrong state that a power loss brings back after a repair is replaced again', async (t) => {
+  const { start, pathOf } = await listCluster(t, 3);
+  const machine = new DurableList();
+  const [first, , third] = await Promise.all([start(1), start(2), start(3, { machine })]);
+  for (const command of ['a', 'b']) await third.propose(command);
+  await third.stop();
+  const before = machine.storedPosition();
+  const breakMachine = () => machine.restore(['a', 'wrong'], before);
+  const itemsAfterStart = async () => {
+    const node = await start(3, { machine, join: true });
+    const items = await node.read(() => [...machine.items]);
+    await node.stop();
+    return items;
+  };
+  breakMachine();
+  rmSync(pathOf(3), { recursive: true });
+  assert.deepEqual(await itemsAfterStart(), ['a', 'b']);
+  breakMachine();
+  await first.propose('c');
+  assert.deepEqual(await itemsAfterStart(), ['a', 'b', 'c']);
+  const { restore } = machine.calls;
+  await itemsAfterStart();
+  assert.equal(machine.calls.restore, restore);
+});
