@@ -1,5 +1,7 @@
 import { cleanUp, serverProgram } from '@quorate/harness';
+import { runAutopilotSoak } from './autopilot/soak.ts';
 import { runAutopilotSuite } from './autopilot/suite.ts';
+import { runBackupSoak } from './backup/soak/suite.ts';
 import { runBackupSuite } from './backup/suite.ts';
 import { runClientSuite } from './client/suite.ts';
 import { runClientsSuite } from './clients.ts';
@@ -19,6 +21,7 @@ import { runMetricsSuite } from './metrics/suite.ts';
 import { runMistakesSuite } from './mistakes/suite.ts';
 import { type Options, parseOptions, type SuiteName, usage } from './options.ts';
 import { runProxySuite } from './proxy/proxy-suite.ts';
+import { runReplicaSuite } from './replica/suite.ts';
 import { runRobustnessSuite } from './robustness/suite.ts';
 import { runStartSuite } from './start/suite.ts';
 import { runEtcdctlSuite, runToolsSuite } from './steps/suite.ts';
@@ -48,7 +51,10 @@ const suites: Partial<Record<SuiteName, Suite>> = {
   kill: runKillSuite,
   mistakes: runMistakesSuite,
   autopilot: runAutopilotSuite,
+  'autopilot-soak': runAutopilotSoak,
   backup: runBackupSuite,
+  'backup-soak': runBackupSoak,
+  replica: runReplicaSuite,
   chaos: runChaosSuite,
   partition: runPartitionSuite,
   mixed: runMixedSuite,
@@ -96,7 +102,8 @@ async function main(): Promise<number> {
   // The exit event follows every end of the process, also an uncaught error, so no server remains.
   process.once('exit', () => cleanUp(keep));
   for (const signal of ['SIGINT', 'SIGTERM'] as const) process.once(signal, () => process.exit(130));
-  buildMissingPrograms(report);
+  // These suites need no Go program, and CI runs the suite `replica` while it still builds those programs.
+  if (options.suites.some((name) => name !== 'replica' && name !== 'autopilot-soak')) buildMissingPrograms(report);
   await runSuites(options, report);
   return report.finish();
 }

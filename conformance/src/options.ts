@@ -1,5 +1,7 @@
+import { randomInt } from 'node:crypto';
 import { parseArgs } from 'node:util';
 import { type ClientVersion, type ServerKind, serverKinds, type ToolVersion } from '@quorate/harness';
+import { soakFlags, soakUsage } from './soak-options.ts';
 
 const suiteNames = [
   'etcdctl',
@@ -18,7 +20,10 @@ const suiteNames = [
   'kill',
   'mistakes',
   'autopilot',
+  'autopilot-soak',
   'backup',
+  'backup-soak',
+  'replica',
   'chaos',
   'partition',
   'mixed',
@@ -37,7 +42,10 @@ const slowSuites: readonly SuiteName[] = [
   'kill',
   'mistakes',
   'autopilot',
+  'autopilot-soak',
   'backup',
+  'backup-soak',
+  'replica',
   'dashboard',
   'upstream',
   'robustness',
@@ -59,6 +67,11 @@ export interface Options {
   readonly seed: number;
   readonly operations: number;
   readonly rounds: number;
+  readonly autopilotSoak: Readonly<Record<'faultMs' | 'liveBytes' | 'quotaBytes' | 'quotas', number>>;
+  readonly backupSoak: { readonly seconds: number; readonly revisions: number; readonly encrypt: boolean };
+  /** The paths that the flags `--etcd`, `--server` and `--seaweedfs` name. */
+  readonly programs: Readonly<Record<'etcd' | 'server' | 'seaweedfs', string | undefined>>;
+  readonly megabytes: number;
   /** The duration of the cluster suites; 0 selects their quick form. */
   readonly minutes: number;
   readonly openWith: readonly ServerKind[];
@@ -74,9 +87,10 @@ export const usage = `usage: node conformance/dist/main.js [options]
   --client 3.4,3.7         etcdctl versions to run (default both; each has its own server as reference)
   --tools t                3.7 or quorate: the etcdctl and etcdutl of the suite upstream (default 3.7)
   --filter text            only step files and gRPC parts whose name contains text
-  --seed n                 seed of the random suites (default 1)
+  --seed n                 seed of the random suites, or the word random (default 1)
   --operations n           random operations of the gRPC suite (default 6000)
-  --rounds n               rounds of the kill suite (default 20)
+  --rounds n               rounds of the suites kill and replica (default 20)
+${soakUsage}
   --minutes n              duration of the chaos, partition, client and robustness suites; 0, the default, selects the quick form of all cluster suites
   --open-with a,b          servers that must open the data directory after a kill (default etcd34,etcd37)
   --mix-with a,b           other servers of the mixed suite (default etcd34,etcd37)
@@ -105,6 +119,12 @@ function parseInteger(value: string, option: string): number {
   return number;
 }
 
+function parseNumber(value: string, option: string, least: 'above 0' | 'of 0 or more' = 'above 0'): number {
+  const number = Number(value);
+  if (number > 0 || (number === 0 && least !== 'above 0')) return number;
+  throw new Error(`--${option} needs a number ${least}`);
+}
+
 /**
  * Returns the references. With the newest etcd, the oldest supported version is a reference too, in suites that know
  * its expected differences.
@@ -130,6 +150,7 @@ export function parseOptions(args: readonly string[]): Options | undefined {
       seed: { type: 'string', default: '1' },
       operations: { type: 'string', default: '6000' },
       rounds: { type: 'string', default: '20' },
+      ...soakFlags,
       minutes: { type: 'string', default: '0' },
       'open-with': { type: 'string', default: 'etcd34,etcd37' },
       'mix-with': { type: 'string', default: 'etcd34,etcd37' },
@@ -148,14 +169,27 @@ export function parseOptions(args: readonly string[]): Options | undefined {
     reference: oneOf(values.reference, serverKinds, 'reference'),
     clients: parseList(values.client, ['3.4', '3.7'] as const, 'client'),
     tools: oneOf(values.tools, ['3.7', 'quorate'] as const, 'tools'),
-    filter: values.filter,
+    filter: values.filter || (values['only-sqlite'] ? 'sqlite' : ''),
     verbose: values.verbose,
     keep: values.keep,
     quick: values.quick,
-    seed: parseInteger(values.seed, 'seed'),
+    seed: values.seed === 'random' ? randomInt(2 ** 32) : parseInteger(values.seed, 'seed'),
     operations: parseInteger(values.operations, 'operations'),
     rounds: parseInteger(values.rounds, 'rounds'),
-    minutes: parseInteger(values.minutes, 'minutes'),
+    autopilotSoak: {
+      faultMs: 1000 * parseNumber(values['fault-seconds'], 'fault-seconds'),
+      liveBytes: 1e6 * parseNumber(values['live-megabytes'], 'live-megabytes'),
+      quotaBytes: 1e6 * parseNumber(values['quota-megabytes'], 'quota-megabytes'),
+      quotas: parseNumber(values.quotas, 'quotas'),
+    },
+    backupSoak: {
+      seconds: parseInteger(values.seconds, 'seconds'),
+      revisions: parseInteger(values.revisions, 'revisions'),
+      encrypt: values.encrypt === true,
+    },
+    programs: { etcd: values.etcd, server: values.server, seaweedfs: values.seaweedfs },
+    megabytes: parseNumber(values.megabytes, 'megabytes', 'of 0 or more'),
+    minutes: parseNumber(values.minutes, 'minutes', 'of 0 or more'),
     openWith: parseList(values['open-with'], serverKinds, 'open-with'),
     mixWith: parseList(values['mix-with'], serverKinds, 'mix-with'),
     previous: values.previous,

@@ -20,8 +20,7 @@ export function copyCount({ dataDir }: Machine): number {
 }
 
 export function damageHeader({ dataDir }: Machine): void {
-  const path = `${dataDir}/member/snap/db`;
-  writeFileSync(path, readFileSync(path).fill(0xff, 0, 8192));
+  writeFileSync(`${dataDir}/member/snap/db`, Buffer.alloc(8192, 0xff), { flag: 'r+' });
 }
 
 /** Changes a value in the database, which only a comparison with other members shows. */

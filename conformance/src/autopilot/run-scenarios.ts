@@ -1,11 +1,11 @@
+import { renameSync } from 'node:fs';
 import { removeScratchDir, serverProgram } from '@quorate/harness';
 import type { Options } from '../options.ts';
 import type { Report } from '../support/report.ts';
 import { errorText } from '../support/text.ts';
-import type { Scenario } from './scenario.ts';
-import type { Site } from './site.ts';
+import type { AnySite, Scenario } from './scenario.ts';
 
-interface Run<Place extends Site> {
+interface Run<Place extends AnySite> {
   readonly options: Options;
   readonly report: Report;
   readonly concurrency: number;
@@ -13,7 +13,7 @@ interface Run<Place extends Site> {
 }
 
 /** Runs the scenarios that the options select, each on a site of its own. */
-export async function runScenarios<Place extends Site>(
+export async function runScenarios<Place extends AnySite>(
   scenarios: readonly Scenario<Place>[],
   run: Run<Place>,
 ): Promise<void> {
@@ -25,8 +25,8 @@ export async function runScenarios<Place extends Site>(
   await Promise.all(Array.from({ length: run.concurrency }, work));
 }
 
-async function runScenario<Place extends Site>(
-  { name, needs = [], run }: Scenario<Place>,
+async function runScenario<Place extends AnySite>(
+  { name, needs = [], keepsFailure, run }: Scenario<Place>,
   { options, report, newSite }: Run<Place>,
 ): Promise<void> {
   const [missing] = needs.flatMap((kind) => {
@@ -36,13 +36,17 @@ async function runScenario<Place extends Site>(
   });
   if (missing !== undefined) return report.skip(name, missing);
   const site = newSite();
+  let keptPath: string | undefined;
   try {
     await run(site, options);
     report.pass(name);
   } catch (error) {
-    report.fail(name, [errorText(error), ...site.logTails()].join('\n'));
+    if (keepsFailure && !options.keep) keptPath = `${site.directory}-failed`;
+    const kept = keptPath === undefined ? [] : [`The logs and directories are in ${keptPath}`];
+    report.fail(name, [errorText(error), ...site.logTails(), ...kept].join('\n'));
   } finally {
     await site.close();
+    if (keptPath !== undefined) renameSync(site.directory, keptPath);
     if (!options.keep) removeScratchDir(site.directory);
   }
 }

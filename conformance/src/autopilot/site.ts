@@ -77,6 +77,7 @@ export class Site {
   async close(): Promise<void> {
     for (const machine of this.machines) machine.connection.close();
     await killAll(this.machines);
+    for (const { name, log } of this.machines) writeFileSync(join(this.directory, `${name}.log`), log);
   }
 }
 
@@ -90,17 +91,21 @@ export async function killAll(machines: readonly Machine[]): Promise<void> {
   await Promise.all(machines.map((machine) => machine.kill()));
 }
 
-/** Waits until each machine serves, and lists as many voters as there are machines. */
-export function whenWhole(machines: readonly Machine[]): Promise<void> {
+/** Waits until each machine serves, and lists as many voters as there are machines and no obsolete member. */
+export function whenWhole(
+  machines: readonly Machine[],
+  { timeoutMs = TIMEOUT_MS, everyMs = 20, isObsolete = (_: Message): boolean => false } = {},
+): Promise<void> {
   const isWhole = async (machine: Machine) => {
     assert.ok(machine.isRunning, `${machine.name} has exited`);
     const result = await machine.call('Cluster.MemberList', { linearizable: true });
     const members = result.ok ? (result.message.members as Message[]) : [];
-    return members.filter(({ isLearner }) => isLearner !== true).length === machines.length;
+    return (
+      members.filter(({ isLearner }) => isLearner !== true).length === machines.length && !members.some(isObsolete)
+    );
   };
-  return waitUntil('a whole cluster', TIMEOUT_MS, async () =>
-    (await Promise.all(machines.map(isWhole))).every(Boolean),
-  );
+  const areWhole = async () => (await Promise.all(machines.map(isWhole))).every(Boolean);
+  return waitUntil('a whole cluster', timeoutMs, areWhole, everyMs);
 }
 
 /** Returns the member id of a machine that serves, in hexadecimal. */

@@ -4,6 +4,16 @@ import { type Machine, TIMEOUT_MS } from '../autopilot/machine.ts';
 import { initialCluster, startAll } from '../autopilot/site.ts';
 import type { BackupSite } from './backup-site.ts';
 
+/** Returns the flags with which a restore writes the directory of a member. */
+export function restoreFlags({ dataDir, name, peerUrl }: Machine, cluster: readonly Machine[]): string[] {
+  return [
+    `--data-dir=${dataDir}`,
+    `--name=${name}`,
+    `--initial-advertise-peer-urls=${peerUrl}`,
+    initialCluster(cluster),
+  ];
+}
+
 /** Replaces the directory of a member by a restore, and returns the output of the command. */
 export async function restoreMember(
   { target }: BackupSite,
@@ -15,12 +25,7 @@ export async function restoreMember(
   machine.removeData();
   // Of etcd's releases, only 3.7 starts from a restored directory.
   if (machine.kind !== 'etcd37') machine.kind = 'quorate';
-  const own = [
-    `--data-dir=${machine.dataDir}`,
-    `--name=${machine.name}`,
-    `--initial-advertise-peer-urls=${machine.peerUrl}`,
-  ];
-  return target.run('restore', ...own, initialCluster(cluster), ...flags);
+  return target.run('restore', ...restoreFlags(machine, cluster), ...flags);
 }
 
 /** Stops a cluster, restores each member with the same command, and starts the members. */

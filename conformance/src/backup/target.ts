@@ -4,6 +4,8 @@ import { join } from 'node:path';
 import { type RunResult, run, serverProgram } from '@quorate/harness';
 import { TIMEOUT_MS } from '../autopilot/machine.ts';
 
+export type Period = Readonly<{ timeline: string; firstRevision: number; lastRevision: number }>;
+
 export function quorateProgram(): { readonly command: string; readonly args: readonly string[] } {
   const program = serverProgram('quorate');
   assert.ok(program.found);
@@ -44,10 +46,13 @@ export class Target {
     return parseExport(await this.run('export', ...args));
   }
 
+  async periods(): Promise<Period[]> {
+    return JSON.parse(await this.run('list', '--write-out=json')).periods;
+  }
+
   /** Returns the timelines that `list` offers. */
   async timelines(): Promise<string[]> {
-    const { periods } = JSON.parse(await this.run('list', '--write-out=json')) as { periods: { timeline: string }[] };
-    return [...new Set(periods.map(({ timeline }) => timeline))];
+    return [...new Set((await this.periods()).map(({ timeline }) => timeline))];
   }
 
   /** Returns the paths of the complete snapshots, in the order of their revisions. */

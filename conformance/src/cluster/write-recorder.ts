@@ -26,6 +26,9 @@ export function failureText(result: Failure): string {
   return `${result.code} ${details}`;
 }
 
+export const isExplained = (result: Failure): boolean =>
+  EXPLAINED_FAILURES.some((pattern) => pattern.test(failureText(result)));
+
 /** Records the writes of all clients of a run, with their results. */
 export class WriteRecorder {
   readonly writes: Write[] = [];
@@ -65,7 +68,7 @@ export class WriteRecorder {
   private fail(result: Failure): void {
     const text = failureText(result);
     this.failures.set(text, (this.failures.get(text) ?? 0) + 1);
-    if (!EXPLAINED_FAILURES.some((pattern) => pattern.test(text))) this.unexplained.push(text);
+    if (!isExplained(result)) this.unexplained.push(text);
   }
 
   describeFailures(): string {

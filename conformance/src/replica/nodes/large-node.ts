@@ -1,41 +1,37 @@
-// A node with a large state, for large-state.mjs. Each message of the parent calls one of `actions`.
 import { createHash } from 'node:crypto';
 import { setImmediate, setTimeout } from 'node:timers/promises';
 import { startReplica } from '@quorate/replica';
+import { serve } from './serve.ts';
 
 const recordBytes = 50_000;
-/** @type {Map<number, Buffer>} */
-const records = new Map();
+const records = new Map<number, Buffer>();
 const machine = {
-  apply(/** @type {Buffer} */ record) {
-    records.set(record.readUInt32BE(), record);
-  },
+  apply: (record: Buffer) => void records.set(record.readUInt32BE(), record),
   snapshot: () => records.values(),
-  async restore(/** @type {AsyncIterable<Buffer>} */ saved) {
+  async restore(saved: AsyncIterable<Buffer>) {
     records.clear();
     for await (const record of saved) machine.apply(record);
   },
 };
-const replica = await startReplica({ ...JSON.parse(process.argv[2]), machine });
+const replica = await startReplica({ ...JSON.parse(process.argv[2] ?? ''), machine });
 
-/** @param {number} key */
-function put(key) {
+function put(key: number): Promise<unknown> {
   const record = Buffer.alloc(recordBytes, String(Math.random()));
   record.writeUInt32BE(key);
   return replica.propose(record, { timeoutMs: 60_000 });
 }
 
-const actions = {
+const actions = serve({
   status: () => ({
     ...replica.status(),
     peakBytes: 1024 * process.resourceUsage().maxRSS,
     stateBytes: records.size * recordBytes,
   }),
-  async fill(/** @type {number} */ bytes) {
+  async fill(bytes: number) {
     for (let key = 0; key < bytes / recordBytes; ) await Promise.all(Array.from({ length: 20 }, () => put(key++)));
   },
-  /** Replaces records meanwhile. @returns the time of the slowest command */
-  async add(/** @type {{ id: number, url: string }} */ { id, url }) {
+  /** Replaces records while the member joins, and returns the time of the slowest command. */
+  async add(id: number, url: string) {
     const added = replica.addMember(id, url).then(() => true);
     let slowestMs = 0;
     for (let key = 0; !(await Promise.race([added, setTimeout(20)])); key++) {
@@ -50,7 +46,5 @@ const actions = {
     for (const record of await replica.read(() => [...records.values()])) await setImmediate(hash.update(record));
     return hash.digest('hex');
   },
-};
-process.on('message', async (/** @type {[string, unknown]} */ [name, argument]) =>
-  process.send?.([await actions[name](argument)]),
-);
+});
+export type LargeActions = typeof actions;

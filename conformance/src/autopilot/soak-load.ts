@@ -1,0 +1,85 @@
+import assert from 'node:assert/strict';
+import { randomInt } from 'node:crypto';
+import { type Client, connect } from '@quorate/client';
+import { sleep } from '@quorate/harness';
+import type { Machine } from './machine.ts';
+
+const value = 'x'.repeat(100_000);
+const writers = [0, 1, 2, 3, 4, 5, 6, 7];
+/** A cluster that acknowledges no put for this time has stopped. */
+const silenceMsMax = 30_000;
+
+/** Writes large values that overwrite each other, and small values that must all survive. */
+export class SoakLoad {
+  readonly client: Client;
+  writtenBytes = 0;
+  isOver = false;
+  private readonly liveKeys: number;
+  private readonly acknowledged: string[] = [];
+  private putsMs: number[] = [];
+  private failedPuts = 0;
+  private lastSuccessMs = performance.now();
+
+  constructor(machines: readonly Machine[], liveBytes: number) {
+    this.client = connect(machines.map(({ endpoint }) => `http://${endpoint}`));
+    this.liveKeys = Math.ceil(liveBytes / value.length);
+  }
+
+  /** Writes each live key once. */
+  async fill(): Promise<void> {
+    let next = 0;
+    const write = async () => {
+      while (next < this.liveKeys) await this.put(`/large/${next++}`, value);
+    };
+    await Promise.all(writers.map(write));
+    this.putsMs = [];
+  }
+
+  /** Writes until {@link isOver}. It rejects when the cluster has no space or has stopped. */
+  async run(bytesPerMs: number): Promise<void> {
+    const stepMs = value.length / bytesPerMs;
+    const overwrite = async (writer: number) => {
+      for (let dueMs = performance.now() + writer * stepMs; !this.isOver; dueMs += writers.length * stepMs) {
+        await sleep(Math.max(0, dueMs - performance.now()));
+        if (await this.put(`/large/${randomInt(this.liveKeys)}`, value)) this.writtenBytes += value.length;
+      }
+    };
+    const writeUniqueKeys = async () => {
+      for (let i = 0; !this.isOver; i++, await sleep(100))
+        if (await this.put(`/unique/${i}`, 'acknowledged')) this.acknowledged.push(`/unique/${i}`);
+    };
+    await Promise.all([writeUniqueKeys(), ...writers.map(overwrite)]);
+  }
+
+  private async put(key: string, text: string): Promise<boolean> {
+    const startMs = performance.now();
+    try {
+      await this.client.put(key, text);
+    } catch (error) {
+      if (`${error}`.includes('space exceeded') || performance.now() - this.lastSuccessMs > silenceMsMax) throw error;
+      this.failedPuts++;
+      return false;
+    }
+    this.lastSuccessMs = performance.now();
+    this.putsMs.push(this.lastSuccessMs - startMs);
+    return true;
+  }
+
+  /** Fails unless the member has every acknowledged key. */
+  async verify({ name, endpoint }: Machine): Promise<void> {
+    const reader = connect(`http://${endpoint}`);
+    const lost = new Set(this.acknowledged);
+    for await (const { key } of reader.range({ prefix: '/unique/' })) lost.delete(key);
+    const liveKeys = await reader.count({ prefix: '/large/' });
+    await reader.close();
+    assert.ok(lost.size === 0, `${name} has lost the writes ${[...lost]}`);
+    assert.equal(liveKeys, this.liveKeys, `${name} has lost large values`);
+  }
+
+  describe(): string {
+    const sorted = Float64Array.from(this.putsMs).sort();
+    const at = (share: number) => `${Math.round(sorted[Math.floor(share * (sorted.length - 1))] ?? 0)} ms`;
+    const puts = `${sorted.length} puts: median ${at(0.5)}, p99 ${at(0.99)}, slowest ${at(1)}`;
+    return `all ${this.acknowledged.length} checked writes are on every member; ${puts}; ${this.failedPuts} more failed`;
+  }
+}

@@ -1,0 +1,53 @@
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { scratchDir, sleep } from '@quorate/harness';
+import { runScenarios } from '../autopilot/run-scenarios.ts';
+import type { Scenario } from '../autopilot/scenario.ts';
+import type { Options } from '../options.ts';
+import type { Report } from '../support/report.ts';
+import { killCounters, killWorker } from './examples.ts';
+import { sendLargeState } from './large-state.ts';
+import { Project } from './project.ts';
+import { killDatabases } from './sqlite-faults.ts';
+import { restartLargeDatabase } from './sqlite-restart.ts';
+
+type Checks = Record<string, (project: Project, size: number) => Promise<string>>;
+
+const scenarioMsMax = 20 * 60_000;
+const importScript = (path: string) => import(new URL(`../../../scripts/${path}`, import.meta.url).href);
+
+/** Builds the library as a release does, and installs it into a package outside the checkout. */
+async function install(): Promise<string> {
+  const [library, packageDir] = [scratchDir('library'), scratchDir('replica')];
+  await (await importScript('package/library.mjs')).stageLibrary('replica', library);
+  writeFileSync(join(packageDir, 'package.json'), '{ "private": true, "type": "module" }\n');
+  await (await importScript('package/commands.mjs')).npmInstall(packageDir, '--install-links', library);
+  return packageDir;
+}
+
+/** Tries the installed package `@quorate/replica` with real processes. */
+export async function runReplicaSuite(options: Options, report: Report): Promise<void> {
+  const packageDir = await install();
+  const scenarioOf = (name: string, check: Checks[string], size: number): Scenario<Project> => ({
+    name,
+    isQuick: true,
+    async run(project) {
+      // The SQLite example needs a newer Node.js than the library. The table of platforms installs the same version.
+      if (name.startsWith('sqlite') && Number.parseInt(process.versions.node, 10) < 24)
+        project.execPath = await (await importScript('platforms/tools.mjs')).tool('node@26', 'bin/node');
+      const summary = await new Promise((resolve, reject) => {
+        project.fail = reject;
+        void sleep(scenarioMsMax, new Error('the scenario does not end'), { ref: false }).then(reject);
+        check(project, size).then(resolve, reject);
+      });
+      report.note(`${name}: ${summary}`);
+    },
+  });
+  const runAll = (checks: Checks, size: number, concurrency: number) => {
+    const scenarios = size === 0 ? [] : Object.entries(checks).map(([name, check]) => scenarioOf(name, check, size));
+    return runScenarios(scenarios, { options, report, concurrency, newSite: () => new Project(packageDir) });
+  };
+  // The kills often wait for elections, so they run together. The later scenarios measure times, so they run alone.
+  await runAll({ 'sqlite-faults': killDatabases, 'job-queue': killWorker, counter: killCounters }, options.rounds, 2);
+  await runAll({ 'large-state': sendLargeState, 'sqlite-restart': restartLargeDatabase }, options.megabytes, 1);
+}
