@@ -1,5 +1,7 @@
+import { randomInt } from 'node:crypto';
 import { parseArgs } from 'node:util';
 import { type ClientVersion, type ServerKind, serverKinds, type ToolVersion } from '@quorate/harness';
+import { soakFlags, soakUsage } from './soak-options.ts';
 
 const suiteNames = [
   'etcdctl',
@@ -18,7 +20,10 @@ const suiteNames = [
   'kill',
   'mistakes',
   'autopilot',
+  'autopilot-soak',
   'backup',
+  'backup-soak',
+  'replica',
   'chaos',
   'partition',
   'mixed',
@@ -40,7 +45,10 @@ const slowSuites: readonly SuiteName[] = [
   'kill',
   'mistakes',
   'autopilot',
+  'autopilot-soak',
   'backup',
+  'backup-soak',
+  'replica',
   'dashboard',
   'deploy',
   'kubernetes',
@@ -58,8 +66,6 @@ export interface Options {
   readonly tools: ToolVersion;
   /** The delay until the DNS of the suite `kubernetes` knows a new pod. */
   readonly dnsSeconds: number;
-  /** `quorate` or the path of an etcd, which the suite `backup-kubernetes` runs. */
-  readonly server: string;
   /** Runs only the step files or groups whose name contains this text. */
   readonly filter: string;
   readonly verbose: boolean;
@@ -69,6 +75,11 @@ export interface Options {
   readonly seed: number;
   readonly operations: number;
   readonly rounds: number;
+  readonly autopilotSoak: Readonly<Record<'faultMs' | 'liveBytes' | 'quotaBytes' | 'quotas', number>>;
+  readonly backupSoak: { readonly seconds: number; readonly revisions: number; readonly encrypt: boolean };
+  /** The paths that the flags `--etcd`, `--server` and `--seaweedfs` name. */
+  readonly programs: Readonly<Record<'etcd' | 'server' | 'seaweedfs', string | undefined>>;
+  readonly megabytes: number;
   /** The duration of the cluster suites; 0 selects their quick form. */
   readonly minutes: number;
   readonly openWith: readonly ServerKind[];
@@ -86,10 +97,10 @@ export const usage = `usage: node conformance/dist/main.js [options]
   --filter text            only step files and gRPC parts whose name contains text
   --only p                 controllers or scenario: one part of the suite kubernetes
   --dns-seconds n          delay of the DNS of the suite kubernetes (default 6)
-  --server s               quorate or the path of an etcd, for the suite backup-kubernetes (default quorate)
-  --seed n                 seed of the random suites (default 1)
+  --seed n                 seed of the random suites, or the word random (default 1)
   --operations n           random operations of the gRPC suite (default 6000)
-  --rounds n               rounds of the kill suite (default 20)
+  --rounds n               rounds of the suites kill and replica (default 20)
+${soakUsage}
   --minutes n              duration of the chaos, partition, client and robustness suites; 0, the default, selects the quick form of all cluster suites
   --open-with a,b          servers that must open the data directory after a kill (default etcd34,etcd37)
   --mix-with a,b           other servers of the mixed suite (default etcd34,etcd37)
@@ -118,6 +129,12 @@ function parseInteger(value: string, option: string): number {
   return number;
 }
 
+function parseNumber(value: string, option: string, least: 'above 0' | 'of 0 or more' = 'above 0'): number {
+  const number = Number(value);
+  if (number > 0 || (number === 0 && least !== 'above 0')) return number;
+  throw new Error(`--${option} needs a number ${least}`);
+}
+
 /**
  * Returns the references. With the newest etcd, the oldest supported version is a reference too, in suites that know
  * its expected differences.
@@ -139,13 +156,13 @@ export function parseOptions(args: readonly string[]): Options | undefined {
       tools: { type: 'string', default: '3.7' },
       only: { type: 'string' },
       'dns-seconds': { type: 'string', default: '6' },
-      server: { type: 'string', default: 'quorate' },
       filter: { type: 'string', default: '' },
       // This option has no effect, but scripts may still pass it.
       later: { type: 'boolean', default: false },
       seed: { type: 'string', default: '1' },
       operations: { type: 'string', default: '6000' },
       rounds: { type: 'string', default: '20' },
+      ...soakFlags,
       minutes: { type: 'string', default: '0' },
       'open-with': { type: 'string', default: 'etcd34,etcd37' },
       'mix-with': { type: 'string', default: 'etcd34,etcd37' },
@@ -166,15 +183,30 @@ export function parseOptions(args: readonly string[]): Options | undefined {
     clients: parseList(values.client, ['3.4', '3.7'] as const, 'client'),
     tools: oneOf(values.tools, ['3.7', 'quorate'] as const, 'tools'),
     dnsSeconds: Number(values['dns-seconds']),
-    server: values.server,
-    filter: values.only === undefined ? values.filter : oneOf(values.only, ['controllers', 'scenario'], 'only'),
+    filter:
+      values.only === undefined
+        ? values.filter || (values['only-sqlite'] ? 'sqlite' : '')
+        : oneOf(values.only, ['controllers', 'scenario'], 'only'),
     verbose: values.verbose,
     keep: values.keep,
     quick: values.quick,
-    seed: parseInteger(values.seed, 'seed'),
+    seed: values.seed === 'random' ? randomInt(2 ** 32) : parseInteger(values.seed, 'seed'),
     operations: parseInteger(values.operations, 'operations'),
     rounds: parseInteger(values.rounds, 'rounds'),
-    minutes: parseInteger(values.minutes, 'minutes'),
+    autopilotSoak: {
+      faultMs: 1000 * parseNumber(values['fault-seconds'], 'fault-seconds'),
+      liveBytes: 1e6 * parseNumber(values['live-megabytes'], 'live-megabytes'),
+      quotaBytes: 1e6 * parseNumber(values['quota-megabytes'], 'quota-megabytes'),
+      quotas: parseNumber(values.quotas, 'quotas'),
+    },
+    backupSoak: {
+      seconds: parseInteger(values.seconds, 'seconds'),
+      revisions: parseInteger(values.revisions, 'revisions'),
+      encrypt: values.encrypt === true,
+    },
+    programs: { etcd: values.etcd, server: values.server, seaweedfs: values.seaweedfs },
+    megabytes: parseNumber(values.megabytes, 'megabytes', 'of 0 or more'),
+    minutes: parseNumber(values.minutes, 'minutes', 'of 0 or more'),
     openWith: parseList(values['open-with'], serverKinds, 'open-with'),
     mixWith: parseList(values['mix-with'], serverKinds, 'mix-with'),
     previous: values.previous,

@@ -17,7 +17,7 @@ const objectCount = 50;
 const precisionMs = 2_000;
 const timeoutMs = 180_000;
 
-export async function checkRestore(site: DeploySite, { server }: Options): Promise<void> {
+export async function checkRestore(site: DeploySite, { programs: { server = 'quorate' } }: Options): Promise<void> {
   const member = await site.add();
   member.flags = [...timingFlags, initialCluster([member])];
   if (server !== 'quorate') member.command = server;
