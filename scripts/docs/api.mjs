@@ -170,7 +170,7 @@ export function apiPage({ specifiers: [specifier, ...others], folder, declaratio
           [...api.exports].filter(([, nodes]) => groupOf(nodes) === title),
         ),
       ),
-      ...group('Types that those above build on, which are not exported', [...inheritedTypes(api)]),
+      ...group('Unexported types that the exported types use', [...inheritedTypes(api)]),
     ]);
   } finally {
     api.close();

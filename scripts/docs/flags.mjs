@@ -26,11 +26,13 @@ export function memberFlagsPage() {
     return [names, flag.kind, code(flag.default), plain(describeFlag(flag))];
   });
   return page('Flags of a member', [
-    wrap(`\`quorate [flags]\` starts a member. Each flag has an environment variable, and setting both is an error. With
-      \`--config-file\` the member ignores other flags and the variables. A key in that file has the name of its flag,
-      unless the table says otherwise; a dot stands for a nested key.`),
-    wrap(`A duration is written like \`500ms\` or \`1m30s\`. Commas separate the items of a list. A \`bool\` without a
-      value is true. [Running Quorate](../operations.md) has examples and the flags of older versions of etcd.`),
+    wrap(`\`quorate [flags]\` starts a member. Each flag has an environment variable. Setting both a flag and its
+      variable is an error. With \`--config-file\` the member ignores other flags and the variables. A key in that file
+      has the name of its flag, unless the table says otherwise. A dot in the table stands for a nested key. The note
+      "not in the file" means that the configuration file has no key for the flag.`),
+    wrap(`A duration is written like \`500ms\` or \`1m30s\`. Commas separate the items of a list. A \`bool\` flag
+      without a value is true. [Running Quorate](../operations.md) has examples and the flags
+      of older versions of etcd.`),
     '## Flags',
     table(['flag and variable', 'type', 'default', 'meaning'], rows),
     '## Settings that only the configuration file has',
@@ -39,7 +41,7 @@ export function memberFlagsPage() {
       fileOnlySettings.map((flag) => [code(flag.fileKey), flag.kind, code(flag.default), plain(describeFlag(flag))]),
     ),
     '## Feature gates',
-    'Set them with `--feature-gates=NAME=true,NAME=false`.',
+    'Set feature gates with `--feature-gates=NAME=true,NAME=false`.',
     table(
       ['gate', 'stage', 'default', 'meaning'],
       featureGates.map((gate) => [code(gate.name), gate.stage, code(`${gate.default}`), plain(`${gate.meaning}.`)]),
@@ -100,8 +102,8 @@ function flagBlocks({ flags = [], sharedFlags = [], commands = [] }) {
   const connects = connectionFlags.every((flag) => flags.includes(flag));
   return [
     flagTable(connects ? flags.filter((flag) => !connectionFlags.includes(flag)) : flags),
-    ...(connects ? ['These flags and their variables describe the connection:', flagTable(connectionFlags)] : []),
-    ...(shared.length > 0 ? ['All of its commands have these flags:', flagTable(shared)] : []),
+    ...(connects ? ['These flags and variables configure the connection:', flagTable(connectionFlags)] : []),
+    ...(shared.length > 0 ? ['All subcommands of this command have these flags:', flagTable(shared)] : []),
   ];
 }
 

@@ -23,7 +23,7 @@ const index = page('Reference', [
     ],
   ),
   '## Metrics',
-  '[Metrics](metrics.md) lists those of a member, the gRPC proxy, a backup job and the replica library.',
+  '[Metrics](metrics.md) lists the metrics of a member, the gRPC proxy, a backup job and the replica library.',
   '## Modules',
   table(
     ['module', 'also published as'],

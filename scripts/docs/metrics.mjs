@@ -32,22 +32,24 @@ export function metricsPage() {
     wrap(`Some metrics appear only after their first event, such as the first snapshot or the first health check. A
       histogram has the series \`NAME_bucket\`, \`NAME_sum\` and \`NAME_count\`.`),
     '## Member',
-    wrap(`A member serves these at \`/metrics\`. \`grpc_server_handling_seconds\` needs \`--metrics=extensive\`.
-      [Running Quorate](../operations.md) says which to alert on.`),
+    wrap(`A member serves these metrics at \`/metrics\`.
+      \`grpc_server_handling_seconds\` needs \`--metrics=extensive\`.
+      [Running Quorate](../operations.md) says which metrics to alert on.`),
     metricTable(member),
     '### With `--autopilot`',
     metricTable(autopilot),
     '### Always zero',
-    'These describe parts that only etcd has. They exist for the dashboards and alerts that use them.',
+    'These metrics describe parts that only etcd has. Quorate serves them so that existing dashboards and alerts work.',
     absent.map(({ name }) => `- ${code(name)}`).join('\n'),
     '## gRPC proxy',
-    wrap(`\`quorate grpc-proxy\` forwards \`/metrics\` to a member. At \`/proxy/metrics\` it serves these metrics of a
-      member for its own clients: ${codeList(all.filter(isIn(/^transport\//)).map(({ name }) => name))}.`),
+    wrap(`\`quorate grpc-proxy\` forwards \`/metrics\` to a member. At \`/proxy/metrics\` the proxy serves its own
+      metrics, which count the traffic of its clients. They have the same names as on a member:
+      ${codeList(all.filter(isIn(/^transport\//)).map(({ name }) => name))}.`),
     '## Backup',
-    'A [backup job](../backup.md) serves these at the address of `--listen-metrics`.',
+    'A [backup job](../backup.md) serves these metrics at the address of `--listen-metrics`.',
     metricTable(backup),
     '## Replica library',
-    'A node of [quorate/replica](../../packages/replica/README.md) has these.',
+    'A node of [quorate/replica](../../packages/replica/README.md) has these metrics.',
     metricTable([...replica, ...shared].sort((a, b) => compare(a.name, b.name))),
   ]);
 }

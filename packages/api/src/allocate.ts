@@ -20,9 +20,9 @@ const smallSizeMax = 1024;
 const mediumSizeMax = 4096;
 
 /**
- * Allocates bytes with undefined content: the caller must write all of them. Short arrays are parts of a shared slab,
- * because a new ArrayBuffer costs more than half a microsecond. An array that is kept for long can therefore keep 8 KiB
- * alive, or 32 KiB if it is longer than 1 KiB.
+ * Allocates bytes with undefined content: the caller must write all of the bytes. Short arrays are views of a shared
+ * ArrayBuffer, because a new ArrayBuffer costs more than half a microsecond. An array that is kept for long can
+ * therefore prevent the garbage collection of 8 KiB, or of 32 KiB if the array is longer than 1 KiB.
  */
 export function allocate(size: number): Uint8Array {
   if (size > mediumSizeMax) return new Uint8Array(allocateUncleared(size));
@@ -44,8 +44,8 @@ let viewedBuffer = viewed.buffer;
 let viewedOffset = 0;
 
 /**
- * Returns `bytes[start, end)` without copying. The result is always a plain Uint8Array, even for a Buffer, so that hot
- * code sees one class.
+ * Returns `bytes[start, end)` without copying. The result is always a plain Uint8Array, even for a Buffer, so that V8
+ * can optimize frequently used code for a single class.
  */
 export function view(bytes: Uint8Array, start: number, end: number): Uint8Array {
   if (bytes !== viewed) {

@@ -39,9 +39,9 @@ function encodeInLoop(bytes: Uint8Array): string {
 }
 
 /**
- * Decodes base64 as etcd's gateway does. The alphabet is the URL one when the text contains `-` or `_`, and otherwise
- * the standard one. The text must be padded when its length is a multiple of four, and must not be padded otherwise.
- * Line ends are skipped.
+ * Decodes base64 as etcd's gateway does. The function uses the URL-safe alphabet if the text contains `-` or `_`, and
+ * otherwise the standard alphabet. The text must be padded when its length is a multiple of four, and must not be
+ * padded otherwise. Line ends are skipped.
  * @returns undefined when the text is not base64.
  */
 export function decodeBase64(text: string): Uint8Array | undefined {

@@ -2,8 +2,8 @@
 export type Init<M> = { [Key in keyof M]?: M[Key] | undefined };
 
 /**
- * Converts between bytes and messages. A message is a plain object with all fields of its type in a fixed order; make
- * one with `create`.
+ * Converts between bytes and messages. A message is a plain object with all fields of its type in a fixed order. Use
+ * `create` to make a message.
  */
 export interface Codec<M> {
   /** The full name, for example `etcdserverpb.PutRequest`. */
@@ -20,7 +20,7 @@ export interface Codec<M> {
    * @returns the position after the message.
    */
   write(message: M, target: Uint8Array, position: number): number;
-  /** Encodes the message into a new array. A small one may share its memory with others, see `allocate`. */
+  /** Encodes the message into a new array. A small array may share its memory with other arrays; see `allocate`. */
   encode(message: M): Uint8Array;
 }
 
@@ -50,9 +50,9 @@ export interface Field {
   readonly jsonName: string;
   readonly number: number;
   readonly kind: 'bool' | 'bytes' | 'string' | 'uint32' | 'int64' | 'uint64' | 'enum' | 'message';
-  /** The value is a `bigint`. Other 64-bit integers are `number`s that are safe integers. */
+  /** If true, the value is a `bigint`. Other 64-bit integers are `number`s that are safe integers. */
   readonly big?: true;
-  /** The value is a `bigint` only if it is outside the safe integers. */
+  /** The value is a `bigint` if it is not a safe integer, and otherwise a `number`. */
   readonly bigIfUnsafe?: true;
   /** A value outside the safe integers becomes the nearest safe integer. In other fields such a value is an error. */
   readonly saturates?: true;
@@ -61,7 +61,7 @@ export interface Field {
   readonly oneof?: string;
   /** The value is `undefined` when the field is not set, which is different from zero. */
   readonly presence?: true;
-  /** The etcd release that introduced the field, when it is later than that of the message. */
+  /** The etcd release that introduced the field, if the field is newer than its message. */
   readonly since?: string;
   readonly values?: EnumValues;
   readonly enumName?: string;

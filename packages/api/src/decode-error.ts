@@ -1,7 +1,7 @@
 /**
  * - `truncated`: a field or a varint exceeds the end.
  * - `varint-overflow`: a varint has more than 64 bits.
- * - `out-of-range`: a 64-bit integer is not a safe integer, in a field of type `number` that does not saturate.
+ * - `out-of-range`: a 64-bit integer is not a safe integer, in a field of type `number` without the option `saturates`.
  * - `invalid-tag`: the field number is 0 or above 2^29-1, the wire type is reserved, or a group does not match.
  * - `invalid-utf8`: a proto3 string is not UTF-8.
  * - `too-deep`: messages or groups are nested too deeply, or duplicates of sub-messages are nested.
@@ -14,11 +14,14 @@ export type DecodeErrorCode =
   | 'invalid-utf8'
   | 'too-deep';
 
-/** Reports bytes from outside that are not the expected message. */
+/** Reports that the input bytes are not a valid encoding of the expected message. */
 export class DecodeError extends Error {
   override readonly name = 'DecodeError';
   readonly code: DecodeErrorCode;
-  /** The position in the given bytes. It is approximate when duplicates of a field had to be merged first. */
+  /**
+   * The position of the error in the given bytes. The position is approximate when duplicates of a field had to be
+   * merged first.
+   */
   readonly offset: number;
   /** The full name of the message whose `decode` was called; empty when a reader was called directly. */
   readonly messageType: string;

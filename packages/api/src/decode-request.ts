@@ -2,7 +2,9 @@ import type { MessageCodec } from './codec.ts';
 import { DecodeError } from './decode-error.ts';
 import { unmarshalFailed } from './errors.ts';
 
-/** Decodes a request. If the bytes are malformed, it fails the call and returns undefined. */
+/**
+ * Decodes a request. If the bytes are malformed, the function ends the gRPC call with an error and returns undefined.
+ */
 export function decodeRequest<M>(
   call: { fail(code: number, message: string): void },
   codec: Pick<MessageCodec<M>, 'decode'>,

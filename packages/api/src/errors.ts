@@ -168,15 +168,15 @@ export class ApiError extends Error {
   }
 }
 
-/** Creates the error of a symbol with the status that etcd really sends. */
+/** Creates the error that `symbol` names. The error has the status that etcd really sends (`sentCode`). */
 export function apiError(symbol: ErrorSymbol): ApiError {
   const { sentCode, message } = errors[symbol];
   return new ApiError(sentCode, message, symbol);
 }
 
 /**
- * Creates the error with the status `Unknown`, as the Lock and Election services return it: they call the key-value
- * service like a client, and the status of its error is lost.
+ * Creates the error that `symbol` names, with the status `Unknown`. The Lock and Election services return errors in
+ * this form. They call the key-value service as a client does, and lose the status of that service's errors.
  */
 export function apiErrorWithoutCode(symbol: ErrorSymbol): ApiError {
   return new ApiError(GrpcStatus.Unknown, errors[symbol].message, symbol);
@@ -187,7 +187,7 @@ const symbolByMessage: ReadonlyMap<string, ErrorSymbol> = new Map(
   (Object.keys(errors) as ErrorSymbol[]).reverse().map((symbol) => [errors[symbol].message, symbol]),
 );
 
-/** Returns the symbol of an exact text and ignores the status, as etcd's own client does. */
+/** Returns the symbol of the error with exactly this message. Like etcd's client, the function ignores the status. */
 export function errorSymbolOf(message: string): ErrorSymbol | undefined {
   return symbolByMessage.get(message);
 }

@@ -2,8 +2,8 @@
 import { JsonError, JsonNumber, JsonObject, type JsonValue, parseJsonDocument } from './json-parse.ts';
 
 /**
- * Integers are bigint, because a number cannot represent every 64-bit id. Objects are maps, so that names such as
- * `__proto__` are harmless.
+ * A JSON value as Go reads it. Integers are bigint, because a number cannot represent every 64-bit id. Objects are
+ * maps, so that names such as `__proto__` are harmless.
  */
 export type GoJsonValue = string | bigint | number | boolean | null | GoJsonValue[] | GoJsonObject;
 
@@ -52,7 +52,10 @@ export function jsonStrings(texts: readonly string[]): string {
   return `[${texts.map(jsonString).join(',')}]`;
 }
 
-/** Returns a field of an object. Like Go, it ignores the case of the name, but an exact match takes precedence. */
+/**
+ * Returns a field of an object. Like Go, the function ignores the case of the name, but an exact match takes
+ * precedence.
+ */
 export function jsonField(object: GoJsonObject, name: string): GoJsonValue | undefined {
   const exact = object.get(name);
   if (exact !== undefined) return exact;

@@ -8,12 +8,12 @@ import { cursor, readString, readTag, skipField, writeDelimited, writeVarint } f
 
 const instanceTag = (50_000 << 3) | 2;
 
-/** The response of {@link instanceStatus}. The instance id is empty if the member knows none. */
+/** The response of {@link instanceStatus}. The instance id is empty if the member does not know the id. */
 export interface InstanceStatus extends StatusResponse {
   readonly instance: string;
 }
 
-/** Encodes the field, for an id of ASCII characters. */
+/** Encodes the protobuf field that carries the instance id. The id must consist of ASCII characters. */
 export function encodeInstanceField(instance: string): Uint8Array {
   const text = Uint8Array.from(instance, (character) => character.charCodeAt(0));
   const bytes = new Uint8Array(text.length + 8);
@@ -32,7 +32,10 @@ function decode(bytes: Uint8Array): InstanceStatus {
 
 const { Status } = services.Maintenance.methods;
 
-/** The call Status with the extension. Its codecs can only encode the request and decode the response. */
+/**
+ * The method Status with Quorate's extension, which also returns the instance id. The instance id is a random id that
+ * tells apart clusters with the same cluster id. The codecs can only encode the request and decode the response.
+ */
 export const instanceStatus = {
   ...Status,
   request: { ...Status.request, encode: () => encodeInstanceField('') },

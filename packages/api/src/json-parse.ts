@@ -71,8 +71,8 @@ export function parseJson(text: string, start = 0): { readonly value: JsonValue;
 }
 
 /**
- * Reads a text that holds exactly one value. It accepts the same texts as `JSON.parse`, up to `depthMax` levels of
- * nesting.
+ * Reads a text that holds exactly one value. The function accepts the same texts as `JSON.parse`, up to `depthMax`
+ * levels of nesting.
  * @throws JsonError
  */
 export function parseJsonDocument(text: string, depthMax: number): JsonValue {

@@ -6,8 +6,8 @@ export interface KeyRange {
 }
 
 /**
- * Returns the first key after all keys with this prefix. If there is none, it returns the single byte 0, which means
- * "no end".
+ * Returns the first key after all keys with this prefix. If there is no such key, the function returns the single byte
+ * 0, which means "no end".
  */
 export function prefixRangeEnd(prefix: Uint8Array): Uint8Array {
   for (let last = prefix.length - 1; last >= 0; last--) {

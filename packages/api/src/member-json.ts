@@ -24,7 +24,7 @@ export function memberJson(member: MemberInfo, isPromotion = false): string {
   return `${text}${isPromotion ? ',"isPromote":true' : ''}}`;
 }
 
-/** Encodes a member for bucket `members` and for the context of a ConfChange that adds or updates it. */
+/** Encodes a member for bucket `members` and for the context of a ConfChange that adds or updates the member. */
 export function encodeMember(member: MemberInfo): Uint8Array {
   return encodeUtf8(memberJson(member));
 }

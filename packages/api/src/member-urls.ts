@@ -13,9 +13,9 @@ function compareUtf8(a: string, b: string): number {
 }
 
 /**
- * Checks the peer URLs of a MemberAdd request like etcd. There must be at least one. `http` and `https` URLs need a
+ * Checks the peer URLs of a MemberAdd request like etcd. There must be at least one URL. `http` and `https` URLs need a
  * host and a port and must not have a path. `unix` and `unixs` URLs are valid too.
- * @returns the trimmed and sorted URLs, or undefined when one is invalid
+ * @returns the trimmed and sorted URLs, or undefined when a URL is invalid
  */
 export function checkPeerUrls(urls: readonly string[]): string[] | undefined {
   const checked: string[] = [];

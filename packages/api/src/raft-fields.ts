@@ -66,7 +66,7 @@ export function writeEntry(entry: Entry, target: Uint8Array, start: number): num
   return position + entry.data.length;
 }
 
-/** Writes the entry up to its data, which is the last field, and returns the position where the data belongs. */
+/** Writes the entry without its data, which is the last field. Returns the position where the data belongs. */
 export function writeEntryHead(entry: Entry, target: Uint8Array, start: number): number {
   target[start] = 0x08;
   target[start + 1] = entry.type;

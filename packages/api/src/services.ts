@@ -21,7 +21,7 @@ export interface Method<Request, Response> {
   readonly response: MessageCodec<Response>;
   readonly clientStreaming: boolean;
   readonly serverStreaming: boolean;
-  /** The HTTP routes, the usual one first. Empty when the method is not available over HTTP. */
+  /** The HTTP routes, with the usual route first. The list is empty when the method is not available over HTTP. */
   readonly http: readonly HttpRoute[];
 }
 

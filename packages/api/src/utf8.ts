@@ -70,7 +70,7 @@ export function encodeUtf8(text: string): Uint8Array {
   return encoder.encode(text);
 }
 
-/** Returns the length of `text` in UTF-8. A lone surrogate is written as U+FFFD and counts as such. */
+/** Returns the length of `text` in UTF-8. A lone surrogate is written as U+FFFD and counts as three bytes. */
 export function utf8Length(text: string): number {
   if (text.length > shortWrite && native) return native.byteLength(text);
   let length = text.length;

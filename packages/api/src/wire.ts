@@ -289,7 +289,7 @@ export function varintLength64(value: bigint): number {
   return Math.ceil((64 - Math.clz32(high)) / 7);
 }
 
-/** Writes a safe integer. A negative one is written as 64-bit two's complement. */
+/** Writes a safe integer. A negative integer is written as 64-bit two's complement. */
 export function writeVarint(value: number, target: Uint8Array, position: number): number {
   if (value >= 0 && value <= 0x7fff_ffff) {
     let remaining = value;

@@ -39,7 +39,9 @@ export class ActionLog {
     const { clock, logger, metrics } = this.deps;
     const [level, text] = actions[action];
     logger[level](`autopilot ${text}`, { reason, ...fields });
-    metrics.counter('quorate_autopilot_actions_total', 'The actions of the autopilot.', { action }).add(1);
+    metrics
+      .counter('quorate_autopilot_actions_total', 'The number of actions that the autopilot has taken.', { action })
+      .add(1);
     metrics
       .gauge('quorate_autopilot_last_action_timestamp_seconds', 'The time of the last action.', { action })
       .set(clock.wallMs() / 1000);

@@ -47,9 +47,9 @@ export class Autopilot {
     this.options = options;
     this.comparison = new HashComparison(this.deps, options);
     this.admissions = new Admissions(this.deps, options);
-    deps.metrics.gauge('quorate_autopilot_enabled', 'It is 1 on a member that runs the autopilot.').set(1);
+    deps.metrics.gauge('quorate_autopilot_enabled', '1 on a member that runs the autopilot.').set(1);
     deps.metrics
-      .gauge('quorate_autopilot_compacts', 'It is 1 if the autopilot compacts the history.')
+      .gauge('quorate_autopilot_compacts', '1 if the autopilot compacts the history.')
       .set(Number(deps.history !== undefined));
   }
 

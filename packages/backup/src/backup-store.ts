@@ -46,7 +46,7 @@ export interface BackupStore {
 }
 
 export interface StoreSettings {
-  /** The variables that configure S3. */
+  /** The environment variables that configure S3. */
   readonly env: Readonly<Record<string, string | undefined>>;
   readonly logger: Logger;
 }

@@ -94,11 +94,11 @@ export interface DiskFile {
   close(): Promise<void>;
 }
 
-/** Gives access to files: `NodeDisk` to those of the machine, `MemoryDisk` to simulated ones. Paths use `/`. */
+/** Gives access to files. `NodeDisk` uses the files of the machine, and `MemoryDisk` simulates files. Paths use `/`. */
 export interface Disk {
   /**
-   * Paths may also have drives and backslashes. A rename neither replaces an open file or a directory, nor moves a
-   * directory with open files.
+   * True on Windows, where paths may also have drive letters and backslashes. There, a rename cannot replace an open
+   * file or a directory, and cannot move a directory that contains open files.
    */
   readonly isWindows?: boolean;
   /** @throws CodedError disk/not-found, disk/exists */
@@ -108,14 +108,16 @@ export interface Disk {
   /** Returns the names in the directory in ascending byte order. @throws CodedError disk/not-found */
   list(path: string): Promise<string[]>;
   exists(path: string): Promise<boolean>;
-  /** Creates the directory and its missing parents with `mode` (0o700 by default). It may exist already. */
+  /** Creates the directory and its missing parents with `mode` (0o700 by default). The directory may exist already. */
   makeDirectory(path: string, mode?: number): Promise<void>;
-  /** Renames a file and replaces the one with the new name. This is durable only after {@link syncDirectory}. */
+  /**
+   * Renames a file and replaces any file that has the new name. The rename is durable only after {@link syncDirectory}.
+   */
   rename(from: string, to: string): Promise<void>;
   /** Removes one file. @throws CodedError disk/not-found */
   remove(path: string): Promise<void>;
-  /** Removes a file or a whole directory. It may be missing. */
+  /** Removes a file or a whole directory. The call also succeeds if the path does not exist. */
   removeAll(path: string): Promise<void>;
-  /** Makes created, renamed and removed names of the directory durable. */
+  /** Makes the creation, renaming and removal of entries in this directory durable. */
   syncDirectory(path: string): Promise<void>;
 }

@@ -92,9 +92,9 @@ type DirectoryChange = readonly {
 }[];
 
 /**
- * A disk in memory for tests and simulations, which can lose everything that was not synced. Created, renamed and
- * removed names survive {@link crash} only when their directory was synced, and data only when the file was synced. The
- * disk begins with an empty `/`.
+ * A disk in memory for tests and simulations. A simulated crash can lose everything that was not synced. The creation,
+ * renaming or removal of a file is sure to survive {@link crash} only if the directory was synced. Data is sure to
+ * survive only if the file was synced. The disk begins with an empty `/`.
  */
 export class MemoryDisk implements Disk {
   readonly isWindows: boolean;
@@ -113,7 +113,7 @@ export class MemoryDisk implements Disk {
     this.onOperation = options.onOperation;
   }
 
-  /** Returns how many operations of this kind have started, including failed ones. */
+  /** Returns how many operations of this kind have started, including failed operations. */
   operations(kind: DiskOperation): number {
     return this.counts.get(kind) ?? 0;
   }
@@ -122,7 +122,7 @@ export class MemoryDisk implements Disk {
     return this.stopped;
   }
 
-  /** Stops the machine: every call rejects with `io/stopped` until {@link crash}. */
+  /** Stops the simulated machine. Every call rejects with `io/stopped` until {@link crash} restarts the machine. */
   stop(): void {
     this.stopped = true;
   }
@@ -160,8 +160,8 @@ export class MemoryDisk implements Disk {
   }
 
   /**
-   * Inverts the bits of `mask` in one byte of a file, on the disk and for all readers, as a damaged disk can do ("bit
-   * rot").
+   * Inverts the bits of `mask` in one byte of a file, as a damaged disk can do ("bit rot"). The stored data changes,
+   * and all readers see the change.
    */
   rot(path: string, position: number, mask: number): void {
     const file = this.find(path);
@@ -284,8 +284,8 @@ export class MemoryDisk implements Disk {
   }
 
   /**
-   * Makes the changes of this directory durable, and earlier changes of other directories on which they depend, for
-   * example the other directory of a rename.
+   * Makes the changes of this directory durable. Earlier changes of other directories also become durable if these
+   * changes depend on them. An example is the other directory of a rename.
    */
   async syncDirectory(path: string): Promise<void> {
     const fault = this.begin('sync-directory', path);

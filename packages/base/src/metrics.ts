@@ -18,8 +18,8 @@ export interface Histogram {
 export type LabelValues = readonly string[];
 
 /**
- * Creates metrics with etcd's names. Equal names and labels return the same metric. Updates are cheap enough for
- * frequent calls.
+ * Creates metrics with etcd's names. Calls with the same name and labels return the same metric. Updates are cheap
+ * enough for frequent calls.
  */
 export interface Metrics {
   counter(name: string, help: string, labels?: Readonly<Record<string, string>>): Counter;

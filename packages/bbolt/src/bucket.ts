@@ -4,25 +4,25 @@ import { Cursor, type CursorSource } from './cursor.ts';
 import { parseInlinePage } from './page.ts';
 import { findLeaf, hasKeyAt, type Pages, type Tree, valueAt } from './tree.ts';
 
-/** Receives elements in key order; the value of a bucket is undefined. `false` ends the walk. */
+/** Receives elements in key order. For a nested bucket, `value` is undefined. Return `false` to end the iteration. */
 export type ElementVisitor = (key: Uint8Array, value: Uint8Array | undefined) => boolean | undefined;
 
 /**
- * The read operations of a bucket, in read and write transactions. In a read transaction the returned bytes are views
- * of pages that never change: they stay valid even after its end, and each keeps its page in memory. In a write
- * transaction they are valid until its end. Callers must not write into them.
+ * The read operations of a bucket, in read and write transactions. In a read transaction, the returned bytes are views
+ * of pages that never change. These views stay valid after the transaction ends, and each view keeps its page in
+ * memory. In a write transaction, the bytes are valid until the transaction ends. Callers must not modify the bytes.
  */
 export interface ReadableBucket {
-  /** A counter for the user of the bucket. It is 0 in a new bucket. */
+  /** A counter that the application can use. The counter is 0 in a new bucket. */
   readonly sequence: number;
-  /** Returns undefined when the key is missing or belongs to a bucket. */
+  /** Returns undefined when the key is missing or is the name of a nested bucket. */
   get(key: Uint8Array): Uint8Array | undefined;
   bucket(name: Uint8Array): ReadableBucket | undefined;
   cursor(): Cursor;
   forEach(visit: ElementVisitor): void;
 }
 
-/** The pages of a transaction, and the first page id after them. */
+/** The pages of a transaction, and the id that follows the last page (the high-water mark). */
 export interface BucketPages extends Pages {
   readonly highWaterMark: number;
 }
@@ -43,7 +43,7 @@ export class Bucket implements ReadableBucket, CursorSource {
     this.tree = inline === undefined ? pages.page(header.rootId) : parseInlinePage(inline);
   }
 
-  /** Opens a bucket from the value of its element. */
+  /** Opens a bucket from the value that the parent bucket stores for it. */
   static open(pages: BucketPages, value: Uint8Array): Bucket {
     const header = decodeBucketHeader(value, pages.highWaterMark);
     return new Bucket(
@@ -57,7 +57,7 @@ export class Bucket implements ReadableBucket, CursorSource {
     return this.header.sequence;
   }
 
-  /** Is 0 when the bucket is inline. */
+  /** The id of the root page. The id is 0 for an inline bucket, which is stored inside a page of its parent. */
   get rootId(): number {
     return this.header.rootId;
   }

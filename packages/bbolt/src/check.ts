@@ -8,15 +8,15 @@ import type { Slice } from './slice.ts';
 /** The result of checking a database file. */
 export interface CheckReport {
   /**
-   * Lists what makes the file invalid, at least everything that `bbolt check` reports. It is empty when the file is
-   * valid.
+   * The problems that make the file invalid. The list has at least all problems that `bbolt check` reports. The list is
+   * empty when the file is valid.
    */
   readonly errors: readonly string[];
-  /** Lists what does not disturb readers but should not be left by a writer. */
+  /** The problems that do not affect readers, but that a correct writer does not cause. */
   readonly warnings: readonly string[];
   readonly reachablePages: number;
   readonly buckets: number;
-  /** Counts the pairs in all buckets. */
+  /** Counts the key-value pairs in all buckets. */
   readonly pairs: number;
 }
 

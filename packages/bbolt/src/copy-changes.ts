@@ -16,10 +16,10 @@ interface Target {
 }
 
 /**
- * Brings `target` from the content of `from` to the content of `to`, which are open transactions of another database.
- * It reads only the pages in which they differ. It commits several times: after an error or a crash the target has a
- * mixture of both.
- * @returns an estimate of the bytes that it has changed.
+ * Applies the differences between `from` and `to` to `target`, which must have the content of `from`. `from` and `to`
+ * are open transactions of another database. The function reads only the pages in which the two transactions differ. It
+ * commits several times, so after an error or a crash `target` has a mixture of the old and the new content.
+ * @returns an estimate of the number of changed bytes.
  */
 export function copyChanges(from: ReadTransaction, to: ReadTransaction, target: Target, slice: Slice): Promise<number> {
   return new ChangeCopier(target, slice).run(from.root(), to.root());

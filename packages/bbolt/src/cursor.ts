@@ -5,14 +5,14 @@ import { childOf, depthMax, keyAt, type Pages, type Tree, valueAt } from './tree
 export interface CursorSource {
   readonly pages: Pages;
   root(): Tree;
-  /** Increases with every change. */
+  /** A counter that increases with every change of the bucket. */
   readonly changes: number;
 }
 
 /**
  * Iterates over a bucket in key order. While {@link isValid} is true, `key`, `value` and the other getters return the
- * current element. In a write transaction the bucket may change meanwhile: the next step then continues from the
- * current key.
+ * current element. In a write transaction the bucket may change during the iteration. The next step then continues from
+ * the current key.
  */
 export class Cursor {
   private readonly source: CursorSource;
@@ -32,12 +32,12 @@ export class Cursor {
     return this.leaf !== undefined;
   }
 
-  /** Returns a view that never changes. */
+  /** Returns the current key, as a view that never changes. */
   get key(): Uint8Array {
     return keyAt(this.currentLeaf(), this.index);
   }
 
-  /** Returns a view that never changes, or undefined when the element is a bucket. */
+  /** Returns the current value, as a view that never changes. Returns undefined when the element is a bucket. */
   get value(): Uint8Array | undefined {
     const leaf = this.currentLeaf();
     return leaf.isBucket(this.index) ? undefined : valueAt(leaf, this.index);
@@ -47,7 +47,7 @@ export class Cursor {
     return this.currentLeaf().isBucket(this.index);
   }
 
-  /** The buffer that contains the key, for callers that need no view of it. */
+  /** The buffer that contains the key. Use the buffer to avoid creating a view of the key. */
   get keySource(): Uint8Array {
     return this.currentLeaf().keySource(this.index);
   }

@@ -40,7 +40,8 @@ export interface DatabaseDeps {
 /** The options for opening a `Database`. */
 export interface DatabaseOptions extends FileOptions {
   /**
-   * The page size of a new file; an existing one keeps its own. A power of two from 1024 to 65536; the default is 4096.
+   * The page size of a new file. An existing file keeps its page size. The size must be a power of two from 1024 to
+   * 65536. The default is 4096.
    */
   readonly pageSize?: number;
   /** Limits the page cache in bytes. The default is 128 MiB. */
@@ -55,7 +56,7 @@ export interface DatabaseOptions extends FileOptions {
 /** The statistics of an open `Database`. */
 export interface DatabaseStats {
   readonly pageSize: number;
-  /** Counts the pages below the high-water mark. */
+  /** Counts the pages of the database, used or free. This number is bbolt's high-water mark. */
   readonly pages: number;
   readonly freePages: number;
   /** Counts the pages that are no longer used but may still be visible to an open read transaction. */
@@ -82,9 +83,9 @@ const defaultPageSize = 4096;
 const defaultCacheBytes = 128 * 1024 * 1024;
 
 /**
- * A database in one file of bbolt's format. It allows any number of read transactions, each on the commit that was the
- * newest at its start, and one write transaction at a time. Reads are synchronous and use a bounded page cache; commits
- * are asynchronous.
+ * A database in one file of bbolt's format. The database allows any number of read transactions, and one write
+ * transaction at a time. A read transaction sees the last commit before its start. Reads are synchronous and use a
+ * bounded page cache; commits are asynchronous.
  */
 export class Database {
   readonly path: string;
@@ -147,7 +148,7 @@ export class Database {
   }
 
   /**
-   * Opens the file, and creates it when it is missing and may be written.
+   * Opens the file. Creates a missing file, unless `readOnly` or `mustExist` is set.
    * @throws CodedError bbolt/timeout, bbolt/invalid, bbolt/version, bbolt/checksum, bbolt/corrupt, and errors of the
    * disk
    */
@@ -205,7 +206,8 @@ export class Database {
 
   /**
    * Begins the write transaction.
-   * @throws CodedError bbolt/transaction-open while another one is open, bbolt/read-only, bbolt/failed, bbolt/closed
+   * @throws CodedError bbolt/transaction-open while another write transaction is open, bbolt/read-only, bbolt/failed,
+   * bbolt/closed
    */
   beginWrite(): WriteTransaction {
     if (this.pager.isClosed) throw bboltError('bbolt/closed', 'the database is closed');
@@ -249,9 +251,11 @@ export class Database {
   }
 
   /**
-   * Writes the content of `source`, or of the last commit, without free pages to a new file at `path`. The file and its
-   * directory entry are durable when this resolves. Writes may continue; the copy does not include them.
-   * @throws CodedError disk/exists, bbolt/closed, bbolt/corrupt, and errors of the disk; the unfinished file is removed
+   * Writes a copy without free pages to a new file at `path`. The copy has the content of `source`, or by default of
+   * the last commit. The file and its directory entry are durable when this resolves. Writes may continue; the copy
+   * does not include them.
+   * @throws CodedError disk/exists, bbolt/closed, bbolt/corrupt, and errors of the disk. After an error, the unfinished
+   * file is removed
    */
   async compactTo(path: string, source?: ReadTransaction): Promise<void> {
     const transaction = source ?? this.beginRead();
@@ -273,9 +277,9 @@ export class Database {
   }
 
   /**
-   * Returns the steps of one pass that shrinks the file in place. A step counts as a write transaction; others may run
-   * between two steps. The pass needs at most about `slackBytes` of further space, and ends early when old read
-   * transactions keep more than that.
+   * Returns the steps of one pass that shrinks the file in place. A step counts as a write transaction. Other write
+   * transactions may run between two steps. The pass needs at most about `slackBytes` of additional space. The pass
+   * ends early if old read transactions prevent the reuse of more space than that.
    * @throws CodedError bbolt/transaction-open, bbolt/failed, bbolt/corrupt, bbolt/closed, bbolt/read-only
    */
   async *shrink(slackBytes = shrinkSlackBytesDefault): ShrinkSteps {
@@ -327,8 +331,9 @@ export class Database {
   }
 
   /**
-   * Destroys the meta pages after another file has durably taken the last name of this one. A Go program that waits for
-   * the lock has this file open already, and would write to it for nothing. Reads continue to work.
+   * Destroys the meta pages of this file. Call this method after another file has durably replaced this file, so that
+   * this file has no name left. A Go program that waits for the file lock has already opened this file. With valid meta
+   * pages, that program would write to the replaced file and lose its writes. Reads continue to work.
    */
   async markReplaced(): Promise<void> {
     const { file, pageSize } = this.pager;
@@ -338,7 +343,7 @@ export class Database {
     await file.write([new Uint8Array(2 * pageSize).fill(0xff)], 0);
   }
 
-  /** Closes the database as soon as all read transactions are closed. New ones must not begin. */
+  /** Closes the database as soon as all read transactions are closed. New read transactions must not begin. */
   async closeAfterReads(): Promise<void> {
     if (this.freePages.readerCount > 0) {
       await new Promise<void>((resolve) => {

@@ -1,11 +1,13 @@
 import { CodedError } from '@quorate/base';
 
 /**
- * - `bbolt/invalid`, `bbolt/version`, `bbolt/checksum`: no meta page is valid, and why.
+ * - `bbolt/invalid`, `bbolt/version`, `bbolt/checksum`: no meta page is valid. The code names the reason.
  * - `bbolt/corrupt`: a page has impossible content.
  * - `bbolt/timeout`: another process kept the file locked.
- * - `bbolt/failed`: an earlier write or sync failed. The state of the file is unknown, and it must be opened again.
- * - `bbolt/incompatible`: the key belongs to a bucket where a value is expected, or the other way round.
+ * - `bbolt/failed`: an earlier write or sync failed. The state of the file is unknown, and the file must be opened
+ *   again.
+ * - `bbolt/incompatible`: the key names a bucket but the call expects a value, or the key has a value but the call
+ *   expects a bucket.
  */
 export type BboltErrorCode =
   | 'bbolt/invalid'

@@ -7,9 +7,9 @@ import type { ReadTransaction } from './read-transaction.ts';
 const chunkBytesDefault = 2 * 1024 * 1024;
 
 /**
- * A complete database file at the commit of a read transaction, which stays open until the image is closed. Pages that
- * this commit uses do not change meanwhile. Other pages may change while they are read; they are garbage in the image
- * as in the file.
+ * A complete database file at the commit of a read transaction. The transaction stays open until the image is closed.
+ * Until then, the pages that this commit uses do not change. Other pages may change while they are read. That is
+ * harmless, because they are free pages in the image.
  */
 export class DatabaseImage {
   readonly sizeBytes: number;

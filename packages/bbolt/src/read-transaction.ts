@@ -5,7 +5,10 @@ import type { Page } from './page.ts';
 import type { Pager } from './pager.ts';
 import { ScanPages } from './scan-pages.ts';
 
-/** Reads the content of one commit. Close it after use: before that, the pages that it can reach are not reused. */
+/**
+ * Reads the content of one commit. Close the transaction after use. While it is open, the database cannot reuse the
+ * pages of that commit.
+ */
 export class ReadTransaction implements BucketPages {
   readonly pageSize: number;
   readonly meta: Meta;
@@ -50,8 +53,9 @@ export class ReadTransaction implements BucketPages {
   }
 
   /**
-   * Returns the bucket for a walk over much of it. The walk does not fill the cache and creates no garbage. Only one of
-   * its cursors may be used at a time, and the current element is valid only until the cursor moves.
+   * Returns the bucket for an iteration over a large part of its keys. The iteration does not fill the page cache, and
+   * creates no work for the garbage collector. Only one cursor of the result may be used at a time, and the current
+   * element is valid only until the cursor moves.
    */
   scan(name: Uint8Array): Pick<ReadableBucket, 'cursor'> | undefined {
     const bucket = this.bucket(name);

@@ -17,7 +17,8 @@ const targetRatio = 1.1;
 const stepsPerSlack = 4;
 
 /**
- * Tells whether a database is larger than 1.5 times its bytes in use plus the slack. It is false after a complete pass.
+ * Returns true if `sizeBytes` exceeds `1.5 * inUseBytes + slackBytes`. The result is false after a complete pass of
+ * `shrink`.
  */
 export function isWorthShrinking(sizeBytes: number, inUseBytes: number, slackBytes = shrinkSlackBytesDefault): boolean {
   return sizeBytes > inUseBytes * promisedRatio + slackBytes;
@@ -33,7 +34,7 @@ export interface ShrinkOwner {
   truncateStep(): Promise<void>;
 }
 
-/** Yields between steps, when no write transaction is open. */
+/** The steps of `shrink`. The generator yields between steps, when no write transaction is open. */
 export type ShrinkSteps = AsyncGenerator<void, void, undefined>;
 
 /**

@@ -6,7 +6,8 @@ const sliceMs = 0.5;
 const stepsPerClockCheck = 16;
 
 /**
- * Divides long work into slices: call `if (slice.spent()) await slice.rest();` after each step of some microseconds.
+ * Divides long work into time slices, so that the work does not block the event loop. Call
+ * `if (slice.spent()) await slice.rest();` after each step of a few microseconds.
  */
 export class Slice {
   readonly clock: Clock;

@@ -13,8 +13,8 @@ export async function truncateStep(file: DiskFile, sizeBytes: number): Promise<v
 }
 
 /**
- * Frees all but the beginning of a file that is about to be deleted. It never rejects: the deletion frees whatever is
- * left.
+ * Truncates a file in steps before the caller deletes it. Only the beginning of the file remains. The function never
+ * rejects, because the deletion frees whatever is left.
  */
 export async function freeInSteps(file: DiskFile): Promise<void> {
   try {

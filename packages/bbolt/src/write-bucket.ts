@@ -18,7 +18,10 @@ import { childOf, findLeaf, keyAt, type Tree, valueAt } from './tree.ts';
 
 /** The part of a write transaction that its buckets use. */
 export interface BucketOwner extends BucketPages {
-  /** Reads a page that becomes a node. Its content is valid until the end of the transaction. */
+  /**
+   * Reads a page that the transaction will change as an in-memory node. The content is valid until the end of the
+   * transaction.
+   */
   pageToChange(id: number): Page;
   /** Marks the pages as unused after the commit of this transaction. */
   free(id: number, count: number): void;
@@ -27,7 +30,8 @@ export interface BucketOwner extends BucketPages {
 }
 
 /**
- * Split pages are filled up to this part, which leaves room for inserts. A value near 1 is better when keys only grow.
+ * When a page is split, the new pages are filled up to this fraction, which leaves room for inserts. A value near 1 is
+ * better when each new key is greater than all existing keys.
  */
 export const defaultFillPercent = 0.5;
 
@@ -36,13 +40,13 @@ export class WriteBucket implements ReadableBucket, CursorSource {
   readonly pages: BucketOwner;
   fillPercent = defaultFillPercent;
   changes = 0;
-  /** Is true when the element in the parent must be rewritten. */
+  /** True when the element that describes this bucket in its parent bucket must be rewritten. */
   headerChanged: boolean;
   /** The opened child buckets by name. */
   readonly opened = new Map<string, WriteBucket>();
   /** The page id of the root; 0 when the bucket is inline. Ignored when {@link node} is set. */
   rootId: number;
-  /** The root, as soon as something has changed. */
+  /** The root as an in-memory node. The value is undefined until the bucket is changed. */
   node: Node | undefined;
   private inlinePage: Page | undefined;
   private sequenceNumber: number;
@@ -128,7 +132,10 @@ export class WriteBucket implements ReadableBucket, CursorSource {
     this.putElement(source, start, length, value, 0);
   }
 
-  /** @returns whether the key existed. @throws CodedError bbolt/incompatible when it belongs to a bucket */
+  /**
+   * @returns whether the key existed.
+   * @throws CodedError bbolt/incompatible when the key is the name of a nested bucket
+   */
   delete(key: Uint8Array): boolean {
     return this.deleteSpan(key, 0, key.length);
   }
@@ -190,16 +197,17 @@ export class WriteBucket implements ReadableBucket, CursorSource {
   }
 
   /**
-   * Makes the commit write the leaf of the key and its branches to other pages. Only shrinking calls this.
-   * @returns the leaf's bytes
+   * Makes the commit move the leaf that contains the key, and the branch pages above that leaf, to other pages. Only
+   * `shrink` calls this method.
+   * @returns the size of the leaf in bytes
    */
   rewriteLeaf(key: Uint8Array): number {
     return this.leafNode(key, 0, key.length).bytes;
   }
 
   /**
-   * Joins `count` leaves of one branch, from the leaf of the key on. The commit splits them anew. Only shrinking calls
-   * this.
+   * Merges `count` leaves of one branch page, starting with the leaf that contains the key. The commit splits the
+   * merged leaf again. Only `shrink` calls this method.
    */
   mergeLeaves(key: Uint8Array, count: number): void {
     let branch = this.rootNode();
@@ -238,7 +246,7 @@ export class WriteBucket implements ReadableBucket, CursorSource {
     return value;
   }
 
-  /** Returns the size of the inline page when the bucket has one and it is unchanged, and otherwise 0. */
+  /** The size of the bucket's inline page. The value is 0 if the bucket is not inline or has been changed. */
   get inlineBytes(): number {
     return this.node === undefined && this.inlinePage !== undefined ? this.inlinePage.bytes.length : 0;
   }

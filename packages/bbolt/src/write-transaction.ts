@@ -18,12 +18,12 @@ export interface TransactionOwner {
 
 /**
  * The only transaction that changes the database. Nothing is written to the file before {@link commit}. Reads inside
- * the transaction see its changes, and their results are valid until its end.
+ * the transaction see its changes, and their results are valid until the transaction ends.
  */
 export class WriteTransaction implements SpillOwner {
   readonly txid: number;
   readonly pageSize: number;
-  /** Grows when the commit allocates pages after the end. */
+  /** The id that follows the last page. The id grows when the commit adds pages at the end of the database. */
   highWaterMark: number;
   /** The pages that the transaction no longer uses, as pairs of id and count. */
   readonly freed: number[] = [];
@@ -39,7 +39,7 @@ export class WriteTransaction implements SpillOwner {
     this.rootBucket = WriteBucket.at(this, meta.rootId, meta.rootSequence);
   }
 
-  /** Returns the bucket that contains all buckets. It has no values. */
+  /** Returns the bucket that contains all buckets. This root bucket contains no key-value pairs. */
   root(): WriteBucket {
     return this.rootBucket;
   }
@@ -61,8 +61,10 @@ export class WriteTransaction implements SpillOwner {
   }
 
   /**
-   * Writes all changes in slices. They are durable when this resolves. The transaction must not be used after the call.
-   * @throws CodedError bbolt/failed: it is unknown whether the changes exist after the file is opened again.
+   * Writes all changes in time slices, so that the event loop is not blocked for long. The changes are durable when
+   * this resolves. The transaction must not be used after the call.
+   * @throws CodedError bbolt/failed. After this error, it is unknown whether the changes exist after the file is opened
+   * again.
    */
   async commit(): Promise<void> {
     this.checkOpen();
@@ -74,7 +76,7 @@ export class WriteTransaction implements SpillOwner {
     }
   }
 
-  /** Discards all changes. After the end of the transaction it does nothing. */
+  /** Discards all changes. After the end of the transaction, this method does nothing. */
   rollback(): void {
     if (this.state !== 'open') return;
     this.state = 'over';

@@ -6,7 +6,10 @@ interface CancelSignalParts {
   removeEventListener(type: 'abort', listener: () => void): void;
 }
 
-/** The platform's AbortSignal. Programs without types for it see only the parts that the client uses. */
+/**
+ * The platform's AbortSignal. A program without type declarations for AbortSignal sees only the parts that the client
+ * uses.
+ */
 export type CancelSignal = typeof globalThis extends { AbortSignal: { prototype: infer Signal } }
   ? Signal
   : CancelSignalParts;

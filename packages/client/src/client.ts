@@ -34,19 +34,22 @@ export type Credentials =
 
 /** Configures a client. */
 export interface ClientOptions {
-  /** The client gets a token with it, and a new one when a server rejects the old one. */
+  /** The client uses the credentials to get a token. It gets a new token when a server rejects the old token. */
   readonly credentials?: Credentials | undefined;
-  /** The timeout of calls that have none of their own. The default is 10 seconds. */
+  /** The timeout of calls that do not set their own timeout. The default is 10 seconds. */
   readonly timeoutMs?: number | undefined;
   /**
    * Reads the addresses of all members from the cluster at this interval. By default the client uses only the given
    * endpoints.
    */
   readonly findMembersMs?: number | undefined;
-  /** Checks an idle connection with open watches or leases after this time. The default is 5 seconds. */
+  /**
+   * While watches or leases are open, the client checks a connection that has been idle for this time. The default is 5
+   * seconds.
+   */
   readonly keepaliveMs?: number | undefined;
   /**
-   * Receives warnings about ignored arguments and about watches without a connection. The default of `connect` is
+   * Receives warnings about ignored arguments and about watches without a connection. With `connect`, the default is
    * `process.emitWarning`.
    */
   readonly onWarning?: ((message: string) => void) | undefined;
@@ -124,14 +127,14 @@ export class Client extends KeySpace implements AsyncDisposable {
     return this.balancer.urls;
   }
 
-  /** Replaces the endpoints. Calls and watches move to the new ones. */
+  /** Replaces the endpoints. Calls and watches move to the new endpoints. */
   setEndpoints(endpoints: readonly string[]): void {
     this.balancer.setEndpoints(urlsOf('the endpoints', endpoints));
   }
 
   /**
-   * Leaves the member that the client uses, and prefers other endpoints for a while. Calls and watches move, as after a
-   * failure.
+   * Disconnects from the current member, and prefers other endpoints for some time. Calls and watches move to another
+   * endpoint, as they do after a failure.
    */
   avoidEndpoint(reason: string): void {
     const { current } = this.balancer;
@@ -139,27 +142,27 @@ export class Client extends KeySpace implements AsyncDisposable {
   }
 
   /**
-   * Replaces the endpoints by the client URLs of all members. The client must be able to reach them, which a proxy may
-   * prevent.
+   * Replaces the endpoints by the client URLs of all members. The client must be able to reach these URLs. That may be
+   * impossible if the client connects through a proxy.
    */
   async findMembers(options?: CallOptions): Promise<void> {
     const members = await this.cluster.members(options);
     this.setEndpoints(members.filter(({ isLearner }) => !isLearner).flatMap(({ clientUrls }) => clientUrls));
   }
 
-  /** Grants a lease, which the client renews until it is revoked or lost. */
+  /** Grants a lease. The client renews the lease until the lease is revoked or lost. */
   grantLease(ttlSeconds: number, options?: CallOptions): Promise<Lease> {
     return this.parts.leases.grant(ttlSeconds, options);
   }
 
-  /** Reads and revokes leases, also those of other clients. */
+  /** Reads and revokes leases, including the leases of other clients. */
   get leases(): Pick<Leases, 'timeToLive' | 'revoke' | 'list' | 'grantOnce'> {
     return this.parts.leases;
   }
 
   /**
    * Removes the history before a revision. Reads and watches of older revisions then fail with a CompactedError.
-   * @param options with `physical`, the call waits until the member has removed it from the database
+   * @param options with `physical`, the call waits until the member has removed the history from the database
    */
   async compact(revision: number, options: CallOptions & { readonly physical?: boolean } = {}): Promise<void> {
     requireOptions('compact', options);
@@ -169,7 +172,7 @@ export class Client extends KeySpace implements AsyncDisposable {
     await this.parts.caller.checkedCall(Compact, request, callPolicies.write, options, knownOptions.compact);
   }
 
-  /** Makes any call of the API with its own messages, which `@quorate/api` describes. */
+  /** Calls any unary method of the API with protobuf messages. `@quorate/api` describes the methods and messages. */
   async call<Request, Response>(
     method: Method<Request, Response>,
     request: Request,
@@ -188,7 +191,7 @@ export class Client extends KeySpace implements AsyncDisposable {
     );
   }
 
-  /** Makes a call whose response is a stream. A lost connection ends it with an error. */
+  /** Makes a call whose response is a stream. A lost connection ends the stream with an error. */
   stream<Request, Response>(
     method: Method<Request, Response>,
     request: Request,
@@ -199,9 +202,7 @@ export class Client extends KeySpace implements AsyncDisposable {
     return interruptible((ending) => responseStream(this.parts.caller, method, request, ending, options));
   }
 
-  /**
-   * Ends the watches, revokes the leases that the client renews, and closes the connection. Calls that are active fail.
-   */
+  /** Ends the watches, revokes the leases that the client renews, and closes the connection. Active calls fail. */
   close(): Promise<void> {
     this.closed ??= this.closeParts();
     return this.closed;

@@ -8,14 +8,15 @@ interface ErrorDetails {
 }
 
 /**
- * The base class of all errors of the client. An error of this class itself is one that has no class of its own;
- * `symbol` names it.
+ * The base class of all errors of the client. The client uses this class directly for errors that have no subclass.
+ * `symbol` identifies such an error.
  */
 export class EtcdError extends Error {
   /** The gRPC status, for example 5 for NotFound. */
   readonly code: number;
   /**
-   * The name that etcd's Go packages use, for example `ErrGRPCLeaseNotFound`; undefined if the text is none of etcd's.
+   * The name that etcd's Go packages use, for example `ErrGRPCLeaseNotFound`. The value is undefined if etcd has no
+   * error with this message.
    */
   readonly symbol: ErrorSymbol | undefined;
 
@@ -28,8 +29,8 @@ export class EtcdError extends Error {
 }
 
 /**
- * No endpoint could process the call in time, and the call changed nothing. The client has already tried it again.
- * Check the endpoints, or that a majority of the members is running, and try later.
+ * No endpoint could process the call in time, and the call changed nothing. The client has already retried the call.
+ * Check the endpoints, and check that a majority of the members is running. Then try again.
  */
 export class UnavailableError extends EtcdError {
   constructor(message: string, details: ErrorDetails = {}) {
@@ -38,9 +39,9 @@ export class UnavailableError extends EtcdError {
 }
 
 /**
- * The connection was lost, or the time was over, while a server processed a write. The cluster may have applied it, now
- * or later. Read the keys to find out, or use a write that can be sent again: `put` with `ifRevision`, or a transaction
- * with `idempotent`.
+ * The connection was lost, or the call timed out, while a server processed a write. The cluster may have applied the
+ * write, or may apply it later. Read the keys to learn the outcome. Alternatively, use a write that can be sent again:
+ * `put` with `ifRevision`, or a transaction with `idempotent`.
  */
 export class UnknownOutcomeError extends EtcdError {
   constructor(problem: string, details: ErrorDetails = {}) {
@@ -48,7 +49,10 @@ export class UnknownOutcomeError extends EtcdError {
   }
 }
 
-/** A put with `ifRevision` found that the key has another revision. Read the key again and decide anew. */
+/**
+ * A put with `ifRevision` found that the key has a different revision. Read the key again, and then decide whether to
+ * repeat the put.
+ */
 export class ConflictError extends EtcdError {
   /** The revision of the key's last change; 0 if the key does not exist. */
   readonly actualRevision: number;
@@ -65,7 +69,7 @@ export class ConflictError extends EtcdError {
  * The requested revision is compacted. Read the current state, and continue a watch from `compactRevision` or later.
  */
 export class CompactedError extends EtcdError {
-  /** The oldest revision that is still available; 0 if the server did not tell. */
+  /** The oldest revision that is still available; 0 if the server did not report it. */
   readonly compactRevision: number;
 
   constructor(message: string, compactRevision = 0) {
@@ -91,7 +95,7 @@ export class LeaseLostError extends EtcdError {
   }
 }
 
-/** Another client has had the lock for the whole time that the caller wanted to wait. */
+/** Another client held the lock until the caller's waiting time ended. */
 export class LockTimeoutError extends EtcdError {
   constructor(message: string) {
     super(message, { code: GrpcStatus.DeadlineExceeded });
@@ -101,7 +105,10 @@ export class LockTimeoutError extends EtcdError {
 /** The user has no permission for these keys, or only `root` may make the call. Grant a role with the permission. */
 export class PermissionDeniedError extends EtcdError {}
 
-/** The user name, the password or the token is wrong, or the cluster wants one and the client has none. */
+/**
+ * The user name, the password or the token is wrong. The error also occurs if the cluster requires credentials and the
+ * client has none.
+ */
 export class AuthenticationError extends EtcdError {}
 
 /** The database has reached its quota and accepts no puts. Compact, defragment, and disarm the alarm NOSPACE. */

@@ -7,8 +7,8 @@ export const dashboardRoot = '/dashboard/';
 export type Dashboard = StaticFiles;
 
 /**
- * Tells where the dashboard is, if a request needs that: `/dashboard` lacks a slash, and a browser at `/` looks for a
- * page.
+ * Returns a redirect to the dashboard for two kinds of requests: a request for `/dashboard` without the final slash,
+ * and a browser's request for `/`.
  */
 export function dashboardRedirect(
   path: string,

@@ -8,7 +8,7 @@ import {
   splitTarget,
 } from './http-types.ts';
 
-/** The health checks use this state of the member. */
+/** The state of the member that the health checks use. */
 export interface HealthSource {
   /** Returns the names of the active alarms. */
   alarms(): readonly string[];

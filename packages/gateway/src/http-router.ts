@@ -17,7 +17,7 @@ import type { JsonGateway } from './json/json-gateway.ts';
 import type { MetricsPage } from './metrics-page.ts';
 
 export interface VersionSource {
-  /** Returns a version such as `3.7.0`, or undefined until the members have agreed on one. */
+  /** Returns a version such as `3.7.0`, or undefined until the members have agreed on a version. */
   clusterVersion(): string | undefined;
   storageVersion(): string | undefined;
 }

@@ -1,4 +1,4 @@
-/** Reports a broken invariant. No code catches it to continue: the application must stop the node. */
+/** Reports a broken invariant. Do not catch this error and continue. The application must stop the node. */
 export class InvariantError extends Error {
   /** `InvariantError`. */
   override readonly name = 'InvariantError';

@@ -8,7 +8,7 @@ import { NONE } from './state.ts';
 
 /** A member of a new cluster. */
 export interface Peer {
-  /** The id of the member. It is not 0 and not one of the two highest ids. */
+  /** The id of the member. The id must not be 0, 2^64-2 or 2^64-1. */
   readonly id: bigint;
   /** The context of the configuration change that adds the member, for example its address. Empty by default. */
   readonly context?: Uint8Array;

@@ -177,7 +177,7 @@ export function decodeConfChangeV2(bytes: Uint8Array): ConfChangeV2 {
   return { transition, changes, context };
 }
 
-/** Returns type and data of the entry that contains the change, to be proposed. */
+/** Returns the type and the data of the entry that proposes the change. */
 export function encodeAnyConfChange(change: AnyConfChange): Pick<Entry, 'type' | 'data'> {
   return isConfChangeV2(change)
     ? { type: EntryType.ConfChangeV2, data: encodeConfChangeV2(change) }

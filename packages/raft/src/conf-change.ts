@@ -8,19 +8,19 @@ export const ConfChangeType = {
   AddNode: 0,
   /** Removes the node, which may be a voter or a learner. */
   RemoveNode: 1,
-  /** Changes nothing in raft. The application can use it to change its own data about the node, in `context`. */
+  /** Changes nothing in raft. The application can use this type to change its own data about the node, in `context`. */
   UpdateNode: 2,
   /**
-   * Makes the node a learner, which gets the log but has no vote. It may be a new node or a voter (thesis, section
-   * 4.2.1).
+   * Makes the node a learner, which gets the log but has no vote. It may be a new node or a voter (section 4.2.1 of
+   * Ongaro's Raft thesis).
    */
   AddLearnerNode: 3,
 } as const;
 export type ConfChangeType = (typeof ConfChangeType)[keyof typeof ConfChangeType];
 
 /**
- * Selects how a change of several nodes moves from the old configuration to the new one (section 6 of the Raft paper,
- * 4.3 of the thesis). The numbers are those of the protocol's `ConfChangeTransition`.
+ * Selects how a change of several nodes moves from the old configuration to the new configuration (section 6 of the
+ * Raft paper, 4.3 of Ongaro's Raft thesis). The numbers are those of the protocol's `ConfChangeTransition`.
  */
 export const ConfChangeTransition = {
   /**
@@ -30,7 +30,7 @@ export const ConfChangeTransition = {
   Auto: 0,
   /** Uses a joint configuration that the leader leaves automatically. */
   JointImplicit: 1,
-  /** Uses a joint configuration until an empty change leaves it. */
+  /** Uses a joint configuration until the application proposes an empty change. */
   JointExplicit: 2,
 } as const;
 export type ConfChangeTransition = (typeof ConfChangeTransition)[keyof typeof ConfChangeTransition];
@@ -55,7 +55,10 @@ export interface ConfChangeSingle {
   readonly nodeId: bigint;
 }
 
-/** A change of any number of nodes. Without any node it leaves a joint configuration. */
+/**
+ * A change of any number of nodes. With an empty `changes` list, the change makes the cluster leave a joint
+ * configuration.
+ */
 export interface ConfChangeV2 {
   /** Selects whether the change uses a joint configuration, and how the cluster leaves it. */
   readonly transition: ConfChangeTransition;
@@ -104,8 +107,8 @@ export function isLeaveJoint(change: ConfChangeV2): boolean {
 
 /**
  * Returns undefined for a simple change. Otherwise the change uses a joint configuration, and the result tells whether
- * the leader leaves it automatically (`autoLeave`). More than one change always needs a joint configuration: each
- * change alone may be safe, but not all at once.
+ * the leader leaves it automatically (`autoLeave`). More than one change always needs a joint configuration, because
+ * changes that are safe one at a time may be unsafe together.
  */
 export function jointTransition(change: ConfChangeV2): { autoLeave: boolean } | undefined {
   if (change.transition === ConfChangeTransition.Auto && change.changes.length <= 1) return undefined;
@@ -127,7 +130,8 @@ function refuse(text: string): never {
 }
 
 /**
- * Parses the output of {@link describeConfChanges}. The scenario files contain the messages of its errors.
+ * Parses the output of {@link describeConfChanges}. The scenario files of the tests quote the error messages of this
+ * function.
  * @throws {RaftError} raft/invalid-conf-change
  */
 export function parseConfChanges(text: string): ConfChangeSingle[] {
@@ -159,7 +163,10 @@ const changeTypeNames = [
   'ConfChangeAddLearnerNode',
 ] as const;
 
-/** Describes a change of either form as log lines do, as a `ConfChangeV2`: `transition:… changes:{…}`. */
+/**
+ * Describes a change of either form for log lines. The text always has the form of a `ConfChangeV2`:
+ * `transition:… changes:{…}`.
+ */
 export function describeConfChange(change: AnyConfChange): string {
   const { transition, changes, context } = toConfChangeV2(change);
   const parts = changes.map(({ type, nodeId }) => ` changes:{type:${changeTypeNames[type]} node_id:${nodeId}}`);

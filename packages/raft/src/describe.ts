@@ -79,8 +79,8 @@ function describeTarget(id: bigint): string {
 
 /**
  * Returns for example `1->2 MsgApp Term:1 Log:1/4 Commit:3 Entries:[…]`. The message is on one line, or on several
- * lines when it has many entries, a snapshot or responses. There is no newline at the end. The ids of nodes are
- * hexadecimal.
+ * lines when the message has many entries, a snapshot or responses. There is no newline at the end. The ids of nodes
+ * are hexadecimal.
  */
 export function describeMessage(message: Message, format: EntryFormatter = quote): string {
   return describeIndented('', message, format);
@@ -117,7 +117,8 @@ function describeReadStates(states: readonly ReadState[]): string {
 }
 
 /**
- * Describes all parts of a Ready, each on its own lines with a newline at the end; `<empty Ready>` when there is none.
+ * Describes all parts of a Ready, each on its own lines with a newline at the end; `<empty Ready>` when the Ready has
+ * no parts.
  */
 export function describeReady(ready: Ready, format: EntryFormatter = quote): string {
   let text = '';

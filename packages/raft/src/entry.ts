@@ -1,7 +1,7 @@
 /** The content of an entry, with the numbers of the protocol's `EntryType`. */
 export const EntryType = {
   /**
-   * Data of the application. An empty one is the first entry of a leader's term, or replaces a configuration change
+   * Data of the application. An empty entry is the first entry of a leader's term, or replaces a configuration change
    * that was not allowed.
    */
   Normal: 0,
@@ -19,7 +19,10 @@ export function entryTypeName(type: EntryType): string {
   return entryTypeNames[type] ?? String(type);
 }
 
-/** One entry of the replicated log. As soon as it has an index, it is shared and never changes. */
+/**
+ * One entry of the replicated log. Once an entry has an index, raft shares the object without copying, and the entry
+ * must not change.
+ */
 export interface Entry {
   /** The term of the leader that created the entry. A safe integer. */
   readonly term: number;
@@ -28,7 +31,8 @@ export interface Entry {
   /** The kind of `data`. */
   readonly type: EntryType;
   /**
-   * The data, which raft reads only in configuration changes. The log keeps it without copying, so it must not change.
+   * The data, which raft reads only in configuration changes. The log keeps the bytes without copying, so the bytes
+   * must not change.
    */
   readonly data: Uint8Array;
 }
@@ -39,7 +43,7 @@ export type EntryInit = Partial<Entry>;
 /** An empty array. */
 export const emptyBytes: Uint8Array = new Uint8Array(0);
 
-/** Creates all entries, so that they have the same hidden class. */
+/** Creates an entry. Raft creates all entries with this function, so that they have the same hidden class in V8. */
 export function createEntry(term: number, index: number, type: EntryType, data: Uint8Array): Entry {
   return { term, index, type, data };
 }
@@ -57,8 +61,8 @@ function varintSize(value: number): number {
 }
 
 /**
- * Returns the size of the entry in protobuf, which all size limits use. Term and index are always written, the type
- * unless it is normal, and the data unless it is empty.
+ * Returns the size of the entry in protobuf. The size limits for entries use this size. The encoding always contains
+ * the term and the index. It omits the type of a normal entry, and omits empty data.
  */
 export function entrySize(entry: Entry): number {
   const length = entry.data.length;
@@ -78,7 +82,7 @@ export function entriesSize(entries: readonly Entry[]): number {
   return size;
 }
 
-/** Returns the size of the data only. The limits for uncommitted entries and for messages in flight use it. */
+/** Returns the size of the data only. The limits for uncommitted entries and for messages in flight use this size. */
 export function payloadsSize(entries: readonly Entry[]): number {
   let size = 0;
   for (let i = 0; i < entries.length; i++) size += (entries[i] as Entry).data.length;

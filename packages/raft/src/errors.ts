@@ -5,8 +5,8 @@
  * | --- | --- |
  * | `raft/stopped` | the `RaftNode` is stopped |
  * | `raft/aborted` | the signal of a waiting proposal has aborted it |
- * | `raft/proposal-dropped` | there is no leader, a transfer runs, a limit is reached, or forwarding is off |
- * | `raft/step-local-message` | a message came from outside that only the node itself may step |
+ * | `raft/proposal-dropped` | no leader, a leadership transfer, a reached limit, or forwarding is off |
+ * | `raft/step-local-message` | `step` got a message type that only the node itself may create |
  * | `raft/step-peer-not-found` | a response came from a node that is not in the configuration |
  * | `raft/invalid-message` | a message is malformed, for example because its entries have gaps |
  * | `raft/invalid-config` | the options contradict each other |
@@ -32,7 +32,7 @@ export type RaftErrorCode =
   | 'raft/unavailable'
   | 'raft/snapshot-temporarily-unavailable';
 
-/** An operational error: the library cannot do what was requested, or has not done it. */
+/** An operational error: the library cannot do what was requested, or has rejected the request. */
 export class RaftError extends Error {
   /** `RaftError`. */
   override readonly name = 'RaftError';
@@ -51,18 +51,18 @@ export class RaftError extends Error {
  * later.
  */
 export const proposalDropped = new RaftError('raft/proposal-dropped', 'raft proposal dropped');
-/** A message came from outside that only the node itself may step. */
+/** `step` got a message type that only the node itself may create. */
 export const stepLocalMessage = new RaftError('raft/step-local-message', 'raft: cannot step raft local message');
 /** A response came from a node that is not in the configuration. */
 export const stepPeerNotFound = new RaftError('raft/step-peer-not-found', 'raft: cannot step as peer not found');
 /** The `RaftNode` is stopped. */
 export const nodeStopped = new RaftError('raft/stopped', 'raft: stopped');
-/** Creates the error for a compacted entry. It is a new error each time, because it is thrown. */
+/** Creates the error for a compacted entry. Each call creates a new error object, because the caller throws it. */
 export function logCompacted(): RaftError {
   return new RaftError('raft/compacted', 'requested index is unavailable due to compaction');
 }
 
-/** Creates the error for a snapshot that is older than the existing one. */
+/** Creates the error for a snapshot that is older than the existing snapshot. */
 export function snapshotOutOfDate(): RaftError {
   return new RaftError('raft/snapshot-out-of-date', 'requested index is older than the existing snapshot');
 }

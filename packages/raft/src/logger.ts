@@ -1,6 +1,6 @@
 /**
- * The logger of a node. A level without a method is off: the text for it is never created, so it costs nothing. A
- * method may also be a getter, which can switch a level on and off while the node is running.
+ * The logger of a node. A level without a method is off: raft never creates the text for that level, so the level costs
+ * nothing. A method may also be a getter, which can switch a level on and off while the node is running.
  */
 export interface RaftLogger {
   /** Logs steps of the protocol: rejected appends, probing, flow control. */

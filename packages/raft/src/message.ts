@@ -13,13 +13,13 @@ export const MessageType = {
   /** Proposes `entries`. Followers forward it to the leader. */
   MsgProp: 2,
   /**
-   * Contains the leader's `entries` after the one at `index` and `logTerm`, and its `commit` index (section 5.3 of the
-   * Raft paper).
+   * Contains the leader's `entries` after the entry at `index` and `logTerm`, and the leader's `commit` index (section
+   * 5.3 of the Raft paper).
    */
   MsgApp: 3,
   /**
-   * Reports that the log matches up to `index`, or rejects (`reject`) the append at `index` with a hint where to
-   * continue.
+   * Reports that the log matches up to `index`. With `reject`, the message rejects the append at `index`, and
+   * `rejectHint` tells the leader where to continue.
    */
   MsgAppResp: 4,
   /** Requests a vote for `term`. The sender's log ends at `index` and `logTerm` (sections 5.2 and 5.4.1). */
@@ -27,7 +27,7 @@ export const MessageType = {
   /** Contains the vote, or a rejection with `reject`. */
   MsgVoteResp: 6,
   /**
-   * Contains a `snapshot` for a node whose next entries are compacted (section 7). It is large: use a separate
+   * Contains a `snapshot` for a node whose next entries are compacted (section 7). The message is large: use a separate
    * connection for it.
    */
   MsgSnap: 7,
@@ -46,9 +46,14 @@ export const MessageType = {
    * thesis).
    */
   MsgTransferLeader: 13,
-  /** Makes the receiver start an election at once, in spite of the lease: the leader transfers its leadership. */
+  /**
+   * Makes the receiver start an election at once, even though the leader is active. The leader sends this message to
+   * transfer its leadership.
+   */
   MsgTimeoutNow: 14,
-  /** Requests a read index. The data of its one entry is the context. Followers forward it to the leader. */
+  /**
+   * Requests a read index. The data of the message's single entry is the context. Followers forward it to the leader.
+   */
   MsgReadIndex: 15,
   /** Contains the read index in `index`, and the entry of the request. */
   MsgReadIndexResp: 16,
@@ -93,8 +98,8 @@ export interface Message {
   /** The sender. */
   readonly from: bigint;
   /**
-   * The term of the sender, or the term of a requested vote. It is 0 in messages that are valid in any term: proposals
-   * and read requests.
+   * The term of the sender, or the term of a requested vote. The term is 0 in messages that are valid in any term:
+   * proposals and read requests.
    */
   readonly term: number;
   /** The term of the entry at `index`. */
@@ -103,11 +108,11 @@ export interface Message {
   readonly index: number;
   /** The entries to append or apply, or the context of a read. */
   readonly entries: readonly Entry[];
-  /** The commit index of the leader, limited to what the receiver may use. */
+  /** The commit index of the leader, or a lower index if the receiver may not commit that far yet. */
   readonly commit: number;
   /** Only in MsgStorageAppend: the hard state to store, together with `term` and `commit`. */
   readonly vote: bigint;
-  /** Only in MsgSnap, MsgStorageAppend and its response. */
+  /** The snapshot. It is set only in MsgSnap, MsgStorageAppend and MsgStorageAppendResp. */
   readonly snapshot: Snapshot | undefined;
   /** The response is a rejection. */
   readonly reject: boolean;
@@ -132,8 +137,8 @@ export const noEntries: readonly Entry[] = Object.freeze([]);
 const noResponses: readonly Message[] = Object.freeze([]);
 
 /**
- * Creates a message and adds missing fields. Complete entries are used directly; incomplete ones are copied. The order
- * of the fields is the same as in {@link draftMessage}, so that all messages have the same hidden class.
+ * Creates a message and adds missing fields. Complete entries are used directly; incomplete entries are copied. The
+ * order of the fields is the same as in {@link draftMessage}, so that all messages have the same hidden class in V8.
  */
 export function createMessage(init: MessageInit): Message {
   return {
@@ -220,8 +225,8 @@ export function completeEntries(entries: readonly EntryInit[]): readonly Entry[]
 }
 
 /**
- * Tells whether only the node itself or its storage threads may step this type. Such messages never come from another
- * node.
+ * Tells whether only the node itself or its storage threads may create messages of this type. Such messages never come
+ * from another node.
  */
 export function isLocalMessage(type: MessageType): boolean {
   switch (type) {

@@ -19,7 +19,7 @@ export interface NodeScheduler {
 
 /** The dependencies of a {@link RaftNode}. */
 export interface NodeDeps {
-  /** The raw node. In a new cluster it must be bootstrapped. */
+  /** The raw node. In a new cluster, call `bootstrap` on the raw node first. */
   readonly raw: RawNode;
   /** The scheduler for deferred work. */
   readonly scheduler: NodeScheduler;
@@ -30,12 +30,13 @@ export interface NodeDeps {
 /** The options of a {@link RaftNode}. */
 export interface NodeOptions {
   /**
-   * Must have the same value as in the config of the RawNode. If it is true, a Ready may follow before the previous one
-   * is done. Default false.
+   * Must have the same value as in the config of the RawNode. If the value is true, a Ready may follow before the
+   * previous Ready is done. Default false.
    */
   readonly asyncStorageWrites?: boolean;
   /**
-   * Limits the proposals that wait for a leader. Further ones are rejected with raft/proposal-dropped. Default 10000.
+   * Limits the proposals that wait for a leader. Further proposals are rejected with raft/proposal-dropped. Default
+   * 10000.
    */
   readonly waitingProposalsMax?: number;
 }
@@ -57,9 +58,9 @@ interface WaitingProposal {
 }
 
 /**
- * An event-driven node that uses a {@link RawNode} exclusively. It processes input at once, and {@link ready} returns
- * the resulting work, one Ready at a time. After it is stopped, all methods with input throw raft/stopped. `step`
- * returns this error instead, and promises reject with it.
+ * An event-driven node that wraps a {@link RawNode}. No other code may use that RawNode. The node processes input at
+ * once, and {@link ready} returns the resulting work, one Ready at a time. After the node is stopped, all methods that
+ * pass input to raft throw raft/stopped. `step` returns this error instead, and promises reject with it.
  */
 export class RaftNode {
   private readonly raw: RawNode;
@@ -90,7 +91,8 @@ export class RaftNode {
 
   /**
    * Yields each Ready until the node is stopped. Unless storage writes are asynchronous, {@link advance} must be called
-   * after each one before the next one comes. Only one consumer is allowed, and it should stop the node when it fails.
+   * after each Ready. The next Ready comes only after that call. Only one consumer is allowed. If the consumer fails,
+   * it should stop the node.
    */
   ready(): AsyncIterableIterator<Ready> {
     const iterator: AsyncIterableIterator<Ready> = {
@@ -186,9 +188,9 @@ export class RaftNode {
   }
 
   /**
-   * Proposes payloads in order. While there is no leader, or this node is not in the configuration, it waits until
-   * `signal` aborts it. It resolves when raft has accepted the payloads. They are not committed at this time, and may
-   * never be.
+   * Proposes payloads in order. While there is no leader, or this node is not in the configuration, the call waits.
+   * `signal` aborts the wait. The call resolves when raft has accepted the payloads. The payloads are not committed at
+   * this time, and may never be committed.
    * @throws {RaftError} raft/proposal-dropped, raft/stopped, raft/aborted, as a rejection
    */
   propose(payloads: Uint8Array | readonly Uint8Array[], signal?: AbortSignalLike): Promise<void> {
@@ -277,7 +279,7 @@ export class RaftNode {
     this.run((raw) => raw.reportSnapshot(id, status));
   }
 
-  /** See {@link RawNode.status}. It also works on a stopped node. */
+  /** See {@link RawNode.status}. This method also works on a stopped node. */
   status(): Status {
     return this.raw.status();
   }

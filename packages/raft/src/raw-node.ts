@@ -76,7 +76,7 @@ export class RawNode {
   /**
    * Initializes a member of a new cluster. The log begins with a committed change for each member, in the given order,
    * which must be the same on all members. The changes are in force at once; the application also gets them as
-   * committed entries. Do not call it for a node that joins later or restarts.
+   * committed entries. Do not call this method for a node that joins later or restarts.
    * @throws {RaftError} raft/bootstrap without peers, or with a storage that is not empty
    */
   bootstrap(peers: readonly Peer[]): void {
@@ -98,9 +98,9 @@ export class RawNode {
   }
 
   /**
-   * Starts an election now; with `preVote` it begins with a pre-election. Nothing happens on a leader, on a learner, on
-   * a node outside its own configuration, while a snapshot is being restored, or while a committed configuration change
-   * is not applied.
+   * Starts an election now; with `preVote` the election begins with a pre-election. Nothing happens on a leader, on a
+   * learner, on a node outside its own configuration, while a snapshot is being restored, or while a committed
+   * configuration change is not applied.
    */
   campaign(): void {
     hup(this.raft, this.raft.settings.preVote ? 'pre-election' : 'election');
@@ -108,8 +108,8 @@ export class RawNode {
 
   /**
    * Proposes one entry: a leader appends it, and a follower sends it to the leader. The data is not copied. An accepted
-   * entry is not committed yet: it may be lost when the leader changes or when the message is lost.
-   * @returns raft/proposal-dropped when it was not accepted
+   * entry is not committed yet: the entry may be lost when the leader changes or when the message is lost.
+   * @returns raft/proposal-dropped when the entry was not accepted
    */
   propose(data: Uint8Array): RaftError | undefined {
     return proposePayloads(this.raft, [data]);
@@ -118,7 +118,7 @@ export class RawNode {
   /**
    * Does the same as {@link propose} with one entry for each payload, in order. Either all or none are accepted. This
    * is the cheapest way to propose.
-   * @returns raft/proposal-dropped when they were not accepted
+   * @returns raft/proposal-dropped when the entries were not accepted
    */
   proposeBatch(payloads: readonly Uint8Array[]): RaftError | undefined {
     return payloads.length === 0 ? undefined : proposePayloads(this.raft, payloads);
@@ -133,17 +133,18 @@ export class RawNode {
   }
 
   /**
-   * Proposes a configuration change. Only one change may be pending. If another one is not applied yet, or the change
-   * does not fit the current joint configuration, the log gets an empty entry instead (chapter 4 of the thesis).
-   * @returns raft/proposal-dropped when it was not accepted
+   * Proposes a configuration change. Only one change may be pending. If another change is not applied yet, or the
+   * change does not fit the current joint configuration, the log gets an empty entry instead (chapter 4 of the thesis).
+   * @returns raft/proposal-dropped when the change was not accepted
    */
   proposeConfChange(change: AnyConfChange): RaftError | undefined {
     return this.raft.propose([encodeAnyConfChange(change)]);
   }
 
   /**
-   * Puts a committed change in force. Call it for each change that is applied. If the application ignores a change, it
-   * must pass the change with node ids 0, and all nodes must decide in the same way.
+   * Makes a committed configuration change take effect. Call this method for each change that is applied. If the
+   * application ignores a change, the application must still pass the change, with all node ids set to 0. All nodes
+   * must ignore the same changes.
    * @returns the configuration to store with later snapshots
    * @throws {InvariantError} when the change does not fit the configuration, for example because it removes all voters
    */
@@ -152,10 +153,10 @@ export class RawNode {
   }
 
   /**
-   * Handles a message from another node, or a response from a storage thread, and keeps a reference to it. Late,
-   * repeated and outdated messages are allowed and ignored.
+   * Handles a message from another node, or a response from a storage thread. The node keeps a reference to the
+   * message. Late, repeated and outdated messages are allowed and ignored.
    * @returns raft/step-local-message, raft/step-peer-not-found, raft/invalid-message, raft/proposal-dropped,
-   * raft/invalid-conf-change. All of them mean that the message had no effect, and that the node still works.
+   * raft/invalid-conf-change. All these errors mean that the message had no effect, and that the node still works.
    * @throws {InvariantError} when the message contradicts committed entries: the node must stop
    */
   step(init: MessageInit): RaftError | undefined {
@@ -176,14 +177,17 @@ export class RawNode {
     return entries.length === 0 ? proposalDropped : this.raft.propose(entries);
   }
 
-  /** Reports that the application could not send to a node. The next messages find out which entries the node has. */
+  /**
+   * Reports that the application could not send to a node. The leader then probes that node to learn which entries the
+   * node has.
+   */
   reportUnreachable(id: bigint): void {
     this.raft.step(createMessage({ type: MessageType.MsgUnreachable, from: id }));
   }
 
   /**
-   * Reports the result of sending a snapshot to a node. Call it for each MsgSnap. After a success the snapshot may not
-   * be applied yet, but the leader can send entries again.
+   * Reports the result of sending a snapshot to a node. Call this method for each MsgSnap. After a success the snapshot
+   * may not be applied yet, but the leader can send entries again.
    */
   reportSnapshot(id: bigint, status: 'finished' | 'failed'): void {
     this.raft.step(createMessage({ type: MessageType.MsgSnapStatus, from: id, reject: status === 'failed' }));
@@ -199,8 +203,8 @@ export class RawNode {
   }
 
   /**
-   * Tells whether this leader has asked another member to campaign during its term. That member may be elected at any
-   * time, although the others still hear from this leader.
+   * Tells whether this leader has asked another member to start an election (MsgTimeoutNow) during the current term.
+   * That member may be elected at any time, although the others still hear from this leader.
    */
   get hasOfferedLeadership(): boolean {
     const { role } = this.raft;
@@ -208,8 +212,8 @@ export class RawNode {
   }
 
   /**
-   * Makes a follower forget its leader, so that it can vote at once. Nothing happens without a leader, or with
-   * lease-based reads.
+   * Makes a follower forget its leader, so that the follower can vote at once. Nothing happens without a leader, or
+   * with lease-based reads.
    */
   forgetLeader(): void {
     this.raft.step(createMessage({ type: MessageType.MsgForgetLeader }));
@@ -217,8 +221,8 @@ export class RawNode {
 
   /**
    * Requests the index that a linearizable read must wait for (section 6.4 of the thesis). The result is a ReadState
-   * with the same context. It never comes if messages are lost or there is no leader; then repeat the request. One
-   * index is valid for all reads that were waiting when it was requested.
+   * with the same context. The result never comes if messages are lost or there is no leader. In that case, repeat the
+   * request. One index is valid for all reads that were waiting when the index was requested.
    */
   readIndex(context: Uint8Array): void {
     this.raft.step(createMessage({ type: MessageType.MsgReadIndex, entries: [{ data: context }] }));
@@ -243,8 +247,8 @@ export class RawNode {
   }
 
   /**
-   * Returns the work to do now, which counts as accepted. Without asynchronous storage writes, {@link advance} must be
-   * called before the next `ready()`.
+   * Returns the work to do now. The node assumes that the application does this work, and does not return it again.
+   * Without asynchronous storage writes, {@link advance} must be called before the next `ready()`.
    * @throws {InvariantError} for a second call without `advance`, if the first Ready had something to store or apply
    */
   ready(): Ready {
@@ -295,7 +299,7 @@ export class RawNode {
 
   /**
    * Accepts the result of {@link readyWithoutAccept}. The node must not have been used in between.
-   * @throws {InvariantError} for a second call without {@link advance}, as {@link ready}
+   * @throws {InvariantError} for a second call without {@link advance}, in the same case as {@link ready}
    */
   acceptReady(ready: Ready): void {
     const { raft } = this;
@@ -331,7 +335,8 @@ export class RawNode {
   /**
    * Reports that everything in the last Ready is stored, sent and applied. The argument is not used; callers may pass
    * the Ready.
-   * @throws {InvariantError} with asynchronous storage writes, where responses report this
+   * @throws {InvariantError} with asynchronous storage writes, because the responses of the storage threads replace
+   * this call
    */
   advance(_ready?: Ready): void {
     const applied = this.advanceStored();
@@ -341,9 +346,9 @@ export class RawNode {
   /**
    * Reports that everything in the last Ready is stored and sent, while its committed entries are still being applied.
    * The next `ready()` is allowed.
-   * @returns the message to {@link step} after the entries are applied, in the order of the Readies; undefined when
-   * there are none
-   * @throws {InvariantError} as {@link advance}
+   * @returns the message to {@link step} after the entries are applied, in the order of the Readies; undefined when the
+   * Ready has no committed entries
+   * @throws {InvariantError} in the same case as {@link advance}
    */
   advanceStored(): Message | undefined {
     if (this.asyncStorageWrites) fatal(this.raft.logger, 'Advance must not be called when using AsyncStorageWrites');
@@ -392,8 +397,8 @@ export class RawNode {
   }
 
   /**
-   * Visits the progress of all nodes in ascending order of ids, without copying. The visitor must not keep or change
-   * it.
+   * Visits the progress of all nodes in ascending order of ids, without copying. The visitor must not keep or change a
+   * progress object.
    */
   withProgress(visit: (id: bigint, progress: Progress) => void): void {
     for (const progress of this.raft.tracker.ordered) visit(progress.id, progress);

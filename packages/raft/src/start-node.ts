@@ -8,8 +8,8 @@ import { RawNode } from './raw-node.ts';
 export type StartOptions = Omit<NodeOptions, 'asyncStorageWrites'>;
 
 /**
- * Starts a member of a new cluster. `peers` are all members, including this one; see {@link RawNode.bootstrap}. If the
- * storage is not empty, it logs a warning and continues with the stored state.
+ * Starts a member of a new cluster. `peers` are all members, including this member; see {@link RawNode.bootstrap}. If
+ * the storage is not empty, the function logs a warning and continues with the stored state.
  * @throws {RaftError} raft/bootstrap without peers, raft/invalid-config
  */
 export function startNode(
@@ -30,7 +30,8 @@ export function startNode(
 }
 
 /**
- * Starts a member again from its storage, or a new member that gets the other members from the leader.
+ * Restarts a member from its storage. Also use this function for a new member that joins a running cluster and learns
+ * the other members from the leader.
  * @throws {RaftError} raft/invalid-config
  */
 export function restartNode(config: RaftConfig, scheduler: NodeScheduler, options?: StartOptions): RaftNode {

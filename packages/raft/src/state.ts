@@ -17,18 +17,21 @@ export function isLocalTarget(id: bigint): boolean {
  * thesis).
  */
 export interface HardState {
-  /** The current term of the node; 0 before the first one. */
+  /** The current term of the node; 0 before the first term. */
   readonly term: number;
-  /** The node that got its vote in this term; {@link NONE} if it has not voted. */
+  /** The node that this node has voted for in this term; {@link NONE} if this node has not voted. */
   readonly vote: bigint;
-  /** The highest index known to be committed. It may be stored later, because it only saves work after a restart. */
+  /**
+   * The highest index known to be committed. The application may store this index later, because the stored index only
+   * saves work after a restart.
+   */
   readonly commit: number;
 }
 
 /** The hard state of a node that was never started. */
 export const emptyHardState: HardState = { term: 0, vote: NONE, commit: 0 };
 
-/** Tells whether the state is the empty one. */
+/** Tells whether the state is `emptyHardState`. */
 export function isEmptyHardState(state: HardState): boolean {
   return state.term === 0 && state.vote === NONE && state.commit === 0;
 }
@@ -60,17 +63,17 @@ export interface SoftState {
 }
 
 /**
- * A configuration as it is stored and sent. No id is in two lists, except that outgoing voters may also be voters or
- * next learners.
+ * A configuration as it is stored and sent. No id is in two lists, except that outgoing voters may also be in `voters`
+ * or `learnersNext`.
  */
 export interface ConfState {
-  /** The voters; in a joint configuration, those of the incoming half. */
+  /** The voters. In a joint configuration, these are the new (incoming) voters. */
   readonly voters: readonly bigint[];
   /** The nodes that get the log and have no vote. */
   readonly learners: readonly bigint[];
-  /** The voters of the outgoing half; empty unless the configuration is joint. */
+  /** The old (outgoing) voters. The list is empty unless the configuration is joint. */
   readonly votersOutgoing: readonly bigint[];
-  /** The voters of the outgoing half that become learners when the joint configuration is left. */
+  /** The outgoing voters that become learners when the joint configuration is left. */
   readonly learnersNext: readonly bigint[];
   /** The leader leaves the joint configuration automatically. */
   readonly autoLeave: boolean;
@@ -114,7 +117,7 @@ export const emptySnapshot: Snapshot = {
   metadata: { confState: emptyConfState, index: 0, term: 0 },
 };
 
-/** Tells whether there is no snapshot: it is undefined or has index 0. */
+/** Returns true if the snapshot is undefined or has index 0. */
 export function isEmptySnapshot(snapshot: Snapshot | undefined): boolean {
   return snapshot === undefined || snapshot.metadata.index === 0;
 }
@@ -124,7 +127,7 @@ export function isEmptySnapshot(snapshot: Snapshot | undefined): boolean {
  * thesis).
  */
 export interface ReadState {
-  /** The commit index of the leader when it received the request. */
+  /** The commit index of the leader when the leader received the request. */
   readonly index: number;
   /** The bytes that were passed to `readIndex`. */
   readonly requestContext: Uint8Array;

@@ -25,8 +25,8 @@ export interface Status extends BasicStatus {
   /** The configuration in force. */
   readonly config: Configuration;
   /**
-   * The progress of each node, including the leader itself, in ascending order of ids. It is empty on nodes that are
-   * not the leader.
+   * The progress of each node, including the leader itself, in ascending order of ids. The map is empty on nodes that
+   * are not the leader.
    */
   readonly progress: ReadonlyMap<bigint, Progress>;
 }
@@ -37,9 +37,12 @@ export interface Inspection {
   readonly electionElapsed: number;
   /** The number of ticks at which a follower or candidate starts an election. */
   readonly electionTimeout: number;
-  /** The index of the first entry that is not known to be stored, even if there is none yet. */
+  /**
+   * The index of the first entry that is not known to be stored. If all entries are stored, this is the index of the
+   * next entry.
+   */
   readonly unstableOffset: number;
-  /** The entries from that index on. They replace the entries of the storage. */
+  /** The entries from `unstableOffset` on. They replace the entries of the storage. */
   readonly unstableEntries: readonly Entry[];
   /** The snapshot that is not known to be stored. It replaces the whole storage. */
   readonly unstableSnapshot: Snapshot | undefined;

@@ -3,8 +3,8 @@ import { type Message, MessageType, messageTypeName } from './message.ts';
 import type { HardState, StateType } from './state.ts';
 
 /**
- * The kind that a message has in a model of raft. Heartbeats and snapshots count as appends, and pre-votes do not
- * exist.
+ * The kind that a message has in etcd's TLA+ model of raft. Heartbeats and snapshots count as appends, and the model
+ * has no pre-votes.
  */
 export type TraceMessageKind =
   | 'AppendEntriesRequest'
@@ -24,7 +24,7 @@ export type TraceEventName =
   | 'Replicate'
   /** A leader appends a configuration change. */
   | 'ChangeConf'
-  /** A configuration is about to be put in force. */
+  /** A configuration is about to take effect. */
   | 'ApplyConfChange'
   /** A Ready was accepted. */
   | 'Ready'
@@ -33,7 +33,7 @@ export type TraceEventName =
 
 /** The details of some events. */
 export interface TraceDetails {
-  /** The message, in events of messages. */
+  /** The message, if the event is the sending or the receipt of a message. */
   readonly message?: Message;
   /** The progress that the sender of a MsgApp has recorded for itself. */
   readonly progress?: { readonly match: number; readonly next: number };
@@ -55,13 +55,13 @@ export interface TraceEvent extends TraceDetails {
   readonly hardState: HardState;
   /** The index of the last entry in the node's log, stored or not. */
   readonly lastIndex: number;
-  /** The voters in ascending order; in a joint configuration, those of the incoming half. */
+  /** The voters in ascending order. In a joint configuration, these are the new (incoming) voters. */
   readonly voters: readonly bigint[];
-  /** The voters of the outgoing half in ascending order. */
+  /** The old (outgoing) voters of a joint configuration, in ascending order. */
   readonly votersOutgoing: readonly bigint[];
 }
 
-/** Receives each event when it happens. It must not call the node. */
+/** Receives each event when it happens. The tracer must not call the node. */
 export type RaftTracer = (event: TraceEvent) => void;
 
 /** Returns the kind that a message has in event names; undefined when the type is not traced. */

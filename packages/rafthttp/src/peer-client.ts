@@ -8,7 +8,7 @@ export interface PeerVersion {
   readonly cluster: string | undefined;
 }
 
-/** The result of a lease renewal or of a request for the time to live, which another member has processed. */
+/** The result of a lease renewal or a time-to-live request that another member has processed. */
 export type PeerLeaseResult<Found> =
   | { readonly kind: 'found'; readonly lease: Found }
   | { readonly kind: 'not-found' }
@@ -43,8 +43,8 @@ export interface PeerHash {
  */
 export interface PeerClient {
   /**
-   * With `skipsNewMember`, the request fails instead of waiting for a member that starts without data. etcd and earlier
-   * releases report no `instance`.
+   * Returns the members of the cluster. With `skipsNewMember`, the request fails instead of waiting for a member that
+   * starts without data. etcd and earlier releases of Quorate report no `instance`.
    */
   members(
     url: string,
@@ -59,13 +59,19 @@ export interface PeerClient {
   /** Returns false for members before 3.5, which do not support this request. */
   isDowngradeEnabled(url: string, timeoutMs: number): Promise<boolean>;
   promote(url: string, id: bigint, authorization: string, timeoutMs: number): Promise<PeerPromotion>;
-  /** Rejects with `peer/refused` and the error text of the member if it has no hash for this revision. */
+  /**
+   * Returns the hash of the member's keys. If the member has no hash for this revision, the call rejects with
+   * `peer/refused` and the member's error text.
+   */
   hashKeys(url: string, revision: number, clusterId: bigint, timeoutMs: number): Promise<PeerHash>;
   /** Renews the lease and returns its TTL in seconds. */
   renewLease(url: string, id: bigint, timeoutMs: number): Promise<PeerLeaseResult<number>>;
   leaseTimeToLive(url: string, id: bigint, wantsKeys: boolean, timeoutMs: number): Promise<PeerLeaseResult<PeerLease>>;
-  /** Sends a request to the autopilot of the member. Returns undefined if it has none. */
+  /** Sends a request to the autopilot of the member. Returns undefined if the member has no autopilot. */
   autopilot?(url: string, request: string, timeoutMs: number): Promise<string | undefined>;
-  /** Asks the member about the instance of its cluster. Returns undefined for etcd and earlier releases. */
+  /**
+   * Asks the member for the instance id, a random id that tells apart clusters with the same cluster id. Returns
+   * undefined for etcd and earlier releases of Quorate.
+   */
   instance?(url: string, request: string, timeoutMs: number): Promise<string | undefined>;
 }

@@ -45,16 +45,18 @@ export interface PeerStreamEvents {
   ended(error: Error | undefined): void;
 }
 
-/** Opens connections to other members. All events occur in later turns than the calls that cause them. */
+/**
+ * Opens connections to other members. An event always occurs in a later event loop turn than the call that causes it.
+ */
 export interface PeerDialer {
-  /** Sends a request with a short response on a pooled connection, or on a new one if `fresh` is true. */
+  /** Sends a request with a short response on a pooled connection, or on a new connection if `fresh` is true. */
   request(request: PeerRequest, fresh?: boolean): PeerExchange;
   /** Sends a request whose response does not end, on a connection of its own. */
   openStream(request: PeerRequest, events: PeerStreamEvents): { cancel(): void };
   /**
-   * Sends a request with a long body on a connection of its own. It reads the next chunk when the previous one was
-   * sent, and stops reading if the response arrives early. The memory of a chunk can be reused when the next one is
-   * requested.
+   * Sends a request with a long body on a connection of its own. The dialer reads the next chunk after it has sent the
+   * previous chunk. It stops reading if the response arrives early. The memory of a chunk can be reused when the next
+   * chunk is requested.
    */
   upload(request: PeerRequest, body: AsyncIterable<Uint8Array>): PeerExchange;
 }

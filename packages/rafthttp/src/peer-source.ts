@@ -4,22 +4,20 @@ import type { InstanceGate } from './instance-gate.ts';
 import type { PeerHash, PeerLease, PeerPromotion } from './peer-client.ts';
 
 /**
- * A message to another member that is followed by a snapshot of the database, whose bytes are in order. An application
- * whose whole snapshot is in the message sends no database.
+ * A message to another member, followed by the bytes of a database snapshot in file order. If the message contains the
+ * whole snapshot of an application, no database follows.
  */
 export interface OutgoingSnapshot {
-  /** The MsgSnap. For a member, its data contains the members of the cluster. */
+  /** The MsgSnap. In an etcd or Quorate cluster, the data of the snapshot lists the members of the cluster. */
   readonly message: Message;
   /** The size of the database. */
   readonly sizeBytes: number;
-  /** A chunk may be overwritten once the next one is requested. */
+  /** A chunk may be overwritten once the next chunk is requested. */
   chunks(): AsyncIterable<Uint8Array>;
   close(): void;
 }
 
-/**
- * Returns true if a message is for another member than this one, for example for the previous member on this machine.
- */
+/** Returns true if a message is addressed to a different member, for example to the previous member on this machine. */
 export function isMisdirected(message: Message, memberId: bigint): boolean {
   return message.to !== memberId;
 }
@@ -29,30 +27,31 @@ export interface RaftPeerSource {
   readonly memberId: bigint;
   readonly clusterId: bigint;
   isRemoved(id: bigint): boolean;
-  /** Receives a raft message from another member. The application may drop it. */
+  /** Receives a raft message from another member. The application may drop the message. */
   receive(message: Message): void;
   /**
-   * Receives a snapshot. The database is in a file, checked and synced, before raft gets the message. If this rejects
-   * with a CodedError, the sender gets its text, and nothing is kept.
+   * Receives a snapshot. The application writes the database to a file, and checks and syncs the file before raft gets
+   * the message. If this method rejects with a CodedError, the sender gets the error text, and the receiver keeps
+   * nothing.
    */
   receiveSnapshot(message: Message, database: AsyncIterable<Uint8Array>): Promise<void>;
   /** Opens the snapshot for a MsgSnap that raft wants to send. */
   openSnapshot(message: Message): Promise<OutgoingSnapshot>;
-  /** The reports of the transport for raft. */
+  /** Tells raft that the transport could not send a message to this member. */
   reportUnreachable(id: bigint): void;
   reportSnapshot(id: bigint, status: 'finished' | 'failed'): void;
-  /** Another member has reported that this one was removed. The member stops for good. */
+  /** Another member has reported that this member was removed. This member stops permanently. */
   removedByPeer(): void;
 }
 
 /**
- * The other requests between the members of an etcd cluster (docs/spec/peer-protocol.md#requests-between-members). An
- * application that is not etcd does not need them.
+ * Handles the requests between etcd members that are not raft messages
+ * (docs/spec/peer-protocol.md#requests-between-members). An application that is not etcd does not need these requests.
  */
 export interface MemberPeerSource {
   /** Returns all members, sorted by id. */
   members(): readonly MemberInfo[];
-  /** Returns the version of the cluster, such as `3.7.0`, or undefined until it is decided. */
+  /** Returns the version of the cluster, such as `3.7.0`, or undefined until the cluster has decided its version. */
   clusterVersion(): string | undefined;
   storageVersion(): string | undefined;
   /** Promotes a learner. Only a leader can do this. */
@@ -66,7 +65,7 @@ export interface MemberPeerSource {
    */
   renewLease(id: bigint): Promise<number>;
   leaseTimeToLive(id: bigint, wantsKeys: boolean): Promise<PeerLease>;
-  /** It is undefined on a member without an autopilot. */
+  /** Handles autopilot requests. The value is undefined on a member without an autopilot. */
   readonly autopilot?: AutopilotHandler | undefined;
   readonly instance?: InstanceSource | undefined;
 }
@@ -90,20 +89,23 @@ export interface WaitingPeerSource {
 /** Everything that the peer port needs from an etcd member. */
 export interface PeerSource extends RaftPeerSource, MemberPeerSource {}
 
-/** Connects this member to the other members. The replica's PeerNetwork is a part of it. */
+/** Connects this member to the other members. The replica uses this interface under the name `PeerNetwork`. */
 export interface PeerTransport {
   send(messages: readonly Message[]): void;
-  /** Adds a member: opens streams to it and accepts its streams. For a known member, it changes the URLs. */
+  /**
+   * Adds a member. The transport opens streams to that member and accepts its streams. For a known member, the call
+   * changes the URLs.
+   */
   setPeer(id: bigint, urls: readonly string[]): void;
-  /** Removes a member and stops everything that is active for it. */
+  /** Removes a member and stops all streams and requests to that member. */
   removePeer(id: bigint): void;
   /**
-   * Adds a sender that is known only by its headers, or a member of a cluster that this one is joining. Messages to it
-   * are sent only by POST.
+   * Adds a remote: a sender that is known only from its request headers, or a member of a cluster that this member is
+   * joining. The transport sends messages to a remote only by POST.
    */
   addRemote(id: bigint, urls: readonly string[]): void;
-  /** Returns the time (`Clock.nowMs`) since which the peer is connected, or undefined if it is not. */
+  /** Returns the time (`Clock.nowMs`) since which the peer is connected, or undefined if the peer is not connected. */
   activeSince(id: bigint): number | undefined;
-  /** Closes all streams and opens no new ones. The source gets no more reports. */
+  /** Closes all streams and opens no new streams. The `PeerSource` gets no more reports. */
   stop(): Promise<void>;
 }

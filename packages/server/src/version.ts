@@ -1,7 +1,7 @@
 // The main module of the API would make `quorate --version` load all codecs.
 export { etcdVersion } from '@quorate/api/version';
 
-/** This release supports cluster versions up to this one. The patch level is always 0. */
+/** The highest cluster version that this release supports. The patch level is always 0. */
 export const clusterVersion = '3.7.0';
 
 /** The version of the API, as etcd's tools report it. */
@@ -10,7 +10,7 @@ export const apiVersion = '3.7';
 /** The version of this release of Quorate. */
 export const quorateVersion = '0.1.0';
 
-/** Returns `3.7` for `3.7.0`, as logs show cluster versions. */
+/** Returns `3.7` for `3.7.0`. Logs show cluster versions in this form. */
 export function minorVersion(version: string): string {
   return version.replace(/^(\d+\.\d+)\..*$/, '$1');
 }

@@ -148,7 +148,10 @@ export type Fault = Timing &
 /** A new cluster that is restored from a snapshot of the old one at the end of the run. */
 export interface RestorePlan {
   readonly members: number;
-  /** The restore adds this number to the last revision, and marks the earlier revisions as compacted; 0 for neither. */
+  /**
+   * The restore adds this number to the last revision, and marks the earlier revisions as compacted. With 0, the
+   * restore does neither.
+   */
   readonly bumpRevision: number;
   /** Crashes a member during a disk operation of its first start. */
   readonly crash?: { readonly node: number; readonly operations: number; readonly mode: CrashMode };

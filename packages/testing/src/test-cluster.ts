@@ -11,7 +11,9 @@ import { waitUntil } from './network/wait-until.ts';
 export interface TestClusterOptions {
   /** The number of members. The default is 1. */
   readonly members?: number;
-  /** Flags of the server, by their names without dashes, for example `{ 'quota-backend-bytes': 1_000_000 }`. */
+  /**
+   * Flags of the server, by their names without the leading dashes, for example `{ 'quota-backend-bytes': 1_000_000 }`.
+   */
   readonly flags?: Readonly<Record<string, string | number | boolean>>;
 }
 
@@ -27,7 +29,7 @@ interface MemberPorts {
 /** A member of a test cluster. Its data is in memory, and survives a kill and a restart. */
 export class TestMember {
   readonly name: string;
-  /** The address for clients. It stays the same for the whole test. */
+  /** The address for clients. The address stays the same for the whole test. */
   readonly endpoint: string;
   private readonly proxy: ClientProxy;
   private readonly network: PeerNetwork;
@@ -71,8 +73,9 @@ export class TestMember {
   }
 
   /**
-   * Starts the member, for the first time or after a stop. Resolves when it serves clients, or at once if it cannot
-   * reach a quorum. The start that completes the quorum waits for the earlier ones.
+   * Starts the member, for the first time or after a stop. Resolves when the member serves clients, or at once if the
+   * member cannot reach a quorum. If this start completes the quorum, the call also waits until the members that were
+   * started earlier serve clients.
    */
   async start(): Promise<void> {
     if (!this.isRunning)
@@ -95,7 +98,10 @@ export class TestMember {
     await stopping;
   }
 
-  /** Stops the member as an operator does: it moves the leadership and completes active requests first. */
+  /**
+   * Stops the member as an operator does. The member transfers the leadership and completes active requests before it
+   * stops.
+   */
   async stop(): Promise<void> {
     await this.end(true);
   }
@@ -107,8 +113,8 @@ export class TestMember {
   }
 
   /**
-   * Separates the member from its clients and from the other members. Nobody is notified: connections stay open and
-   * transfer nothing.
+   * Separates the member from its clients and from the other members. Neither side is notified. The connections stay
+   * open, but transfer no data.
    */
   cutOff(): void {
     this.proxy.block();
@@ -126,7 +132,7 @@ export class TestMember {
     this.proxy.reset();
   }
 
-  /** Ends the separation of this and all other members. */
+  /** Restores the network for this member and for all other members that were cut off. */
   reconnect(): void {
     this.proxy.unblock();
     this.starts.isolated.clear();
@@ -153,7 +159,7 @@ export class TestCluster implements AsyncDisposable {
     this.network = network;
   }
 
-  /** The addresses for clients, those of stopped members included. */
+  /** The client addresses of all members, including stopped members. */
   get endpoints(): readonly string[] {
     return this.members.map(({ endpoint }) => endpoint);
   }
@@ -165,7 +171,7 @@ export class TestCluster implements AsyncDisposable {
     return client;
   }
 
-  /** Waits until the members have a leader, and returns it. */
+  /** Waits until the members have a leader, and returns the leader. */
   async leader(): Promise<TestMember> {
     let leaders: readonly TestMember[] = [];
     await waitUntil('one leader', leaderWaitMs, () => {
@@ -176,7 +182,7 @@ export class TestCluster implements AsyncDisposable {
     return leaders[0] as TestMember;
   }
 
-  /** Makes another member the leader: the given one, or any. */
+  /** Transfers the leadership to the member `to`, or to any other member if `to` is omitted. */
   async moveLeader(to?: TestMember): Promise<TestMember> {
     const leader = await this.leader();
     const target = to ?? this.members.find((member) => member !== leader && member.isRunning);
@@ -191,7 +197,7 @@ export class TestCluster implements AsyncDisposable {
     return target;
   }
 
-  /** Stops all members at once and closes the clients of {@link connect}. */
+  /** Stops all members at once and closes the clients that {@link connect} has created. */
   async stop(): Promise<void> {
     await Promise.all([...this.clients.splice(0), ...this.members].map((one) => one.close()));
     await this.network.close();
@@ -204,7 +210,7 @@ export class TestCluster implements AsyncDisposable {
 }
 
 /**
- * Starts a cluster with free ports and all data in memory. Resolves when it serves clients.
+ * Starts a cluster with free ports and all data in memory. Resolves when the cluster serves clients.
  *
  * ```ts
  * await using cluster = await startTestCluster({ members: 3 });

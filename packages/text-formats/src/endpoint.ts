@@ -1,6 +1,6 @@
 /**
- * Returns the address of an endpoint as `host:port` or `unix:path`, or undefined if it has none. Users write an address
- * or a URL, sometimes with a slash at the end, or with the quotes and spaces around the entries of a list.
+ * Returns the address of an endpoint as `host:port` or `unix:path`, or undefined if the endpoint has no address. The
+ * endpoint may be an address or a URL. A slash at the end, and surrounding quotes and spaces, are ignored.
  */
 export function endpointAddress(endpoint: string): string | undefined {
   const text = endpoint

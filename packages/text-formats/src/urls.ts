@@ -103,7 +103,8 @@ export function isBindable(url: MemberUrl): boolean {
 
 /**
  * Returns one spelling for each IP address: `::1` for `0:0:0:0:0:0:0:1`, and `127.0.0.1` for `::ffff:127.0.0.1`. Other
- * texts stay as they are. Use it only for comparison, since ids are hashes of the URLs as the user has written them.
+ * texts stay as they are. Use the result only for comparison, because member ids are hashes of the URLs as the user has
+ * written them.
  */
 export function canonicalAddress(host: string): string {
   if (isIP(host) !== 6) return host;

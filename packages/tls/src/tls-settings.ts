@@ -1,36 +1,36 @@
 /**
- * The TLS settings of a member for its clients or for its peers. They apply to the connections that it accepts and to
- * those that it opens. A path is empty if there is no file.
+ * The TLS settings of a member for its clients or for its peers. The settings apply to incoming and outgoing
+ * connections. A path is empty if there is no file.
  */
 export interface TlsSettings {
   /** The certificate of the member, in PEM. */
   readonly certFile: string;
   readonly keyFile: string;
-  /** The certificate for outgoing connections, if it is another one. */
+  /** The certificate for outgoing connections, if that certificate differs from `certFile`. */
   readonly clientCertFile: string;
   readonly clientKeyFile: string;
   /**
-   * The trusted authorities, in PEM. If it is set, clients must send a certificate. If it is empty, the system's
-   * authorities are trusted.
+   * The trusted authorities, in PEM. If this path is set, clients must send a certificate. If the path is empty, the
+   * system's authorities are trusted.
    */
   readonly trustedCaFile: string;
   readonly clientCertAuth: boolean;
   /** A certificate revocation list, in DER. */
   readonly crlFile: string;
-  /** If it is not empty, the certificate of the other end must have one of these common names. */
+  /** If this list is not empty, the certificate of the other end must have one of these common names. */
   readonly allowedCommonNames: readonly string[];
-  /** If it is not empty, the certificate of the other end must be valid for one of these names or addresses. */
+  /** If this list is not empty, the certificate of the other end must be valid for one of these names or addresses. */
   readonly allowedHostnames: readonly string[];
-  /** The name that the certificates of other members must have, if it is not the host of their URLs. */
+  /** The name that the certificates of other members must have, if that name is not the host of their URLs. */
   readonly serverName: string;
   /**
-   * Disables the comparison of a client certificate with the address of the client. Only the certificates of peers are
-   * compared.
+   * Disables the comparison of a client certificate with the address of the client. The member makes this comparison
+   * only for connections from peers.
    */
   readonly skipClientSanVerification: boolean;
   /** Uses a self-signed certificate, which the other members do not verify. */
   readonly autoTls: boolean;
-  /** The cipher suites with Go's names. */
+  /** The cipher suites, named as in Go's package `crypto/tls`. */
   readonly cipherSuites: readonly string[];
   readonly minVersion: TlsVersion;
   /** The highest version; empty means no limit. */

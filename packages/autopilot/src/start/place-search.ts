@@ -17,9 +17,9 @@ import { WaitingPeer } from './waiting-peer.ts';
 
 export interface PlaceSearchDeps extends DiagnosisDeps {
   readonly random: Random;
-  /** Lets `source` answer on the peer URLs until the member does. */
+  /** Lets `source` answer requests on the peer URLs until the member is open. */
   readonly serveWaiting: (source: WaitingPeerSource) => void;
-  /** Throws once the start is no longer wanted. */
+  /** Throws if the start has been cancelled. */
   readonly checkWanted: () => void;
 }
 

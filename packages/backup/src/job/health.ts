@@ -2,15 +2,21 @@ import type { Step } from './job-report.ts';
 
 /** The state of a backup. */
 export interface BackupStatus {
-  /** A restore would give the cluster as it was a few seconds ago, with the users and roles of at most a minute ago. */
+  /**
+   * True if a restore would return the keys as they were a few seconds ago. The restored users and roles would be at
+   * most one minute old.
+   */
   readonly healthy: boolean;
-  /** The folder that the job writes to. It is empty until the job has reached the cluster. */
+  /**
+   * The name of the timeline, which is the folder that the job writes to. The name is empty until the job has reached
+   * the cluster.
+   */
   readonly timeline: string;
-  /** The last revision that can be restored. It is 0 while the timeline has no snapshot. */
+  /** The last revision that can be restored. The value is 0 while the timeline has no snapshot. */
   readonly savedRevision: number;
   /**
-   * The age of the last moment up to which all changes are saved. It does not grow while a cluster that responds is
-   * idle.
+   * All changes that are older than this number of seconds are saved. The value does not grow while the cluster is
+   * idle, as long as the cluster responds.
    */
   readonly lagSeconds: number;
   readonly problem?: string;

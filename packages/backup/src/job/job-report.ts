@@ -89,14 +89,18 @@ export class JobReport {
   }
 
   foundLosses(count: number): void {
-    this.gauge('losses', 'Snapshots and ranges of changes that the target should have, but cannot give.', count);
+    this.gauge(
+      'losses',
+      'The number of snapshots and ranges of changes that are missing or unreadable in the backup.',
+      count,
+    );
   }
 
   /** Sets the gauges that depend on the time. */
   showStatus(healthy: boolean, savedRevision: number, lagSeconds: number): void {
-    this.gauge('healthy', 'It is 1 if all but the last seconds can be restored.', Number(healthy));
+    this.gauge('healthy', '1 if the backup has all changes except those of the last few seconds.', Number(healthy));
     this.gauge('saved_revision', 'The last revision that can be restored.', savedRevision);
-    this.gauge('lag_seconds', 'The age of the last moment up to which all changes are saved.', lagSeconds);
+    this.gauge('lag_seconds', 'All changes that are older than this number of seconds are saved.', lagSeconds);
   }
 
   private gauge(name: string, help: string, value: number): void {
@@ -108,10 +112,17 @@ export class JobReport {
   }
 
   private written(kind: string) {
-    return this.deps.metrics.counter('quorate_backup_written_bytes_total', 'Bytes written to the target.', { kind });
+    return this.deps.metrics.counter(
+      'quorate_backup_written_bytes_total',
+      'Bytes written to the backup directory or bucket.',
+      { kind },
+    );
   }
 
   private timelines() {
-    return this.deps.metrics.counter('quorate_backup_timelines_total', 'Timelines that the job has begun.');
+    return this.deps.metrics.counter(
+      'quorate_backup_timelines_total',
+      'The number of timelines (unbroken histories of a cluster) that the job has begun.',
+    );
   }
 }

@@ -12,23 +12,29 @@ import { openStore } from './stores/open-store.ts';
 
 /** The options of {@link startBackup}. */
 export interface BackupOptions {
-  /** A client of the cluster, as the user `root` if there are users. It stays open when the backup stops. */
+  /**
+   * A client of the cluster. If authentication is enabled, the client must use the user `root`. The client stays open
+   * when the backup stops.
+   */
   readonly client: Pick<Client, 'call' | 'stream'> & Partial<Pick<Client, 'avoidEndpoint'>>;
   /** A directory, or `s3://bucket/prefix`. */
   readonly to: string;
-  /** Public keys of age. With any, the backup is encrypted. */
+  /** Public keys in the format of the encryption tool age. If the list is not empty, the job encrypts the backup. */
   readonly recipients?: readonly string[] | undefined;
-  /** Allows plain text in a target whose last backup is encrypted. */
+  /** Allows an unencrypted backup even if the last backup in `to` is encrypted. */
   readonly unencrypted?: boolean | undefined;
   /** The job saves the changes this often. The default is 500 ms. */
   readonly intervalMs?: number | undefined;
   /** The longest time between two snapshots. The default is 6 hours. */
   readonly snapshotIntervalMs?: number | undefined;
-  /** The shortest time between two hashes for `quorate backup verify`; 0 for none. The default is 1 minute. */
+  /**
+   * The shortest time between two hashes that the job saves for `quorate backup verify`. With 0, the job saves no
+   * hashes. The default is 1 minute.
+   */
   readonly hashIntervalMs?: number | undefined;
-  /** Every moment of this time can be restored. It is counted while a job runs. The default is 7 days. */
+  /** How far back a restore can go. Only time in which a backup job runs counts. The default is 7 days. */
   readonly retentionMs?: number | undefined;
-  /** The variables that configure S3. The default is `process.env`. */
+  /** The environment variables that configure S3. The default is `process.env`. */
   readonly env?: Readonly<Record<string, string | undefined>> | undefined;
   /** By default warnings go to `process.emitWarning`, and nothing else is logged. */
   readonly logger?: Logger | undefined;
@@ -39,11 +45,12 @@ export interface Backup extends AsyncDisposable {
   readonly status: BackupStatus;
   /** Returns the metrics in the text format of Prometheus. */
   metrics(): string;
-  /** Resolves when all changes before the call can be restored, also those of users and roles. */
+  /** Resolves when all changes before the call can be restored, including changes of users and roles. */
   flush(options?: { readonly timeoutMs?: number }): Promise<void>;
   /**
-   * Saves the last changes, for at most 10 seconds, or 25 if they need a snapshot. Call it before the client is closed.
-   * @returns false if some may not be saved
+   * Saves the last changesand stops the job. This takes at most 10 seconds, or 25 seconds if the changes need a
+   * snapshot. Call this method before the client is closed.
+   * @returns false if some changes may not have been saved
    */
   stop(): Promise<boolean>;
 }
@@ -72,8 +79,8 @@ const warningLogger: Logger = {
 };
 
 /**
- * Saves a cluster continuously, as `quorate backup run` does. Resolves when the job has reached the target and the
- * cluster; `flush` waits for the first snapshot too.
+ * Saves a cluster continuously, as `quorate backup run` does. Resolves when the job has reached the cluster and the
+ * target, which is the location in `to`. To wait for the first snapshot too, call `flush`.
  *
  * ```ts
  * await using backup = await startBackup({ client: member.client(), to: 'backup' });

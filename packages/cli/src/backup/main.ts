@@ -15,7 +15,7 @@ const text = (name: string, meaning: string, rest?: Partial<Flag>): Flag => ({
 
 const sourceFlags: readonly Flag[] = [
   text('from', 'the directory or s3://bucket/prefix of the backup', { isRequired: true }),
-  text('timeline', 'the timeline to read, if several have the moment'),
+  text('timeline', 'the timeline (one unbroken history of a cluster) to read, if several timelines contain the moment'),
 ];
 const identityFlag = text('identity-file', 'the file with the secret keys of an encrypted backup');
 const readFlags = [...sourceFlags, identityFlag];
@@ -28,28 +28,41 @@ const formatFlag = text('write-out', 'the format of the output (simple, json)', 
   default: 'simple',
   choices: ['simple', 'json'],
 });
-const tempFlag = text('temp-dir', 'a directory with room for the database; by default that of the system');
+const tempFlag = text(
+  'temp-dir',
+  'a directory with room for the database; by default the temporary directory of the system',
+);
 
 const atMost = (count: number) => (args: readonly string[]) =>
   args.length <= count ? undefined : `accepts at most ${count} arg(s), received ${args.length}`;
 
 const root: Command = {
   name: 'backup',
-  summary: 'Saves a cluster of etcd or Quorate continuously, and restores it to any moment.',
+  summary: 'Backs up an etcd or Quorate cluster continuously, and restores its state at any moment.',
   commands: [
     {
       name: 'run',
-      summary: 'Saves snapshots and all changes until it is stopped',
+      summary: 'Saves snapshots and all changes until you stop the command',
       examples: 'quorate backup run --endpoints=127.0.0.1:2379 --to=/var/backups/etcd',
       flags: [
         text('to', 'the directory or s3://bucket/prefix to write to', { isRequired: true }),
-        { name: 'recipient', kind: 'strings', meaning: 'a public key of age to encrypt for' },
-        text('recipients-file', 'a file with such keys, one in each line'),
-        { name: 'unencrypted', kind: 'bool', meaning: 'allows plain text in a target whose last backup is encrypted' },
+        {
+          name: 'recipient',
+          kind: 'strings',
+          meaning: 'a public key that encrypts the backup, in the format of the encryption tool age',
+        },
+        text('recipients-file', 'a file with public keys as for --recipient, one key on each line'),
+        {
+          name: 'unencrypted',
+          kind: 'bool',
+          meaning: 'allows an unencrypted backup even if the last backup in --to is encrypted',
+        },
         text('interval', 'how often changes are saved', { default: '500ms' }),
         text('snapshot-interval', 'the longest time between two snapshots', { default: '6h' }),
-        text('hash-interval', 'the shortest time between two hashes for verify; 0 for none', { default: '1m' }),
-        text('retention', 'every moment of this time can be restored; it is counted while a job runs', {
+        text('hash-interval', 'the shortest time between two hashes that are saved for "verify"; 0 saves no hashes', {
+          default: '1m',
+        }),
+        text('retention', 'how far back a restore can go; only time in which "backup run" is running counts', {
           default: '7d',
         }),
         text('listen-metrics', 'the address for /health and /metrics, such as 127.0.0.1:9379'),
@@ -72,7 +85,7 @@ const root: Command = {
       examples: "quorate backup log 'ids/\\xff\\x00' --from=/var/backups/etcd --deletes --since='1h ago'",
       flags: [
         ...readFlags,
-        text('since', 'leaves out earlier changes; a time as for restore'),
+        text('since', 'shows only changes since this time, in the format of "restore --time"'),
         { name: 'deletes', kind: 'bool', meaning: 'shows only deletes' },
         { name: 'keys', kind: 'bool', meaning: 'shows each key, not one line for each revision' },
         formatFlag,
@@ -83,7 +96,7 @@ const root: Command = {
     {
       name: 'export',
       usage: '[prefix]',
-      summary: 'Writes keys as they were at a moment, for "quorate ctl import"',
+      summary: 'Writes keys as they were at a given moment, in a format for "quorate ctl import"',
       examples: 'quorate backup export config/ --from=/var/backups/etcd --time="10m ago" | quorate ctl import',
       flags: [...readFlags, ...momentFlags, ...exportFlags, tempFlag],
       argumentProblem: atMost(1),
@@ -91,18 +104,22 @@ const root: Command = {
     },
     {
       name: 'restore',
-      summary: 'Creates the data directory of a member of a new cluster, as of a moment; by default the latest',
+      summary:
+        'Creates the data directory of a member of a new cluster, with the state at a given moment (default: the latest)',
       flags: [
         ...readFlags,
         ...momentFlags,
-        text('snapshot', 'the snapshot to begin with, which the restore of the first member prints'),
+        text(
+          'snapshot',
+          'the snapshot to start from; for each further member, pass the name that the restore of the first member printed',
+        ),
         text('data-dir', 'the new data directory', { isRequired: true }),
         ...newMemberFlags,
         {
           name: 'bump-revision',
           kind: 'uint',
           meaning:
-            'a number to add to the revision, which is then compacted; by default a billion, and 0 keeps the history',
+            'adds this number to the revision and compacts the history; without the flag, adds at least a billion; 0 keeps the history',
         },
         formatFlag,
       ],
@@ -111,7 +128,8 @@ const root: Command = {
     },
     {
       name: 'verify',
-      summary: 'Restores into a temporary file, and compares it with a hash from the cluster',
+      summary:
+        'Restores into a temporary file, and compares the hash of its keys with a hash that the cluster has reported',
       flags: [
         ...readFlags,
         { name: 'all', kind: 'bool', meaning: 'checks all snapshots, not only the newest' },

@@ -15,13 +15,18 @@ export const tree: CommandTree = {
   help: { hidesRootFlags: false },
   root: {
     name: 'dashboard',
-    summary: 'Serves the web dashboard for a cluster of etcd or Quorate, until it is interrupted',
+    summary: 'Serves the web dashboard for an etcd or Quorate cluster, until you stop the command',
     flags: [
       { name: 'endpoints', kind: 'strings', default: '127.0.0.1:2379', meaning: 'the client addresses of the members' },
-      { name: 'listen-addr', kind: 'string', default: '127.0.0.1:2390', meaning: 'where the page is served' },
-      { name: 'cert', kind: 'string', meaning: 'the file with the certificate for the members' },
-      { name: 'key', kind: 'string', meaning: 'the file with the key for the members' },
-      { name: 'cacert', kind: 'string', meaning: 'the file with the authorities of the members' },
+      {
+        name: 'listen-addr',
+        kind: 'string',
+        default: '127.0.0.1:2390',
+        meaning: 'the address at which the page is served',
+      },
+      { name: 'cert', kind: 'string', meaning: 'the file with the client certificate for connections to the members' },
+      { name: 'key', kind: 'string', meaning: 'the file with the key of that client certificate' },
+      { name: 'cacert', kind: 'string', meaning: 'the file with the CA certificates that verify the members' },
       { name: 'insecure-skip-tls-verify', kind: 'bool', meaning: 'accepts any certificate of the members, for tests' },
     ],
     argumentProblem: (args) => (args.length === 0 ? undefined : `accepts 0 arg(s), received ${args.length}`),

@@ -17,7 +17,7 @@ export const tree = treeOf({
       name: 'discovery-srv-name',
       kind: 'string',
       default: '',
-      meaning: 'suffix of the service names in those records',
+      meaning: 'suffix of the service names in the SRV records',
     },
     {
       name: 'endpoints',
@@ -42,7 +42,7 @@ export const tree = treeOf({
       name: 'trusted-ca-file',
       kind: 'string',
       default: '',
-      meaning: 'authorities that sign the certificates of the servers that discovery-srv finds',
+      meaning: 'file with the CA certificates that verify the servers that --discovery-srv finds',
     },
   ],
 });

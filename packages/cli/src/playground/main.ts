@@ -14,13 +14,19 @@ export const tree: CommandTree = {
   help: { hidesRootFlags: false },
   root: {
     name: 'playground',
-    summary: 'Serves a page that shows Raft at work, until it is interrupted',
+    summary: 'Serves a web page that shows how Raft works, until you stop the command',
     flags: [
-      { name: 'listen-addr', kind: 'string', default: '127.0.0.1:2391', meaning: 'where the page is served' },
+      {
+        name: 'listen-addr',
+        kind: 'string',
+        default: '127.0.0.1:2391',
+        meaning: 'the address at which the page is served',
+      },
       {
         name: 'out',
         kind: 'string',
-        meaning: 'writes the files of the page into this folder instead, for any file server',
+        meaning:
+          'writes the files of the page into this folder instead of serving them; any web server can serve these files',
       },
     ],
     argumentProblem: (args) => (args.length === 0 ? undefined : `accepts 0 arg(s), received ${args.length}`),

@@ -36,7 +36,11 @@ export const newMemberFlags: readonly Flag[] = [
 ];
 
 const restoreFlags: readonly Flag[] = [
-  { name: 'data-dir', kind: 'string', meaning: 'the new data directory; by default the name of the member and .etcd' },
+  {
+    name: 'data-dir',
+    kind: 'string',
+    meaning: 'the new data directory; by default NAME.etcd, where NAME is the name of the member',
+  },
   ...newMemberFlags,
   {
     name: 'skip-hash-check',
@@ -52,7 +56,7 @@ const restoreFlags: readonly Flag[] = [
   {
     name: 'bump-revision',
     kind: 'uint',
-    meaning: 'a number to add to the revision, so that clients never see it decrease',
+    meaning: 'a number to add to the revision, so that clients never see the revision decrease',
   },
   {
     name: 'mark-compacted',
@@ -146,7 +150,7 @@ The output is text, or JSON with -w json: lists then have one object in each lin
     },
     {
       name: 'migrate',
-      summary: 'Changes the format of the database of a stopped member for another release',
+      summary: 'Changes the format of the database of a stopped member, so that another release can read it',
       flags: [
         dataDirFlag,
         {
@@ -158,7 +162,7 @@ The output is text, or JSON with -w json: lists then have one object in each lin
         {
           name: 'force',
           kind: 'bool',
-          meaning: 'set the version even if the migration fails; the release may then not start',
+          meaning: 'set the version even if the migration fails; the target release may then fail to start',
         },
       ],
       run: async (invocation) => (await import('./migrate.ts')).migrate(invocation),

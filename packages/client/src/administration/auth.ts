@@ -14,7 +14,10 @@ export type Access = 'read' | 'write' | 'readWrite';
 export interface Permission {
   readonly access: Access;
   readonly key: Uint8Array;
-  /** The end is excluded. It is empty for a single key, and a zero byte for all keys from `key` on. */
+  /**
+   * The end of the range, which is not part of the range. The value is empty for a single key. A single zero byte
+   * selects all keys from `key` on.
+   */
   readonly rangeEnd: Uint8Array;
 }
 
@@ -28,7 +31,7 @@ function accessOf(type: number): Access {
   return type === PermissionType.READ ? 'read' : type === PermissionType.WRITE ? 'write' : 'readWrite';
 }
 
-/** Manages users, roles and permissions. While authentication is enabled, only `root` may do so. */
+/** Manages users, roles and permissions. While authentication is enabled, only `root` may make these calls. */
 export class AuthCalls {
   private readonly caller: Caller;
 
@@ -36,7 +39,7 @@ export class AuthCalls {
     this.caller = caller;
   }
 
-  /** The user `root` with the role `root` must exist. */
+  /** Enables authentication. The user `root` with the role `root` must exist. */
   async enable(options?: CallOptions): Promise<void> {
     await this.write(methods.AuthEnable, {}, options);
   }
@@ -51,7 +54,7 @@ export class AuthCalls {
     return { isEnabled: enabled, authRevision };
   }
 
-  /** Adds a user. Without a password, the user can only use a client certificate. */
+  /** Adds a user. Without a password, the user can log in only with a client certificate. */
   async addUser(name: string, password?: string, options?: CallOptions): Promise<void> {
     const noPassword = password === undefined;
     const request = methods.UserAdd.request.create({ name, password, options: { noPassword } });

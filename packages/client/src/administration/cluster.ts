@@ -10,7 +10,7 @@ const { MemberAdd, MemberList, MemberPromote, MemberRemove, MemberUpdate } = ser
 /** A member of the cluster. */
 export interface ClusterMember {
   readonly id: bigint;
-  /** It is empty until the member has started for the first time. */
+  /** The name is empty until the member has started for the first time. */
   readonly name: string;
   readonly peerUrls: readonly string[];
   readonly clientUrls: readonly string[];
@@ -43,7 +43,7 @@ export class ClusterCalls {
     return response.members.map(readMember);
   }
 
-  /** Adds a member, which must then be started. A learner gets the data before it votes, see `promote`. */
+  /** Adds a member, which you must then start. A learner receives the data, but votes only after `promote`. */
   async add(
     peerUrls: readonly string[],
     options: CallOptions & { readonly isLearner?: boolean } = {},
@@ -67,7 +67,7 @@ export class ClusterCalls {
     await this.caller.checkedCall(MemberRemove, { id }, callPolicies.write, options);
   }
 
-  /** Changes the addresses at which the other members reach this one. */
+  /** Changes the addresses at which the other members reach this member. */
   async update(id: bigint, peerUrls: readonly string[], options?: CallOptions): Promise<void> {
     await this.caller.checkedCall(
       MemberUpdate,

@@ -14,11 +14,11 @@ const { AlarmAction, AlarmType, DowngradeAction } = etcdserverpb;
 
 /** The options of calls that concern one member. */
 export interface MemberCallOptions extends CallOptions {
-  /** The member to call. The default is the one to which the client is connected. */
+  /** The member to call. The default is the member to which the client is connected. */
   readonly endpoint?: string | undefined;
 }
 
-/** The state of a member, as it sees itself. */
+/** The state of a member, as that member reports it. */
 export interface MemberStatus {
   readonly clusterId: bigint;
   readonly memberId: bigint;
@@ -27,7 +27,7 @@ export interface MemberStatus {
   readonly databaseBytes: number;
   /** The part of the file that contains data. Defragmentation releases the rest. */
   readonly databaseBytesInUse: number;
-  /** The size at which the member accepts no more puts; 0 if it does not tell. */
+  /** The database size at which the member rejects puts. The value is 0 if the member does not report it. */
   readonly databaseBytesMax: number;
   /** The id of the leader; 0 if there is none. */
   readonly leaderId: bigint;
@@ -53,7 +53,7 @@ export interface Alarm {
 /** Runs a call with a caller that uses only one endpoint. */
 export type AtEndpoint = <Result>(endpoint: string, run: (caller: Caller) => Promise<Result>) => Promise<Result>;
 
-/** Calls for the operation of the cluster. */
+/** The maintenance calls, such as status, defragmentation, alarms and snapshots. */
 export class MaintenanceCalls {
   private readonly caller: Caller;
   private readonly atEndpoint: AtEndpoint;
@@ -86,8 +86,8 @@ export class MaintenanceCalls {
   }
 
   /**
-   * Releases the unused parts of a member's database. The member is slow or does not respond meanwhile, so do one after
-   * the other.
+   * Releases the unused parts of a member's database. The member is slow or does not respond during the call, so
+   * defragment one member at a time.
    */
   async defragment(options: MemberCallOptions = {}): Promise<void> {
     requireOptions('defragment', options);
@@ -96,7 +96,7 @@ export class MaintenanceCalls {
     await this.callMember(methods.Defragment, {}, policy, { ...options, timeoutMs: options.timeoutMs ?? 600_000 });
   }
 
-  /** Returns the hash of all keys up to a revision, which must be the same on all members. */
+  /** Returns the hash of all keys up to a revision. The hash must be the same on all members. */
   async hashKeys(
     options: MemberCallOptions & { readonly revision?: number } = {},
   ): Promise<{ readonly hash: number; readonly compactRevision: number; readonly hashRevision: number }> {
@@ -150,7 +150,7 @@ export class MaintenanceCalls {
   }
 
   /**
-   * Prepares the cluster for members of the previous minor version, or ends that.
+   * Prepares the cluster for members of the previous minor version, or cancels this preparation.
    * @returns the current version of the cluster
    */
   async downgrade(action: 'validate' | 'enable' | 'cancel', version = '', options?: CallOptions): Promise<string> {

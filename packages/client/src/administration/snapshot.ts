@@ -9,8 +9,9 @@ import { interruptible } from '../interruptible.ts';
 const method = services.Maintenance.methods.Snapshot;
 
 /**
- * The database of a member, with a checksum at its end: the content of a file that `etcdutl snapshot restore` accepts.
- * Iterate over its chunks once. A lost connection ends it with an error, because no other member has the same bytes.
+ * A stream of the database of a member, followed by a checksum. `etcdutl snapshot restore` accepts a file with these
+ * bytes. You can iterate over the chunks only once. If the connection is lost, the iteration throws an error, because
+ * no other member has the same bytes.
  */
 export class Snapshot implements AsyncIterable<Uint8Array> {
   private readonly caller: Caller;
@@ -29,7 +30,8 @@ export class Snapshot implements AsyncIterable<Uint8Array> {
   }
 
   /**
-   * The storage version of the database, for example `3.6.0`; empty before the first chunk and for etcd 3.5 and older.
+   * The storage version of the database, for example `3.6.0`. The value is empty before the first chunk, and for etcd
+   * 3.5 and older.
    */
   get version(): string {
     return this.storageVersion;

@@ -7,40 +7,43 @@ import type { TokenSource } from './token-source.ts';
 
 /** Options that every call has. */
 export interface CallOptions {
-  /** The time until the call fails, in which the client may try it several times. The default is that of the client. */
+  /**
+   * The time until the call fails. The client may make several attempts within this time. The default is the timeout of
+   * the client.
+   */
   readonly timeoutMs?: number | undefined;
   /**
-   * Cancels the call, which then rejects with the reason of the signal. A server may have processed a write
-   * nevertheless.
+   * Cancels the call, which then rejects with the reason of the signal. A server may still have processed a cancelled
+   * write.
    */
   readonly signal?: CancelSignal | undefined;
 }
 
 /** The options of calls that the client may send again. */
 export interface RepeatableCallOptions extends CallOptions {
-  /** Is called before the client sends the request again although a server may have processed it. */
+  /** The client calls this function before it resends a request that a server may already have processed. */
   readonly onRepeat?: (() => void) | undefined;
 }
 
 /** How the client treats a call that fails. */
 export interface CallPolicy {
-  /** The request changes something. If its response is lost, its outcome is unknown. */
+  /** True if the request changes data. If the response is lost, the outcome of the request is unknown. */
   readonly isWrite: boolean;
-  /** The request may be processed twice, so that the client can send it again after a lost response. */
+  /** True if a server may safely process the request twice. The client can then resend it after a lost response. */
   readonly isRepeatable: boolean;
   /**
-   * A member without a leader rejects the call at once. Otherwise the call would wait there, while another member may
-   * have one.
+   * If true, a member without a leader rejects the call at once. Otherwise the call waits at that member, even if
+   * another member has a leader.
    */
   readonly needsLeader: boolean;
   /**
-   * Any error of a server ends the call, also one that another server, or the same one a moment later, might not have.
-   * Only learners are passed over, as etcd's client does.
+   * If true, any error from a server ends the call, even if a retry or another server might succeed. The exception is a
+   * rejection by a learner: the client then tries another member, as etcd's client does.
    */
   readonly acceptsErrors?: true;
   /**
-   * The client sends the request again after this time, and then after twice the time. A member that has lost the
-   * leader lets a write wait for several seconds, even if there is a new leader.
+   * The client resends the request after this time, and doubles the time for each further attempt. The reason is that a
+   * member that has lost its leader keeps a write waiting for several seconds, even if there is a new leader.
    */
   readonly repeatMs?: number;
 }

@@ -11,6 +11,6 @@ export type Channel = Pick<
 export interface ClientDeps {
   readonly clock: Clock;
   readonly random: Random;
-  /** Creates a channel to an endpoint, which connects when it is told to. */
+  /** Creates a channel to an endpoint. The channel does not connect until the client asks for a connection. */
   readonly openChannel: (endpoint: string, observer: ConnectionObserver) => Channel;
 }

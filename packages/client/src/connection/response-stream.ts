@@ -13,13 +13,17 @@ import type { StreamCall, StreamHandlers } from './stream-call.ts';
 /** The options of `stream`. */
 export interface ResponseStreamOptions {
   readonly signal?: CancelSignal | undefined;
-  /** Only a member with a leader accepts the call. */
+  /** If true, only a member that has a leader accepts the call. */
   readonly needsLeader?: boolean | undefined;
   /**
-   * The client does not tell the server that the request was its last one. etcd's gRPC proxy would then end a watch.
+   * If true, the client does not close its side of the stream after the request. etcd's gRPC proxy ends a watch when
+   * the client closes its side.
    */
   readonly staysOpen?: boolean | undefined;
-  /** A larger response ends the stream with the status ResourceExhausted, before it takes memory. */
+  /**
+   * A larger response ends the stream with the status ResourceExhausted. The client does not allocate memory for such a
+   * response.
+   */
   readonly responseBytesMax?: number | undefined;
 }
 

@@ -55,8 +55,8 @@ export interface StandardSchema<Output> {
 }
 
 /**
- * Values are JSON. With a schema, every value is checked when it is read, and before it is written, so that what is
- * written can be read.
+ * Values are JSON. With a schema, the codec checks every value after a read and before a write. So every value that the
+ * codec writes can also be read.
  *
  * ```ts
  * const users = client.namespace('users/', json(z.object({ name: z.string() })));

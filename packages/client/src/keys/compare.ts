@@ -11,7 +11,7 @@ export type Operator = '=' | '!=' | '<' | '>' | '<=' | '>=';
 
 type NumberField = 'version' | 'createRevision' | 'modRevision';
 
-/** A condition of a transaction. It holds for a range if it holds for each key in it. */
+/** A condition of a transaction. A condition on a range is true if it is true for each key in the range. */
 export type Condition<Value = string> = { readonly selector: KeySelector; readonly operator: Operator } & (
   | { readonly field: 'value'; readonly operand: Value }
   | { readonly field: NumberField; readonly operand: number }
@@ -39,14 +39,15 @@ const numberCondition =
   });
 
 /**
- * Makes the conditions of transactions. A key that does not exist has the version and the revisions 0, and no value.
+ * Creates the conditions of transactions. For a key that does not exist, the version and the revisions are 0, and there
+ * is no value.
  */
 export const compare = {
-  /** Holds if the key exists. */
+  /** The condition is true if the key exists. */
   exists: (selector: KeySelector): Condition<never> => ({ selector, field: 'version', operator: '>', operand: 0 }),
-  /** Holds if the key does not exist. */
+  /** The condition is true if the key does not exist. */
   missing: (selector: KeySelector): Condition<never> => ({ selector, field: 'version', operator: '=', operand: 0 }),
-  /** Compares the stored bytes. For JSON this includes the order of the properties. */
+  /** Compares the stored bytes. Two JSON values with a different order of properties are therefore not equal. */
   value: <Value>(selector: KeySelector, operator: Operator, operand: Value): Condition<Value> => ({
     selector,
     field: 'value',

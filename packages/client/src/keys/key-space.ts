@@ -45,8 +45,8 @@ const { Range, Put, DeleteRange } = services.KV.methods;
 /** The options of `put`. */
 export interface PutOptions extends CallOptions, PutSettings {
   /**
-   * Writes only if the key's last change has this revision; 0 means that the key must not exist. The client may then
-   * send the put again after a lost response, because the cluster executes it at most once.
+   * Writes only if the key's last change has this revision. 0 means that the key must not exist. The client may then
+   * send the put again after a lost response, because the cluster executes the put at most once.
    */
   readonly ifRevision?: number | undefined;
 }
@@ -55,7 +55,7 @@ const noOptions: PutOptions = {};
 /** The longest pause of `update` after a conflict. */
 const conflictPauseMsMax = 100;
 
-/** Reads and writes keys that have a common prefix, which may be empty, and values of one type. */
+/** Reads and writes the keys that have a common prefix. The prefix may be empty. All values have the same type. */
 export class KeySpace<Value = string> {
   protected readonly parts: ClientParts;
   protected readonly reader: KeyValueReader<Value>;
@@ -68,9 +68,9 @@ export class KeySpace<Value = string> {
     this.reader = new KeyValueReader(namespace, codec);
   }
 
-  /** Returns the keys that begin with a prefix. The prefix is not part of their names there. */
+  /** Returns a key space for the keys that begin with a prefix. Key names in the new key space omit the prefix. */
   namespace(prefix: Key): KeySpace<Value>;
-  /** Does the same with another type of values. */
+  /** Returns a key space for the keys that begin with a prefix, and converts their values with `codec`. */
   namespace<Other>(prefix: Key, codec: ValueCodec<Other>): KeySpace<Other>;
   namespace<Other>(prefix: Key, codec?: ValueCodec<Other>): KeySpace<Value> | KeySpace<Other> {
     const namespace = this.reader.namespace.child(prefix);
@@ -79,12 +79,12 @@ export class KeySpace<Value = string> {
       : new KeySpace(this.parts, namespace, codec);
   }
 
-  /** Returns the same keys with another type of values, for example `client.withValues(bytes)`. */
+  /** Returns a key space with the same keys and another type of values, for example `client.withValues(bytes)`. */
   withValues<Other>(codec: ValueCodec<Other>): KeySpace<Other> {
     return new KeySpace(this.parts, this.reader.namespace, codec);
   }
 
-  /** Reads a key. @returns undefined if it does not exist */
+  /** Reads a key. @returns undefined if the key does not exist */
   async get(key: Key, options: ReadOptions = {}): Promise<KeyValue<Value> | undefined> {
     this.parts.warnings.checkOptions('get', options, knownOptions.read);
     if (!isKey(key)) this.parts.warnings.once('get reads one key; use range for a selector');
@@ -141,9 +141,10 @@ export class KeySpace<Value = string> {
   }
 
   /**
-   * Reads a key and writes what `change` returns for its value, which is undefined for a missing key. If another client
-   * writes the key in between, `change` runs again. The key keeps its lease unless the options say otherwise.
-   * @throws ConflictError if the conflicts last until the timeout
+   * Reads a key, calls `change` with the value, and writes the result. For a missing key, `change` gets undefined. If
+   * another client writes the key in between, `change` runs again. The key keeps its lease unless the options say
+   * otherwise.
+   * @throws ConflictError if conflicts continue until the timeout
    */
   async update(
     key: Key,
@@ -250,14 +251,17 @@ export class KeySpace<Value = string> {
     return mirror;
   }
 
-  /** Waits for a lock. Release it, or declare it with `await using`. @throws LockTimeoutError after `waitMs` */
+  /**
+   * Waits for a lock. Release the lock after use, or declare it with `await using`.
+   * @throws LockTimeoutError if the lock is not acquired within `waitMs`
+   */
   async lock(name: string, options: LockOptions = {}): Promise<Lock> {
     this.parts.warnings.checkOptions('lock', options, knownOptions.lock);
     const queue = new OwnerQueue(this.parts, this.reader.namespace, name);
     return new Lock(await queue.enter(emptyBytes, options, Boolean(options.etcd3)));
   }
 
-  /** Takes a lock if nobody has it. @returns undefined if another client has it */
+  /** Acquires a lock if no client holds it. @returns undefined if another client holds the lock */
   async tryLock(name: string, options: Omit<LockOptions, 'waitMs'> = {}): Promise<Lock | undefined> {
     try {
       return await this.lock(name, { ...options, waitMs: 0 });
@@ -268,9 +272,9 @@ export class KeySpace<Value = string> {
   }
 
   /**
-   * Runs a task while this client has the lock. The task should end soon after `lock.signal` is aborted, because
-   * another client may have the lock then. If that happens, this method rejects with a LeaseLostError, even if the task
-   * has succeeded.
+   * Runs a task while this client holds the lock. The task should end soon after `lock.signal` is aborted, because
+   * another client may then hold the lock. If the lock is lost, this method rejects with a LeaseLostError, even if the
+   * task has succeeded.
    *
    * ```ts
    * await client.withLock('report', async (lock) => upload(report, { token: lock.token, signal: lock.signal }));
@@ -297,21 +301,21 @@ export class KeySpace<Value = string> {
   }
 
   /**
-   * Resolves when this client is the leader among those that use the same name. `value` tells the observers who it is.
-   * This is the same as `election(name).campaign(value)`.
+   * Resolves when this client is the leader among the clients that use the same name. `value` identifies the leader to
+   * observers. This is the same as `election(name).campaign(value)`.
    */
   elect(name: string, value: Value, options?: QueueOptions): Promise<Leadership<Value>> {
     return this.election(name).campaign(value, options);
   }
 
-  /** Returns an election, whose leader this client can observe or become. */
+  /** Returns an election. This client can observe the leader of the election, or become the leader. */
   election(name: string): Election<Value> {
     return new Election(this.parts, this.reader, name);
   }
 
   /**
-   * Returns a coordinator that gives each run of a scheduled job to at most one copy of the program. Its keys begin
-   * with `prefix`.
+   * Returns a coordinator that gives each run of a scheduled job to at most one copy of the program. The keys of the
+   * coordinator begin with `prefix`.
    *
    * ```ts
    * cron.setRunCoordinator(client.runCoordinator('runs/')); // node-cron

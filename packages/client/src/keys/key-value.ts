@@ -6,7 +6,7 @@ import { decodeText } from './decode-text.ts';
 import { KeyValueSpans } from './key-value-spans.ts';
 import type { KeyName, Namespace } from './namespace.ts';
 
-/** A key with its value and its history in numbers. */
+/** A key with its value, revisions, version and lease. */
 export interface KeyValue<Value = string> extends KeyName {
   /** Reading this property throws an InvalidValueError if the stored value cannot be decoded. */
   readonly value: Value;
@@ -14,9 +14,9 @@ export interface KeyValue<Value = string> extends KeyName {
   readonly createRevision: number;
   /** The revision of the last change of the key. */
   readonly modRevision: number;
-  /** The number of changes since the key was created, which included. */
+  /** The number of writes to the key since its creation. A new key has version 1. */
   readonly version: number;
-  /** The id of the lease with which the key expires; 0 if it does not expire. */
+  /** The id of the lease that the key is attached to; 0 if the key has no lease. */
   readonly lease: bigint;
 }
 

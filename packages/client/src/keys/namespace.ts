@@ -3,19 +3,21 @@ import { concatBytes, copyBytes, emptyBytes } from '@quorate/base';
 import { InvalidRequestError } from '../errors.ts';
 import { decodeText } from './decode-text.ts';
 
-/** A key: text, or bytes if it is not UTF-8. */
+/** A key: text, or bytes if the key is not UTF-8. */
 export type Key = string | Uint8Array;
 
 /**
- * Selects one key, all keys that begin with a prefix, or all from one key up to another one, which is excluded.
- * `{ prefix: '' }` selects all keys.
+ * Selects one key, all keys that begin with a prefix, or a range of keys. A range includes its first key and excludes
+ * its end. `{ prefix: '' }` selects all keys.
  */
 export type KeySelector = Key | { readonly prefix: Key } | { readonly from: Key; readonly to?: Key | undefined };
 
 /** The name of a key in results. */
 export interface KeyName {
   readonly key: string;
-  /** The key as bytes. It is set only if the key is not UTF-8; `key` then has replacement characters. */
+  /**
+   * The key as bytes. This property is set only if the key is not UTF-8. `key` then contains replacement characters.
+   */
   readonly keyBytes?: Uint8Array;
 }
 

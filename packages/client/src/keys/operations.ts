@@ -8,38 +8,38 @@ import { isKey, type Key, type KeySelector, type Namespace } from './namespace.t
 
 const { RangeRequest, PutRequest, DeleteRangeRequest, SortOrder, SortTarget } = etcdserverpb;
 
-/** Selects keys further, and sorts them. */
+/** Filters and sorts the keys of a range. */
 export interface RangeFilters {
   /** Reads no values. The property `value` is then undefined. */
   readonly keysOnly?: boolean | undefined;
-  /** The default is by key. */
+  /** The field to sort by. The default is the key. */
   readonly sortBy?: 'key' | 'version' | 'createRevision' | 'modRevision' | 'value' | undefined;
   readonly order?: 'ascending' | 'descending' | undefined;
   /** The maximum number of keys; 0 means no limit. */
   readonly limit?: number | undefined;
-  /** These limits are inclusive. */
+  /** The four revision limits are inclusive. */
   readonly minModRevision?: number | undefined;
   readonly maxModRevision?: number | undefined;
   readonly minCreateRevision?: number | undefined;
   readonly maxCreateRevision?: number | undefined;
 }
 
-/** The settings of a put, also in a transaction. */
+/** The settings of a put. They also apply to a put in a transaction. */
 export interface PutSettings {
   /**
-   * The key expires after this time, unless it is put again. The shortest time is one second or more, depending on the
-   * cluster.
+   * The key expires after this time, unless it is put again. The cluster sets the minimum time, which is at least one
+   * second.
    */
   readonly ttlSeconds?: number | undefined;
-  /** The key expires with this lease. Without it, the key does not expire. */
+  /** The key expires with this lease. Without a lease, the key does not expire. */
   readonly lease?: bigint | { readonly id: bigint } | undefined;
-  /** The key keeps the lease that it has. */
+  /** The key keeps its current lease. */
   readonly keepLease?: boolean | undefined;
   /** Returns the key as it was before the put. */
   readonly previous?: boolean | undefined;
 }
 
-/** The settings of a delete, also in a transaction. */
+/** The settings of a delete. They also apply to a delete in a transaction. */
 export interface DeleteSettings {
   /** Returns the deleted keys. */
   readonly previous?: boolean | undefined;
@@ -48,7 +48,7 @@ export interface DeleteSettings {
 /** The result of a range in a transaction. */
 export interface RangeResult<Value> {
   readonly entries: readonly KeyValue<Value>[];
-  /** The number of keys in the range, without the limit and the filters by revision. */
+  /** The number of keys in the range. The limit and the revision filters do not affect this number. */
   readonly count: number;
 }
 

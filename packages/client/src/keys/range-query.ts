@@ -18,13 +18,16 @@ const { Range } = services.KV.methods;
 export interface ReadOptions extends CallOptions {
   /** Reads the keys as they were at this revision. */
   readonly revision?: number | undefined;
-  /** Any member responds from its own data, which may be older than what was written before. This is faster. */
+  /** The member responds from its own data without asking the leader. This is faster, but may miss completed writes. */
   readonly serializable?: boolean | undefined;
 }
 
 /** The options of `range`. */
 export interface RangeOptions extends ReadOptions, RangeFilters {
-  /** The maximum number of keys that one request reads. By default it follows from the size of the values. */
+  /**
+   * The maximum number of keys that one request reads. By default the client chooses the number from the size of the
+   * values.
+   */
   readonly pageSize?: number | undefined;
 }
 
@@ -46,7 +49,8 @@ const pageBytes = 1024 * 1024;
 const zeroByte = Uint8Array.of(0);
 
 /**
- * The keys of a range, as they were at one revision. Iterate over it, which reads a page at a time, or call `toArray`.
+ * The keys of a range, as they were at one revision. Iterate over the query to read one page at a time, or call
+ * `toArray`.
  */
 export class RangeQuery<Value> implements AsyncIterable<KeyValue<Value>> {
   private readonly caller: Caller;
@@ -64,8 +68,8 @@ export class RangeQuery<Value> implements AsyncIterable<KeyValue<Value>> {
   }
 
   /**
-   * The revision at which the keys are read. It is known after the first key. A watch from the next revision misses
-   * nothing.
+   * The revision at which the keys are read. The revision is known after the first key is read. A watch that starts at
+   * the next revision misses no change.
    */
   get revision(): number {
     return this.readRevision;
@@ -100,7 +104,7 @@ export class RangeQuery<Value> implements AsyncIterable<KeyValue<Value>> {
     }
   }
 
-  /** Reads the keys in pages, each of which one response contains. */
+  /** Reads the keys in pages. Each page contains the keys of one response. */
   pages(): AsyncGenerator<readonly KeyValue<Value>[], void, undefined> {
     return interruptible((ending) => this.readPages(ending));
   }

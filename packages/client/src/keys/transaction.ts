@@ -53,7 +53,7 @@ interface DeleteOperation {
 /** An operation of a transaction. */
 export type Operation<Value = string> = GetOperation | RangeOperation | PutOperation<Value> | DeleteOperation;
 
-/** Makes the operations of transactions. */
+/** Creates the operations of transactions. */
 export const op = {
   get: (key: Key): GetOperation => ({ kind: 'get', key }),
   range: (selector: KeySelector, filters: RangeFilters = {}): RangeOperation => ({ kind: 'range', selector, filters }),
@@ -83,7 +83,10 @@ export type ResultsOf<Operations extends readonly unknown[], Value> = {
   readonly [Index in keyof Operations]: ResultOf<Operations[Index], Value>;
 };
 
-/** `succeeded` tells whether all conditions held, and with it which operations have the results. */
+/**
+ * The result of a transaction. If all conditions were true, `succeeded` is true and the results belong to the
+ * operations of `do`. Otherwise the results belong to the operations of `else`.
+ */
 export type TransactionResult<Value, Then extends readonly unknown[], Else extends readonly unknown[]> =
   | { readonly succeeded: true; readonly revision: number; readonly results: ResultsOf<Then, Value> }
   | { readonly succeeded: false; readonly revision: number; readonly results: ResultsOf<Else, Value> };
@@ -91,17 +94,17 @@ export type TransactionResult<Value, Then extends readonly unknown[], Else exten
 /** The options of `commit`. */
 export interface CommitOptions extends RepeatableCallOptions {
   /**
-   * The client may send the transaction again after a lost response. Set it if a second execution cannot do harm:
-   * usually because a condition compares the revision of a key that the transaction writes, and `else` only reads. If
-   * the first execution has succeeded, the result of the second one is then that of `else`.
+   * The client may send the transaction again after a lost response. Set this option if a second execution is harmless.
+   * In the usual case, a condition compares the revision of a key that the transaction writes, and `else` only reads.
+   * If the first execution has succeeded, the second execution runs `else`, and the caller gets that result.
    */
   readonly idempotent?: boolean | undefined;
 }
 
 /**
- * A transaction: if all conditions hold, the cluster executes the operations of `do`, or else those of `else`, all at
- * one revision. The builder is immutable. Its second step is not called `then`, because JavaScript takes every object
- * with such a method for a promise.
+ * A transaction. If all conditions are true, the cluster executes the operations of `do`. Otherwise it executes the
+ * operations of `else`. All operations run at one revision. The builder is immutable. The method `do` is not named
+ * `then`, because JavaScript treats every object with a `then` method as a promise.
  */
 export class Transaction<
   Value,
@@ -136,7 +139,7 @@ export class Transaction<
     return new Transaction(this.parts, this.reader, all, this.thenOperations, this.elseOperations);
   }
 
-  /** Adds operations for the case that all conditions hold. */
+  /** Adds operations that run if all conditions are true. */
   do<const Operations extends readonly Operation<Value>[]>(
     ...operations: Operations
   ): Transaction<Value, readonly [...Then, ...Operations], Else> {
@@ -150,7 +153,7 @@ export class Transaction<
     );
   }
 
-  /** Adds operations for the case that a condition does not hold. */
+  /** Adds operations that run if any condition is false. */
   else<const Operations extends readonly Operation<Value>[]>(
     ...operations: Operations
   ): Transaction<Value, Then, readonly [...Else, ...Operations]> {

@@ -4,7 +4,7 @@ import { type CancelSignal, SignalSource } from '../cancel-signal.ts';
 import type { CallOptions } from '../connection/call-types.ts';
 import { LeaseLostError } from '../errors.ts';
 
-/** Renews and revokes leases at the cluster. */
+/** Renews and revokes leases in the cluster. */
 export interface LeaseOwner {
   readonly clock: Clock;
   /** Ends the renewals of the lease and deletes its keys. */
@@ -12,11 +12,12 @@ export interface LeaseOwner {
 }
 
 /**
- * A lease that the client renews until it is revoked or lost. Keys that were put with it exist as long as the lease.
+ * A lease that the client renews until the lease is revoked or lost. Keys that are attached to the lease exist as long
+ * as the lease.
  *
- * The lease counts as lost when the time to live has passed since the last successful renewal was sent, or when the
- * cluster no longer knows it. So the client notices it before the cluster deletes the keys, also if the process was
- * suspended.
+ * The client treats the lease as lost when the cluster no longer knows the lease, or when the time to live (TTL) has
+ * passed. The client counts the TTL from the moment when it sent the last successful renewal. So the client notices an
+ * expiry before the cluster deletes the keys, even if the process was suspended.
  */
 export class Lease implements AsyncDisposable {
   readonly id: bigint;
@@ -39,17 +40,17 @@ export class Lease implements AsyncDisposable {
     return this.ttl;
   }
 
-  /** Is aborted with a LeaseLostError when the lease is lost, and also when it is revoked. */
+  /** This signal is aborted with a LeaseLostError when the lease is lost or revoked. */
   get signal(): CancelSignal {
     return this.source.signal;
   }
 
-  /** False if the lease is lost or may be lost: the clocks are read at this moment. */
+  /** False if the lease is lost or may be lost. Each access checks the current time. */
   get isAlive(): boolean {
     return this.remainingMs > 0;
   }
 
-  /** The time for which the lease certainly exists; 0 if it may be lost. */
+  /** The time for which the lease is certain to exist; 0 if the lease may be lost. */
   get remainingMs(): number {
     if (this.isOver) return 0;
     const { clock } = this.owner;

@@ -46,7 +46,7 @@ export class Leases implements LeaseOwner {
     this.renewal = new LeaseRenewal(clock, caller, ({ id }) => this.cleanUp(id));
   }
 
-  /** Grants a lease that the client renews until it is revoked, lost, or the client is closed. */
+  /** Grants a lease. The client renews it until the lease is revoked or lost, or until the client is closed. */
   async grant(ttlSeconds: number, options: CallOptions = {}): Promise<Lease> {
     for (let attempts = 1; ; attempts++) {
       if (this.isClosed) throw new ClosedError();
@@ -68,7 +68,7 @@ export class Leases implements LeaseOwner {
     }
   }
 
-  /** Grants a lease that the client does not renew. @returns its id */
+  /** Grants a lease that the client does not renew. @returns the id of the lease */
   async grantOnce(ttlSeconds: number, options: CallOptions = {}): Promise<bigint> {
     return (await this.request(ttlSeconds, options)).id;
   }
@@ -94,7 +94,7 @@ export class Leases implements LeaseOwner {
     }
   }
 
-  /** Revokes a lease and deletes its keys. A lease that does not exist is no error. */
+  /** Revokes a lease and deletes its keys. The call also succeeds if the lease does not exist. */
   async revoke(lease: Lease | bigint, options: CallOptions = {}): Promise<void> {
     const id = leaseIdOf(lease);
     const own = lease instanceof Lease ? lease : this.renewal.find(id);
@@ -140,7 +140,7 @@ export class Leases implements LeaseOwner {
     }
   }
 
-  /** Reads how long a lease still exists. */
+  /** Reads the remaining time to live of a lease. */
   async timeToLive(id: bigint, options: CallOptions & { readonly keys?: boolean } = {}): Promise<LeaseInfo> {
     requireOptions('timeToLive', options);
     const request = LeaseTimeToLive.request.create({ id: leaseIdOf(id), keys: options.keys });
@@ -166,7 +166,7 @@ export class Leases implements LeaseOwner {
     return withJson(response.leases.map(({ id }) => id));
   }
 
-  /** Revokes the leases that the client renews, as far as this is possible in the given time. */
+  /** Revokes the leases that the client renews. The call gives up after `timeoutMs`. */
   async close(timeoutMs: number): Promise<void> {
     this.isClosed = true;
     await Promise.allSettled(

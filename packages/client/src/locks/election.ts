@@ -58,13 +58,13 @@ export class Leadership<Value> extends Lock {
     }
   }
 
-  /** Gives the leadership up. It is the same as `release`. */
+  /** Gives up the leadership. This method is the same as `release`. */
   resign(options?: CallOptions): Promise<void> {
     return this.release(options);
   }
 }
 
-/** Chooses one of several clients. The candidates and the observers only need to use the same name. */
+/** Elects one of several clients as the leader. The candidates and the observers only need to use the same name. */
 export class Election<Value> {
   readonly name: string;
   private readonly parts: ClientParts;
@@ -76,7 +76,7 @@ export class Election<Value> {
     this.reader = reader;
   }
 
-  /** Becomes a candidate. Resolves when this client is the leader. `value` tells the observers who it is. */
+  /** Becomes a candidate. Resolves when this client is the leader. `value` identifies the leader to observers. */
   async campaign(value: Value, options: QueueOptions = {}): Promise<Leadership<Value>> {
     this.parts.warnings.checkOptions('campaign', options, knownOptions.campaign);
     const { namespace, codec } = this.reader;
@@ -104,7 +104,8 @@ export class Election<Value> {
   }
 
   /**
-   * Reports the current leader, and every change of the leader or its value. It reports undefined while there is none.
+   * Reports the current leader, and every change of the leader or its value. It reports undefined while there is no
+   * leader.
    */
   observe(options: MirrorOptions = {}): AsyncGenerator<KeyValue<Value> | undefined, void, undefined> {
     return interruptible((ending) => this.leaders(options, ending));

@@ -14,42 +14,43 @@ export class Lock implements AsyncDisposable {
     this.owned = owned;
   }
 
-  /** The key in etcd that stands for the lock. It is deleted when the client loses the lock. */
+  /** The key in etcd that represents the lock. The key is deleted when the client loses the lock. */
   get key(): string {
     return this.owned.key;
   }
 
   /**
-   * The fencing token: each holder has a larger one than those before it. Send it with every write to the protected
-   * resource, which must reject tokens that are smaller than the largest one that it has seen.
+   * The fencing token. Each holder of the lock has a larger token than all earlier holders. Send the token with every
+   * write to the protected resource. The resource must remember the largest token, and reject smaller tokens.
    */
   get token(): number {
     return this.owned.createRevision;
   }
 
   /**
-   * Is aborted with a LeaseLostError when the lock is lost, because its lease could not be renewed in time or its key
-   * was deleted, and after `release`.
+   * This signal is aborted with a LeaseLostError when the lock is lost, and after `release`. The lock is lost when its
+   * lease is not renewed in time, or when its key is deleted.
    */
   get signal(): CancelSignal {
     return this.owned.lease.signal;
   }
 
-  /** False if another client may have the lock by now: the clocks are read at this moment. */
+  /** False if another client may hold the lock now. Each access checks the current time. */
   get isHeld(): boolean {
     return this.owned.lease.isAlive;
   }
 
   /**
-   * The condition that this client still has the lock, for transactions in any namespace. With it the cluster itself
-   * does the fencing: `client.transaction().if(lock.condition).do(…)`.
+   * A transaction condition that is true while this client holds the lock. It works in any namespace. With this
+   * condition, the cluster itself rejects the writes of a former holder:
+   * `client.transaction().if(lock.condition).do(…)`.
    */
   get condition(): Condition<never> {
     const fixed = { [fixedComparisons]: this.owned.comparisons };
     return { ...compare.createRevision(this.key, '=', this.token), ...fixed };
   }
 
-  /** Releases the lock. The next client in the queue gets it. */
+  /** Releases the lock. The next client in the queue gets the lock. */
   release(options?: CallOptions): Promise<void> {
     this.isReleased ||= this.isHeld;
     return this.owned.lease.revoke(options);

@@ -18,8 +18,8 @@ import { guardKey } from './guard-key.ts';
 /** The options of locks and campaigns. */
 export interface QueueOptions {
   /**
-   * The time after which the cluster passes the ownership on, when the client has stopped without releasing it. The
-   * default is 10.
+   * If the client stops without releasing the lock or the leadership, the next client gets it after this time. The
+   * default is 10 seconds.
    */
   readonly ttlSeconds?: number | undefined;
   /** The client leaves the queue after this time. By default it waits without a limit. */
@@ -30,7 +30,10 @@ export interface QueueOptions {
 
 /** The options of locks. */
 export interface LockOptions extends QueueOptions {
-  /** Also excludes `lock(name)` of the package etcd3, which has no queue and uses the name itself as its key. */
+  /**
+   * If true, the lock is also mutually exclusive with `lock(name)` of the npm package etcd3. The lock of that package
+   * has no queue, and uses the name itself as its key.
+   */
   readonly etcd3?: boolean | undefined;
 }
 

@@ -11,8 +11,8 @@ import { knownOptions } from '../known-options.ts';
 /** The options of `runCoordinator`. */
 export interface RunCoordinatorOptions {
   /**
-   * The time for which the cluster keeps the claim of a run. It must exceed the difference between the clocks of the
-   * copies, plus the time by which a copy can be late. The default is one hour.
+   * How long the cluster remembers that a copy of the program has claimed a run. This time must exceed the clock
+   * difference between the copies plus the longest delay of a copy. The default is one hour.
    */
   readonly retentionSeconds?: number | undefined;
   /** The time until `shouldRun` fails. The default is the timeout of the client. */
@@ -26,10 +26,11 @@ export interface RunCoordinatorOptions {
 const defaultRetentionSeconds = 3_600;
 
 /**
- * Gives each run of a scheduled job to at most one of several copies of a program. It fits the interface
+ * Gives each run of a scheduled job to at most one of several copies of a program. The class implements the interface
  * `RunCoordinator` of node-cron.
  *
- * A claim outlives the job and its client, and there is no `onComplete`: a copy that is late must still find the claim.
+ * A copy claims a run by writing a key. The claim remains after the job has ended and the client is closed, because a
+ * delayed copy must still find the claim. For the same reason there is no `onComplete`.
  */
 export class RunCoordinator {
   private readonly parts: ClientParts;
@@ -51,8 +52,8 @@ export class RunCoordinator {
 
   /**
    * Claims a run. If the call fails, the caller must not run the job.
-   * @param key names the job and the time for which the run is scheduled, and is the same in all copies
-   * @param ttlMs keeps the claim for this time if that is longer than `retentionSeconds`
+   * @param key identifies the job and the scheduled time of the run. All copies must use the same key
+   * @param ttlMs how long the cluster keeps the claim, if this time is longer than `retentionSeconds`
    * @returns true for the first call with this key, and false for all others
    */
   async shouldRun(key: string, ttlMs = 0): Promise<boolean> {

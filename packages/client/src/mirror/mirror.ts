@@ -25,8 +25,8 @@ export interface MirrorOptions {
 }
 
 /**
- * Receives changes in their order. `changes` contains all changes of a revision together. If it throws, the mirror ends
- * with this error.
+ * Receives changes in their order. `changes` contains all changes of a revision together. If the listener throws, the
+ * mirror ends with this error.
  */
 export type ChangeListener<Value> = (changes: readonly KeyEvent<Value>[], revision: number) => void;
 
@@ -48,8 +48,8 @@ function orderOf(key: Key): string {
 }
 
 /**
- * A copy of keys in memory, which follows the changes in the cluster. Reads are synchronous. Iterate over it in the
- * order of the keys.
+ * A copy of keys in memory, which follows the changes in the cluster. Reads are synchronous. An iteration over the
+ * mirror returns the keys in sorted order.
  */
 export class Mirror<Value> implements Iterable<KeyValue<Value>>, AsyncDisposable {
   private readonly parts: ClientParts;
@@ -109,7 +109,7 @@ export class Mirror<Value> implements Iterable<KeyValue<Value>>, AsyncDisposable
     }
   }
 
-  /** The mirror contains all changes up to this revision; 0 before it is ready. */
+  /** The mirror contains all changes up to this revision. The value is 0 before the mirror is ready. */
   get revision(): number {
     return this.appliedRevision;
   }
@@ -120,7 +120,8 @@ export class Mirror<Value> implements Iterable<KeyValue<Value>>, AsyncDisposable
   }
 
   /**
-   * Is aborted when the mirror no longer follows the changes: after `close`, or with the error if it cannot continue.
+   * This signal is aborted when the mirror stops following the changes. That happens after `close`, or when the mirror
+   * fails. After a failure, the reason of the signal is the error.
    */
   get signal(): CancelSignal {
     return this.source.signal;
@@ -138,7 +139,7 @@ export class Mirror<Value> implements Iterable<KeyValue<Value>>, AsyncDisposable
     return this.entries.range();
   }
 
-  /** Returns the keys of a range in their order. The iteration must end before the program awaits something. */
+  /** Returns the keys of a range in sorted order. The iteration must end before the program awaits something. */
   range(selector: KeySelector): IterableIterator<KeyValue<Value>> {
     const { key, rangeEnd } = rootNamespace.rangeOf(selector);
     const from = latin1FromBytes(key);
@@ -155,8 +156,9 @@ export class Mirror<Value> implements Iterable<KeyValue<Value>>, AsyncDisposable
   }
 
   /**
-   * Yields the revision of the mirror at once and after changes. Changes that happen while the program does not wait
-   * count as one. The iteration ends when the program ends the mirror, and throws if the mirror fails.
+   * Yields the revision of the mirror at once and after changes. If several changes happen while the loop body runs,
+   * the iterator yields only once for them. The iteration ends when the program ends the mirror, and throws if the
+   * mirror fails.
    *
    * ```ts
    * for await (const _revision of mirror.updates()) configure(mirror);
@@ -193,9 +195,9 @@ export class Mirror<Value> implements Iterable<KeyValue<Value>>, AsyncDisposable
   }
 
   /**
-   * Resolves when the mirror contains all changes up to a revision, for example that of a put. Then the program reads
-   * its own writes.
-   * @throws UnavailableError if that takes too long
+   * Resolves when the mirror contains all changes up to a revision, for example the revision of a put. The program can
+   * then read its own write from the mirror.
+   * @throws UnavailableError if the mirror does not reach the revision before the timeout
    */
   async waitFor(revision: number, options: CallOptions = {}): Promise<void> {
     this.parts.warnings.checkOptions('waitFor', options, knownOptions.call);

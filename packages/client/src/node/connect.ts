@@ -20,20 +20,22 @@ export type Pem = string | Uint8Array;
 
 /** Settings for endpoints with `https`. */
 export interface TlsOptions {
-  /** The authorities that may have signed the servers' certificates. The default is those of Node.js. */
+  /** The certificate authorities (CAs) that may sign the servers' certificates. The default is the CAs of Node.js. */
   readonly ca?: Pem | readonly Pem[] | undefined;
   /** The certificate of the client. */
   readonly cert?: Pem | undefined;
   readonly key?: Pem | undefined;
-  /** The name that the servers' certificates must have, if it is not the host of the endpoint. */
+  /** The name that the servers' certificates must have, if that name is not the host of the endpoint. */
   readonly serverName?: string | undefined;
-  /** Accepts any certificate of the servers. Then TLS does not protect against someone who pretends to be one. */
+  /**
+   * Accepts any certificate of the servers. TLS then does not protect against an attacker who pretends to be a server.
+   */
   readonly skipVerification?: boolean | undefined;
 }
 
 /** The options of {@link connect}. */
 export interface ConnectOptions extends ClientOptions {
-  /** Endpoints that begin with `https` use TLS, and with this option also those without `http` or `https`. */
+  /** Endpoints that begin with `https` use TLS. If this option is set, endpoints without a scheme also use TLS. */
   readonly tls?: TlsOptions | undefined;
   /** The time after which an attempt to connect to an endpoint fails. The default is 5 seconds. */
   readonly connectTimeoutMs?: number | undefined;
@@ -42,7 +44,7 @@ export interface ConnectOptions extends ClientOptions {
 }
 
 /**
- * Creates a client. It connects with its first call.
+ * Creates a client. The client connects when it makes its first call.
  *
  * ```ts
  * await using client = connect('http://127.0.0.1:2379');
@@ -50,7 +52,7 @@ export interface ConnectOptions extends ClientOptions {
  * console.log((await client.get('greeting'))?.value);
  * ```
  *
- * @param endpoints the client URL of one or more members; also several in one text, with commas between them
+ * @param endpoints the client URL of each member to use, as an array or as one comma-separated string
  * @throws TypeError for an endpoint that is not a URL or `host:port`
  */
 export function connect(endpoints: string | readonly string[], options: ConnectOptions = {}): Client {

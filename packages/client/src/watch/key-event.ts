@@ -3,9 +3,12 @@ import type { KeyValue, KeyValueReader } from '../keys/key-value.ts';
 import type { KeyName } from '../keys/namespace.ts';
 
 interface EventBase<Value> extends KeyName {
-  /** The revision of the change. Changes of one transaction have the same one. */
+  /** The revision of the change. All changes of one transaction have the same revision. */
   readonly revision: number;
-  /** The key before the change, if the watch was created with `previous` and the revision before is not compacted. */
+  /**
+   * The key before the change. It is set only if the watch has the option `previous` and the previous revision is not
+   * compacted.
+   */
   readonly previous: KeyValue<Value> | undefined;
 }
 

@@ -12,24 +12,30 @@ type WatchCreateRequest = etcdserverpb.WatchCreateRequest;
 type WatchResponse = etcdserverpb.WatchResponse;
 const { path } = services.Watch.methods.Watch;
 
-/** A watch on the common stream. */
+/** A watch on the gRPC stream that several watches share. */
 export interface MultiplexedWatch {
   /**
-   * Finds out whether the cluster has the history that the watch continues.
+   * Finds out whether the cluster still has the history that the watch has reported so far.
    * @returns undefined if no check is needed
    */
   checkHistory(): Promise<boolean> | undefined;
-  /** Returns the request that creates the watch, or creates it again after the last received event. */
+  /**
+   * Returns the request that creates the watch. After an interruption, the request resumes the watch after the last
+   * received event.
+   */
   createRequest(): WatchCreateRequest;
   /** The server has created the watch. All later changes will be reported. */
   onCreated(revision: number, header?: etcdserverpb.ResponseHeader): void;
-  /** Receives a response with events, whose memory is valid only during this call. `size` is its length in bytes. */
+  /**
+   * Receives a response with events. The bytes of the response are valid only during this call. `size` is the length of
+   * the response in bytes.
+   */
   onEvents(response: WatchResponse, size: number): void;
   /** All events up to this revision have been received. */
   onProgress(revision: number): void;
   /** The watch has ended with an error. */
   onFailed(error: EtcdError): void;
-  /** The stream has ended. The watch continues on the next one. */
+  /** The stream has ended. The watch continues on the next stream. */
   onInterrupted(): void;
 }
 

@@ -33,7 +33,8 @@ export interface WatchOptions {
    */
   readonly progress?: boolean | undefined;
   /**
-   * The watch fails with an UnavailableError if no server has created it after this time. By default it keeps trying.
+   * The watch fails with an UnavailableError if no server has created the watch within this time. By default the client
+   * keeps trying.
    */
   readonly timeoutMs?: number | undefined;
   /** Ends the watch. */
@@ -43,29 +44,32 @@ export interface WatchOptions {
 /** The options of a watch that begins with the existing keys. */
 export interface SnapshotWatchOptions extends Omit<WatchOptions, 'fromRevision' | 'only'> {
   /**
-   * The watch begins with the keys that exist: an event `reset`, and one `put` for each key. It does so again if a
-   * compaction has removed changes that it has not reported yet, or if the cluster was restored, instead of failing
-   * with a CompactedError.
+   * The watch begins with the existing keys: it reports a `reset` event, and then one `put` event for each key. The
+   * watch repeats this sequence if a compaction has removed changes that were not reported yet, or if the cluster was
+   * restored. Without this option, the watch fails with a CompactedError in these cases.
    */
   readonly snapshot: true;
 }
 
-/** All keys are reported anew after this event. Keys that do not follow no longer exist. */
+/** After this event, the watch reports all existing keys again. A key that is not reported again no longer exists. */
 export interface ResetEvent {
   readonly type: 'reset';
   readonly revision: number;
-  /** The cluster was restored or replaced, so earlier revisions cannot be compared with those that follow. */
+  /** The cluster was restored or replaced, so earlier revisions cannot be compared with later revisions. */
   readonly isReplaced?: true;
 }
 
-/** Events that belong together: a batch contains complete revisions. */
+/** A group of events. The changes of one revision are never split between batches. */
 export interface WatchBatch<Event> {
   readonly events: readonly Event[];
   /** All changes up to this revision have been reported. */
   readonly revision: number;
-  /** The events are keys that exist at `revision`, and this batch is not the last one of them. */
+  /** True if the events describe existing keys at `revision`, and more batches with such keys follow. */
   readonly isPartOfSnapshot: boolean;
-  /** Names the member that has sent the events; undefined for those that the client has read itself. */
+  /**
+   * Names the member that has sent the events. It is undefined for events that the client has created from a range
+   * read.
+   */
   readonly header?: etcdserverpb.ResponseHeader | undefined;
 }
 
@@ -80,8 +84,8 @@ const listAgainMs = 100;
 const done = { done: true, value: undefined } as const;
 
 /**
- * The changes of keys, in their order and without gaps or repetitions, also across lost connections. Iterate over it
- * once, or pass a callback to `forEach`.
+ * The changes of keys, in revision order. No change is missing or repeated, even after a lost connection. Iterate over
+ * the watch once, or pass a callback to `forEach`.
  */
 export class Watch<Event> implements AsyncIterable<Event>, AsyncDisposable, MultiplexedWatch {
   private readonly parts: ClientParts;
@@ -163,14 +167,14 @@ export class Watch<Event> implements AsyncIterable<Event>, AsyncDisposable, Mult
     this.attach();
   }
 
-  /** True from a failed or lost connection until the watch continues. */
+  /** True after the connection has failed or was lost, until the watch resumes. */
   get isInterrupted(): boolean {
     return this.phase === 'interrupted' && this.end === undefined;
   }
 
   /**
-   * The program has taken all changes up to this revision, so a new watch can continue after it. A transaction counts
-   * when the program has taken its last event.
+   * The program has consumed all changes up to this revision, so a new watch can start at the next revision. A
+   * transaction counts as consumed when the program has consumed its last event.
    */
   get revision(): number {
     return this.takenRevision;
@@ -178,7 +182,7 @@ export class Watch<Event> implements AsyncIterable<Event>, AsyncDisposable, Mult
 
   /**
    * Asks the server to confirm that it has sent all changes; see the option `progress`.
-   * @returns false if that is not possible now, for example because the watch is not created yet
+   * @returns false if the client cannot send the request now, for example because the watch is not created yet
    */
   requestProgress(): boolean {
     return this.parts.watches.requestProgress();
@@ -198,8 +202,8 @@ export class Watch<Event> implements AsyncIterable<Event>, AsyncDisposable, Mult
   }
 
   /**
-   * Calls `callback` with each event, and waits for the promise that it may return. Resolves when the watch was closed.
-   * Rejects when the watch or the callback has failed.
+   * Calls `callback` with each event, and waits for the promise that the callback may return. Resolves when the watch
+   * was closed. Rejects when the watch or the callback has failed.
    */
   async forEach(callback: (event: Event) => unknown): Promise<void> {
     // The callback never runs before this method returns.

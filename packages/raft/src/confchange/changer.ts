@@ -30,9 +30,9 @@ function refuse(text: string): never {
 }
 
 /**
- * Computes the membership that results from a change, without modifying the current one (chapter 4 of the thesis). All
- * three methods throw a `RaftError` raft/invalid-conf-change when the change is not allowed, and check the invariants
- * of their result.
+ * Computes the membership that results from a change, without modifying the current membership (chapter 4 of the
+ * thesis). All three methods throw a `RaftError` raft/invalid-conf-change when the change is not allowed, and check the
+ * invariants of their result.
  */
 export class Changer {
   private readonly base: Membership;
@@ -41,7 +41,8 @@ export class Changer {
 
   /**
    * `lastIndex` is the last index of the log. The leader probes a new node from there, because the node will most
-   * likely get a snapshot with all earlier entries. `newInflights` creates the window of a new node.
+   * likely get a snapshot with all earlier entries. `newInflights` creates the `Inflights` of a new node, which tracks
+   * its unacknowledged messages.
    */
   constructor(base: Membership, lastIndex: number, newInflights: () => Inflights) {
     this.base = base;
@@ -61,8 +62,8 @@ export class Changer {
   }
 
   /**
-   * Enters a joint configuration: the current voters become the outgoing half, and the changes create the incoming
-   * half.
+   * Enters a joint configuration. The current voters become the outgoing (old) voters, and the changes produce the
+   * incoming (new) voters.
    */
   enterJoint(autoLeave: boolean, changes: readonly ConfChangeSingle[]): Membership {
     const draft = this.createDraft();
@@ -75,7 +76,10 @@ export class Changer {
     return finish(draft);
   }
 
-  /** Leaves the joint configuration: removes the outgoing half, and all nodes that are in no other list. */
+  /**
+   * Leaves the joint configuration. Clears the outgoing voters, and removes each node that is then neither a voter nor
+   * a learner.
+   */
   leaveJoint(): Membership {
     const draft = this.createDraft();
     const { config, progress } = draft;

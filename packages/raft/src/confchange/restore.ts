@@ -5,8 +5,9 @@ import type { Inflights } from '../tracker/inflights.ts';
 import { Changer, type Membership } from './changer.ts';
 
 /**
- * Returns the membership of a stored configuration. It applies the changes that could have led to this configuration,
- * so that the result satisfies their invariants. {@link Changer} explains `lastIndex` and `newInflights`.
+ * Returns the membership of a stored configuration. The function applies the changes that could have led to this
+ * configuration, so that the result satisfies the same invariants as after real changes. {@link Changer} explains
+ * `lastIndex` and `newInflights`.
  * @throws {RaftError} raft/invalid-conf-change
  */
 export function restoreMembership(stored: ConfState, lastIndex: number, newInflights: () => Inflights): Membership {

@@ -12,8 +12,8 @@ export const ReadOnlyOption = {
   /** A quorum confirms each batch of reads with its responses to a heartbeat. */
   Safe: 'safe',
   /**
-   * Reads depend on the leader's lease, and therefore on clocks that run at the same speed. If they do not, a read may
-   * be stale. This option needs `checkQuorum` (section 6.4.1 of the thesis).
+   * Reads depend on the leader's lease, and therefore on clocks that run at the same speed. If the clocks run at
+   * different speeds, a read may be stale. This option needs `checkQuorum` (section 6.4.1 of the thesis).
    */
   LeaseBased: 'lease-based',
 } as const;
@@ -21,16 +21,16 @@ export type ReadOnlyOption = (typeof ReadOnlyOption)[keyof typeof ReadOnlyOption
 
 /**
  * The configuration of a node. Times are in ticks, which the application generates. Sizes are in bytes as `entrySize`
- * counts them, unless stated otherwise; Infinity means no limit. All nodes of a cluster should have the same ticks,
- * `checkQuorum` and `preVote`.
+ * counts them, unless stated otherwise; Infinity means no limit. All nodes of a cluster should have the same
+ * `electionTick`, `heartbeatTick`, `checkQuorum` and `preVote`.
  */
 export interface RaftConfig {
-  /** The id of this node. It is not 0 and not one of the two highest ids. */
+  /** The id of this node. The id must not be 0, 2^64-2 or 2^64-1. */
   readonly id: bigint;
   /**
    * The number of ticks without a message from the leader after which a node starts an election. Each time, the node
-   * adds a random number of up to as many ticks, so that not all nodes start an election at once (section 5.2 of the
-   * Raft paper). It must be greater than `heartbeatTick`.
+   * adds a random number of ticks below `electionTick`, so that not all nodes start an election at once (section 5.2 of
+   * the Raft paper). The value must be greater than `heartbeatTick`.
    */
   readonly electionTick: number;
   /**
@@ -43,34 +43,35 @@ export interface RaftConfig {
   readonly random: RandomSource;
   /**
    * The last index that was applied before a restart. Entries up to this index are not returned again. The value must
-   * be between `firstIndex() - 1` of the storage, which is the default, and the stored commit index.
+   * be between `firstIndex() - 1` of the storage and the stored commit index. The default is `firstIndex() - 1`.
    */
   readonly applied?: number;
   /**
-   * The application stores and applies asynchronously. `Ready.messages` then contains messages to local threads with
-   * this work, and `advance` is not called. Default false.
+   * If true, the application stores and applies entries asynchronously. `Ready.messages` then contains this work as
+   * messages to local threads. The application must not call `advance`. Default false.
    */
   readonly asyncStorageWrites?: boolean;
   /**
-   * Limits the entries of one append message; one entry is always sent. With 0 each message has one entry. Default
-   * Infinity.
+   * Limits the size of the entries in one append message. A larger entry is still sent, alone. With 0 each message has
+   * one entry. Default Infinity.
    */
   readonly maxSizePerMsg?: number;
   /**
-   * Limits the committed entries that are returned but not applied yet; one is always returned. Default:
-   * `maxSizePerMsg`.
+   * Limits the size of the committed entries that are returned but not applied yet. A larger entry is still returned,
+   * alone. Default: `maxSizePerMsg`.
    */
   readonly maxCommittedSizePerReady?: number;
   /**
    * Limits the payload (only the data) that a leader has accepted and not applied yet. Proposals above the limit are
-   * dropped. When nothing is pending, one proposal of any size is accepted. 0 and the default mean Infinity.
+   * dropped. When nothing is pending, one proposal of any size is accepted. With 0, and by default, there is no limit.
    */
   readonly maxUncommittedEntriesSize?: number;
   /** Limits the append messages that a follower has not acknowledged. It must be greater than 0; 256 is usual. */
   readonly maxInflightMsgs: number;
   /**
    * Limits the payload (only the data) that a follower has not acknowledged. The message that exceeds the limit is
-   * still sent. It must not be less than `maxSizePerMsg`, which must be set too. 0 and the default mean Infinity.
+   * still sent. If you set this limit, also set `maxSizePerMsg`, to the same or a smaller value. With 0, and by
+   * default, there is no limit.
    */
   readonly maxInflightBytes?: number;
   /**
@@ -90,24 +91,24 @@ export interface RaftConfig {
   /** Followers drop proposals and do not forward them to the leader. Default false. */
   readonly disableProposalForwarding?: boolean;
   /**
-   * Accepts configuration changes that do not fit the current configuration. Set it only if the application checks them
-   * itself. Default false.
+   * Accepts configuration changes that do not fit the current configuration. Set this option only if the application
+   * checks the changes itself. Default false.
    */
   readonly disableConfChangeValidation?: boolean;
   /**
-   * A leader steps down when it applies a change that removes it or makes it a learner. By default it continues without
-   * counting itself until another leader is elected (section 4.2.2 of the thesis).
+   * A leader steps down when it applies a change that removes the leader or makes it a learner. By default the leader
+   * continues, without counting itself for the quorum, until another leader is elected (section 4.2.2 of the thesis).
    */
   readonly stepDownOnRemoval?: boolean;
   /**
-   * A follower does not acknowledge an append message that only raises its commit index. To every leader, this looks
-   * like a lost message that it did not need. Default false.
+   * A follower does not acknowledge an append message that only raises its commit index. Any leader tolerates this: the
+   * leader does not need the acknowledgement, and treats it as a lost message. Default false.
    */
   readonly skipCommitAcks?: boolean;
   /**
-   * A follower adds its term to its read index requests. If it forms a quorum with the leader of that term, as two of
-   * three voters do, the leader responds without a round of heartbeats. Leaders of etcd's raft ignore the term. Default
-   * false.
+   * A follower adds its term to its read index requests. If the follower and the leader of that term together form a
+   * quorum, the leader responds without a round of heartbeats. This is the case in a cluster of three voters. Leaders
+   * of etcd's raft ignore the term. Default false.
    */
   readonly confirmOwnReads?: boolean;
   /** Receives internal events, which can be checked against a model; see {@link traceEventToJson}. */

@@ -16,10 +16,11 @@ const COMPACT_BATCH = 1024;
 
 /**
  * A {@link Storage} in memory, for tests and for servers that keep the recent log in memory next to a write-ahead log.
- * It keeps references to its input. Wrong calls (gaps, indexes after the end) throw an `InvariantError`.
+ * The storage keeps references to its input, without copying. Wrong calls (gaps, indexes after the end) throw an
+ * `InvariantError`.
  *
  * The entry at `index` is `log[head + index - offset - 1]`; `offset` and `offsetTerm` belong to the entry before the
- * first one.
+ * first entry.
  */
 export class MemoryStorage implements Storage {
   private hardState: HardState = emptyHardState;
@@ -34,13 +35,14 @@ export class MemoryStorage implements Storage {
     return { hardState: this.hardState, confState: this.latest.metadata.confState };
   }
 
-  /** Replaces the hard state, with `Ready.hardState`. */
+  /** Replaces the hard state. Call this method with `Ready.hardState`. */
   setHardState(state: HardState): void {
     this.hardState = state;
   }
 
   /**
-   * Returns the entries in [lo, hi) that fit into `maxSize` bytes, at least one, in a new array.
+   * Returns the entries in [lo, hi) that fit into `maxSize` bytes, in a new array. The first entry is returned even if
+   * it is larger.
    * @throws {RaftError} raft/compacted, raft/unavailable
    */
   entries(lo: number, hi: number, maxSize: number): readonly Entry[] {
@@ -56,7 +58,7 @@ export class MemoryStorage implements Storage {
   }
 
   /**
-   * Returns the term of the entry at `index`, or of the entry before the first one.
+   * Returns the term of the entry at `index`. `index` may also be `firstIndex() - 1`.
    * @throws {RaftError} raft/compacted, raft/unavailable
    */
   term(index: number): number {
@@ -72,19 +74,21 @@ export class MemoryStorage implements Storage {
     return this.offset + this.log.length - this.head;
   }
 
-  /** Returns the index after the last compacted one. */
+  /** Returns the index after the last compacted index. */
   firstIndex(): number {
     return this.offset + 1;
   }
 
-  /** Returns the last snapshot that was created or applied; an empty one when there is none. */
+  /**
+   * Returns the last snapshot that was created or applied. Returns an empty snapshot if the storage has no snapshot.
+   */
   snapshot(): Snapshot {
     return this.latest;
   }
 
   /**
-   * Replaces everything except the hard state with a snapshot: with `Ready.snapshot`, or to initialize a node. A
-   * snapshot of index 0 only sets the ConfState of a new storage.
+   * Replaces everything except the hard state with a snapshot. Call this method with `Ready.snapshot`, or to initialize
+   * a node. A snapshot of index 0 only sets the ConfState of a new storage.
    * @throws {RaftError} raft/snapshot-out-of-date
    */
   applySnapshot(snapshot: Snapshot): void {
@@ -99,8 +103,8 @@ export class MemoryStorage implements Storage {
 
   /**
    * Creates the snapshot at an applied index. The log does not change, see {@link compact}. `data` is the state machine
-   * at this index. `confState` is the last result of `applyConfChange`; when it is undefined, the configuration of the
-   * previous snapshot is used.
+   * at this index. `confState` is the last result of `applyConfChange`. If `confState` is undefined, the configuration
+   * of the previous snapshot is used.
    * @throws {RaftError} raft/snapshot-out-of-date
    */
   createSnapshot(index: number, confState: ConfState | undefined, data: Uint8Array): Snapshot {
@@ -116,8 +120,8 @@ export class MemoryStorage implements Storage {
   }
 
   /**
-   * Removes the entries up to and including `index`. They must be applied and not newer than the snapshot, which nodes
-   * that need them get instead.
+   * Removes the entries up to and including `index`. These entries must be applied, and must not be newer than the
+   * snapshot. A node that still needs them gets the snapshot instead.
    * @throws {RaftError} raft/compacted
    */
   compact(index: number): void {

@@ -2,20 +2,20 @@ import type { Entry } from '../entry.ts';
 import type { ConfState, HardState, Snapshot } from '../state.ts';
 
 /**
- * The stored part of the log, which raft reads. The application writes it as each `Ready` requires. All methods are
- * synchronous. An error other than the documented ones stops raft.
+ * The stored part of the log, which raft reads. The application writes to the storage as each `Ready` requires. All
+ * methods are synchronous. Any error that is not documented here stops raft.
  */
 export interface Storage {
   /**
-   * Returns the stored state. Raft calls it once, in the constructor. `confState` is the configuration at
+   * Returns the stored state. Raft calls this method once, in the constructor. `confState` is the configuration at
    * `config.applied`. For a node that was never started, everything is zero and empty.
    */
   initialState(): { readonly hardState: HardState; readonly confState: ConfState };
 
   /**
-   * Returns the entries in [lo, hi) that fit into `maxSize` bytes (as `entrySize` counts them), at least one. Raft
-   * keeps the array, so later changes of the storage must not change it. `countWithinSize` returns how many entries
-   * fit.
+   * Returns the entries in [lo, hi) that fit into `maxSize` bytes (as `entrySize` counts them). The first entry is
+   * returned even if it is larger. Raft keeps the array, so later changes of the storage must not change the array.
+   * `countWithinSize` returns how many entries fit.
    * @throws {RaftError} raft/compacted, raft/unavailable
    */
   entries(lo: number, hi: number, maxSize: number): readonly Entry[];
@@ -31,7 +31,7 @@ export interface Storage {
   lastIndex(): number;
 
   /**
-   * Returns the index of the first available entry. Older ones exist only in the snapshot. The result is 1 for a new
+   * Returns the index of the first available entry. Older entries exist only in the snapshot. The result is 1 for a new
    * log.
    */
   firstIndex(): number;

@@ -19,8 +19,8 @@ export function describeIndex(index: number): string {
 }
 
 /**
- * Draws a line for each voter. The length of its bar is the number of voters that it is ahead of; `?` means that its
- * index is unknown.
+ * Draws a line for each voter. The length of a voter's bar is the number of voters that have a lower index. `?` means
+ * that the index of the voter is unknown.
  */
 export function describeProgressBars(voters: JointVoters, acked: AckedIndex): string {
   const ids = jointIds(voters);

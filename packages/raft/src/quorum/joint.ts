@@ -2,24 +2,31 @@ import { type AckedIndex, type CastVote, majorityCommittedIndex, majorityVoteRes
 import { VoteResult } from './vote-result.ts';
 
 /**
- * The voters of a configuration. In a joint configuration both majorities must agree (section 6 of the Raft paper);
- * otherwise `outgoing` is empty.
+ * The voters of a configuration. In a joint configuration, a decision needs a majority in each of two halves: the new
+ * voters (`incoming`) and the old voters (`outgoing`). See section 6 of the Raft paper. In other configurations
+ * `outgoing` is empty.
  */
 export interface JointVoters {
-  /** The ids of the voters; in a joint configuration, those of the new half. */
+  /** The ids of the voters. In a joint configuration, these are the new voters. */
   readonly incoming: ReadonlySet<bigint>;
-  /** The ids of the old half. */
+  /** The ids of the old voters of a joint configuration. */
   readonly outgoing: ReadonlySet<bigint>;
 }
 
-/** Returns the highest index that both halves have committed; Infinity when both are empty. */
+/**
+ * Returns the highest index that a majority of the incoming voters and a majority of the outgoing voters have stored.
+ * Returns Infinity when both sets are empty.
+ */
 export function jointCommittedIndex(voters: JointVoters, acked: AckedIndex): number {
   const incoming = majorityCommittedIndex(voters.incoming, acked);
   if (voters.outgoing.size === 0) return incoming;
   return Math.min(incoming, majorityCommittedIndex(voters.outgoing, acked));
 }
 
-/** Returns the result of a vote. It is won if both halves have won, and lost if one half has lost. */
+/**
+ * Returns the result of a vote. The vote is won if it is won among both the incoming and the outgoing voters. The vote
+ * is lost if it is lost in either set.
+ */
 export function jointVoteResult(voters: JointVoters, votes: CastVote): VoteResult {
   const incoming = majorityVoteResult(voters.incoming, votes);
   const outgoing = majorityVoteResult(voters.outgoing, votes);
@@ -28,7 +35,7 @@ export function jointVoteResult(voters: JointVoters, votes: CastVote): VoteResul
   return VoteResult.Pending;
 }
 
-/** Returns the ids of both halves in ascending order. */
+/** Returns the ids of the incoming and the outgoing voters in ascending order. */
 export function jointIds(voters: JointVoters): bigint[] {
   return sortedIds(new Set([...voters.incoming, ...voters.outgoing]));
 }

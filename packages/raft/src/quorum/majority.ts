@@ -10,8 +10,8 @@ const scratch: number[] = [];
 
 /**
  * Returns the highest index that a majority of the voters has stored. The voters are ids or other objects; a voter
- * without known index counts as 0. Without voters the result is Infinity, so that the empty half of a joint
- * configuration has no effect.
+ * without known index counts as 0. Without voters the result is Infinity, so that an empty set of outgoing voters has
+ * no effect.
  */
 export function majorityCommittedIndex<Voter>(voters: Iterable<Voter>, acked: AckedIndex<Voter>): number {
   let count = 0;

@@ -2,13 +2,16 @@ import { describeIds, describeJoint } from '../quorum/describe.ts';
 import { type JointVoters, jointIds, sortedIds } from '../quorum/joint.ts';
 import type { ConfState } from '../state.ts';
 
-/** The voters and learners. A configuration is immutable; each change creates a new one. */
+/** The voters and learners. A configuration is immutable; each change creates a new configuration. */
 export interface Configuration extends JointVoters {
-  /** The learners. They are never voters of either half. */
+  /** The learners. A learner is never an incoming or an outgoing voter. */
   readonly learners: ReadonlySet<bigint>;
-  /** The voters of the outgoing half that become learners later: a node cannot be both at the same time. */
+  /**
+   * The outgoing voters that become learners when the cluster leaves the joint configuration. They cannot be in
+   * `learners` yet, because a node cannot be a voter and a learner at the same time.
+   */
   readonly learnersNext: ReadonlySet<bigint>;
-  /** The leader leaves the joint configuration automatically as soon as it has applied it. */
+  /** The leader leaves the joint configuration automatically as soon as the leader has applied that configuration. */
   readonly autoLeave: boolean;
 }
 
@@ -21,12 +24,12 @@ export const emptyConfiguration: Configuration = {
   autoLeave: false,
 };
 
-/** Tells whether the configuration is joint, so that both halves must agree. */
+/** Tells whether the configuration is joint, so that a decision needs majorities of both the old and the new voters. */
 export function isJoint(config: Configuration): boolean {
   return config.outgoing.size > 0;
 }
 
-/** Tells whether the node is a voter of either half. */
+/** Tells whether the node is an incoming or an outgoing voter. */
 export function isVoter(config: Configuration, id: bigint): boolean {
   return config.incoming.has(id) || config.outgoing.has(id);
 }
@@ -55,7 +58,7 @@ export function toConfState(config: Configuration): ConfState {
   };
 }
 
-/** Tells whether two configurations are equal, in any order of ids. */
+/** Tells whether two configurations are equal. The order of the ids does not matter. */
 export function equalConfState(a: ConfState, b: ConfState): boolean {
   const same = (x: readonly bigint[], y: readonly bigint[]) => sortedIds(x).join() === sortedIds(y).join();
   return (

@@ -7,9 +7,9 @@ import { assert } from '../assert.ts';
 const noNumbers: number[] = [];
 
 /**
- * The window of append messages that were sent to a follower and are not acknowledged yet. It stores the last index and
- * the payload size of each message in a ring buffer, which grows up to the limit as needed (pipelining, section 10.2.2
- * of the thesis).
+ * The window of append messages that were sent to a follower and are not acknowledged yet. The window stores the last
+ * index and the payload size of each message in a ring buffer, which grows up to the limit as needed (pipelining,
+ * section 10.2.2 of the thesis).
  */
 export class Inflights {
   private head = 0;

@@ -27,7 +27,7 @@ const matchOf = (progress: Progress): number => progress.match;
 export class ProgressTracker {
   /** The configuration in force. */
   config: Configuration = emptyConfiguration;
-  /** The progress of exactly the nodes in {@link config}. */
+  /** The progress of each node in {@link config}, and of no other node. */
   progress: ProgressMap = new Map();
   /** All elements of {@link progress} in ascending order of ids. Messages to all nodes are sent in this order. */
   ordered: readonly Progress[] = [];
@@ -42,7 +42,10 @@ export class ProgressTracker {
   private readonly inflightMessagesMax: number;
   private readonly inflightBytesMax: number;
 
-  /** Creates a tracker without nodes. Its windows will have these limits, in messages and payload bytes. */
+  /**
+   * Creates a tracker without nodes. The limits apply to the `Inflights` window of each node, in messages and in
+   * payload bytes.
+   */
   constructor(inflightMessagesMax: number, inflightBytesMax: number) {
     this.inflightMessagesMax = inflightMessagesMax;
     this.inflightBytesMax = inflightBytesMax;
@@ -58,7 +61,7 @@ export class ProgressTracker {
     return new Inflights(this.inflightMessagesMax, this.inflightBytesMax);
   }
 
-  /** Puts a configuration in force, with the progress of exactly its nodes. */
+  /** Switches to a configuration. `progress` must contain exactly the nodes of that configuration. */
   switchTo(config: Configuration, progress: ProgressMap): void {
     this.config = config;
     this.progress = progress;
@@ -76,7 +79,7 @@ export class ProgressTracker {
     return undefined;
   }
 
-  /** Tells whether there is only one voter, whose entries are committed as soon as it has stored them. */
+  /** Tells whether there is only one voter. In that case an entry is committed as soon as this voter has stored it. */
   isSingleton(): boolean {
     return this.config.incoming.size === 1 && this.config.outgoing.size === 0;
   }

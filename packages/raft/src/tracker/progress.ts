@@ -3,25 +3,25 @@ import type { Inflights } from './inflights.ts';
 
 /** The ways in which a leader sends messages to a node. The values are the protocol's names. */
 export const ProgressState = {
-  /** The last matching index is not known. The leader sends one message at a time to find it. */
+  /** The last matching index is not known. The leader sends one message at a time to find this index. */
   Probe: 'StateProbe',
   /** The follower accepts entries as fast as they arrive, so `next` increases before they are acknowledged. */
   Replicate: 'StateReplicate',
-  /** The follower needs a snapshot. The leader sends nothing else until it has arrived. */
+  /** The follower needs a snapshot. The leader sends nothing else until the snapshot has arrived. */
   Snapshot: 'StateSnapshot',
 } as const;
 export type ProgressState = (typeof ProgressState)[keyof typeof ProgressState];
 
 /**
- * The progress that a leader has recorded for one node, including itself: how far its log matches, and what may be
- * sent.
+ * The progress that a leader has recorded for one node: how far the log of that node matches, and what the leader may
+ * send. The leader also records its own progress.
  */
 export class Progress {
   /** The id of the node. */
   readonly id: bigint;
-  /** The highest index known to match. */
+  /** The highest index up to which the log of the node is known to match the log of the leader. */
   match: number;
-  /** The next index to send. All earlier entries are sent. It is always greater than `match`. */
+  /** The next index to send. All earlier entries are sent. `next` is always greater than `match`. */
   next: number;
   /** The way in which the leader sends messages to the node. */
   state: ProgressState = ProgressState.Probe;
@@ -29,7 +29,7 @@ export class Progress {
   pendingSnapshot = 0;
   /** The node was active since the last quorum check. */
   recentActive = false;
-  /** Nothing more is sent until the next heartbeat response, because of probing or a full window. */
+  /** Nothing more is sent until the next heartbeat response, because the leader is probing or `inflights` is full. */
   appendsPaused = false;
   /** The node has no vote. */
   isLearner: boolean;
@@ -48,8 +48,8 @@ export class Progress {
   }
 
   /**
-   * Returns a copy with another role, which shares the window. It is used when a configuration change changes the role
-   * of a node.
+   * Returns a copy with another role. The copy shares `inflights` with the original. Raft uses this method when a
+   * configuration change changes the role of a node.
    */
   withRole(isLearner: boolean): Progress {
     return this.copyInto(new Progress(this.id, this.match, this.next, isLearner, this.inflights));
@@ -138,7 +138,7 @@ export class Progress {
     return index > this.sentCommit && this.sentCommit < this.next - 1;
   }
 
-  /** Handles an acknowledgement up to `index`. Returns false when it contains nothing new. */
+  /** Handles an acknowledgement up to `index`. Returns false when the acknowledgement contains nothing new. */
   maybeUpdate(index: number): boolean {
     if (index <= this.match) return false;
     this.match = index;

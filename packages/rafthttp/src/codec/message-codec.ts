@@ -112,8 +112,8 @@ export function encodeMessage(message: Message): Uint8Array {
 }
 
 /**
- * Decodes a message. The data of entries, the context and the data of a snapshot are views of `bytes`, which must not
- * change afterwards. The type may be unknown to this version.
+ * Decodes a message. The data of entries, the context and the data of a snapshot are views of `bytes`. So `bytes` must
+ * not change afterwards. The message may have a type that this release does not know.
  * @throws BadMessage
  */
 export function decodeMessage(bytes: Uint8Array, start = 0, end: number = bytes.length): Message {

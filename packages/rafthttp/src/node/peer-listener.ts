@@ -19,7 +19,8 @@ export interface PeerListenOptions {
   readonly tls?: TlsMaterial;
   readonly resolver?: Resolver;
   /**
-   * The member starts without data. Until it serves, it refuses the requests that ask not to wait for such a member.
+   * True if the member starts without data. Until such a member serves, it rejects requests that were sent with
+   * `skipsNewMember`. Other requests wait.
    */
   readonly isNewMember?: boolean;
 }
@@ -28,7 +29,7 @@ export interface PeerListenOptions {
 export interface PeerListener {
   /** The URLs with the ports that were bound. */
   readonly urls: readonly string[];
-  /** Sets the handler. Earlier requests have waited for it. */
+  /** Sets the handler. Requests that arrive earlier wait until the handler is set. */
   serve(handler: PeerHandler): void;
   /** Accepts no more connections, gives active responses a short time to finish, and then closes all connections. */
   close(): Promise<void>;

@@ -25,11 +25,11 @@ export interface PeerTransportDeps {
 /** The options of `makePeerTransport`. */
 export interface PeerTransportOptions {
   /**
-   * The version that this member reports to others, by default `etcdVersion`. It must not be below the version of the
-   * cluster.
+   * The version that this member reports to others, by default `etcdVersion`. The version must not be below the version
+   * of the cluster.
    */
   readonly serverVersion?: string;
-  /** The URLs at which other members reach this one. */
+  /** The URLs at which other members reach this member. */
   readonly peerUrls: readonly string[];
   /** Replaces etcd's limits, for tests. */
   readonly limits?: Partial<PeerLimits>;
@@ -41,9 +41,9 @@ export interface ListeningPeerTransport extends PeerTransport {
 }
 
 /**
- * Creates the transport of rafthttp (docs/spec/peer-protocol.md), which both sends to and receives from the other
- * members.
- * @param member serves etcd's other requests; without it their paths do not exist
+ * Creates the transport of rafthttp (docs/spec/peer-protocol.md). The transport both sends to and receives from the
+ * other members.
+ * @param member handles the requests that are not raft messages. Without `member`, their URL paths do not exist
  */
 export function makePeerTransport(
   deps: PeerTransportDeps,

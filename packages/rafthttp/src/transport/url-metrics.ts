@@ -10,12 +10,13 @@ export class UrlMetrics {
 
   constructor(metrics: Metrics, advertisedUrls: readonly string[]) {
     this.metrics = metrics;
-    const help = 'It is 1 for each URL of --initial-advertise-peer-urls.';
+    const help = '1 for each URL in --initial-advertise-peer-urls.';
     for (const url of advertisedUrls) metrics.gauge('quorate_network_advertised_peer_url', help, { url }).set(1);
   }
 
   reachable(id: bigint): Gauge {
-    const help = 'It is 1 after a successful probe of a peer, and 0 after its URLs have all failed or have changed.';
+    const help =
+      '1 after a successful probe of a peer. 0 after the probes of all its URLs have failed, or its URLs have changed.';
     return this.metrics.gauge('quorate_network_peer_reachable', help, { To: idText(id) });
   }
 }

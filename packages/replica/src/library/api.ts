@@ -9,46 +9,50 @@ export type NodeId = number | string;
 /** A snapshot of many records: an iterator, such as a generator, or an asynchronous iterable, such as a stream. */
 export type Records<Item> = Iterator<Item> | AsyncIterable<Item>;
 
-/** The argument of `restore` for this result of `snapshot`. */
+/** The type that `restore` receives if `snapshot` returns the type `Snapshot`. */
 export type Restored<Snapshot> = Snapshot extends Records<infer Item> ? AsyncIterable<Item> : Snapshot;
 
-/** Describes the state that a snapshot has. */
+/** Describes the state in a snapshot. */
 export interface SnapshotInfo {
-  /** The position of its last command. */
+  /** The position of the last command in the snapshot. */
   readonly position: number;
-  /** The version of the machine that the cluster uses at that position. */
+  /** The version of the state machine that the cluster uses at that position. */
   readonly version: number;
 }
 
-/** Names a state in the history of one cluster. */
+/** Identifies a state in the history of one cluster. */
 export interface StoredPosition {
-  /** The position of its last command. */
+  /** The position of the last command that was applied to the state. */
   readonly position: number;
-  /** The random id of the cluster. It is empty for a state that belongs to no cluster yet. */
+  /** The random id of the cluster. The id is empty for a state that belongs to no cluster yet. */
   readonly instance: string;
 }
 
-/** The state that is replicated. Only the replica calls these methods. */
+/** The state machine that the cluster replicates. Only the replica calls these methods. */
 export interface Machine<Command = unknown, Result = unknown, Snapshot = unknown> {
-  /** Raise it with every change of what `apply` does, or of the form of the snapshot. The default is 1. */
+  /**
+   * The version of the state machine. Increase it whenever you change the behaviour of `apply` or the snapshot format.
+   * The default is 1.
+   */
   readonly version?: number | undefined;
   /**
-   * Changes the state, synchronously and in the same way on every node. If it throws, the node stops.
-   * @param position counts the commands of the cluster from 1
-   * @param version is the one that the cluster uses. The machine must behave as that version does
-   * @param instance is the id of the cluster, for {@link storedPosition}
+   * Changes the state, synchronously and in the same way on every node. If this method throws, the node stops.
+   * @param position the number of the command in the cluster. The first command has position 1
+   * @param version the version of the state machine that the cluster uses. The machine must behave as that version does
+   * @param instance the id of the cluster, for {@link storedPosition}
    */
   apply(command: Command, position: number, version: number, instance: string): Result;
   /**
-   * Returns the state as one value, or as {@link Records}. Records are read while later commands are applied, and must
-   * not show those.
+   * Returns the state as one value, or as {@link Records}. The replica reads the records while it applies later
+   * commands. The records must not contain the effects of these later commands.
    */
   snapshot(info: SnapshotInfo): Snapshot;
   /** Replaces the whole state. */
   restore(snapshot: Restored<Snapshot>, info: SnapshotInfo & StoredPosition): unknown;
   /**
-   * A machine that stores its state returns the position and the instance that its last `apply` or `restore` has got,
-   * so that a start need not restore and replay that state. It stores both together with each change.
+   * Implement this method if the machine stores its own state durably. Return the position and the instance that the
+   * last call of `apply` or `restore` received. A starting node then does not need to restore and replay that state.
+   * The machine must store both values together with each change.
    */
   storedPosition?(): StoredPosition;
 }
@@ -56,7 +60,10 @@ export interface Machine<Command = unknown, Result = unknown, Snapshot = unknown
 /** The kind of a value that a codec converts. */
 export type CodecUse = 'command' | 'result' | 'snapshot';
 
-/** Converts values to bytes. It does not see `undefined`, byte arrays, or results that are no objects. */
+/**
+ * Converts values to bytes. The replica does not call the codec for `undefined`, for byte arrays, or for results that
+ * are not objects.
+ */
 export interface Codec {
   /** The result must not change afterwards. */
   encode(value: unknown, use: CodecUse): Uint8Array;
@@ -65,22 +72,27 @@ export interface Codec {
 
 /** Limits the wait for a call. */
 export interface CallOptions {
-  /** The default is 10 seconds, and 5 minutes for `addMember`. `Infinity` waits for ever. */
+  /** The default is 10 seconds, and 5 minutes for `addMember`. `Infinity` means no timeout. */
   readonly timeoutMs?: number | undefined;
   readonly signal?: AbortSignal | undefined;
 }
 
-/** With `clientId` a command can be proposed again, on any node, and is still applied once. */
+/**
+ * The options of `propose`. With `clientId`, you can propose a command again on any node, and the cluster still applies
+ * the command only once.
+ */
 export interface ProposeOptions extends CallOptions {
-  /** Names a client that has one command in flight at a time. */
+  /** Identifies a client. The client must have at most one command in flight at a time. */
   readonly clientId?: string | undefined;
-  /** Counts the commands of that client. The first one, and the default, is 1. */
+  /**
+   * The number of this command among the commands of `clientId`. The first command has number 1, which is the default.
+   */
   readonly sequence?: number | undefined;
 }
 
 /** The options of `addMember`. */
 export interface AddMemberOptions extends CallOptions {
-  /** The node stays a learner: it serves, but does not vote. */
+  /** The node stays a learner: it serves calls, but does not vote. */
   readonly learner?: boolean | undefined;
 }
 
@@ -91,51 +103,63 @@ export interface AddMemberOptions extends CallOptions {
 export interface TlsOptions {
   readonly certFile: string;
   readonly keyFile: string;
-  /** Everyone with a certificate of this authority can change the state. */
+  /** The certificate authority. Everyone who has a certificate from this authority can change the state. */
   readonly caFile: string;
 }
 
-/** The options of `startReplica`. Its timeout and signal limit only the start, which by default has no timeout. */
+/**
+ * The options of `startReplica`. `timeoutMs` and `signal` apply only to the start. By default the start has no timeout.
+ */
 export interface ReplicaOptions<Command = unknown, Result = unknown, Snapshot = unknown> extends CallOptions {
   readonly id: NodeId;
-  /** The URLs of the nodes by their ids, including this one. The nodes of a new cluster must have the same list. */
+  /** The URLs of the nodes by their ids, including this node. The nodes of a new cluster must have the same list. */
   readonly peers: Readonly<Record<NodeId, string>>;
-  /** A directory for this node alone. */
+  /** The data directory, which only this node may use. */
   readonly dataDir: string;
   readonly machine: Machine<Command, Result, Snapshot>;
-  /** With an empty directory the node waits for a running cluster, and never starts a new one. */
+  /** If true, a node with an empty directory waits for a running cluster, and never starts a new cluster. */
   readonly join?: boolean | undefined;
-  /** A name that keeps the nodes and directories of other clusters out. */
+  /** The name of the cluster. A node rejects peers and data directories that have a different cluster name. */
   readonly cluster?: string | undefined;
-  /** The URL to listen on, such as `http://0.0.0.0:7001`. The default is the one in `peers`. */
+  /** The URL to listen on, such as `http://0.0.0.0:7001`. The default is the URL of this node in `peers`. */
   readonly listen?: string | undefined;
   readonly tls?: TlsOptions | undefined;
   /** The default is JSON. */
   readonly codec?: Codec | undefined;
   /** The size limit of an encoded command: 1 MiB by default, and 64 MiB at most. */
   readonly commandBytesMax?: number | undefined;
-  /** The number of commands between two snapshots. By default it follows the sizes of log and state. */
+  /**
+   * The number of commands between two snapshots. By default the node chooses the number from the sizes of the log and
+   * the state.
+   */
   readonly snapshotEvery?: number | undefined;
-  /** The time without a leader before an election: 1,000 by default. Heartbeats are sent ten times as often. */
+  /**
+   * The time without a leader before an election. The default is 1,000 ms. The heartbeat interval is a tenth of this
+   * time.
+   */
   readonly electionMs?: number | undefined;
-  /** By default the nodes compare their states, and one that differs from the majority stops. */
+  /** By default the nodes compare their states. A node stops if its state differs from the state of the majority. */
   readonly compareStates?: boolean | undefined;
   /** By default, problems that need an operator go to standard error. */
   readonly logger?: Logger | undefined;
-  /** The replica calls it when it has failed and stopped. By default the error is an uncaught exception. */
+  /**
+   * The replica calls this function when the replica has failed and stopped. By default the error is an uncaught
+   * exception.
+   */
   readonly onFatal?: ((error: ReplicaError) => void) | undefined;
 }
 
-/** The options of `recoverReplica`: those with which the node then starts, and its source. */
+/** The options of `recoverReplica`: the options with which the node will start, and the source of its state. */
 export interface RecoveryOptions<Command = unknown, Result = unknown, Snapshot = unknown>
   extends ReplicaOptions<Command, Result, Snapshot> {
-  /** A file of `backup`, or the directory of a node that does not run. */
+  /** A file that `backup` has written, or the directory of a stopped node. */
   readonly from: string;
 }
 
 /**
- * A node is `leader` once it has applied all acknowledged commands. It is `joining` until it knows that it was added,
- * and `recovering` from the loss of its directory until it has the data again.
+ * The role of a node. An elected node has the role `leader` only after it has applied all acknowledged commands. A new
+ * node is `joining` until it learns that it was added. A node that has lost its directory is `recovering` until it has
+ * received the data again.
  */
 export type Role = 'leader' | 'follower' | 'learner' | 'joining' | 'recovering' | 'removed' | 'stopped';
 
@@ -147,7 +171,7 @@ export interface MemberStatus {
   readonly isConnected: boolean;
 }
 
-/** The view of one node, which may be outdated. */
+/** The status of the cluster as one node sees it. The status may be outdated. */
 export interface ReplicaStatus {
   readonly id: string;
   readonly role: Role;
@@ -155,11 +179,11 @@ export interface ReplicaStatus {
   readonly term: number;
   /** The position of the last applied command. */
   readonly position: number;
-  /** The version of the machine that the cluster uses. */
+  /** The version of the state machine that the cluster uses. */
   readonly version: number;
-  /** A snapshot from the leader is replacing the state, and calls wait for that. */
+  /** True while a snapshot from the leader replaces the state. Calls wait until the replacement is complete. */
   readonly isRestoring: boolean;
-  /** These three count the entries of the log. One entry may have many commands. */
+  /** `commitIndex`, `appliedIndex` and `snapshotIndex` count log entries. One entry may contain many commands. */
   readonly commitIndex: number;
   readonly appliedIndex: number;
   readonly snapshotIndex: number;
@@ -172,8 +196,8 @@ export interface ReplicaStatus {
 export type ReplicaEvent = 'role' | 'leader' | 'members' | 'version';
 
 /**
- * A change of the state of this node: a command, or a snapshot from the leader that stands for all commands up to its
- * position.
+ * A change of the state of this node: a command, or a snapshot from the leader. A snapshot contains the effects of all
+ * commands up to its position.
  */
 export type Applied<Command = unknown, Result = unknown> =
   | {
@@ -184,34 +208,45 @@ export type Applied<Command = unknown, Result = unknown> =
     }
   | { readonly kind: 'snapshot'; readonly position: number };
 
-/** A running node. Its calls work on every node, and reject with a {@link ReplicaError}. */
+/** A running node. You can make each call on any node. A call that fails rejects with a {@link ReplicaError}. */
 export interface Replica<Command = unknown, Result = unknown> extends AsyncDisposable {
-  /** Applies a command once on every node, and resolves with its result. The commands of one node keep their order. */
+  /**
+   * Applies a command once on every node, and resolves with its result. Commands that are proposed on the same node are
+   * applied in the order of the calls.
+   */
   propose(command: Command, options?: ProposeOptions): Promise<Result>;
-  /** Calls `read` once the machine has every command that was acknowledged before, on any node. */
+  /** Calls `read` after the local machine has applied every command that any node acknowledged before this call. */
   read<Value>(read: () => Value, options?: CallOptions): Promise<Awaited<Value>>;
   /**
-   * Adds a node as a learner, and resolves when it has caught up and votes. It changes nothing until the node responds
-   * at `url`.
+   * Adds a node as a learner, and resolves when the node has caught up and is a voter. The call changes nothing until
+   * the node responds at `url`.
    */
   addMember(id: NodeId, url: string, options?: AddMemberOptions): Promise<void>;
   /** Removes a node, which then stops. Its id cannot be used again. */
   removeMember(id: NodeId, options?: CallOptions): Promise<void>;
-  /** Resolves when this voter is the leader. */
+  /** Transfers the leadership to the voter `id`. Resolves when that voter is the leader. */
   transferLeadership(id: NodeId, options?: CallOptions): Promise<void>;
   /**
-   * Writes all acknowledged commands to a file for `recoverReplica`. The timeout limits only the wait for the leader.
+   * Writes the state after all acknowledged commands to a file for `recoverReplica`. The timeout limits only the wait
+   * for the leader.
    */
   backup(path: string, options?: CallOptions): Promise<SnapshotInfo>;
   status(): ReplicaStatus;
   /** Returns the metrics in the text format of Prometheus. */
   metrics(): string;
-  /** Calls the listener with the current status, and after each change. @returns a function that removes it */
+  /**
+   * Calls the listener with the current status, and after each change.
+   * @returns a function that removes the listener
+   */
   on(event: ReplicaEvent, listener: (status: ReplicaStatus) => void): () => void;
-  /** Calls the listener for each later change of the state, in their order. @returns a function that removes it */
+  /**
+   * Calls the listener for each later change of the state, in their order.
+   * @returns a function that removes the listener
+   */
   on(event: 'applied', listener: (applied: Applied<Command, Result>) => void): () => void;
   /**
-   * Transfers the leadership, fails the waiting calls, and closes sockets and files. The options limit the transfer.
+   * Transfers the leadership, fails the waiting calls, and closes sockets and files. The timeout and the signal apply
+   * only to the transfer.
    */
   stop(options?: CallOptions): Promise<void>;
 }

@@ -21,11 +21,12 @@ export function loopMetrics(metrics: Metrics): ReplicaMetrics {
     exponentialBounds(0.00025, 2, 16),
   );
   const failed = counter('proposals_failed', 'Batches of commands that were dropped or have timed out.');
-  const leaders = counter('leader_changes', 'Leaders that this node has seen.');
+  const leaders = counter('leader_changes', 'The number of leader changes that this node has seen.');
   const reads = counter('read_retries', 'Batches of reads that were repeated.');
   const late = counter('late_heartbeats', 'Heartbeats that this node has sent late.');
   const restoring = metrics.gauge('replica_restoring', '1 while the node restores a snapshot from the leader.');
-  const stallHelp = 'Times that the disk or the event loop has blocked the node for an election timeout.';
+  const stallHelp =
+    'The number of times that a slow disk or a blocked event loop has stalled the node for an election timeout.';
   return {
     requestEnded: (_kind, tookMs, isApplied) => (isApplied ? seconds.observe(tookMs / 1000) : failed.add(1)),
     leaderChanged: () => leaders.add(1),
@@ -44,13 +45,13 @@ export function setStatusGauges(metrics: Metrics, status: ReplicaStatus, waiting
   set('is_leader', '1 if the node is the leader.', status.role === 'leader');
   set('term', 'The raft term.', status.term);
   set('position', 'The number of applied commands.', status.position);
-  set('commit_index', 'The last committed entry.', status.commitIndex);
-  set('applied_index', 'The last applied entry.', status.appliedIndex);
+  set('commit_index', 'The index of the last committed entry.', status.commitIndex);
+  set('applied_index', 'The index of the last applied entry.', status.appliedIndex);
   set('members', 'The number of members.', status.members.length);
   set(
     'members_connected',
-    'The connected members, including this one.',
+    'The number of connected members, including this node.',
     status.members.filter((each) => each.isConnected).length,
   );
-  set('waiting_calls', 'Calls without a result.', waitingCalls);
+  set('waiting_calls', 'The number of calls that are waiting for their result.', waitingCalls);
 }

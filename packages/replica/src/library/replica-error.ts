@@ -1,6 +1,6 @@
 import { CodedError, messageOf } from '@quorate/base';
 
-/** The README describes each code. */
+/** The code of a `ReplicaError`. The README of the package describes each code. */
 export type ReplicaErrorCode =
   | 'replica/invalid-argument'
   | 'replica/too-large'
@@ -23,7 +23,10 @@ export type ReplicaErrorCode =
 
 /** An error of a call or of the node. Check `code`, not the message. */
 export class ReplicaError extends CodedError<ReplicaErrorCode> {
-  /** The command or change may be applied in spite of the error, even later, but not twice. */
+  /**
+   * If true, the cluster may have applied the command or change despite the error, or may apply it later. The cluster
+   * never applies it twice.
+   */
   readonly mayBeApplied: boolean;
 
   constructor(code: ReplicaErrorCode, message: string, options: { cause?: unknown; mayBeApplied?: boolean } = {}) {

@@ -15,7 +15,7 @@ import { SimulatedReplicas } from '../simulation/simulated-replicas.ts';
 export interface SimulationOptions<Command, Result, Snapshot> {
   /** The same seed gives the same commands and faults. */
   readonly seed: number;
-  /** Creates a machine with the initial state, for each start of a node. */
+  /** Creates a machine with the initial state. The simulation calls this function at each start of a node. */
   readonly machine: () => Machine<Command, Result, Snapshot>;
   /** Creates a command. `random` works like `Math.random`. */
   readonly command: (random: () => number) => Command;
@@ -26,13 +26,13 @@ export interface SimulationOptions<Command, Result, Snapshot> {
   readonly codec?: Codec | undefined;
 }
 
-/** What the machine has passed. */
+/** The statistics of a simulation that has found no fault. */
 export interface SimulationSummary {
   readonly commands: number;
   readonly crashes: number;
   readonly partitions: number;
   readonly pauses: number;
-  /** The restored snapshots, without those of the initial state. */
+  /** The number of restored snapshots. Snapshots of the initial state are not counted. */
   readonly restores: number;
 }
 
@@ -40,9 +40,12 @@ export interface SimulationSummary {
 export class SimulationError extends Error {
   override readonly name = 'SimulationError';
   readonly seed: number;
-  /** The nodes that differ, or the one that has failed. */
+  /** The nodes whose states differ, or the node that has failed. */
   readonly nodes: readonly string[];
-  /** The first command after which the fault shows, and its position; 0 before the first command. */
+  /**
+   * The first command after which the fault appears. `position` is the position of this command, or 0 if the fault
+   * appears before the first command.
+   */
   readonly command: unknown;
   readonly position: number;
 
@@ -66,8 +69,9 @@ const waitMsMax = 10_000;
 const skewMs = ((400 * 24 + 1) * 3600 + 61) * 1000 + 1;
 
 /**
- * Runs a machine on the real replica with simulated time, disks and network, under crashes and partitions.
- * @throws SimulationError when nodes differ or the machine fails
+ * Runs a machine on the real replica code, with simulated time, disks and network. The simulation causes crashes and
+ * network partitions.
+ * @throws SimulationError when the states of nodes differ or the machine fails
  */
 export async function simulateMachine<Command, Result, Snapshot>(
   options: SimulationOptions<Command, Result, Snapshot>,

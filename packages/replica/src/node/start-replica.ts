@@ -17,8 +17,8 @@ import { loggersOf } from './loggers.ts';
 const runningMachines = new WeakSet<object>();
 
 /**
- * Starts one node of a replicated state machine. Resolves when the machine has the state of the directory; calls wait
- * for a leader.
+ * Starts one node of a replicated state machine. Resolves when the machine has loaded the state from the data
+ * directory. The cluster may have no leader yet. Calls wait until there is a leader.
  * @throws ReplicaError
  */
 export async function startReplica<Command, Result, Snapshot>(
@@ -47,7 +47,7 @@ export async function startReplica<Command, Result, Snapshot>(
 }
 
 /**
- * Creates the directory of a node of a new cluster that continues the state of a backup, or of the directory of a
+ * Creates the directory for a node of a new cluster. The state comes from a backup, or from the directory of a
  * surviving node. Then start the node with the same options.
  * @throws ReplicaError
  */

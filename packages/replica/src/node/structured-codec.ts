@@ -15,9 +15,9 @@ import {
 const quickDepthMax = 32;
 
 /**
- * Stores the data types of JavaScript that `structuredClone` copies, such as `Map`, `Set`, `Date` and `bigint`. It
- * rejects values that would not come back, such as a `Blob`, a `URL` or more than 1,000 levels. An older Node.js may
- * not read what a newer one writes.
+ * Stores the data types of JavaScript that `structuredClone` copies, such as `Map`, `Set`, `Date` and `bigint`. The
+ * codec rejects values that it could not decode again, such as a `Blob`, a `URL` or a value with more than 1,000 levels
+ * of nesting. An older version of Node.js may be unable to read the data that a newer version writes.
  */
 export const structuredCodec: Codec = {
   encode(value) {

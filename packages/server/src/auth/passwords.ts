@@ -23,7 +23,10 @@ const verifiedMax = 1_000;
 
 export type HashResult = { readonly hash: string } | 'ErrGRPCRequestTooManyRequests';
 
-/** Hashes and verifies passwords, a few at a time. A verified password is cached and not hashed again. */
+/**
+ * Hashes and verifies passwords, a few at a time. A verified password is cached, so that the next verification needs no
+ * bcrypt hash.
+ */
 export class Passwords {
   private readonly hashing: PasswordHashing;
   private running = 0;
@@ -45,7 +48,7 @@ export class Passwords {
     return hash === undefined ? 'ErrGRPCRequestTooManyRequests' : { hash };
   }
 
-  /** Hashes the plain password in a log entry at once. Each member uses its own salt, so their hashes differ. */
+  /** Hashes the plain password in a log entry synchronously. Each member uses its own salt, so their hashes differ. */
   hashNow(password: string): string {
     return this.hashing.hashNow(password);
   }

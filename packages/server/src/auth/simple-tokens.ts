@@ -12,8 +12,9 @@ interface TokenRecord {
 }
 
 /**
- * Tokens of sixteen random letters and the index of a log entry. Every member that has applied the entry stores them in
- * memory, until they have not been used there for the configured time.
+ * A provider of simple tokens. A token consists of sixteen random letters and the index of a log entry. Every member
+ * that has applied the entry keeps the token in memory. A member drops the token when the token has not been used on
+ * that member for the configured time.
  */
 export class SimpleTokens implements TokenProvider {
   private readonly deps: { readonly clock: Clock; readonly random: Random };
@@ -26,7 +27,7 @@ export class SimpleTokens implements TokenProvider {
     this.ttlMs = ttlMs;
   }
 
-  /** The number of stored tokens, including expired ones. */
+  /** The number of stored tokens, including expired tokens. */
   get size(): number {
     return this.tokens.size;
   }

@@ -14,12 +14,15 @@ export type IssueResult = { readonly token: string } | { readonly refused: Error
 
 /** Issues and verifies one type of token. */
 export interface TokenProvider extends TokenObserver {
-  /** Returns the random part of a simple token. It is generated before the entry is proposed and is part of it. */
+  /**
+   * Returns the random part of a simple token. The member generates this part before it proposes the log entry, and the
+   * entry contains the part.
+   */
   generatePrefix(): string;
   issue(granted: AuthenticatedUser): IssueResult;
   /**
-   * Returns the index of the log entry that created the token, or of the entry before it; 0 when the token depends on
-   * no entry.
+   * Returns the index of the log entry that created the token, or the index of the preceding entry. Returns 0 when the
+   * token depends on no entry.
    */
   entryIndexOf(token: string): number;
   /** Returns the identity that a valid token belongs to. `authRevision` is the current auth revision. */

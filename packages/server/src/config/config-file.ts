@@ -38,8 +38,8 @@ const fileKeys: ReadonlySet<string> = new Set(fileFlags.map(({ fileKey }) => fil
 type Hint = { readonly hint: string };
 
 /**
- * Converts a parsed YAML or JSON file to settings. The case of keys is ignored. An unknown key has no effect and gets a
- * warning.
+ * Converts a parsed YAML or JSON file to settings. The case of keys is ignored. An unknown key has no effect and causes
+ * a warning.
  * @throws UsageError on a wrong type or value
  */
 export function settingsFromFile(tree: unknown, source: FileSource = { at: () => undefined }): RawSettings {

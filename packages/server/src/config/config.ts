@@ -19,11 +19,14 @@ export interface HttpSettings {
   readonly listenMetricsUrls: readonly MemberUrl[];
   /** Serves `/v3/`, the API as JSON over HTTP. */
   readonly grpcGateway: boolean;
-  /** Serves the web dashboard at `/dashboard/`. It needs the gateway. */
+  /** Serves the web dashboard at `/dashboard/`. The dashboard needs `grpcGateway`. */
   readonly dashboard: boolean;
-  /** Scripts of these origins may read responses. `*` or an empty list allows all. */
+  /** Scripts of these origins may read responses. `*` or an empty list allows all origins. */
   readonly corsOrigins: readonly string[];
-  /** The host names that HTTP requests without TLS may use in their `Host` header. `*` or an empty list allows all. */
+  /**
+   * The host names that HTTP requests without TLS may use in their `Host` header. `*` or an empty list allows all host
+   * names.
+   */
   readonly hostWhitelist: readonly string[];
   /** Records the duration of gRPC calls in a histogram. */
   readonly extensiveMetrics: boolean;
@@ -33,11 +36,11 @@ export interface HttpSettings {
   readonly recentCalls: boolean;
 }
 
-/** Times are in milliseconds, sizes in bytes. */
+/** The configuration of a member. Times are in milliseconds, and sizes are in bytes. */
 export interface MemberConfig extends HttpSettings {
   readonly name: string;
   readonly dataDir: string;
-  /** If it is empty, the log is in the data directory. */
+  /** The directory of the write-ahead log. If the value is empty, the log is in the data directory. */
   readonly walDir: string;
   readonly listenPeerUrls: readonly MemberUrl[];
   readonly listenClientUrls: readonly MemberUrl[];
@@ -45,7 +48,7 @@ export interface MemberConfig extends HttpSettings {
   readonly advertiseClientUrls: readonly MemberUrl[];
   /** The peer URLs of each member, by its name. */
   readonly initialCluster: ReadonlyMap<string, readonly string[]>;
-  /** Describes the error in the text of the initial cluster, or is empty. Only the first start of a member uses it. */
+  /** The error in the text of the initial cluster, or an empty string. The error matters only at the first start. */
   readonly initialClusterProblem: string;
   readonly initialClusterState: 'new' | 'existing';
   readonly initialClusterToken: string;
@@ -64,14 +67,14 @@ export interface MemberConfig extends HttpSettings {
   readonly heartbeatMs: number;
   readonly electionMs: number;
   readonly preVote: boolean;
-  /** A connection between members is closed when it has neither received nor sent a byte for this time. */
+  /** A connection between members is closed when the connection has neither received nor sent a byte for this time. */
   readonly raftReadTimeoutMs: number;
   readonly raftWriteTimeoutMs: number;
   readonly snapshotCount: number;
   readonly snapshotCatchUpEntries: number;
   readonly walsMax: number;
   readonly snapshotsMax: number;
-  /** 0 means 2 GiB. With a negative value there is no quota. */
+  /** The size limit of the database. 0 means 2 GiB. With a negative value there is no quota. */
   readonly quotaBytes: number;
   readonly backendBatchIntervalMs: number;
   readonly backendBatchLimit: number;
@@ -83,7 +86,9 @@ export interface MemberConfig extends HttpSettings {
   readonly keepaliveTimeoutMs: number;
   /** The policy of automatic compaction, or undefined if it is off. */
   readonly autoCompaction: CompactionPolicy | undefined;
-  /** Describes the error in the retention, or is empty. A member with this error does not start. */
+  /**
+   * The error in the retention of automatic compaction, or an empty string. A member with this error does not start.
+   */
   readonly autoCompactionProblem: string;
   /** At this interval the leader compares the hashes of the keys on all members. 0 means never. */
   readonly corruptCheckMs: number;
@@ -93,16 +98,18 @@ export interface MemberConfig extends HttpSettings {
    */
   readonly compactHashCheckMs: number;
   /**
-   * A member disarms its own NOSPACE alarm, and those of former members, when its database has enough free space again.
+   * A member disarms its own NOSPACE alarmwhen its database has enough free space again. It then also disarms the
+   * NOSPACE alarms of removed members.
    */
   readonly autoDisarmNoSpace: boolean;
   /**
-   * This file gets an entry for each request while authentication is enabled. If it is empty, there is no audit log.
+   * This file gets an entry for each request while authentication is enabled. If the path is empty, there is no audit
+   * log.
    */
   readonly auditLog: string;
   /** The settings of tracing, or undefined if it is off. */
   readonly tracing: TracingConfig | undefined;
-  /** The member defragments its database at start if that frees this number of bytes. 0 means never. */
+  /** The member defragments its database at start if that frees at least this number of bytes. 0 means never. */
   readonly bootstrapDefragBytes: number;
   readonly compactionBatchLimit: number;
   readonly compactionSleepMs: number;
@@ -115,7 +122,7 @@ export interface MemberConfig extends HttpSettings {
   readonly selfSignedValidityYears: number;
   readonly logLevel: string;
   readonly featureGates: ReadonlyMap<string, boolean>;
-  /** It is `simple`, `jwt,key=value,…`, or empty. */
+  /** The type of the authentication tokens: `simple`, `jwt,key=value,…`, or empty. */
   readonly authToken: string;
   readonly authTokenTtlSeconds: number;
   readonly bcryptCost: number;
@@ -247,7 +254,7 @@ function readCorruptionChecks(read: SettingReader): Pick<MemberConfig, 'corruptC
 }
 
 /**
- * Makes a configuration and checks it. Adds warnings to those of the settings.
+ * Creates a configuration and checks it. Adds any warnings to `settings.warnings`.
  * @throws UsageError with etcd's message
  */
 export function makeConfig(settings: RawSettings, extra: ConfigExtra = {}): MemberConfig {
@@ -346,7 +353,7 @@ function verify(config: MemberConfig, read: SettingReader, { warnings }: RawSett
   if (problem !== undefined) refuse(problem);
 }
 
-/** `--listen-client-urls` needs `--advertise-client-urls`, and this error reports that it is missing. */
+/** The error text for `--listen-client-urls` without `--advertise-client-urls`. */
 export const advertiseMissing = '--advertise-client-urls is required when --listen-client-urls is set explicitly';
 
 const defaultNameAdvice =

@@ -17,8 +17,8 @@ export function deprecationWarnings(settings: RawSettings): SettingNote[] {
 const raftTimeoutMinMs = 5_000;
 
 /**
- * Raises the timeouts of peer connections to at least five seconds. As in etcd, this does not apply with a
- * configuration file.
+ * Raises the timeouts of peer connections to at least five seconds. As in etcd, the timeouts are not raised if a
+ * configuration file is used.
  */
 export function raiseRaftTimeouts(settings: RawSettings): void {
   for (const flag of ['raft-read-timeout', 'raft-write-timeout']) {

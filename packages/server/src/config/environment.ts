@@ -16,8 +16,8 @@ export const environmentName = (flag: Flag): string => `ETCD_${flag.name.toUpper
 const settableFlags = flags.filter((flag) => flag.name !== 'version').sort((a, b) => (a.name < b.name ? -1 : 1));
 
 /**
- * Adds the settings in environment variables. The notes of the settings name each variable, even if this function
- * throws.
+ * Adds the settings from environment variables. The function records each variable in `settings.notes`, even if this
+ * function throws.
  * @param exists tells whether a file or directory exists
  * @throws UsageError when a flag and its variable are both set, or a value is invalid
  */

@@ -24,7 +24,7 @@ export function describeFlag(flag: Flag): string {
     flag.values === undefined ? '' : `Values: ${flag.values.join(', ')}.`,
     flag.status === 'deprecated' ? 'Deprecated.' : '',
     flag.status === 'unsafe' ? 'Unsafe.' : '',
-    flag.isQuorateOnly ? "Quorate's own." : '',
+    flag.isQuorateOnly ? 'Only Quorate has this flag.' : '',
   ].filter((note) => note !== '');
   return [`${flag.meaning}.`, ...notes].join(' ');
 }

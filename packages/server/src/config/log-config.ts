@@ -11,7 +11,7 @@ const streams = ['default', 'stderr', 'stdout'];
 export const logLevels = ['debug', 'info', 'warn', 'error', 'dpanic', 'panic', 'fatal'];
 
 /**
- * Reads the settings of the logger. They are checked first, because all other errors go through this logger.
+ * Reads the settings of the logger. These settings are checked first, because this logger reports all other errors.
  * @throws UsageError
  */
 export function readLogConfig(settings: RawSettings): LoggerOptions {

@@ -5,7 +5,7 @@ import { checkValue } from './values.ts';
 
 /** The values by flag name, in the syntax of the flag, and the source of each value. */
 export interface RawSettings {
-  /** Tells why these settings are valid only for a member that has its data. */
+  /** An error that applies only at the first start. A member that already has data can start with these settings. */
   firstStartProblem?: string;
   readonly values: Map<string, string>;
   readonly sources: Map<string, 'flag' | 'environment' | 'file'>;
@@ -14,11 +14,11 @@ export interface RawSettings {
    * settings describe.
    */
   readonly notes: SettingNote[];
-  /** The logger that the settings describe gets these warnings about the settings themselves. */
+  /** Warnings about the settings themselves. The program logs them after it has created the configured logger. */
   readonly warnings: SettingNote[];
 }
 
-/** A line for the log, from the time when the settings are read and no logger exists yet. */
+/** A log line that is recorded while the settings are read, before a logger exists. */
 export interface SettingNote {
   readonly level: 'info' | 'warn';
   readonly message: string;
@@ -44,7 +44,7 @@ export interface UsageErrorData {
   readonly exitCode: number;
   /** @deprecated Use `format` of the error. */
   readonly telling: ReportFormat;
-  /** Fields of the log entry. `hint` tells what to write instead, and is also printed with the usage text. */
+  /** Fields of the log entry. `hint` suggests a correct setting. The hint is also printed with the usage text. */
   readonly fields?: Readonly<Record<string, unknown>>;
 }
 

@@ -16,7 +16,7 @@ export function shownVariable(name: string, value: string): string {
   return secretVariable.test(name) && value !== '' ? hidden : value;
 }
 
-/** Returns the command line for the log. */
+/** Returns the command line for the log, with secrets hidden. */
 export function shownArguments(args: readonly string[]): string[] {
   return args.map((argument, position) => {
     const [, start = '', name = '', value] = /^(--?([^=]+)=)(.*)$/s.exec(argument) ?? [];

@@ -13,8 +13,8 @@ import type { Digest } from '../services/snapshot-streams.ts';
 import type { AppliedObserver } from './observed-state-machine.ts';
 
 /**
- * Everything that a member needs from its environment: the operating system's in a process, simulated parts in a
- * simulation.
+ * Everything that a member needs from its environment. A real process passes the services of the operating system, and
+ * a simulation passes simulated services.
  */
 export interface MemberDeps {
   readonly clock: Clock;
@@ -23,35 +23,38 @@ export interface MemberDeps {
   readonly logger: Logger;
   readonly metrics: MetricsRegistry;
   /**
-   * Creates the network to the other members. Their requests go to `source`. The member calls it once, before it joins
-   * raft.
+   * Creates the network to the other members. Their requests go to `source`. The member calls this function once,
+   * before it starts raft.
    */
   readonly connect: (source: PeerSource) => PeerNetwork;
   readonly peerClient: PeerClient;
-  /** The autopilot signs and checks requests with it. */
+  /** The autopilot signs and checks requests with this token. */
   readonly joinToken?: JoinToken | undefined;
   readonly resolver: HostResolver;
   readonly tokens: TokenProvider;
   readonly passwords: Passwords;
   readonly sha1: (bytes: Uint8Array) => Uint8Array;
   readonly sha256: () => Digest;
-  /** Records tracing spans. Without it there are none. */
+  /** Records tracing spans. Without this dependency, the member records no spans. */
   readonly spans?: RequestSpans | undefined;
   /**
-   * The member calls it once, when it has failed. The code that created the member must then stop the process or the
-   * simulated node.
+   * The member calls this function once, when the member has failed. The code that created the member must then stop
+   * the process or the simulated node.
    */
   readonly onFatal: (error: unknown) => void;
   /** Changes the size and the preallocation of WAL segments. */
   readonly walShape?: Pick<WalOptions, 'segmentBytes' | 'preallocation'>;
   /**
-   * Compacts the log in memory after this number of applied entries. Simulations set it, because they apply fewer
-   * entries.
+   * Compacts the log in memory after this number of applied entries. Simulations set this value, because they apply
+   * fewer entries.
    */
   readonly compactEveryEntries?: number;
-  /** The free space in the database that is not worth shrinking. Simulations set it, because their files are small. */
+  /**
+   * The member does not shrink the database to free less than this space. Simulations set this value, because their
+   * files are small.
+   */
   readonly shrinkSlackBytes?: number;
-  /** The member calls it after each applied entry. Simulations use it to compare the members. */
+  /** The member calls this function after each applied entry. Simulations use the function to compare the members. */
   readonly onApplied?: AppliedObserver;
 }
 

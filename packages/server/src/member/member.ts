@@ -33,7 +33,7 @@ import { ServingState } from './serving-state.ts';
 
 /**
  * A member of a cluster: its storage, its state machine and its replica, without sockets. {@link MemberDeps} contains
- * everything that it needs from its environment.
+ * everything that the member needs from its environment.
  */
 export class Member implements MemberContext, HealthSource, VersionSource {
   readonly clock: Clock;
@@ -107,8 +107,10 @@ export class Member implements MemberContext, HealthSource, VersionSource {
   }
 
   /**
-   * Opens the member's files and restores its state from them. It joins raft once {@link start} is called.
-   * @param first the identity for an empty directory; by default the configuration decides
+   * Opens the member's files and restores its state from them. The member takes part in raft only after {@link start}
+   * is called.
+   * @param first the identity of the member if its directory is empty. By default the identity comes from the
+   * configuration
    * @throws CodedError, UsageError
    */
   static async open(deps: MemberDeps, config: MemberConfig, first?: FirstStart): Promise<Member> {
@@ -151,8 +153,8 @@ export class Member implements MemberContext, HealthSource, VersionSource {
   }
 
   /**
-   * Compares this member's data with that of the other members, if the configuration enables it. Call it before
-   * {@link start}.
+   * Compares this member's data with the data of the other members, if the configuration enables this check. Call this
+   * method before {@link start}.
    * @throws CodedError
    */
   async checkInitially(): Promise<void> {
@@ -165,7 +167,10 @@ export class Member implements MemberContext, HealthSource, VersionSource {
     }
   }
 
-  /** Joins raft. Resolves once the member has published its name and client URLs, so not before there is a leader. */
+  /**
+   * Starts to take part in raft. Resolves once the member has published its name and client URLs. That requires a
+   * leader.
+   */
   async start(): Promise<void> {
     this.logger.info('starting etcd server', {
       'local-member-id': this.memberId,
@@ -180,7 +185,7 @@ export class Member implements MemberContext, HealthSource, VersionSource {
     this.serving.begin();
   }
 
-  /** Asks the members at these peer URLs whether this member has committed entries that they lack. */
+  /** Asks the members at these peer URLs whether this member has committed entries that those members do not have. */
   hasForked(urls: readonly string[]): Promise<boolean> {
     return this.parts.instanceMonitor.hasForked(urls);
   }
@@ -196,7 +201,7 @@ export class Member implements MemberContext, HealthSource, VersionSource {
     return this.parts.leadership.transferOnShutdown();
   }
 
-  /** Leaves raft and closes the files. Waiting calls fail. Everything that was acknowledged is durable. */
+  /** Stops raft and closes the files. Waiting calls fail. Everything that was acknowledged is durable. */
   async stop(): Promise<void> {
     this.serving.end();
     for (const part of this.parts.all) {
@@ -240,7 +245,10 @@ export class Member implements MemberContext, HealthSource, VersionSource {
     return this.parts.machine.appliedTerm;
   }
 
-  /** Returns the terms of the entry before the log in memory, and of its last entry. */
+  /**
+   * Returns two terms of the in-memory log: `first` is the term of the entry just before that log, and `last` is the
+   * term of the last entry.
+   */
   logTerms(): { readonly first: number; readonly last: number } {
     const log = this.storage.raftStorage;
     return { first: log.term(log.firstIndex() - 1), last: log.term(log.lastIndex()) };

@@ -14,15 +14,15 @@ import type { MemberDeps } from './member-deps.ts';
 
 /** The dependencies of `openPilotedMember`. */
 export interface PilotedMemberDeps extends MemberDeps {
-  /** Lets `source` answer on the peer URLs until the member does. */
+  /** Lets `source` answer requests on the peer URLs until the member is open. */
   readonly serveWaiting: (source: WaitingPeerSource) => void;
-  /** Throws once the start is no longer wanted. */
+  /** Throws if the start has been cancelled. */
   readonly checkWanted: () => void;
 }
 
 /**
- * Opens a member like `Member.open`, but lets the autopilot, if it is on, find the cluster and repair the files. When
- * such a member fails with the code `member/needs-repair`, the caller closes it and opens it again.
+ * Opens a member like `Member.open`. If the autopilot is on, the autopilot finds the cluster and repairs the files.
+ * When such a member fails with the code `member/needs-repair`, the caller must close the member and open it again.
  */
 export async function openPilotedMember(deps: PilotedMemberDeps, config: MemberConfig): Promise<Member> {
   const { autopilot, name, forceNewCluster } = config;

@@ -105,7 +105,7 @@ export class RequestMetrics implements ReplicaMetrics {
   }
 
   stalled(what: 'disk' | 'loop'): void {
-    const help = 'Times that the disk or the event loop has blocked the member.';
+    const help = 'The number of times that a slow disk or a blocked event loop has stalled the member.';
     this.metrics.counter('quorate_watchdog_stalls_total', help, { what }).add(1);
   }
 

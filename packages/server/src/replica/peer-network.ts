@@ -2,8 +2,8 @@ import { CodedError } from '@quorate/base';
 import type { PeerClient, PeerTransport } from '@quorate/rafthttp';
 
 /**
- * Sends raft messages to the other members. A real member uses the transport of `@quorate/rafthttp`; tests and
- * simulations use one in memory.
+ * Sends raft messages to the other members. A real member uses the transport of `@quorate/rafthttp`. Tests and
+ * simulations use an in-memory network.
  */
 export type PeerNetwork = PeerTransport;
 

@@ -19,24 +19,30 @@ export interface RestoreOptions extends CopyOptions {
   readonly snapshotPath: string;
   readonly layout: DataDirectoryLayout;
   readonly member: NewMember;
-  /** The restore adds this number to the last revision, and marks the earlier revisions as compacted; 0 for neither. */
+  /**
+   * The restore adds this number to the last revision, and marks the earlier revisions as compacted. With 0, the
+   * restore does neither.
+   */
   readonly bumpRevision: number;
   readonly walSegmentBytes?: number;
-  /** Is called when the directories are known to be free, before the copy begins. */
+  /**
+   * The restore calls this function after it has checked that the directories are unused, and before the copy begins.
+   */
   readonly onStart?: () => void;
 }
 
-/** The options of a restore whose database is no file yet. */
+/** The options of a restore that creates its database with a function instead of copying a file. */
 export interface CreateOptions extends Omit<RestoreOptions, 'snapshotPath' | keyof CopyOptions> {
   /** Writes a database without a checksum at its end. */
   readonly createDatabase: (path: string) => Promise<void>;
 }
 
 /**
- * Creates the data directory of a member of a new cluster from a saved snapshot: the database with only the new
- * members, a log that begins with them, and a matching snapshot file. The member appears by one rename when all its
- * files are durable, so that no server starts from a part of them. A restore that failed or was killed can be repeated.
- * @throws CodedError restore/not-empty, and those of `copySnapshot` and `writeMembership`
+ * Creates the data directory of a member of a new cluster from a saved snapshot. The directory contains a database that
+ * lists only the new members, a log that begins with these members, and a matching snapshot file. When all files are
+ * durable, one rename moves them into place. So no server can start from incomplete files. A restore that failed or was
+ * killed can be repeated.
+ * @throws CodedError restore/not-empty, and the errors of `copySnapshot` and `writeMembership`
  */
 export async function restoreSnapshot(deps: RestoreDeps, options: RestoreOptions | CreateOptions): Promise<void> {
   const { disk } = deps;

@@ -54,7 +54,7 @@ export class OpenStreams {
   }
 }
 
-/** The member as its services see it. */
+/** The view of the member that its gRPC services use. */
 export interface MemberContext {
   readonly clock: Clock;
   /** Divides the time of the event loop among all long operations. */
@@ -64,7 +64,7 @@ export interface MemberContext {
   readonly memberId: bigint;
   readonly streams: OpenStreams;
   readonly access: Access;
-  /** Undefined unless tracing is enabled. */
+  /** The recorder of tracing spans. The value is undefined unless tracing is enabled. */
   readonly spans: RequestSpans | undefined;
   /** Returns the id of the leader; 0 when none is known. */
   leader(): bigint;

@@ -54,7 +54,7 @@ export class ClientListeners {
   private readonly silent = silentConnections();
   /** Handles the HTTP/2 connections of addresses that do not serve gRPC. It has no methods. */
   private readonly emptyGrpcServer: GrpcServer;
-  /** Clients can use these URLs, which have the bound ports. */
+  /** Clients can use these URLs. The URLs contain the ports that were actually bound. */
   readonly urls: string[] = [];
 
   private constructor(deps: ClientListenerDeps) {

@@ -14,7 +14,7 @@ export function monitorLoopDelay(registry: MetricsRegistry): () => void {
   delays.enable();
   const quantiles = [0.5, 0.99, 0.999, 1] as const;
   const name = 'quorate_event_loop_delay_seconds';
-  const help = 'How late timers come since the last scrape, by quantile.';
+  const help = 'The delay of the event loop since the last scrape, by quantile.';
   const gauges = quantiles.map((quantile) => registry.gauge(name, help, { quantile: String(quantile) }));
   registry.onScrape(() => {
     quantiles.forEach((quantile, i) => {

@@ -5,37 +5,40 @@ import type { Member } from '../member/member.ts';
 export interface StartOptions {
   readonly logger: Logger;
   /**
-   * The member calls this when it has failed and no longer takes part in the cluster. The program should end the
-   * process.
+   * The member calls this function when the member has failed and no longer takes part in the cluster. The program
+   * should end the process.
    */
   readonly onFatal: (error: unknown) => void;
-  /** The member calls this just before it logs that it is ready. Whoever reads that may send a signal at once. */
+  /**
+   * The member calls this function just before it logs that it is ready. Install signal handlers here, because a
+   * program that reads the log line may send a signal at once.
+   */
   readonly onReady?: (member: RunningMember) => void;
   /**
-   * Each client listener accepts up to this number of connections, and closes further ones immediately. There is no
-   * limit by default.
+   * Each client listener accepts up to this number of connections, and closes further connections immediately. There is
+   * no limit by default.
    */
   readonly connectionsMax?: number;
-  /** The default is the file system, or a new disk in memory if the configuration says so. */
+  /** The default is the file system, or a new disk in memory if the configuration has `inMemory`. */
   readonly disk?: Disk;
-  /** Ends a start that waits for a quorum. */
+  /** Cancels a start that waits for a quorum. */
   readonly signal?: AbortSignal | undefined;
 }
 
 /** The options for stopping a member. */
 export interface StopOptions {
   /**
-   * False closes all connections at once, without moving the leadership and without waiting for active requests, as if
-   * the process were killed. The default is true.
+   * If false, the member closes all connections at once, as if the process were killed. It does not transfer the
+   * leadership or wait for active requests. The default is true.
    */
   readonly graceful?: boolean;
 }
 
-/** The member serves clients until it is stopped. */
+/** A running member, which serves clients until it is stopped. */
 export interface RunningMember {
   readonly memberId: bigint;
   readonly clusterId: bigint;
-  /** Clients can use these URLs, which have the bound ports. */
+  /** Clients can use these URLs. The URLs contain the ports that were actually bound. */
   readonly clientUrls: readonly string[];
   readonly member: Member;
   /**

@@ -38,7 +38,7 @@ export type { RunningMember, StartOptions, StopOptions };
 
 const grpcExtraBytes = 512 * 1024;
 
-/** Starts a member in this process. Resolves when it serves clients. @throws CodedError, UsageError */
+/** Starts a member in this process. Resolves when the member serves clients. @throws CodedError, UsageError */
 export async function startMember(config: MemberConfig, options: StartOptions): Promise<RunningMember> {
   const disk =
     options.disk ?? (config.inMemory ? new MemoryDisk() : new NodeDisk({ unsafeNoSync: config.unsafeNoFsync }));

@@ -14,10 +14,10 @@ import { startInWorker } from './worker/start-in-worker.ts';
 
 const byName = new Map(flags.map((flag) => [flag.name, flag]));
 
-/** Starts a member in a worker thread. Resolves when it serves clients. */
+/** Starts a member in a worker thread. Resolves when the member serves clients. */
 export function startQuorate(options: QuorateWorkerOptions): Promise<EmbeddedMember>;
 /**
- * Starts a member in this process. Resolves when it serves clients.
+ * Starts a member in this process. Resolves when the member serves clients.
  *
  * ```ts
  * const member = await startQuorate({ inMemory: true });
@@ -26,8 +26,8 @@ export function startQuorate(options: QuorateWorkerOptions): Promise<EmbeddedMem
  * await member.stop();
  * ```
  *
- * Rejects with a CodedError `embed/option` or `embed/flag` for an invalid option or flag, with a UsageError for
- * contradictory settings, and with the errors of the disk.
+ * Rejects with a CodedError `embed/option` or `embed/flag` for an invalid option or flag. Rejects with a UsageError for
+ * contradictory settings. Disk errors also reject the call.
  */
 export function startQuorate(options?: QuorateOptions): Promise<EmbeddedMember & RunningMember>;
 export async function startQuorate(options: QuorateOptions = {}): Promise<EmbeddedMember> {

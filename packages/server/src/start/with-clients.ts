@@ -3,11 +3,11 @@ import { type Client, type ConnectOptions, connect, type TlsOptions } from '@quo
 import type { TlsSettings } from '@quorate/tls';
 import type { RunningMember, StopOptions } from './start-member.ts';
 
-/** A member inside a program, in the program's thread or in another one. */
+/** A member inside a program. The member runs in the program's thread or in a worker thread. */
 export interface EmbeddedMember extends Omit<RunningMember, 'member'>, AsyncDisposable {
   /**
-   * Creates a client of this member, which is closed when the member stops. It trusts the certificate and the
-   * authorities of `clientTls`, and has a certificate of its own only if the options name one.
+   * Creates a client of this member. The client is closed when the member stops. The client trusts the certificate and
+   * the certificate authorities of `clientTls`. It sends a client certificate only if `options` contains a certificate.
    */
   client(options?: ConnectOptions): Client;
 }

@@ -4,7 +4,7 @@ import type { AuthRecords } from './auth-records.ts';
 import type { Identity } from './identity.ts';
 import type { Permissions } from './permissions.ts';
 
-/** Receives the tokens that the log creates and invalidates. */
+/** Is notified when an applied log entry creates or invalidates tokens. */
 export interface TokenObserver {
   /** A user has authenticated. `token` is the simple token that the entry creates. */
   granted(username: string, token: string): void;

@@ -11,7 +11,7 @@ export interface SnapshotFileDeps {
 }
 
 export interface CopyOptions {
-  /** Accepts a file without a digest, or with a wrong one. */
+  /** Accepts a file without a digest, or with a wrong digest. */
   readonly skipsHashCheck?: boolean;
   readonly onProgress?: (copiedBytes: number, totalBytes: number) => void;
 }

@@ -102,7 +102,9 @@ export class MetricsRegistry implements Metrics {
     return this.cell(name, help, 'histogram', labels, () => new HistogramCell(bucketBounds)) as HistogramCell;
   }
 
-  /** Runs the callback before each exposition. It suits values that are cheaper to read than to keep up to date. */
+  /**
+   * Runs the callback before each scrape. Use this method for values that are cheaper to read than to keep up to date.
+   */
   onScrape(refresh: () => void): void {
     this.scrapeCallbacks.push(refresh);
   }

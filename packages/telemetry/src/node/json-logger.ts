@@ -9,7 +9,7 @@ import { terminalLine } from './terminal-line.ts';
 /** The options of `createLogger`. */
 export interface LoggerOptions {
   readonly level: string;
-  /** `terminal` is for a person who reads along. */
+  /** `terminal` is a short format for people who read the log in a terminal. */
   readonly format: 'json' | 'console' | 'terminal';
   /** `default`, `stderr`, `stdout`, `systemd/journal` or file paths. */
   readonly outputs: readonly string[];
@@ -21,7 +21,7 @@ export interface LoggerOptions {
 export interface ProgramLogger extends Logger {
   /** Logs the message. The caller ends the program. */
   fatal(message: string, fields?: LogFields): void;
-  /** Resolves when everything that was logged has left this process. */
+  /** Resolves when all log lines have been written to their outputs. */
   flush(): Promise<void>;
 }
 
@@ -36,9 +36,9 @@ const lineFormats: Readonly<Record<LoggerOptions['format'], (line: LogLine) => s
 
 /**
  * Creates a logger that writes JSON lines (or tab-separated columns) with etcd's field names: level, ts, caller, msg,
- * then the fields, and a stack trace for errors. It writes only some of the lines with the same text after the first
- * hundred within a second.
- * @param callerName replaces the position in the code that logs
+ * then the fields, and a stack trace for errors. If more than 100 lines in one second have the same message, the logger
+ * writes only a sample of the further lines.
+ * @param callerName the value of the field `caller`, instead of the position in the source code
  * @throws RangeError for an unknown level, and the file system's errors for outputs that cannot be opened
  */
 export function createLogger(options: LoggerOptions, callerName?: string): ProgramLogger {

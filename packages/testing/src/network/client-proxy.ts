@@ -7,7 +7,7 @@ interface ProxiedConnection {
   readonly forwarders: readonly [Forwarder, Forwarder];
 }
 
-/** Stands between the clients and a member, so that a test can cut the connections. */
+/** A TCP proxy between the clients and a member, so that a test can cut the connections. */
 export class ClientProxy {
   readonly port: number;
   private readonly server: Server;
@@ -27,7 +27,9 @@ export class ClientProxy {
     return new ClientProxy(server, port, targetPort);
   }
 
-  /** Holds all data back, as a network does that loses packets. Neither end notices it. */
+  /**
+   * Stops forwarding data, like a network that loses packets. The connections stay open, and neither end gets an error.
+   */
   block(): void {
     this.isBlocked = true;
   }

@@ -3,14 +3,14 @@ import { Forwarder } from './forwarder.ts';
 import { listenOnFreePort } from './ports.ts';
 
 /**
- * The network between the members of a cluster, with faults. Each member advertises a proxy in this process as its peer
- * URL and listens on another port.
+ * The network between the members of a cluster, in which a test can inject faults. Each member advertises a proxy in
+ * this process as its peer URL and listens on another port.
  *
  * A fault blocks one direction between two members, not one connection. Messages from A to B are in the requests of A
- * and also in the responses to requests of B, because the reader opens a peer stream. The proxy keeps the bytes of a
- * blocked direction, as TCP does when a network loses packets. They arrive after the network heals, unless a member has
- * closed the connection before. The `X-Server-From` header of the first request that has one identifies the member that
- * opened a connection.
+ * and also in the responses to requests of B, because the receiving member opens each peer stream. The proxy keeps the
+ * bytes of a blocked direction, as TCP does when a network loses packets. The bytes arrive after the fault ends, unless
+ * a member has closed the connection in the meantime. The first `X-Server-From` header on a connection identifies the
+ * member that opened the connection.
  */
 export class PeerNetwork {
   private readonly nodes = new Map<string, Node>();
@@ -19,8 +19,8 @@ export class PeerNetwork {
   private readonly blocked = new Set<string>();
   private readonly delays = new Map<string, number>();
   /**
-   * While it is true, a request for the list of members fails at once. New members ask each other for it, and would
-   * wait until all have timed out.
+   * While this property is true, a request for the list of members fails at once. New members ask each other for the
+   * list. Without this property, they wait until all these requests have timed out.
    */
   hidesMembers = false;
 
@@ -37,7 +37,9 @@ export class PeerNetwork {
     this.names.set(id, name);
   }
 
-  /** Blocks the direction from one member to another. With `reset` it also closes the connections between them. */
+  /**
+   * Blocks the direction from one member to another. With `reset`, the call also closes the connections between them.
+   */
   block(from: string, to: string, options: { readonly reset?: boolean } = {}): void {
     this.blocked.add(link(from, to));
     if (options.reset !== true) return;

@@ -53,7 +53,7 @@ export async function reservePorts(count: number): Promise<ReservedPorts> {
 
 /**
  * Finds free loopback ports for servers that restart on the same port. Outgoing connections of the cluster cannot
- * occupy them. A run gets a port again only after all others.
+ * occupy these ports. A process reuses a port only after it has tried all other ports of the range.
  */
 export async function reusablePorts(count: number): Promise<number[]> {
   const { ports, release } = await reservePorts(count);

@@ -1,7 +1,7 @@
 import { performance } from 'node:perf_hooks';
 import { setTimeout as sleep } from 'node:timers/promises';
 
-/** Waits until `probe` returns true. Throws an error with `what` after `timeoutMs`. */
+/** Waits until `probe` returns true. Throws an error that contains the text `what` after `timeoutMs`. */
 export async function waitUntil(
   what: string,
   timeoutMs: number,

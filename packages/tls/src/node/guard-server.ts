@@ -35,7 +35,7 @@ const ticketKeyBytes = 48;
 
 /**
  * Applies the settings and files of `material` to each new handshake of a TLS server, and checks the certificates of
- * its clients. The server must use the material's `serverOptions` and must not have accepted a connection yet.
+ * the server's clients. The server must use the material's `serverOptions` and must not have accepted a connection yet.
  */
 export function guardServer(server: Server, material: TlsMaterial, options: GuardOptions): void {
   const { logger, endpoint, resolver = systemResolver } = options;

@@ -21,7 +21,7 @@ export async function readPemFile(path: string): Promise<PemFile> {
 
 /**
  * Returns the reason why OpenSSL rejects a certificate and its key. OpenSSL's own text names neither the file nor the
- * solution. The returned text starts with etcd's text, because operators search for it.
+ * solution. The returned text starts with etcd's error text, because operators search for that text.
  * @returns undefined if the files are valid
  */
 export function problemOfPair(certificate: PemFile, key: PemFile): string | undefined {

@@ -12,7 +12,7 @@ const bundles = [
 
 /**
  * Returns the authorities that this machine trusts (PEM), or those in the file of `SSL_CERT_FILE`. Returns undefined if
- * there are none; Node then uses its own.
+ * there are no such authorities. Node.js then uses its built-in authorities.
  * @throws the file system's error if the file of `SSL_CERT_FILE` cannot be read
  */
 export async function readSystemAuthorities(): Promise<Buffer | undefined> {

@@ -13,8 +13,8 @@ import { weakSignature } from './weak-signature.ts';
 export const handshakeTimeoutMs = 10_000;
 
 /**
- * The TLS certificates and trusted authorities of a member, for its clients or for its peers. It reads the files again
- * when they change.
+ * The TLS certificates and trusted authorities of a member, for its clients or for its peers. The object reads the
+ * files again when they change.
  */
 export class TlsMaterial {
   readonly settings: TlsSettings;
@@ -41,7 +41,7 @@ export class TlsMaterial {
 
   /**
    * Reads the files for the first time.
-   * @param use whether the member also opens connections with it (`dials`)
+   * @param use `dials` tells whether the member also uses these certificates for outgoing connections
    * @throws CodedError tls/config with etcd's text
    */
   static async open(
@@ -92,8 +92,8 @@ export class TlsMaterial {
   }
 
   /**
-   * Returns the reason to reject a chain of certificates: one of them is revoked, or the revocation list could never be
-   * read.
+   * Returns the reason to reject a chain of certificates: a certificate in the chain is revoked, or no attempt to read
+   * the revocation list has succeeded.
    */
   revocationProblem(chain: readonly X509Certificate[]): string | undefined {
     return this.crl?.problemOf(chain);

@@ -35,7 +35,7 @@ interface CachedBlock {
 export interface ClientConnectionOwner {
   /** A stream has ended, or the server's SETTINGS have arrived. A waiting call may start now. */
   onCapacity(): void;
-  /** The server has refused the call without processing it. The client sends it again. */
+  /** The server has refused the call without processing it. The client sends the call again. */
   onRefused(call: ClientCall): void;
   /** The server accepts no new streams on this connection. */
   onDraining(connection: ClientConnection): void;

@@ -31,8 +31,8 @@ type ClientState =
   | { readonly name: 'closed' };
 
 /**
- * A gRPC client for one address. All calls share one connection. The client opens it when a call needs it, also after
- * it was lost.
+ * A gRPC client for one address. All calls share one connection. The client opens the connection when a call needs it,
+ * and opens a new connection after a loss.
  */
 export class GrpcClient implements ClientConnectionOwner {
   readonly options: GrpcClientOptions;
@@ -85,14 +85,14 @@ export class GrpcClient implements ClientConnectionOwner {
     });
   }
 
-  /** Does the same with a callback. It never runs before this method returns. */
+  /** Works like `unary`, but with a callback. The callback never runs before this method returns. */
   unaryCallback(path: string, request: Uint8Array, options: CallOptions, callback: UnaryCallback): ClientCall {
     const call = new UnaryClientCall(path, request, options, this.deadlineOf(options), this.onCallFinished, callback);
     this.startCall(call);
     return call;
   }
 
-  /** Opens a stream. The caller sets its callbacks in the same turn of the event loop. */
+  /** Opens a stream. The caller must set the callbacks of the stream in the same turn of the event loop. */
   stream(path: string, options: CallOptions = noOptions): ClientStream {
     const call = new StreamClientCall(path, options, this.deadlineOf(options), this.onCallFinished);
     this.startCall(call);
@@ -115,17 +115,17 @@ export class GrpcClient implements ClientConnectionOwner {
     return this.state.name === 'ready' ? this.state.connection.lastReadMs : 0;
   }
 
-  /** Connects if the client is idle. Calls do this themselves. */
+  /** Connects if the client is idle. A call also connects automatically. */
   connect(): void {
     if (this.state.name === 'idle') this.startConnecting();
   }
 
-  /** Sends the buffered output now instead of at the end of the turn. */
+  /** Sends the buffered output now instead of at the end of the current event loop turn. */
   flush(): void {
     this.flusher.flush();
   }
 
-  /** Closes the connection. Active calls and all later ones fail with status 1. */
+  /** Closes the connection. Active calls and all later calls fail with status 1 (Canceled). */
   close(): void {
     const state = this.state;
     if (state.name === 'closed') return;

@@ -22,7 +22,7 @@ const passwordFlags: readonly Flag[] = [
     name: 'interactive',
     kind: 'bool',
     default: 'true',
-    meaning: 'asks for the password; --interactive=false reads it from the input without a question',
+    meaning: 'asks for the password; --interactive=false reads the password from stdin without a prompt',
   },
   { name: 'new-password-file', kind: 'string', meaning: 'the file with the new password' },
 ];
@@ -54,7 +54,11 @@ export const accessCommands: readonly Command[] = [
         summary: 'Adds a user',
         flags: [
           ...passwordFlags,
-          { name: 'new-user-password', kind: 'string', meaning: 'the password; other users of the machine can see it' },
+          {
+            name: 'new-user-password',
+            kind: 'string',
+            meaning: 'the password; other users of the machine can see it in the process list',
+          },
           { name: 'no-password', kind: 'bool', meaning: 'the user can only log in with a client certificate' },
         ],
         run: users('add'),
@@ -79,7 +83,7 @@ export const accessCommands: readonly Command[] = [
       {
         name: 'revoke-role',
         usage: '<user name> <role name>',
-        summary: 'Takes a role from a user',
+        summary: 'Revokes a role from a user',
         run: users('revokeRole'),
       },
     ],
@@ -103,7 +107,7 @@ export const accessCommands: readonly Command[] = [
       {
         name: 'revoke-permission',
         usage: '<role name> <key> [endkey]',
-        summary: 'Takes the permissions for keys from a role',
+        summary: 'Revokes the permissions of a role for keys',
         flags: rangeFlags,
         run: roles('revokePermission'),
       },

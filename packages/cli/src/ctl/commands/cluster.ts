@@ -49,7 +49,14 @@ export const clusterCommands: readonly Command[] = [
         name: 'add',
         usage: '<memberName> [options]',
         summary: 'Adds a member to the cluster',
-        flags: [peerUrls, { name: 'learner', kind: 'bool', meaning: 'the member gets all data, but has no vote yet' }],
+        flags: [
+          peerUrls,
+          {
+            name: 'learner',
+            kind: 'bool',
+            meaning: 'adds the member as a learner, which receives all data but does not vote',
+          },
+        ],
         run: members('add'),
       },
       { name: 'remove', usage: '<memberID>', summary: 'Removes a member from the cluster', run: members('remove') },
@@ -69,12 +76,18 @@ export const clusterCommands: readonly Command[] = [
             kind: 'string',
             default: 'l',
             choices: ['l', 's'],
-            meaning: 'l: the current state; s: that of the connected member, which may be older',
+            meaning:
+              'the value l (linearizable) reads the current state; s (serializable) may read an older state of the member',
           },
         ],
         run: members('list'),
       },
-      { name: 'promote', usage: '<memberID>', summary: 'Gives a learner a vote', run: members('promote') },
+      {
+        name: 'promote',
+        usage: '<memberID>',
+        summary: 'Promotes a learner to a voting member',
+        run: members('promote'),
+      },
     ],
   },
   {
@@ -83,7 +96,7 @@ export const clusterCommands: readonly Command[] = [
     group,
     sharedFlags: [cluster],
     commands: [
-      { name: 'health', summary: 'Checks that the endpoints can read through the log', run: endpoints('health') },
+      { name: 'health', summary: 'Checks that each endpoint can serve a linearizable read', run: endpoints('health') },
       {
         name: 'status',
         summary: 'Prints version, size, role and log position of the endpoints',
@@ -112,7 +125,11 @@ export const clusterCommands: readonly Command[] = [
     group,
     flags: [
       cluster,
-      { name: 'data-dir', kind: 'string', meaning: 'defragments this directory of a stopped member instead' },
+      {
+        name: 'data-dir',
+        kind: 'string',
+        meaning: 'defragments this data directory of a stopped member instead of the endpoints',
+      },
     ],
     run: (invocation) =>
       (invocation.flags.text('data-dir') === '' ? maintenance('defrag') : offline('defrag'))(invocation),
@@ -151,11 +168,11 @@ export const clusterCommands: readonly Command[] = [
       {
         name: 'validate',
         usage: '<TARGET_VERSION>',
-        summary: 'Checks that it is possible',
+        summary: 'Checks that a downgrade to this version is possible',
         run: downgrade('validate'),
       },
       { name: 'enable', usage: '<TARGET_VERSION>', summary: 'Begins the downgrade', run: downgrade('enable') },
-      { name: 'cancel', summary: 'Ends the downgrade', run: downgrade('cancel') },
+      { name: 'cancel', summary: 'Cancels the downgrade', run: downgrade('cancel') },
     ],
   },
 ];

@@ -5,18 +5,22 @@ import { destinationFlags } from './tools.ts';
 
 const group = 'Commands that only Quorate has';
 
-const dryRun: Flag = { name: 'dry-run', kind: 'bool', meaning: 'only tells what would be written' };
+const dryRun: Flag = {
+  name: 'dry-run',
+  kind: 'bool',
+  meaning: 'prints what the command would write, and writes nothing',
+};
 const revision: Flag = { name: 'rev', kind: 'int', meaning: 'reads the keys as they were at this revision' };
 const separator: Flag = {
   name: 'separator',
   kind: 'string',
   default: '/',
-  meaning: 'what separates the parts of a key',
+  meaning: 'the text that separates the parts of a key',
 };
 const destination: Flag = {
   name: 'dest-endpoints',
   kind: 'string',
-  meaning: 'the client addresses of the other cluster, if it is another one',
+  meaning: 'the client addresses of the destination, if the destination is another cluster',
 };
 
 type Run = (invocation: Invocation) => Promise<void>;
@@ -30,7 +34,7 @@ export const extraCommands: readonly Command[] = [
   {
     name: 'doctor',
     usage: '[data directory or file]...',
-    summary: 'Examines the cluster, and prints each problem with the command that mends it',
+    summary: 'Examines the cluster, and prints each problem with the command that fixes it',
     description: `Examines all members that the endpoints know: quorum, lag, hashes, alarms, space, largest prefixes, disk latency, certificates
 and versions. It changes nothing. The exit code is 0 without a problem, 6 with warnings, and 7 with critical findings.
 
@@ -46,9 +50,9 @@ with the output of "quorate utl inspect -w json" for them.`,
   {
     name: 'ls',
     usage: '[prefix]',
-    summary: 'Prints keys as a tree with counts',
+    summary: 'Prints keys as a tree, with the number of keys below each prefix',
     group,
-    flags: [separator, { name: 'depth', kind: 'int', default: '2', meaning: 'the number of levels' }],
+    flags: [separator, { name: 'depth', kind: 'int', default: '2', meaning: 'the number of tree levels to print' }],
     run: async (invocation) => (await import('../run/ls.ts')).ls(invocation),
   },
   {
@@ -72,7 +76,7 @@ with the output of "quorate utl inspect -w json" for them.`,
   {
     name: 'export',
     usage: '[prefix]',
-    summary: 'Writes keys as JSON Lines or YAML, which import reads',
+    summary: 'Writes keys as JSON Lines or YAML, which the command "import" can read',
     group,
     flags: [...exportFlags, revision],
     run: async (invocation) => (await import('../run/transfer.ts')).exportKeys(invocation),
@@ -80,22 +84,22 @@ with the output of "quorate utl inspect -w json" for them.`,
   {
     name: 'import',
     usage: '[file]',
-    summary: 'Writes the keys of a file: an export, also of etcdctl or Consul, JSON, YAML or .env',
+    summary: 'Imports keys from a file: an export of Quorate, etcdctl or Consul, or a JSON, YAML or .env file',
     group,
     flags: [
       dryRun,
-      { name: 'prefix', kind: 'string', meaning: 'is put before each key, for example config/' },
+      { name: 'prefix', kind: 'string', meaning: 'a prefix to add to each key, for example config/' },
       {
         name: 'original-leases',
         kind: 'bool',
         meaning:
-          'attaches keys to the leases that the file names, if these are alive; only for a file from this cluster',
+          'attaches keys to the leases that the file names, if these leases still exist; use it only for a file from this cluster',
       },
       {
         name: 'kind',
         kind: 'string',
         choices: ['export', 'etcdctl', 'consul', 'tree', 'env'],
-        meaning: 'export, etcdctl, consul, tree or env; by default the content tells it',
+        meaning: 'the kind of the file: export, etcdctl, consul, tree or env; by default detected from the content',
       },
     ],
     run: async (invocation) => (await import('../run/transfer.ts')).importKeys(invocation),
@@ -107,7 +111,11 @@ with the output of "quorate utl inspect -w json" for them.`,
     group,
     flags: [
       dryRun,
-      { name: 'leases', kind: 'bool', meaning: 'gives the copies new leases with the TTL of the source' },
+      {
+        name: 'leases',
+        kind: 'bool',
+        meaning: 'attaches the copies to new leases with the TTL of the original leases',
+      },
       revision,
       destination,
       ...destinationFlags,
@@ -117,14 +125,14 @@ with the output of "quorate utl inspect -w json" for them.`,
   {
     name: 'diff',
     usage: '<prefix> [other prefix]',
-    summary: 'Compares keys with those at another revision, prefix or cluster',
+    summary: 'Compares keys with the keys at another revision, under another prefix or in another cluster',
     description: `Compares the keys with a prefix, at --rev or now, with those at the other side: at --dest-rev, below another prefix or in
 another cluster. The exit code is 1 if a value or an expiry differs, and 2 or more after an error.`,
     failureCode: 2,
     group,
     flags: [
       revision,
-      { name: 'dest-rev', kind: 'int', meaning: 'the revision of the other side' },
+      { name: 'dest-rev', kind: 'int', meaning: 'the revision at which the destination keys are read' },
       destination,
       ...destinationFlags,
     ],

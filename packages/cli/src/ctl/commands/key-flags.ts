@@ -13,12 +13,17 @@ const fromKey = flag('from-key', 'bool', 'selects the key and all keys after it,
 const prevKv = flag('prev-kv', 'bool', 'also prints the keys and values as they were before');
 
 export const getFlags: readonly Flag[] = [
-  flag('consistency', 'string', 'l: the current state; s: that of the connected member, which may be older', {
-    default: 'l',
-    choices: ['l', 's'],
-  }),
+  flag(
+    'consistency',
+    'string',
+    'the value l (linearizable) reads the current state; s (serializable) may read an older state of the member',
+    {
+      default: 'l',
+      choices: ['l', 's'],
+    },
+  ),
   flag('order', 'string', 'the order of the keys: ASCEND or DESCEND', { choices: ['ASCEND', 'DESCEND'] }),
-  flag('sort-by', 'string', 'what the order follows: CREATE, KEY, MODIFY, VALUE or VERSION', {
+  flag('sort-by', 'string', 'the field to sort by: CREATE, KEY, MODIFY, VALUE or VERSION', {
     choices: ['CREATE', 'KEY', 'MODIFY', 'VALUE', 'VERSION'],
   }),
   flag('limit', 'int', 'the maximum number of keys'),
@@ -26,17 +31,19 @@ export const getFlags: readonly Flag[] = [
   fromKey,
   flag('rev', 'int', 'reads the state at this revision'),
   flag('keys-only', 'bool', 'prints no values'),
-  flag('count-only', 'bool', 'prints only the number of keys, in the format "fields"'),
-  flag('print-value-only', 'bool', 'prints no keys, in the format "simple"'),
-  flag('min-create-rev', 'int', 'the smallest revision that created a key'),
-  flag('max-create-rev', 'int', 'the largest revision that created a key'),
-  flag('min-mod-rev', 'int', 'the smallest revision of the last change'),
-  flag('max-mod-rev', 'int', 'the largest revision of the last change'),
+  flag('count-only', 'bool', 'prints only the number of keys; needs --write-out=fields'),
+  flag('print-value-only', 'bool', 'prints only the values; needs --write-out=simple'),
+  flag('min-create-rev', 'int', 'selects only keys that were created at or after this revision'),
+  flag('max-create-rev', 'int', 'selects only keys that were created at or before this revision'),
+  flag('min-mod-rev', 'int', 'selects only keys that were last changed at or after this revision'),
+  flag('max-mod-rev', 'int', 'selects only keys that were last changed at or before this revision'),
   flag('stream', 'bool', 'reads the keys as a stream, for very large results'),
 ];
 
 export const putFlags: readonly Flag[] = [
-  flag('lease', 'string', 'the id of a lease, in hexadecimal digits; the key expires with it', { default: '0' }),
+  flag('lease', 'string', 'the id of a lease, in hexadecimal digits; the key is deleted when this lease expires', {
+    default: '0',
+  }),
   prevKv,
   flag('ignore-value', 'bool', 'keeps the value of the key'),
   flag('ignore-lease', 'bool', 'keeps the lease of the key'),
@@ -46,7 +53,11 @@ export const delFlags: readonly Flag[] = [
   flag('prefix', 'bool', 'selects all keys that begin with the key'),
   prevKv,
   fromKey,
-  flag('range', 'bool', 'deletes a range at once, without two seconds to change your mind'),
+  flag(
+    'range',
+    'bool',
+    'deletes a range at once; without this flag, the command first warns and waits for two seconds',
+  ),
 ];
 
 export const watchFlags: readonly Flag[] = [
@@ -54,5 +65,9 @@ export const watchFlags: readonly Flag[] = [
   flag('prefix', 'bool', 'selects all keys that begin with the key'),
   flag('rev', 'int', 'begins with the changes of this revision'),
   prevKv,
-  flag('progress-notify', 'bool', 'also prints when the server confirms that there are no further changes'),
+  flag(
+    'progress-notify',
+    'bool',
+    'also prints progress notifications, in which the server confirms that it has sent all changes',
+  ),
 ];

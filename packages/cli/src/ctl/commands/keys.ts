@@ -58,7 +58,9 @@ the comparisons, the requests if all of them are true, and the requests if one i
 A comparison has one of the targets value, create, mod, version and lease, and one of the operators =, !=, < and >.
 Requests are get, put and del with their arguments and flags.`,
     group,
-    flags: [flag('interactive', 'bool', 'says which part it reads', { short: 'i' })],
+    flags: [
+      flag('interactive', 'bool', 'prints a prompt before it reads each part of the transaction', { short: 'i' }),
+    ],
     run: async (invocation) => (await import('../run/transaction.ts')).transaction(invocation),
   },
   {
@@ -66,7 +68,7 @@ Requests are get, put and del with their arguments and flags.`,
     usage: '[options] <revision>',
     summary: 'Removes the history before a revision',
     group,
-    flags: [flag('physical', 'bool', 'waits until the member has removed it from its database')],
+    flags: [flag('physical', 'bool', 'waits until the member has removed the old revisions from its database')],
     run: keys('compaction'),
   },
   {
@@ -84,7 +86,7 @@ It finds the change in the variables ETCD_WATCH_REVISION, ETCD_WATCH_EVENT_TYPE,
     summary: 'Grants, renews and revokes leases',
     group,
     commands: [
-      { name: 'grant', usage: '<ttl>', summary: 'Grants a lease of some seconds', run: lease('grant') },
+      { name: 'grant', usage: '<ttl>', summary: 'Grants a lease with a time to live in seconds', run: lease('grant') },
       { name: 'revoke', usage: '<leaseID>', summary: 'Revokes a lease and deletes its keys', run: lease('revoke') },
       {
         name: 'timetolive',
@@ -97,7 +99,7 @@ It finds the change in the variables ETCD_WATCH_REVISION, ETCD_WATCH_EVENT_TYPE,
       {
         name: 'keep-alive',
         usage: '[options] <leaseID>',
-        summary: 'Renews a lease until it is interrupted',
+        summary: 'Renews a lease until you stop the command',
         flags: [flag('once', 'bool', 'renews the lease once')],
         run: lease('keepAlive'),
       },

@@ -28,7 +28,7 @@ const checkFlags = (prefix: string): readonly Flag[] => [
     name: 'prefix',
     kind: 'string',
     default: prefix,
-    meaning: 'the prefix of the written keys; it must have none before',
+    meaning: 'the prefix of the keys that the check writes; no existing key may have this prefix',
   },
   { name: 'auto-compact', kind: 'bool', meaning: 'removes the history of the keys afterwards' },
   { name: 'auto-defrag', kind: 'bool', meaning: 'defragments the endpoints afterwards' },
@@ -36,14 +36,14 @@ const checkFlags = (prefix: string): readonly Flag[] => [
 
 /** How to connect to a second cluster. */
 export const destinationFlags: readonly Flag[] = [
-  { name: 'dest-cert', kind: 'string', meaning: 'the file with the certificate for the destination' },
-  { name: 'dest-key', kind: 'string', meaning: 'the file with the key for the destination' },
-  { name: 'dest-cacert', kind: 'string', meaning: 'the file with the authorities of the destination' },
+  { name: 'dest-cert', kind: 'string', meaning: 'the file with the client certificate for the destination' },
+  { name: 'dest-key', kind: 'string', meaning: 'the file with the client key for the destination' },
+  { name: 'dest-cacert', kind: 'string', meaning: 'the file with the CA certificates that verify the destination' },
   {
     name: 'dest-insecure-transport',
     kind: 'bool',
     default: 'true',
-    meaning: 'connects to the destination without TLS, unless it begins with https',
+    meaning: 'connects to the destination without TLS, unless its address begins with https',
   },
   { name: 'dest-user', kind: 'string', meaning: 'name[:password] of the user at the destination' },
   { name: 'dest-password', kind: 'string', meaning: 'the password at the destination' },
@@ -55,27 +55,34 @@ export const toolCommands: readonly Command[] = [
   {
     name: 'lock',
     usage: '<lockname> [exec-command arg1 arg2 ...]',
-    summary: 'Takes a lock, and runs a command with it',
+    summary: 'Acquires a lock, and runs a command while holding the lock',
     description: `Takes a lock. Without a command it holds the lock until it is interrupted. A command finds the key of the lock in ETCD_LOCK_KEY
 and a number that grows with each holder in ETCD_LOCK_REV. The exit code is that of the command.`,
     group: concurrency,
     flags: [
-      { name: 'ttl', kind: 'int', default: '10', meaning: 'the seconds after which a lost client loses the lock' },
+      {
+        name: 'ttl',
+        kind: 'int',
+        default: '10',
+        meaning: 'the seconds after which the lock is released if this client stops responding',
+      },
     ],
     run: ownership('lock'),
   },
   {
     name: 'elect',
     usage: '<election-name> [proposal]',
-    summary: 'Takes part in an election, or watches it',
+    summary: 'Takes part in an election, or observes the election',
     group: concurrency,
-    flags: [{ name: 'listen', short: 'l', kind: 'bool', meaning: 'prints the leaders and is no candidate' }],
+    flags: [
+      { name: 'listen', short: 'l', kind: 'bool', meaning: 'prints each new leader, without becoming a candidate' },
+    ],
     run: ownership('elect'),
   },
   {
     name: 'make-mirror',
     usage: '[options] <destination>',
-    summary: 'Copies keys to another cluster, and then all changes',
+    summary: 'Copies keys to another cluster, and then keeps copying their changes',
     group: utility,
     flags: [
       { name: 'prefix', kind: 'string', meaning: 'copies the keys that begin with this text' },
@@ -84,9 +91,13 @@ and a number that grows with each holder in ETCD_LOCK_REV. The exit code is that
         name: 'max-txn-ops',
         kind: 'uint',
         default: '128',
-        meaning: 'the largest transaction that the destination accepts',
+        meaning: 'the largest number of operations in a transaction that the destination accepts',
       },
-      { name: 'dest-prefix', kind: 'string', meaning: 'replaces the prefix of the keys' },
+      {
+        name: 'dest-prefix',
+        kind: 'string',
+        meaning: 'replaces the prefix of the keys with this text at the destination',
+      },
       { name: 'no-dest-prefix', kind: 'bool', meaning: 'removes the prefix of the keys' },
       ...destinationFlags,
     ],
@@ -117,7 +128,7 @@ and a number that grows with each holder in ETCD_LOCK_REV. The exit code is that
   helpCommand(utility),
   {
     name: 'options',
-    summary: 'Prints the flags of all commands',
+    summary: 'Prints the flags that all commands share',
     group: utility,
     run: async (invocation) => (await import('../run/utility.ts')).options(invocation),
   },

@@ -38,7 +38,7 @@ export class StateComparison {
     const counter = (outcome: string) =>
       context.metrics.counter(
         'replica_state_comparisons_total',
-        'Comparisons of the state with those of the other nodes.',
+        'Comparisons of the state of this node with the states of the other nodes.',
         { outcome },
       );
     this.outcomes = { equal: counter('equal'), undecided: counter('undecided') };

@@ -132,7 +132,8 @@ export class ClusterInstance {
   private exportMetric(): void {
     const { id } = this.current;
     if (id === undefined) return;
-    const help = 'It is 1 for the random id that tells this cluster from others with the same cluster id.';
+    const help =
+      'Always 1. The label has the instance id, a random id that tells apart clusters with the same cluster id.';
     this.deps.metrics.gauge('quorate_cluster_instance', help, { instance: id }).set(1);
   }
 }

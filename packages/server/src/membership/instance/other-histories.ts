@@ -52,7 +52,8 @@ export class OtherHistories {
   }
 
   private export(members: readonly OtherMember[], value: number): void {
-    const help = 'It is 1 for each peer with the same cluster id and another history.';
+    const help =
+      '1 for each peer that has the same cluster id but a different instance id, and so a different history.';
     for (const { url, instance } of members) {
       const labels = { peer_url: url, instance: instance.id ?? '' };
       this.deps.metrics.gauge('quorate_cluster_other_instance', help, labels).set(value);
