@@ -6,10 +6,10 @@ import os from 'node:os';
 import path from 'node:path';
 import { after, test } from 'node:test';
 import { hasCode, utf8FromBytes, utf8ToBytes } from '@quorate/base';
+import { NodeRandom } from '@quorate/base/node';
 import { freePort } from '@quorate/base/testing';
 import { locksOf } from './lock/proc-locks.ts';
 import { NodeDisk } from './node-disk.ts';
-import { NodeRandom } from '@quorate/base/node';
 
 const root = fs.mkdtempSync(path.join(os.tmpdir(), 'quorate-disk-'));
 after(() => fs.rmSync(root, { recursive: true, force: true }));

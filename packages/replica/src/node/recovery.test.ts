@@ -215,7 +215,11 @@ test('a recovery from a directory that is older than the machine, or has no data
 test('a wrong state that a power loss brings back after a repair is replaced again', async (t) => {
   const { start, pathOf } = await listCluster(t, 3);
   const machine = new DurableList();
-  const [first, , third] = await Promise.all([start(1, { machine: new DurableList() }), start(2, { machine: new DurableList() }), start(3, { machine })]);
+  const [first, , third] = await Promise.all([
+    start(1, { machine: new DurableList() }),
+    start(2, { machine: new DurableList() }),
+    start(3, { machine }),
+  ]);
   for (const command of ['a', 'b']) await third.propose(command);
   await third.stop();
   const before = machine.storedPosition();
