@@ -1,36 +1,35 @@
 // Runs .ci/run with stubs in place of all programs that it starts.
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { fileURLToPath } from 'node:url';
+import { scratchDir } from '@quorate/harness';
 
 const skip = process.platform === 'win32';
 
-/** @param {Record<string, string>} stubs the shell code of programs by their names */
+const installed = 'etcd etcdctl chromium-headless-shell curl openssl strace perl python3 flock script go node';
+
+/** @param {Record<string, string | undefined>} stubs the shell code of programs by their names; undefined if missing */
 function runCi(stubs) {
-  const folder = mkdtempSync(join(tmpdir(), 'quorate-ci-'));
-  try {
-    const programs = {
-      dirname: 'echo .',
-      etcd: '',
-      'chromium-headless-shell': '',
-      go: '',
-      node: '',
-      nice: 'shift 2; exec "$@"',
-      npm: 'echo "$@"',
-      date: 'echo 0',
-      ...stubs,
-    };
-    for (const [name, code] of Object.entries(programs))
-      writeFileSync(join(folder, name), `#!/bin/sh\n${code}\n`, { mode: 0o755 });
-    const script = fileURLToPath(new URL('../.ci/run', import.meta.url));
-    return spawnSync('/bin/sh', [script], { cwd: folder, env: { PATH: folder }, encoding: 'utf8' });
-  } finally {
-    rmSync(folder, { recursive: true });
-  }
+  const folder = scratchDir('ci');
+  const programs = {
+    dirname: 'echo .',
+    ...Object.fromEntries(installed.split(' ').map((name) => [name, ''])),
+    nice: 'shift 2; exec "$@"',
+    npm: 'echo "$@"',
+    date: 'echo 0',
+    ...stubs,
+  };
+  for (const [name, code] of Object.entries(programs))
+    if (code !== undefined) writeFileSync(join(folder, name), `#!/bin/sh\n${code}\n`, { mode: 0o755 });
+  const script = fileURLToPath(new URL('../.ci/run', import.meta.url));
+  return spawnSync('/bin/sh', [script], {
+    cwd: folder,
+    env: { PATH: folder, POLICY_RC: join(folder, 'date') },
+    encoding: 'utf8',
+  });
 }
 
 test('CI runs the same checks on a slow machine', { skip }, () => {
@@ -41,9 +40,17 @@ test('CI runs the same checks on a slow machine', { skip }, () => {
 });
 
 test("CI fails when etcd's tests cannot be built", { skip }, () => {
-  assert.equal(runCi({ node: 'case $1 in *build-go.mjs) exit 7 ;; esac' }).status, 7);
+  assert.equal(runCi({ node: 'case $* in *e2e.test*) exit 7 ;; esac' }).status, 7);
 });
 
 test('CI fails when a random test fails', { skip }, () => {
   assert.equal(runCi({ node: 'case $* in *--replica*) exit 7 ;; esac' }).status, 7);
+});
+
+test('CI installs missing programs and builds etcd before the tests, or fails', { skip }, () => {
+  const lacking = { etcd: undefined, go: undefined, 'apt-get': 'echo "$@" >&2', micromamba: 'echo "$@"' };
+  const { stdout, stderr } = runCi({ ...lacking, node: 'echo "$@"' });
+  assert.match(stderr, /^install .* etcd-server$/m);
+  assert.match(stdout, /^create .*\n.*build-go.mjs etcd37 .*\ntest\n/);
+  for (const name of ['apt-get', 'micromamba']) assert.equal(runCi({ ...lacking, [name]: 'exit 7' }).status, 7);
 });

@@ -6,6 +6,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
 import { fileURLToPath } from 'node:url';
+import { programOnPath, skipWithout } from '@quorate/harness';
 import { parse } from 'yaml';
 
 const deploy = fileURLToPath(new URL('../deploy', import.meta.url));
@@ -40,7 +41,7 @@ test('one service of the compose file builds the image', () => {
 });
 
 test('a renewal of the certificate keeps the authority', {
-  skip: spawnSync('openssl', ['version']).status !== 0,
+  skip: skipWithout(programOnPath('openssl')),
 }, () => {
   const make = () => spawnSync('sh', [join(deploy, 'kubernetes', 'make-certificates.sh'), folder]).status;
   const read = (/** @type {string} */ name) => new X509Certificate(readFileSync(join(folder, name)));

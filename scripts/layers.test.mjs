@@ -100,7 +100,8 @@ export function violations(packageName, fileName, text, table = layers) {
     }
     const target = nameOfPackage(specifier);
     if (target === undefined || target === packageName) continue;
-    if (!layer.imports.includes(target) && !isTest(fileName)) found.push(`${specifier} is not allowed by layers.json`);
+    const isFree = isTest(fileName) || (isOfTests && target === 'harness');
+    if (!layer.imports.includes(target) && !isFree) found.push(`${specifier} is not allowed by layers.json`);
     const isForTests = isOfTests && specifier.endsWith('/testing');
     if (
       !isForTests &&

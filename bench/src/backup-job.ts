@@ -1,10 +1,7 @@
 import assert from 'node:assert/strict';
-import { type ChildProcess, execFileSync, spawn } from 'node:child_process';
-import { once } from 'node:events';
-import { closeSync, openSync, readFileSync } from 'node:fs';
-import { setTimeout } from 'node:timers/promises';
+import { type ChildProcess, execFileSync } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
-import { freePorts } from '@quorate/base/testing';
+import { Child, freePort, waitUntil } from '@quorate/harness';
 import type { BackupTarget } from './backup-target.ts';
 import { readUsage, type Usage } from './process-usage.ts';
 
@@ -46,41 +43,33 @@ export function killAtExit(child: ChildProcess): void {
 
 /** A process of `quorate backup run`. */
 export class BackupJob {
-  private readonly child: ChildProcess;
+  private readonly child: Child;
   private readonly port: number;
-  private readonly logFile: string;
 
-  private constructor(child: ChildProcess, port: number, logFile: string) {
+  private constructor(child: Child, port: number) {
     this.child = child;
     this.port = port;
-    this.logFile = logFile;
   }
 
   static async start(target: BackupTarget, options: JobOptions): Promise<BackupJob> {
     const { endpoint, logFile, flags = [], program = { command: quorateCommand, args: [] } } = options;
-    const [port = 0] = await freePorts(1);
+    const port = await freePort();
     const args = [`--endpoints=${endpoint}`, `--to=${target.location}`, `--listen-metrics=127.0.0.1:${port}`, ...flags];
-    const log = openSync(logFile, 'a');
-    const child = spawn(program.command, [...program.args, 'backup', 'run', ...args], {
-      env: target.env,
-      stdio: ['ignore', log, log],
-    });
-    closeSync(log);
-    killAtExit(child);
-    return new BackupJob(child, port, logFile);
+    const words = [...program.args, 'backup', 'run', ...args];
+    return new BackupJob(new Child(program.command, words, { env: target.env, isEnvComplete: true, logFile }), port);
   }
 
   /** The exit code or the signal that has ended the job; undefined while it runs. */
   get exit(): number | string | undefined {
-    return this.child.exitCode ?? this.child.signalCode ?? undefined;
+    return this.child.exit;
   }
 
   get log(): string {
-    return readFileSync(this.logFile, 'utf8');
+    return this.child.log;
   }
 
   usage(): Usage {
-    return readUsage(this.child.pid as number);
+    return readUsage(this.child.pid);
   }
 
   /** Returns undefined if the job does not respond. */
@@ -96,12 +85,16 @@ export class BackupJob {
 
   /** Waits until the job reports a health that `isExpected` accepts. @throws Error if the job ends first */
   async waitFor(what: string, isExpected: (health: JobHealth) => boolean, timeoutMs = 120_000): Promise<JobHealth> {
-    for (const endMs = performance.now() + timeoutMs; ; await setTimeout(healthIntervalMs)) {
-      if (this.exit !== undefined) this.fail(`has ended before ${what}`);
-      const health = await this.health();
-      if (health !== undefined && isExpected(health)) return health;
-      if (performance.now() > endMs) this.fail(`reports ${JSON.stringify(health)} instead of ${what}`);
-    }
+    let health: JobHealth | undefined;
+    const isReached = async (): Promise<boolean> => {
+      if (this.exit !== undefined) throw new Error('the job has ended');
+      health = await this.health();
+      return health !== undefined && isExpected(health);
+    };
+    await waitUntil(what, timeoutMs, isReached, healthIntervalMs).catch((error: Error) =>
+      this.fail(`reports ${JSON.stringify(health)} instead of ${what} (${error.message})`),
+    );
+    return health as JobHealth;
   }
 
   whenSaved(revision: number, timeoutMs?: number): Promise<JobHealth> {
@@ -109,18 +102,18 @@ export class BackupJob {
   }
 
   signal(signal: NodeJS.Signals): void {
-    this.child.kill(signal);
+    this.child.signal(signal);
   }
 
   /** @throws Error unless the job ends with the exit code 0 */
   async stop(): Promise<void> {
-    if (!this.child.kill('SIGTERM')) this.fail('has ended before SIGTERM');
-    const [code, signal] = await once(this.child, 'exit', { signal: AbortSignal.timeout(stopTimeoutMs) });
-    if (code !== 0) this.fail(`ends with ${code ?? signal} after SIGTERM`);
+    if (this.exit !== undefined) this.fail('has ended before SIGTERM');
+    const exit = await this.child.stop('SIGTERM', stopTimeoutMs);
+    if (exit !== 0) this.fail(`ends with ${exit} after SIGTERM`);
   }
 
   async kill(): Promise<void> {
-    if (this.child.kill('SIGKILL')) await once(this.child, 'exit');
+    await this.child.stop('SIGKILL');
   }
 
   private fail(problem: string): never {

@@ -1,4 +1,4 @@
-import { spawn } from 'node:child_process';
+import { run } from '@quorate/harness';
 
 const timeoutMs = 300_000;
 
@@ -6,23 +6,8 @@ const timeoutMs = 300_000;
  * Runs a load generator and returns what it printed.
  * @throws Error when it fails or does not end in time
  */
-export function runProgram(command: string, args: readonly string[]): Promise<string> {
-  return new Promise((resolve, reject) => {
-    const child = spawn(command, args, {
-      stdio: ['ignore', 'pipe', 'pipe'],
-      timeout: timeoutMs,
-      killSignal: 'SIGKILL',
-    });
-    let output = '';
-    const append = (chunk: Buffer): void => {
-      output += chunk;
-    };
-    child.stdout.on('data', append);
-    child.stderr.on('data', append);
-    child.once('error', reject);
-    child.once('close', (code, signal) => {
-      if (code === 0) resolve(output);
-      else reject(new Error(`${command} ended with ${code ?? signal}\n${output.slice(-2000)}`));
-    });
-  });
+export async function runProgram(command: string, args: readonly string[]): Promise<string> {
+  const { stdout, stderr, exit } = await run(command, args, { timeoutMs });
+  if (exit !== 0) throw new Error(`${command} ended with ${exit}\n${`${stdout}${stderr}`.slice(-2000)}`);
+  return `${stdout}${stderr}`;
 }

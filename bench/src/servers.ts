@@ -1,24 +1,28 @@
-import { type ChildProcess, spawn, spawnSync } from 'node:child_process';
-import { closeSync, existsSync, mkdtempSync, openSync, readFileSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { dirname, join } from 'node:path';
+import { spawnSync } from 'node:child_process';
+import { readFileSync } from 'node:fs';
+import { dirname } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { freePort } from '@quorate/base/testing';
+import {
+  freePort,
+  launch,
+  type MemberOptions,
+  prepareCluster,
+  removeScratchDir,
+  serverProgram,
+} from '@quorate/harness';
 import { readUsage, type Usage } from './process-usage.ts';
-
-const root = dirname(dirname(dirname(fileURLToPath(import.meta.url))));
 
 /** The floor is the minimal program in `floor/`. */
 export type ServerKind = 'etcd' | 'quorate' | 'floor';
 
-const builtEtcd = join(root, 'conformance', '.bin', 'etcd37');
+const builtEtcd = serverProgram('etcd37');
 /** The etcd that the conformance suites have built, or else the one on the PATH. */
-export const etcdCommand = existsSync(builtEtcd) ? builtEtcd : 'etcd';
+export const etcdCommand = builtEtcd.found ? builtEtcd.command : 'etcd';
 
-const commands: Record<ServerKind, readonly [string, ...string[]]> = {
-  etcd: [etcdCommand],
-  quorate: [join(root, 'bin', 'quorate')],
-  floor: [process.execPath, join(root, 'bench', 'dist', 'floor', 'main.js')],
+const programs = {
+  etcd: { command: etcdCommand },
+  quorate: {},
+  floor: { command: process.execPath, commandArgs: [fileURLToPath(new URL('floor/main.js', import.meta.url))] },
 };
 
 /** A running server with its own data directory. */
@@ -54,14 +58,14 @@ export interface ServerOptions {
 
 /** Starts a cluster of one member. */
 export async function startServer(kind: ServerKind, options: ServerOptions): Promise<Server> {
-  return launch(kind, makeDirectory(kind), { name: 'default', peer: await freePort(), ...options });
+  return start(kind, (await prepare(kind, 1, options))[0] as MemberOptions);
 }
 
 /** Starts a member on the data directory that `restore` creates. */
 export async function startRestored(kind: ServerKind, restore: (dataDir: string) => Promise<void>): Promise<Server> {
-  const directory = makeDirectory(kind);
-  await restore(`${directory}/data`);
-  return launch(kind, directory, { name: 'default', peer: await freePort(), isSecure: false });
+  const member = (await prepare(kind, 1, { isSecure: false }))[0] as MemberOptions;
+  await restore(member.dataDir);
+  return start(kind, member);
 }
 
 /** The members of a cluster on this machine, the leader first. */
@@ -72,12 +76,7 @@ export interface ServerCluster {
 
 /** Starts a cluster of `size` members. */
 export async function startCluster(kind: ServerKind, size: number, options: ServerOptions): Promise<ServerCluster> {
-  const scheme = options.isSecure ? 'https' : 'http';
-  const peers = await Promise.all(Array.from({ length: size }, freePort));
-  const cluster = peers.map((port, i) => `m${i}=${scheme}://127.0.0.1:${port}`).join(',');
-  const members = await Promise.all(
-    peers.map((peer, i) => launch(kind, makeDirectory(kind), { name: `m${i}`, peer, cluster, ...options })),
-  );
+  const members = await Promise.all((await prepare(kind, size, options)).map((member) => start(kind, member)));
   const leads = await Promise.all(members.map((member) => isLeader(member.metricsUrl)));
   const ordered = [...members].sort((a, b) => Number(leads[members.indexOf(b)]) - Number(leads[members.indexOf(a)]));
   return {
@@ -92,96 +91,45 @@ async function isLeader(url: string): Promise<boolean> {
   return /^etcd_server_is_leader 1$/m.test(await (await fetch(`${url}/metrics`)).text());
 }
 
-const makeDirectory = (kind: ServerKind): string => mkdtempSync(join(tmpdir(), `quorate-bench-${kind}-`));
-
-interface MemberAddress extends ServerOptions {
-  readonly name: string;
-  /** The port for the other members. */
-  readonly peer: number;
-  /** The initial cluster; undefined for a single member. */
-  readonly cluster?: string;
+function prepare(kind: ServerKind, size: number, { isSecure }: ServerOptions): Promise<MemberOptions[]> {
+  const scheme = isSecure ? 'https' : 'http';
+  const kinds = new Array(size).fill(kind === 'etcd' ? 'etcd37' : 'quorate');
+  return prepareCluster(kinds, { ...programs[kind], clientScheme: scheme, peerScheme: scheme });
 }
 
-async function launch(kind: ServerKind, directory: string, address: MemberAddress): Promise<Server> {
-  const client = await freePort();
-  const { isSecure } = address;
-  const scheme = isSecure ? 'https' : 'http';
-  const clientUrl = `${scheme}://127.0.0.1:${client}`;
-  const peerUrl = `${scheme}://127.0.0.1:${address.peer}`;
-  const metricsUrl = isSecure ? `http://127.0.0.1:${await freePort()}` : clientUrl;
-  const flags = [
-    `--name=${address.name}`,
-    `--data-dir=${directory}/data`,
-    `--listen-client-urls=${clientUrl}`,
-    `--advertise-client-urls=${clientUrl}`,
-    `--listen-peer-urls=${peerUrl}`,
-    `--initial-advertise-peer-urls=${peerUrl}`,
-    `--initial-cluster=${address.cluster ?? `${address.name}=${peerUrl}`}`,
-    '--quota-backend-bytes=8589934592',
-    '--log-level=warn',
-    ...(isSecure ? ['--auto-tls', '--peer-auto-tls', `--listen-metrics-urls=${metricsUrl}`] : []),
-  ];
-  const log = openSync(`${directory}/log`, 'a');
-  const [command, ...words] = commands[kind];
+async function start(kind: ServerKind, member: MemberOptions): Promise<Server> {
+  const isSecure = member.clientScheme === 'https';
+  const directory = dirname(member.dataDir);
+  // Each start has a new port, so that no client of the previous process connects.
+  const port = await freePort();
+  const metricsUrl = `http://127.0.0.1:${isSecure ? await freePort() : port}`;
+  const tlsArgs = isSecure ? ['--auto-tls', '--peer-auto-tls', `--listen-metrics-urls=${metricsUrl}`] : [];
   const startedAt = performance.now();
-  const child = spawn(command, [...words, ...flags], { stdio: ['ignore', log, log] });
-  closeSync(log);
-  let failure: string | undefined;
-  child.once('exit', (code, signal) => {
-    failure = `exited with ${code ?? signal}`;
+  const server = await launch({
+    ...member,
+    clientPort: port,
+    extraArgs: ['--quota-backend-bytes=8589934592', '--log-level=warn', ...tlsArgs],
+    logFile: `${directory}/log`,
+    healthUrl: metricsUrl,
+    startTimeoutMs: 300_000,
+    pollMs: 5,
   });
-  child.once('error', (error) => {
-    failure = error.message;
-  });
-  await waitUntilServing(metricsUrl, () => {
-    if (failure !== undefined)
-      throw new Error(`${kind} ${failure}:\n${readFileSync(`${directory}/log`, 'utf8').slice(-2000)}`);
-  });
-  const startMs = performance.now() - startedAt;
   return {
     kind,
-    port: client,
-    url: clientUrl,
+    port,
+    url: server.clientUrl,
     metricsUrl,
-    authorityFile: isSecure ? `${directory}/data/fixtures/client/cert.pem` : undefined,
-    startMs,
-    usage: () => readUsage(child.pid as number),
-    residentBytes: () => residentBytes(child.pid as number),
+    authorityFile: isSecure ? `${member.dataDir}/fixtures/client/cert.pem` : undefined,
+    startMs: performance.now() - startedAt,
+    usage: () => readUsage(server.child.pid),
+    residentBytes: () => residentBytes(server.child.pid),
     restart: async (whileDown) => {
-      await stopProcess(child);
+      await server.stop();
       await whileDown?.();
-      return launch(kind, directory, address);
+      return start(kind, member);
     },
-    stop: async () => {
-      await stopProcess(child);
-      rmSync(directory, { recursive: true, force: true });
-    },
+    stop: () => server.stop().then(() => removeScratchDir(directory)),
   };
-}
-
-/** Waits until the health check succeeds. It includes a linearizable read. */
-async function waitUntilServing(url: string, checkAlive: () => void): Promise<void> {
-  const deadline = performance.now() + 300_000;
-  for (;;) {
-    checkAlive();
-    try {
-      const response = await fetch(`${url}/health`);
-      if (response.ok && (await response.text()).includes('true')) return;
-    } catch {
-      // The server is not listening yet.
-    }
-    if (performance.now() > deadline) throw new Error(`${url} does not serve`);
-    await new Promise((resolve) => setTimeout(resolve, 5));
-  }
-}
-
-async function stopProcess(child: ChildProcess): Promise<void> {
-  if (child.exitCode !== null || child.signalCode !== null) return;
-  const exited = new Promise((resolve) => child.once('exit', resolve));
-  child.kill('SIGTERM');
-  const killTimer = setTimeout(() => child.kill('SIGKILL'), 20_000);
-  await exited;
-  clearTimeout(killTimer);
 }
 
 function residentBytes(pid: number): number {

@@ -10,17 +10,17 @@ const programs = [
   { name: 'etcd37', package: 'go.etcd.io/etcd/server/v3' },
   { name: 'etcdctl37', package: 'go.etcd.io/etcd/etcdctl/v3' },
   { name: 'etcdutl37', package: 'go.etcd.io/etcd/etcdutl/v3' },
+  { name: 'etcd35', module: 'etcd35', package: 'go.etcd.io/etcd/server/v3' },
   { name: 'bbolt', package: 'go.etcd.io/bbolt/cmd/bbolt' },
   { name: 'filecheck', package: './filecheck' },
   { name: 'h2spec', package: 'github.com/summerwind/h2spec/cmd/h2spec' },
 ];
 
 /**
- * These programs are built only by name: for the suites `clients`, `backup`, `upstream` and `robustness`, and for
+ * These programs are built only by name: for the suites `clients`, `upstream` and `robustness`, and for
  * benchmarks. With `test` the tests of a package are built.
  */
 const optionalPrograms = [
-  { name: 'etcd35', module: 'etcd35', package: 'go.etcd.io/etcd/server/v3' },
   { name: 'etcd36', module: 'etcd36', package: 'go.etcd.io/etcd/server/v3' },
   { name: 'benchmark', module: 'benchmark', package: 'go.etcd.io/etcd/v3/tools/benchmark' },
   { name: 'e2e.test', module: 'upstream', package: 'go.etcd.io/etcd/tests/v3/e2e', test: true, tags: 'e2e' },

@@ -171,7 +171,7 @@ async function checkWith(client: Client, kind: ServerKind): Promise<Outcome> {
 async function runClient(client: Client, options: Options, report: Report): Promise<void> {
   const problem = await prepare(client);
   if (problem !== undefined) {
-    report.skip(`clients: ${client.name}`, problem);
+    report.missing(`clients: ${client.name}`, problem);
     return;
   }
   const expected = await checkWith(client, options.reference);

@@ -67,7 +67,7 @@ async function runSuites(options: Options, report: Report): Promise<void> {
     const suite = suites[name];
     if (suite === undefined) continue;
     if (!underTest.found) {
-      report.skip(`suite ${name}`, underTest.reason);
+      report.missing(`suite ${name}`, underTest.reason);
       continue;
     }
     try {

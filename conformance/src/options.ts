@@ -1,5 +1,5 @@
 import { parseArgs } from 'node:util';
-import { type ClientVersion, type ServerKind, serverKinds, type ToolVersion } from '@quorate/harness';
+import { type ClientVersion, etcdAt, type ServerKind, serverKinds, type ToolVersion } from '@quorate/harness';
 
 const suiteNames = [
   'etcdctl',
@@ -78,8 +78,8 @@ export const usage = `usage: node conformance/dist/main.js [options]
   --operations n           random operations of the gRPC suite (default 6000)
   --rounds n               rounds of the kill suite (default 20)
   --minutes n              duration of the chaos, partition, client and robustness suites; 0, the default, selects the quick form of all cluster suites
-  --open-with a,b          servers that must open the data directory after a kill (default etcd34,etcd37)
-  --mix-with a,b           other servers of the mixed suite (default etcd34,etcd37)
+  --open-with a,b          servers that must open the data directory after a kill (default etcd34,etcd35,etcd37)
+  --mix-with a,b           other servers of the mixed suite, also etcd36 and paths of any etcd (default etcd34,etcd35,etcd37)
   --previous path          bin/quorate of an earlier release, which the suites autopilot and backup upgrade from
   --verbose                print each step that passed
   --quick                  run only the CI tests of the suites upstream, robustness, mistakes, autopilot and backup
@@ -97,6 +97,10 @@ function parseList<T extends string>(value: string, allowed: readonly T[], optio
     .split(',')
     .filter((item) => item !== '')
     .map((item) => oneOf(item, allowed, option));
+}
+
+function parseMixed(value: string): ServerKind {
+  return /[/\\]/.test(value) ? etcdAt(value) : oneOf(value, [...serverKinds, 'etcd36'], 'mix-with');
 }
 
 function parseInteger(value: string, option: string): number {
@@ -131,8 +135,8 @@ export function parseOptions(args: readonly string[]): Options | undefined {
       operations: { type: 'string', default: '6000' },
       rounds: { type: 'string', default: '20' },
       minutes: { type: 'string', default: '0' },
-      'open-with': { type: 'string', default: 'etcd34,etcd37' },
-      'mix-with': { type: 'string', default: 'etcd34,etcd37' },
+      'open-with': { type: 'string', default: 'etcd34,etcd35,etcd37' },
+      'mix-with': { type: 'string', default: 'etcd34,etcd35,etcd37' },
       previous: { type: 'string' },
       verbose: { type: 'boolean', default: false },
       keep: { type: 'boolean', default: false },
@@ -157,7 +161,10 @@ export function parseOptions(args: readonly string[]): Options | undefined {
     rounds: parseInteger(values.rounds, 'rounds'),
     minutes: parseInteger(values.minutes, 'minutes'),
     openWith: parseList(values['open-with'], serverKinds, 'open-with'),
-    mixWith: parseList(values['mix-with'], serverKinds, 'mix-with'),
+    mixWith: values['mix-with']
+      .split(',')
+      .filter((item) => item !== '')
+      .map(parseMixed),
     previous: values.previous,
   };
 }

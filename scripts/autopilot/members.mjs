@@ -6,7 +6,7 @@ import { closeSync, openSync, rmSync, writeFileSync, writeSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
-import { freePorts } from '@quorate/base/testing';
+import { freePorts } from '@quorate/harness';
 
 const quorate = fileURLToPath(new URL('../../bin/quorate', import.meta.url));
 const wholeTimeoutMs = 300_000;

@@ -1,23 +1,12 @@
 // Builds `.build/quorate`, the command as a single file for machines without Node.js, from the Node.js that runs this
 // script. Then it tries it.
 
-import { spawn, spawnSync } from 'node:child_process';
-import {
-  chmodSync,
-  copyFileSync,
-  mkdirSync,
-  mkdtempSync,
-  readFileSync,
-  rmSync,
-  statSync,
-  writeFileSync,
-} from 'node:fs';
-import { tmpdir } from 'node:os';
+import { spawnSync } from 'node:child_process';
+import { chmodSync, copyFileSync, mkdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { freePorts } from '@quorate/base/testing';
+import { launch, prepareServer, scratchDir } from '@quorate/harness';
 import { inject } from 'postject';
 import { bundleCommonJs, root } from '../bundling.mjs';
-import { waitFor } from '../deploy/members.mjs';
 import { embeddedPages } from './embedded-pages.mjs';
 
 const folder = join(root, '.build', 'executable');
@@ -73,26 +62,17 @@ async function buildExecutable() {
 
 /** Starts a member and adds a user, whose password a worker thread hashes. */
 async function tryExecutable() {
-  const data = mkdtempSync(join(tmpdir(), 'quorate-executable-'));
-  const [port, peerPort] = await freePorts(2);
-  const [url, peerUrl] = [`http://127.0.0.1:${port}`, `http://127.0.0.1:${peerPort}`];
-  const args = [`--listen-client-urls=${url}`, `--advertise-client-urls=${url}`, `--listen-peer-urls=${peerUrl}`];
-  args.push(`--initial-advertise-peer-urls=${peerUrl}`, `--initial-cluster=default=${peerUrl}`, '--log-level=error');
+  const options = await prepareServer('quorate', {
+    command: program,
+    cwd: scratchDir('executable'),
+    isEnvComplete: true,
+  });
   const startMs = performance.now();
-  const child = spawn(program, args, { cwd: data, env: {}, stdio: 'inherit' });
-  const ended = new Promise((resolve) => child.once('exit', resolve));
-  try {
-    await waitFor(`${url}/readyz`);
-    const seconds = ((performance.now() - startMs) / 1000).toFixed(2);
-    const body = JSON.stringify({ name: 'root', password: 'secret' });
-    const { status } = await fetch(`${url}/v3/auth/user/add`, { method: 'POST', body });
-    if (status !== 200) throw new Error(`adding a user: ${status}`);
-    console.log(`${program}: ${(statSync(program).size / 1e6).toFixed(0)} MB, a member is ready after ${seconds} s`);
-  } finally {
-    child.kill();
-    await ended;
-    rmSync(data, { recursive: true });
-  }
+  const member = await launch(options);
+  const seconds = ((performance.now() - startMs) / 1000).toFixed(2);
+  await member.post('auth/user/add', { name: 'root', password: 'secret' });
+  console.log(`${program}: ${(statSync(program).size / 1e6).toFixed(0)} MB, a member is ready after ${seconds} s`);
+  await member.stop();
 }
 
 await buildExecutable();

@@ -5,7 +5,7 @@ import { randomInt } from 'node:crypto';
 import { once } from 'node:events';
 import { mkdirSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { freePorts } from '@quorate/base/testing';
+import { freePorts } from '@quorate/harness';
 import { root } from '../bundling.mjs';
 import { tarballOf } from './commands.mjs';
 import { installedBy } from './readmes.mjs';

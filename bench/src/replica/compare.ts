@@ -4,9 +4,8 @@ import { existsSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
-import { setTimeout } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
-import { freePorts } from '@quorate/base/testing';
+import { freePorts, waitUntil } from '@quorate/harness';
 import { median } from '../rows.ts';
 import type { Figures, Load } from './node.ts';
 
@@ -44,13 +43,14 @@ async function runCluster(commandOf: (args: string[]) => string[]): Promise<Figu
   let total = 0;
   /** Waits until every node has applied exactly the acknowledged commands. @returns the leader */
   const settle = async () => {
-    for (let attempt = 0; attempt < 600; attempt++) {
+    let leader: (typeof nodes)[number] | undefined;
+    const isSettled = async (): Promise<boolean> => {
       const statuses = await Promise.all(nodes.map(({ ask }) => ask<{ isLeader: boolean; count: number }>(null)));
-      const leader = nodes[statuses.findIndex(({ isLeader }) => isLeader)];
-      if (leader !== undefined && statuses.every(({ count }) => count === total)) return leader;
-      await setTimeout(50);
-    }
-    throw new Error(`the nodes have no leader, or not ${total} commands`);
+      leader = nodes[statuses.findIndex(({ isLeader }) => isLeader)];
+      return leader !== undefined && statuses.every(({ count }) => count === total);
+    };
+    await waitUntil(`a leader and ${total} commands on all nodes`, 30_000, isSettled, 50);
+    return leader as (typeof nodes)[number];
   };
   try {
     const results: Figures[] = [];

@@ -29,12 +29,12 @@ async function runScenario<Place extends Site>(
   { name, needs = [], run }: Scenario<Place>,
   { options, report, newSite }: Run<Place>,
 ): Promise<void> {
-  const [missing] = needs.flatMap((kind) => {
-    if (kind === 'previous') return options.previous === undefined ? ['it needs the option --previous'] : [];
-    const program = serverProgram(kind);
-    return program.found ? [] : [program.reason];
-  });
-  if (missing !== undefined) return report.skip(name, missing);
+  if (needs.includes('previous') && options.previous === undefined)
+    return report.skip(name, 'it needs the option --previous');
+  for (const kind of needs) {
+    const program = kind === 'previous' ? undefined : serverProgram(kind);
+    if (program?.found === false) return report.missing(name, program.reason);
+  }
   const site = newSite();
   try {
     await run(site, options);

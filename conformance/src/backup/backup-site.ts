@@ -1,5 +1,5 @@
 import { join } from 'node:path';
-import { BackupJob, killAtExit } from '@quorate/bench/backup-job';
+import { BackupJob } from '@quorate/bench/backup-job';
 import type { Child, ServerKind } from '@quorate/harness';
 import { ClientProxy } from '@quorate/testing/network';
 import type { Machine } from '../autopilot/machine.ts';
@@ -57,7 +57,6 @@ export class BackupSite extends Site {
   /** Starts the gRPC proxy of the same program in front of a member. */
   async startProxy({ endpoint }: Machine, flags: readonly string[] = []): Promise<{ readonly endpoint: string }> {
     const proxy = await startProxy(this.kind, this.directory, endpoint, flags);
-    killAtExit(proxy.child.process);
     this.proxies.push(proxy.child);
     return proxy;
   }

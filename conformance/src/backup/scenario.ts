@@ -1,9 +1,7 @@
-import type { ServerKind } from '@quorate/harness';
+import { type ServerKind, serverKinds } from '@quorate/harness';
 import type { Scenario } from '../autopilot/scenario.ts';
 import type { Options } from '../options.ts';
 import type { BackupSite } from './backup-site.ts';
-
-const allKinds: readonly ServerKind[] = ['quorate', 'etcd34', 'etcd35', 'etcd37'];
 
 export interface BackupScenario {
   /** States the promise. */
@@ -17,7 +15,7 @@ export interface BackupScenario {
 
 /** Returns a scenario for each kind of server. */
 export function withEachServer({ name, quickWith, needsPrevious, run }: BackupScenario): Scenario<BackupSite>[] {
-  return allKinds.map((kind) => ({
+  return serverKinds.map((kind) => ({
     name: `${name} (${kind})`,
     isQuick: kind === quickWith,
     needs: needsPrevious === true ? [kind, 'previous'] : [kind],

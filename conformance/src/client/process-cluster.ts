@@ -29,13 +29,11 @@ class ProcessMember implements ScenarioMember {
 
   async start(): Promise<void> {
     this.member.start();
-    // Unlike a call, this request needs no user.
-    const health = `http://${this.member.endpoint}/health`;
-    await waitUntil(`${this.name} to be healthy`, startMs, () =>
-      fetch(health).then(
-        ({ ok }) => ok,
-        () => false,
-      ),
+    // Unlike a call, the health check needs no user.
+    await waitUntil(
+      `${this.name} to be healthy`,
+      startMs,
+      async () => (await this.member.server?.isHealthy()) === true,
     );
   }
 

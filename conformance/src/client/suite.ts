@@ -15,11 +15,7 @@ const scenarios: readonly Scenario[] = [...keyValueScenarios, ...lockScenarios, 
 export async function runClientSuite(options: Options, report: Report): Promise<void> {
   const kinds = new Set<ServerKind>([options.serverUnderTest, ...referencesOf(options)]);
   for (const kind of kinds) {
-    const program = serverProgram(kind);
-    if (!program.found) {
-      report.skip(`client with ${kind}`, program.reason);
-      continue;
-    }
+    if (report.lacks(`client with ${kind}`, serverProgram(kind))) continue;
     for (const scenario of scenarios) {
       const name = `client with ${kind}: ${scenario.name}`;
       if (name.includes(options.filter)) await runScenario(kind, { ...scenario, name }, options, report);

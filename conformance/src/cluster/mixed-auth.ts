@@ -1,4 +1,5 @@
 import { SeededRandom } from '@quorate/base';
+import { minorVersion } from '@quorate/harness';
 import type { Message } from '../grpc/services.ts';
 import type { ClusterMember } from '../support/cluster-member.ts';
 import { verdict } from './checks.ts';
@@ -95,7 +96,7 @@ export const authParts: readonly MixedPart[] = [
           verdict(live.report, name, await checkToken(member, live.cluster.members));
         }
         // etcd 3.4 checks fewer parts of a transaction, so it differs from later members of etcd, too.
-        if (run.etcdKind !== 'etcd34') {
+        if (minorVersion(run.etcdKind) > 4) {
           const problems = await writeRandomly(new SeededRandom(run.seed), live.cluster.members);
           verdict(live.report, `${live.name}: random writes under changing permissions`, problems);
         }

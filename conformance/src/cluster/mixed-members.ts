@@ -1,4 +1,4 @@
-import type { ServerKind } from '@quorate/harness';
+import { minorVersion, type ServerKind } from '@quorate/harness';
 import type { LiveCluster } from './live-cluster.ts';
 import type { MixedPart, MixedRun } from './mixed-part.ts';
 
@@ -19,7 +19,7 @@ async function joinBoth(live: LiveCluster, kind: ServerKind): Promise<void> {
 
 /** An old server cannot join a cluster with a newer version. One member of its kind keeps the cluster version low. */
 function ownCluster({ etcdKind, kindUnderTest }: MixedRun): ServerKind[] {
-  return etcdKind === 'etcd34'
+  return minorVersion(etcdKind) < minorVersion(kindUnderTest)
     ? [kindUnderTest, kindUnderTest, etcdKind]
     : [kindUnderTest, kindUnderTest, kindUnderTest];
 }

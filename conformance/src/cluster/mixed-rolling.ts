@@ -1,4 +1,4 @@
-import { type ServerKind, waitUntil } from '@quorate/harness';
+import { minorVersion, type ServerKind, waitUntil } from '@quorate/harness';
 import type { ClusterMember } from '../support/cluster-member.ts';
 import { errorText } from '../support/text.ts';
 import { verdict } from './checks.ts';
@@ -39,7 +39,7 @@ async function replace(live: LiveCluster, from: ServerKind, to: ServerKind, coun
 
 /** The cluster version is that of the oldest member. */
 async function checkVersion(live: LiveCluster): Promise<void> {
-  const expected = live.cluster.members.some(({ kind }) => kind === 'etcd34') ? '3.4.0' : '3.7.0';
+  const expected = `3.${Math.min(...live.cluster.members.map(({ kind }) => minorVersion(kind)))}.0`;
   const problems: string[] = [];
   for (const member of live.cluster.members) {
     const agrees = async (): Promise<boolean> => (await member.clusterVersion()) === expected;
@@ -55,7 +55,7 @@ async function checkVersion(live: LiveCluster): Promise<void> {
  * stays during the way back.
  */
 async function replaceAndRevert({ etcdKind, kindUnderTest }: MixedRun, live: LiveCluster, step: Step): Promise<void> {
-  const count = etcdKind === 'etcd34' ? 2 : 3;
+  const count = minorVersion(etcdKind) < minorVersion(kindUnderTest) ? 2 : 3;
   await replace(live, etcdKind, kindUnderTest, count, step);
   await checkVersion(live);
   await replace(live, kindUnderTest, etcdKind, count, step);

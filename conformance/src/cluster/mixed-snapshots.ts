@@ -1,4 +1,4 @@
-import { type ServerKind, waitUntil } from '@quorate/harness';
+import { minorVersion, type ServerKind, waitUntil } from '@quorate/harness';
 import { snapshotArgs } from '../support/cluster.ts';
 import type { ClusterMember } from '../support/cluster-member.ts';
 import { verdict } from './checks.ts';
@@ -10,16 +10,16 @@ import type { MixedPart } from './mixed-part.ts';
 const SNAPSHOT_COUNT = 200;
 const CATCH_UP_ENTRIES = 50;
 /**
- * The additional log entries that each kind of leader keeps: etcd 3.4 always keeps 5,000, and Quorate truncates its log
+ * The additional log entries that each kind of leader keeps: etcd 3.4 and 3.5 keep 5,000, and Quorate truncates its log
  * every 1,000 entries.
  */
-const ENTRIES_KEPT: Readonly<Record<ServerKind, number>> = { etcd34: 5000, etcd35: 5000, etcd37: 0, quorate: 1000 };
+const entriesKept = (kind: ServerKind): number => (kind === 'quorate' ? 1000 : minorVersion(kind) < 6 ? 5000 : 0);
 const SLACK_ENTRIES = 300;
 const CONCURRENT_WRITES = 50;
 const LAG_TIMEOUT_MS = 120_000;
 
 function entriesToLag(leader: ServerKind): number {
-  return ENTRIES_KEPT[leader] + CATCH_UP_ENTRIES + SNAPSHOT_COUNT + SLACK_ENTRIES;
+  return entriesKept(leader) + CATCH_UP_ENTRIES + SNAPSHOT_COUNT + SLACK_ENTRIES;
 }
 
 async function writeMany(live: LiveCluster, leader: ClusterMember): Promise<void> {

@@ -1,4 +1,4 @@
-import { type ServerKind, serverProgram } from '@quorate/harness';
+import { minorVersion, type ServerKind, serverProgram } from '@quorate/harness';
 import type { Options } from '../options.ts';
 import type { Report } from '../support/report.ts';
 import { errorText } from '../support/text.ts';
@@ -39,13 +39,10 @@ async function runPart(part: MixedPart, etcdKind: ServerKind, options: Options, 
 export async function runMixedSuite(options: Options, report: Report): Promise<void> {
   const isQuick = options.minutes === 0;
   for (const etcdKind of options.mixWith) {
-    const program = serverProgram(etcdKind);
-    if (!program.found) {
-      report.skip(`mixed with ${etcdKind}`, program.reason);
-      continue;
-    }
-    if ([etcdKind, options.serverUnderTest].sort().join() === 'etcd34,etcd37') {
-      report.skip(`mixed with ${etcdKind}`, 'the real etcd 3.4 and 3.7 do not run in one cluster');
+    if (report.lacks(`mixed with ${etcdKind}`, serverProgram(etcdKind))) continue;
+    const isBothEtcd = etcdKind !== 'quorate' && options.serverUnderTest !== 'quorate';
+    if (isBothEtcd && Math.abs(minorVersion(etcdKind) - minorVersion(options.serverUnderTest)) > 1) {
+      report.skip(`mixed with ${etcdKind}`, 'only adjacent versions of the real etcd run in one cluster');
       continue;
     }
     for (const part of parts) if (part.quick || !isQuick) await runPart(part, etcdKind, options, report);

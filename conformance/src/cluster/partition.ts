@@ -1,4 +1,4 @@
-import { waitUntil } from '@quorate/harness';
+import { cutLink, waitUntil } from '@quorate/harness';
 import type { PeerNetwork } from '@quorate/testing/network';
 import type { CallResult } from '../grpc/connection.ts';
 import type { Cluster } from '../support/cluster.ts';
@@ -35,12 +35,8 @@ export const QUICK_PARTITIONS = 3;
 export function apply(partition: Partition, network: PeerNetwork, victim: ClusterMember, leader: ClusterMember): void {
   const { direction, reset } = partition;
   if (partition.delayMs > 0) network.delayAll(partition.delayMs);
-  if (direction === 'one link') {
-    network.block(victim.name, leader.name, { reset });
-    network.block(leader.name, victim.name, { reset });
-  } else {
-    network.isolate(victim.name, direction, { reset });
-  }
+  if (direction === 'one link') cutLink(network, victim.name, leader.name, { reset });
+  else network.isolate(victim.name, direction, { reset });
 }
 
 /**

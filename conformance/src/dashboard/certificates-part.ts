@@ -78,7 +78,7 @@ async function checkCommand(kind: ServerKind, setting: Setting): Promise<void> {
 export async function runCertificatesPart(report: Report): Promise<void> {
   const executable = findChromium();
   if (executable === undefined) {
-    report.skip('dashboard with client certificates', 'no Chromium on PATH');
+    report.missing('dashboard with client certificates', 'no Chromium on PATH');
     return;
   }
   const browser = await launchChromium(executable);
@@ -98,7 +98,7 @@ export async function runCertificatesPart(report: Report): Promise<void> {
     const name = `quorate dashboard with a client certificate for ${kind}`;
     const program = serverProgram(kind);
     if (program.found) await check(name, () => checkCommand(kind, setting));
-    else report.skip(name, program.reason);
+    else report.missing(name, program.reason);
   }
   await browser.close();
   removeScratchDir(folder);

@@ -14,7 +14,7 @@ const variable = 'DASHBOARD_ETCD';
 async function runTests(kind: ServerKind, report: Report): Promise<void> {
   const program = serverProgram(kind);
   if (!program.found) {
-    report.skip(`dashboard with ${kind}`, program.reason);
+    report.missing(`dashboard with ${kind}`, program.reason);
     return;
   }
   const args = ['scripts/test.mjs', 'packages/dashboard/dist/app', '--test-reporter=tap'];

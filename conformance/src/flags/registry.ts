@@ -1,13 +1,11 @@
 import {
   launchFresh,
+  prepareCluster,
   type RunningServer,
-  removeScratchDir,
   type ServerKind,
-  scratchDir,
   spawnServer,
   waitUntil,
 } from '@quorate/harness';
-import { freePorts } from '@quorate/testing/network';
 import type { Options } from '../options.ts';
 import type { Report } from '../support/report.ts';
 import { errorText } from '../support/text.ts';
@@ -29,12 +27,7 @@ export async function startRegistry(directory: string): Promise<RunningServer> {
   return server;
 }
 
-async function put(server: RunningServer, key: string, value: string): Promise<void> {
-  const base64 = (text: string) => Buffer.from(text).toString('base64');
-  const body = JSON.stringify({ key: base64(`${prefix}/${key}`), value: base64(value) });
-  const response = await fetch(`${server.clientUrl}/v3/kv/put`, { method: 'POST', body });
-  if (!response.ok) throw new Error(`the registry rejected ${key}: ${await response.text()}`);
-}
+const put = (server: RunningServer, key: string, value: string) => server.put(`${prefix}/${key}`, value);
 
 const listen = [
   '--name=a',
@@ -58,22 +51,14 @@ export const registryCases: readonly FlagCase[] = [
 export async function checkDiscovery(registry: RunningServer, options: Options, report: Report): Promise<void> {
   const name = 'flags discovery: members of both kinds in one cluster';
   const kinds: readonly ServerKind[] = [options.serverUnderTest, 'etcd37', options.serverUnderTest];
-  const ports = await freePorts(2 * kinds.length);
-  const directory = scratchDir('discovery');
-  const servers = kinds.map((kind, i) =>
-    spawnServer({
-      kind,
-      dataDir: `${directory}/${i}`,
-      clientPort: ports[2 * i] as number,
-      peerPort: ports[2 * i + 1] as number,
-      bootstrapArgs: [
-        `--name=m${i}`,
-        `--initial-advertise-peer-urls=http://127.0.0.1:${ports[2 * i + 1]}`,
-        '--discovery-token=three',
-        `--discovery-endpoints=${registry.clientUrl}`,
-      ],
-    }),
-  );
+  const discovery = ['--discovery-token=three', `--discovery-endpoints=${registry.clientUrl}`];
+  const servers = (await prepareCluster(kinds)).map((member) => {
+    const { name, peerUrl } = member.membership;
+    return spawnServer({
+      ...member,
+      bootstrapArgs: [`--name=${name}`, `--initial-advertise-peer-urls=${peerUrl}`, ...discovery],
+    });
+  });
   try {
     await waitUntil('all members to know each other', 20_000, async () => {
       const counts = await Promise.all(servers.map(memberCount));
@@ -84,7 +69,6 @@ export async function checkDiscovery(registry: RunningServer, options: Options, 
     report.fail(name, [errorText(error), ...servers.map((server) => server.logTail(5))].join('\n'));
   } finally {
     for (const server of servers) await server.kill();
-    removeScratchDir(directory);
   }
 }
 

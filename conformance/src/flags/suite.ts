@@ -1,7 +1,7 @@
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { Child, type Program, type RunningServer, type RunResult, scratchDir, serverProgram } from '@quorate/harness';
-import { freePorts } from '@quorate/testing/network';
+import { reusablePorts } from '@quorate/testing/network';
 import type { Options } from '../options.ts';
 import { unifiedDiff } from '../support/diff.ts';
 import type { Report } from '../support/report.ts';
@@ -18,11 +18,7 @@ const readyText = /ready to (?:serve|proxy) client requests/;
  * and exit codes.
  */
 export async function runFlagsSuite(options: Options, report: Report): Promise<void> {
-  const reference = serverProgram('etcd37');
-  if (!reference.found) {
-    report.skip('flags', reference.reason);
-    return;
-  }
+  if (report.lacks('flags', serverProgram('etcd37'))) return;
   const base = scratchDir('flags');
   const registry = await startRegistry(base);
   try {
@@ -73,7 +69,7 @@ async function runCase(
 ): Promise<string> {
   if (!program.found) throw new Error(program.reason);
   mkdirSync(folder, { recursive: true });
-  const [client, peer] = await freePorts(2);
+  const [client, peer] = await reusablePorts(2);
   const placeholders = Object.entries({ ...extra, '%DIR': folder, '%CLIENT': `${client}`, '%PEER': `${peer}` });
   const replacePlaceholders = (text: string) =>
     placeholders.reduce((filled, [mark, value]) => filled.replaceAll(mark, value), text);

@@ -51,7 +51,7 @@ export async function runGatewaySuite(options: Options, report: Report): Promise
     }
   }
   await runListeners(options, report, directory);
-  await runHttpListener(options, report, directory);
+  await runHttpListener(options, report);
   await runSecure(options, report, directory);
   await runLeaderless(options, report, directory);
   await runLearner(options, report, directory);

@@ -110,11 +110,7 @@ export async function runDirectoryPart(
 ): Promise<void> {
   const part = `auth directory of ${kind}`;
   if (!part.includes(options.filter)) return;
-  const program = serverProgram(kind);
-  if (!program.found) {
-    report.skip(part, program.reason);
-    return;
-  }
+  if (report.lacks(part, serverProgram(kind))) return;
   try {
     await moveBackAndForth(
       kind,

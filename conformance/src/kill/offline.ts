@@ -67,7 +67,7 @@ export class OfflineChecks {
   /** Returns the command when it is installed. Reports once that it is missing. */
   private findCommand(name: string, program: Program): string | undefined {
     if (program.found) return program.command;
-    if (!this.skipped.has(name)) this.report.skip(`kill: ${name}`, program.reason);
+    if (!this.skipped.has(name)) this.report.missing(`kill: ${name}`, program.reason);
     this.skipped.add(name);
     return undefined;
   }

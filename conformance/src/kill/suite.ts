@@ -12,7 +12,7 @@ import {
   sleep,
   startAndKill,
 } from '@quorate/harness';
-import { freePorts } from '@quorate/testing/network';
+import { reusablePorts } from '@quorate/testing/network';
 import type { Connection } from '../grpc/connection.ts';
 import type { Message } from '../grpc/services.ts';
 import type { Options } from '../options.ts';
@@ -57,9 +57,7 @@ class KillSuite {
 
   private openers(): ServerKind[] {
     return this.options.openWith.filter((kind) => {
-      const program = serverProgram(kind);
-      if (!program.found) this.report.skip(`kill: opening with ${kind}`, program.reason);
-      return program.found;
+      return !this.report.lacks(`kill: opening with ${kind}`, serverProgram(kind));
     });
   }
 
@@ -245,7 +243,7 @@ class KillSuite {
   /** Another server must return the same content from the same files. */
   private async checkCopy(name: string, kind: ServerKind, dataDir: string, expected: Dump): Promise<void> {
     if (this.skippedKinds.has(kind)) return;
-    const [clientPort, peerPort] = await freePorts(2);
+    const [clientPort, peerPort] = await reusablePorts(2);
     if (clientPort === undefined || peerPort === undefined) throw new Error('no free ports');
     let server: RunningServer;
     try {

@@ -34,11 +34,7 @@ async function runScenario(scenario: Scenario, kind: ServerKind, keep: boolean, 
  */
 export async function runMaintenanceSuite(options: Options, report: Report): Promise<void> {
   const { reference, serverUnderTest, keep } = options;
-  const program = serverProgram(reference);
-  if (!program.found) {
-    report.skip('maintenance', program.reason);
-    return;
-  }
+  if (report.lacks('maintenance', serverProgram(reference))) return;
   for (const scenario of scenarios) {
     const name = `maintenance ${scenario.name}`;
     if (!name.includes(options.filter)) continue;

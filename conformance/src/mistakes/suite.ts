@@ -12,9 +12,7 @@ import { withCluster } from './support.ts';
 export async function runMistakesSuite(options: Options, report: Report): Promise<void> {
   const { serverUnderTest: kind, filter, quick } = options;
   const isInstalled = (other: ServerKind): boolean => {
-    const program = serverProgram(other);
-    if (!program.found) report.skip(`mistakes with ${other}`, program.reason);
-    return program.found;
+    return !report.lacks(`mistakes with ${other}`, serverProgram(other));
   };
   const others = [kind, ...(quick ? [] : options.mixWith.filter(isInstalled))];
   for (const { name, kinds, run } of [

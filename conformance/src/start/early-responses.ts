@@ -1,13 +1,10 @@
-import { join } from 'node:path';
-import { type ServerKind, spawnServer, waitUntil } from '@quorate/harness';
-import { freePorts } from '@quorate/testing/network';
+import { freePort, type MemberOptions, prepareCluster, type ServerKind, spawnServer } from '@quorate/harness';
 import type { NamedResponses } from '../gateway/compare-responses.ts';
 import { formatResponse } from '../gateway/format-response.ts';
 import { sendHttpRequest } from '../gateway/http-client.ts';
 import { Connection } from '../grpc/connection.ts';
 import { loadMethods } from '../grpc/services.ts';
 
-const WAIT_MS = 30_000;
 const DEADLINE_MS = 500;
 
 /** Returns a function that reports whether a promise is settled. */
@@ -24,36 +21,15 @@ function trackSettled(work: Promise<unknown>): () => boolean {
  * Collects the responses of the first of three members on its ports while it is alone, and the results of waiting
  * clients after the second member has started.
  */
-export async function collectEarlyResponses(kind: ServerKind, directory: string): Promise<NamedResponses> {
-  const [clientA, clientB, peerA, peerB, peerC, metrics] = (await freePorts(6)) as [
-    ...[number, number, number, number, number, number],
-  ];
-  const peers = { a: peerA, b: peerB, c: peerC };
-  const initialCluster = Object.entries(peers)
-    .map(([name, port]) => `${name}=http://127.0.0.1:${port}`)
-    .join(',');
-  const start = (name: 'a' | 'b', clientPort: number, extraArgs: readonly string[]) =>
-    spawnServer({
-      kind,
-      dataDir: join(directory, name),
-      clientPort,
-      peerPort: peers[name],
-      membership: {
-        name,
-        peerUrl: `http://127.0.0.1:${peers[name]}`,
-        initialCluster,
-        initialClusterState: 'new',
-        token: 'early',
-      },
-      extraArgs,
-    });
+export async function collectEarlyResponses(kind: ServerKind): Promise<NamedResponses> {
+  const [a, b] = (await prepareCluster([kind, kind, kind])) as [MemberOptions, MemberOptions];
+  const metrics = await freePort();
   const responses = new Map<string, string>();
-  const first = start('a', clientA, [`--listen-metrics-urls=http://127.0.0.1:${metrics}`]);
+  const first = spawnServer({ ...a, extraArgs: [`--listen-metrics-urls=http://127.0.0.1:${metrics}`] });
   const servers = [first];
   const connection = new Connection(first.endpoint, loadMethods());
   try {
-    const log = () => `${first.child.stdout}${first.child.stderr}`;
-    await waitUntil('its metrics port', WAIT_MS, () => log().includes('"serving metrics"'));
+    await first.child.waitForLog(/"serving metrics"/);
     const version = sendHttpRequest(first.endpoint, { method: 'GET', path: '/version' });
     const hasResponse = trackSettled(version);
     for (const [path, showBody] of metricsPaths) {
@@ -66,7 +42,7 @@ export async function collectEarlyResponses(kind: ServerKind, directory: string)
       responses.set(`client port ${method}`, response.ok ? 'OK' : response.code);
     }
     responses.set('client port /version, alone', hasResponse() ? 'responds' : 'waits');
-    servers.push(start('b', clientB, []));
+    servers.push(spawnServer(b));
     responses.set('client port /version, with a leader', String((await version).status));
     const linearizable = await connection.unary('KV.Range', { key: Buffer.from('a') });
     responses.set('client port KV.Range, with a leader', linearizable.ok ? 'OK' : linearizable.code);

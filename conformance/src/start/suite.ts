@@ -1,6 +1,4 @@
-import { mkdtempSync } from 'node:fs';
-import { join } from 'node:path';
-import { type ServerKind, scratchDir, serverProgram } from '@quorate/harness';
+import { scratchDir, serverProgram } from '@quorate/harness';
 import { compareResponses } from '../gateway/compare-responses.ts';
 import type { Options } from '../options.ts';
 import type { Report } from '../support/report.ts';
@@ -13,9 +11,7 @@ import { type Phase, runPhases } from './phases.ts';
 /** Compares how members start and stop: their responses without a leader, and their log lines. */
 export async function runStartSuite(options: Options, report: Report): Promise<void> {
   const directory = scratchDir('start');
-  await compareResponses('start: before there is a leader', options, report, (kind: ServerKind) =>
-    collectEarlyResponses(kind, mkdtempSync(join(directory, 'early-'))),
-  );
+  await compareResponses('start: before there is a leader', options, report, collectEarlyResponses);
   await compareLogs(options, report, directory);
 }
 
@@ -23,11 +19,7 @@ export async function runStartSuite(options: Options, report: Report): Promise<v
 async function compareLogs(options: Options, report: Report, directory: string): Promise<void> {
   const part = 'start: log of a member that';
   if (!part.includes(options.filter)) return;
-  const program = serverProgram('etcd37');
-  if (!program.found) {
-    report.skip(part, program.reason);
-    return;
-  }
+  if (report.lacks(part, serverProgram('etcd37'))) return;
   try {
     const [reference, underTest] = await Promise.all([
       runPhases('etcd37', `${directory}/reference`),

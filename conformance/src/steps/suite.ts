@@ -149,7 +149,7 @@ export async function runEtcdctlSuite(options: Options, report: Report): Promise
     const tool = toolProgram('etcdctl', client);
     const reference = serverProgram(referenceOf(client));
     if (!tool.found || !reference.found) {
-      report.skip(`etcdctl ${client}`, !tool.found ? tool.reason : !reference.found ? reference.reason : '');
+      report.missing(`etcdctl ${client}`, !tool.found ? tool.reason : !reference.found ? reference.reason : '');
       continue;
     }
     const comparison: Comparison = {
@@ -209,7 +209,7 @@ export async function runToolsSuite(options: Options, report: Report): Promise<v
     .flatMap((tool) => (['3.7', 'quorate'] as const).map((version) => toolProgram(tool, version)))
     .find((program) => !program.found);
   if (missing !== undefined && !missing.found) {
-    report.skip('ctl', missing.reason);
+    report.missing('ctl', missing.reason);
     return;
   }
   const server = options.serverUnderTest;

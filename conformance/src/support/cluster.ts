@@ -1,6 +1,6 @@
 import { createHash } from 'node:crypto';
 import { join } from 'node:path';
-import { type ServerKind, sleep, waitUntil } from '@quorate/harness';
+import { minorVersion, type ServerKind, sleep, waitUntil } from '@quorate/harness';
 import type { PeerNetwork } from '@quorate/testing/network';
 import { reusablePorts } from '@quorate/testing/network';
 import type { CallResult } from '../grpc/connection.ts';
@@ -34,7 +34,7 @@ const CHANGE_RETRY_MS = 200;
 /** Returns flags for frequent Raft snapshots and few entries after them, if the server kind supports them. */
 export function snapshotArgs(kind: ServerKind, count: number, catchUpEntries: number): string[] {
   const args = [`--snapshot-count=${count}`];
-  return kind === 'etcd34' ? args : [...args, `--snapshot-catchup-entries=${catchUpEntries}`];
+  return minorVersion(kind) < 6 ? args : [...args, `--snapshot-catchup-entries=${catchUpEntries}`];
 }
 
 /** Returns the ID of a member of a new cluster, as 16 hexadecimal digits. */

@@ -5,7 +5,5 @@ import type { Report } from './report.ts';
 /** Returns whether the filter selects a part and its reference is installed. */
 export function shouldRun(part: string, options: Options, report: Report): boolean {
   if (!part.includes(options.filter)) return false;
-  const program = serverProgram(options.reference);
-  if (!program.found) report.skip(part, program.reason);
-  return program.found;
+  return !report.lacks(part, serverProgram(options.reference));
 }

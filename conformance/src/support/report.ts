@@ -1,4 +1,5 @@
-import { indent } from './text.ts';
+import { type Need, skipWithout } from '@quorate/harness';
+import { errorText, indent } from './text.ts';
 
 /** Counts and prints the results of the suites. It also prints and counts every skipped check. */
 export class Report {
@@ -31,6 +32,21 @@ export class Report {
   skip(name: string, reason: string): void {
     this.skipped++;
     console.log(`skip  ${name}: ${reason}`);
+  }
+
+  /** Reports a check that lacks a program or a file. Such a check is skipped, but it fails in CI. */
+  missing(name: string, reason: string): void {
+    try {
+      this.skip(name, skipWithout({ found: false, reason }) || reason);
+    } catch (error) {
+      this.fail(name, errorText(error));
+    }
+  }
+
+  /** Returns whether a check lacks what it needs, and reports the check if so. */
+  lacks(name: string, need: Need): boolean {
+    if (!need.found) this.missing(name, need.reason);
+    return !need.found;
   }
 
   get failureCount(): number {

@@ -1,13 +1,17 @@
-import { mkdtempSync } from 'node:fs';
-import { join } from 'node:path';
-import { type RunningServer, type ServerKind, serverProgram, spawnServer, waitUntil } from '@quorate/harness';
-import { freePorts } from '@quorate/testing/network';
+import {
+  prepareCluster,
+  type RunningServer,
+  type ServerKind,
+  serverProgram,
+  spawnServer,
+  waitUntil,
+} from '@quorate/harness';
 import type { Options } from '../options.ts';
 import type { Report } from '../support/report.ts';
 import { errorText } from '../support/text.ts';
 import type { LeafFiles } from './certificates.ts';
 import type { TlsFixture } from './client-parts.ts';
-import { etcdctl, isHealthy, rejections, waitHealthy } from './secure-server.ts';
+import { etcdctl, rejections } from './secure-server.ts';
 
 const REJECTION_TIMEOUT_MS = 20_000;
 
@@ -42,11 +46,11 @@ export async function runPeerParts(fixture: TlsFixture, options: Options, report
       const name = `tls peers ${kinds.join(' ')}, ${part.name}`;
       if (!name.includes(options.filter)) continue;
       if (!program.found && kinds.includes('etcd37')) {
-        report.skip(name, program.reason);
+        report.missing(name, program.reason);
         continue;
       }
       try {
-        await runPeerPart(fixture, kinds, part);
+        await runPeerPart(kinds, part);
         report.pass(name);
       } catch (error) {
         report.fail(name, errorText(error));
@@ -113,27 +117,16 @@ async function makePeerParts({ authority, other }: TlsFixture): Promise<PeerPart
   ];
 }
 
-async function runPeerPart({ folder }: TlsFixture, kinds: readonly ServerKind[], part: PeerPart): Promise<void> {
-  const ports = await freePorts(2 * kinds.length);
-  const peerUrl = (i: number) => `https://127.0.0.1:${ports[2 * i + 1]}`;
-  const initialCluster = kinds.map((_, i) => `m${i}=${peerUrl(i)}`).join(',');
-  const servers = kinds.map((kind, i) =>
-    spawnServer({
-      kind,
-      dataDir: mkdtempSync(join(folder, `${kind}-`)),
-      clientPort: ports[2 * i] as number,
-      peerPort: ports[2 * i + 1] as number,
-      membership: { name: `m${i}`, peerUrl: peerUrl(i), initialCluster, initialClusterState: 'new', token: 'tls' },
-      extraArgs: [`--listen-peer-urls=${peerUrl(i)}`, ...(part.args[i] ?? [])],
-    }),
-  );
+async function runPeerPart(kinds: readonly ServerKind[], part: PeerPart): Promise<void> {
+  const members = await prepareCluster(kinds, { peerScheme: 'https' });
+  const servers = members.map((member, i) => spawnServer({ ...member, extraArgs: part.args[i] ?? [] }));
   try {
     const expected = part.rejection === undefined ? servers : servers.slice(0, -1);
-    await Promise.all(expected.map(waitHealthy));
+    await Promise.all(expected.map((server) => server.waitHealthy()));
     await writeAndRead(expected);
     if (part.rejection !== undefined) await waitForRejection(expected, part.rejection);
     const last = servers.at(-1) as RunningServer;
-    if (part.rejection !== undefined && !part.isReached && (await isHealthy(last))) {
+    if (part.rejection !== undefined && !part.isReached && (await last.isHealthy())) {
       throw new Error('the rejected member is healthy');
     }
   } catch (error) {

@@ -3,20 +3,18 @@ import { join } from 'node:path';
 import { connect } from 'node:tls';
 import {
   type ClientVersion,
+  prepareServer,
   type RunningServer,
   type RunResult,
   run,
   type ServerKind,
   spawnServer,
   toolProgram,
-  waitUntil,
 } from '@quorate/harness';
-import { freePorts } from '@quorate/testing/network';
 
-const READY_TIMEOUT_MS = 30_000;
 const COMMAND_TIMEOUT = '2s';
 /** etcd logs this line when it serves a client port, also in version 3.4. */
-const READY_LINE = 'serving client traffic securely';
+const READY_LINE = /serving client traffic securely/;
 
 /** Starts a server with a TLS client port and waits until it serves. */
 export async function launchSecure(
@@ -25,28 +23,15 @@ export async function launchSecure(
   args: readonly string[],
   systemAuthorities?: string,
 ): Promise<RunningServer> {
-  const [clientPort = 0, peerPort = 0] = await freePorts(2);
-  const url = `https://127.0.0.1:${clientPort}`;
-  const server = spawnServer({
-    kind,
-    dataDir: mkdtempSync(join(folder, `${kind}-`)),
-    clientPort,
-    peerPort,
-    // The last value of a repeated flag applies.
-    extraArgs: [
-      ...[`--listen-client-urls=${url}`, `--advertise-client-urls=${url}`],
-      ...(kind === 'etcd34' ? ['--logger=zap'] : []),
-      ...args,
-    ],
-    ...(systemAuthorities === undefined ? {} : { env: { SSL_CERT_FILE: systemAuthorities } }),
-  });
-  try {
-    await server.child.waitForOutput(() => server.child.stderr.includes(READY_LINE), READY_TIMEOUT_MS);
-    if (!server.child.stderr.includes(READY_LINE)) throw new Error(`${kind} is not ready\n${server.logTail()}`);
-  } catch (error) {
-    await server.kill();
-    throw error;
-  }
+  const server = spawnServer(
+    await prepareServer(kind, {
+      dataDir: mkdtempSync(join(folder, `${kind}-`)),
+      clientScheme: 'https',
+      extraArgs: [...(kind === 'etcd34' ? ['--logger=zap'] : []), ...args],
+      env: systemAuthorities === undefined ? {} : { SSL_CERT_FILE: systemAuthorities },
+    }),
+  );
+  await server.child.waitForLog(READY_LINE);
   return server;
 }
 
@@ -106,21 +91,4 @@ const goDetails = / \(possibly because of .*|: current time .*|: \[[0-9a-f ]*\]$
 export function rejections(server: RunningServer, endpoint: 'client' | 'peer'): string[] {
   const lines = logLines(server).filter(({ msg }) => msg === `rejected connection on ${endpoint} endpoint`);
   return [...new Set(lines.map(({ error = '' }) => error.replace(goDetails, '')))].sort();
-}
-
-/** Waits until a server serves a linearizable read on its plain HTTP port. */
-export async function waitHealthy(server: RunningServer): Promise<void> {
-  await waitUntil(`${server.kind} on ${server.clientPort} to be healthy`, READY_TIMEOUT_MS, async () => {
-    if (server.child.exit !== undefined) throw new Error(`${server.kind} ended\n${server.logTail()}`);
-    return isHealthy(server);
-  });
-}
-
-export async function isHealthy({ clientUrl }: RunningServer): Promise<boolean> {
-  try {
-    const response = await fetch(`${clientUrl}/health`, { signal: AbortSignal.timeout(2000) });
-    return response.status === 200 && (await response.text()).includes('"true"');
-  } catch {
-    return false;
-  }
 }

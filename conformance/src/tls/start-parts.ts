@@ -1,7 +1,4 @@
-import { mkdtempSync } from 'node:fs';
-import { join } from 'node:path';
-import { type ServerKind, serverProgram, sleep, spawnServer } from '@quorate/harness';
-import { freePorts } from '@quorate/testing/network';
+import { prepareServer, type ServerKind, serverProgram, sleep, spawnServer } from '@quorate/harness';
 import type { Options } from '../options.ts';
 import type { Report } from '../support/report.ts';
 import { errorText } from '../support/text.ts';
@@ -20,17 +17,13 @@ interface Start {
  * file name.
  */
 export async function runStartParts(fixture: TlsFixture, options: Options, report: Report): Promise<void> {
-  const reference = serverProgram('etcd37');
-  if (!reference.found) {
-    report.skip('tls rejected starts', reference.reason);
-    return;
-  }
+  if (report.lacks('tls rejected starts', serverProgram('etcd37'))) return;
   for (const { name, args } of await rejectedStarts(fixture)) {
     const step = `tls rejected start, ${name}`;
     if (!step.includes(options.filter)) continue;
     try {
-      const expected = await findExitReason('etcd37', fixture.folder, args);
-      const actual = await findExitReason(options.serverUnderTest, fixture.folder, args);
+      const expected = await findExitReason('etcd37', args);
+      const actual = await findExitReason(options.serverUnderTest, args);
       if (actual === expected || actual.startsWith(`${expected}: `)) report.pass(step);
       else report.fail(step, `expected ${expected}\ngot ${actual}`);
     } catch (error) {
@@ -40,11 +33,11 @@ export async function runStartParts(fixture: TlsFixture, options: Options, repor
 }
 
 /** Returns the exit status and the last logged error. */
-async function findExitReason(kind: ServerKind, folder: string, args: readonly string[]): Promise<string> {
-  const [clientPort = 0, peerPort = 0] = await freePorts(2);
+async function findExitReason(kind: ServerKind, args: readonly string[]): Promise<string> {
+  const options = await prepareServer(kind);
+  const { clientPort, peerPort } = options;
   const replaced = args.map((arg) => arg.replace('{client}', String(clientPort)).replace('{peer}', String(peerPort)));
-  const dataDir = mkdtempSync(join(folder, `${kind}-`));
-  const server = spawnServer({ kind, dataDir, clientPort, peerPort, extraArgs: replaced });
+  const server = spawnServer({ ...options, extraArgs: replaced });
   const exit = await Promise.race([server.child.exited, sleep(END_TIMEOUT_MS)]);
   if (exit === undefined) {
     await server.kill();

@@ -31,7 +31,7 @@ export async function runTlsSuite(options: Options, report: Report): Promise<voi
     const reference = referenceOf(version);
     const missing = [serverProgram(reference), toolProgram('etcdctl', version)].find((program) => !program.found);
     if (missing?.found === false) {
-      report.skip(`tls with etcdctl ${version}`, missing.reason);
+      report.missing(`tls with etcdctl ${version}`, missing.reason);
       continue;
     }
     for (const part of parts) {

@@ -78,7 +78,7 @@ async function chooseTests(programs: TestPrograms, options: Options, report: Rep
 export async function runUpstreamSuite(options: Options, report: Report): Promise<void> {
   const problem = await buildTestPrograms(packages);
   if (problem !== undefined) {
-    report.skip('upstream', problem);
+    report.missing('upstream', problem);
     return;
   }
   const programs = new TestPrograms();

@@ -1,18 +1,14 @@
 import assert from 'node:assert/strict';
-import { type ChildProcess, spawn } from 'node:child_process';
-import { once } from 'node:events';
-import { mkdtempSync, readdirSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
-import { after, before, describe, test } from 'node:test';
-import { setTimeout as delay } from 'node:timers/promises';
+import { before, describe, test } from 'node:test';
 import { fileURLToPath } from 'node:url';
-import { freePorts } from '@quorate/base/testing';
+import { Child, freePorts, scratchDir, waitUntil } from '@quorate/harness';
 
 /* The session of README.md with real processes. Each test continues from the previous one. */
 
 const main = fileURLToPath(new URL('./main.js', import.meta.url));
-const directory = mkdtempSync(join(tmpdir(), 'raftexample-'));
+const directory = scratchDir('raftexample');
 const deadlineMs = 15_000;
 /** These limits are so low that a node which was down needs a snapshot. */
 const snapshots = ['--snapshot-count', '20', '--snapshot-catchup-entries', '5'];
@@ -27,8 +23,7 @@ class Node {
   readonly id: number;
   readonly url: string;
   readonly peerUrl: string;
-  log = '';
-  private readonly child: ChildProcess;
+  readonly child: Child;
 
   /** @param clusterSize the number of nodes in its --cluster flag */
   constructor({ ports, peerUrls }: Addresses, id: number, clusterSize = 3, flags: readonly string[] = []) {
@@ -38,21 +33,7 @@ class Node {
     this.peerUrl = peerUrls[id - 1] as string;
     const cluster = peerUrls.slice(0, clusterSize).join(',');
     const args = ['--id', String(id), '--cluster', cluster, '--port', String(port), ...snapshots, ...flags];
-    this.child = spawn(process.execPath, [main, ...args], { cwd: directory, stdio: ['ignore', 'ignore', 'pipe'] });
-    this.child.stderr?.setEncoding('utf8').on('data', (text: string) => {
-      this.log += text;
-    });
-  }
-
-  get isRunning(): boolean {
-    return this.child.exitCode === null && this.child.signalCode === null;
-  }
-
-  /** @returns the exit code, or the signal that ended the process */
-  async waitForExit(signal?: NodeJS.Signals): Promise<number | string> {
-    if (signal !== undefined) this.child.kill(signal);
-    if (this.isRunning) await once(this.child, 'exit', { signal: AbortSignal.timeout(deadlineMs) });
-    return this.child.exitCode ?? this.child.signalCode ?? '';
+    this.child = new Child(process.execPath, [main, ...args], { cwd: directory });
   }
 
   async request(method: string, path: string, body?: string): Promise<{ status: number; text: string }> {
@@ -75,7 +56,7 @@ function node(id: number): Node {
 }
 
 function running(): Node[] {
-  return [...nodes.values()].filter(({ isRunning }) => isRunning);
+  return [...nodes.values()].filter(({ child }) => child.exit === undefined);
 }
 
 function start(id: number, clusterSize?: number, flags?: readonly string[]): Node {
@@ -95,15 +76,10 @@ async function isFulfilled(condition: () => boolean | Promise<boolean>): Promise
 }
 
 async function until(description: string, condition: () => boolean | Promise<boolean>): Promise<void> {
-  const endMs = Date.now() + deadlineMs;
-  for (;;) {
-    if (await isFulfilled(condition)) return;
-    if (Date.now() > endMs) {
-      const logs = [...nodes.values()].map(({ id, log }) => `node ${id}:\n${log.slice(-3000)}`);
-      throw new Error(`timeout: ${description}\n${logs.join('\n')}`);
-    }
-    await delay(25);
-  }
+  await waitUntil(description, deadlineMs, () => isFulfilled(condition)).catch((error: Error) => {
+    const logs = [...nodes.values()].map(({ id, child }) => `node ${id}:\n${child.log.slice(-3000)}`);
+    throw new Error(`${error.message}\n${logs.join('\n')}`);
+  });
 }
 
 /** Repeats the proposal until the node has the value, because a proposal may be lost together with its leader. */
@@ -121,8 +97,10 @@ async function put(at: Node, key: string, value: string): Promise<void> {
 /** Returns the newest leader that the logs of the running nodes mention. */
 function leader(): number {
   let newest = { id: 0, term: 0 };
-  for (const { log } of running()) {
-    for (const [, id, term] of log.matchAll(/(?:elected leader|changed leader from \w+ to) (\w+) at term (\d+)/g)) {
+  for (const { child } of running()) {
+    for (const [, id, term] of child.log.matchAll(
+      /(?:elected leader|changed leader from \w+ to) (\w+) at term (\d+)/g,
+    )) {
       if (Number(term) > newest.term) newest = { id: Number(id), term: Number(term) };
     }
   }
@@ -132,11 +110,6 @@ function leader(): number {
 before(async () => {
   const ports = await freePorts(8);
   addresses = { ports: ports.slice(0, 4), peerUrls: ports.slice(4).map((port) => `http://127.0.0.1:${port}`) };
-});
-
-after(async () => {
-  for (const each of running()) await each.waitForExit('SIGKILL');
-  rmSync(directory, { recursive: true, force: true });
 });
 
 describe('three processes', { timeout: 120_000 }, () => {
@@ -152,7 +125,7 @@ describe('three processes', { timeout: 120_000 }, () => {
 
   test('two nodes continue after the leader was killed', async () => {
     killed = leader();
-    await node(killed).waitForExit('SIGKILL');
+    await node(killed).child.stop('SIGKILL');
     const [one, other] = running() as [Node, Node];
     await put(one, '/my-key', 'still there');
     await until('it arrives', () => other.has('/my-key', 'still there'));
@@ -165,7 +138,7 @@ describe('three processes', { timeout: 120_000 }, () => {
     const restarted = start(killed);
     await until('it has caught up', () => restarted.has('/last', 'of many'));
     assert.ok(await restarted.has('/my-key', 'still there'));
-    assert.match(restarted.log, /received and saved database snapshot/);
+    assert.match(restarted.child.log, /received and saved database snapshot/);
     assert.ok(readdirSync(join(directory, `raftexample-${killed}-snap`)).length > 0);
   });
 
@@ -180,7 +153,7 @@ describe('three processes', { timeout: 120_000 }, () => {
 
   test('a removed node stops', async () => {
     assert.deepEqual(await node(1).request('DELETE', '/4'), { status: 204, text: '' });
-    assert.equal(await node(4).waitForExit(), 0);
+    assert.equal(await node(4).child.exited, 0);
     await put(node(1), '/after-4', 'three');
   });
 
@@ -188,7 +161,7 @@ describe('three processes', { timeout: 120_000 }, () => {
     const removed = leader();
     const rest = running().filter(({ id }) => id !== removed);
     assert.equal((await (rest[0] as Node).request('DELETE', `/${removed}`)).status, 204);
-    assert.equal(await node(removed).waitForExit(), 0);
+    assert.equal(await node(removed).child.exited, 0);
     await until('there is another leader', () => leader() !== removed && leader() > 0);
     await put(rest[0] as Node, '/after-leader', 'two');
     await until('it arrives', () => (rest[1] as Node).has('/after-leader', 'two'));
@@ -196,7 +169,7 @@ describe('three processes', { timeout: 120_000 }, () => {
 
   test('all nodes keep their data after a restart', async () => {
     const ids = running().map(({ id }) => id);
-    for (const id of ids) assert.equal(await node(id).waitForExit('SIGTERM'), 0);
+    for (const id of ids) assert.equal(await node(id).child.stop('SIGTERM'), 0);
     for (const id of ids) start(id);
     await put(node(ids[0] as number), '/after-all', 'yes');
     for (const [key, value] of [

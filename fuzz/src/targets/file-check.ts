@@ -3,11 +3,11 @@ import { existsSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
-import { fileURLToPath } from 'node:url';
+import { commandOf, fileCheckProgram, skipWithout } from '@quorate/harness';
 import type { LogFile } from './wal-reference.ts';
 
 /** Reads log and snapshot files with etcd's packages (conformance/go/filecheck). */
-const program = fileURLToPath(new URL('../../../conformance/.bin/filecheck', import.meta.url));
+const program = fileCheckProgram();
 
 /** A command that takes longer is in an endless loop. */
 const timeoutMs = 5000;
@@ -24,7 +24,7 @@ export interface FileCheckResult {
 
 /** Returns why the program is missing; undefined when it exists. */
 export function fileCheckMissing(): string | undefined {
-  return existsSync(program) ? undefined : 'filecheck is not built (npm run build-go -w @quorate/conformance)';
+  return skipWithout(program) || undefined;
 }
 
 const noResult: FileCheckResult = {
@@ -77,7 +77,7 @@ class FileCheck {
   }
 
   private start(): ChildProcessWithoutNullStreams {
-    const child = spawn(program);
+    const child = spawn(commandOf(program));
     createInterface({ input: child.stdout }).on('line', (line) => this.onLine(line));
     child.on('exit', () => {
       this.child = undefined;

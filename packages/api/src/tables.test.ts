@@ -1,7 +1,8 @@
 import assert from 'node:assert/strict';
-import { existsSync, readFileSync } from 'node:fs';
+import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
+import { sharedFolder, skipWithout } from '@quorate/harness';
 import type { AnyMessageCodec, Field } from './codec.ts';
 import * as api from './index.ts';
 import { messageTypesOf } from './testing/random-message.ts';
@@ -49,13 +50,11 @@ test('gRPC and HTTP paths are unique', () => {
 });
 
 // Facts about etcd that the tables must match. They are not part of the package.
-const specFolder = process.env.QUORATE_SPEC ?? '';
-const skip = existsSync(join(specFolder, 'api-messages.tsv'))
-  ? false
-  : 'the folder of the specification tables is absent: set QUORATE_SPEC';
+const spec = sharedFolder('spec', 'QUORATE_SPEC');
+const skip = skipWithout(spec);
 
 function readTable(name: string): Record<string, string>[] {
-  const lines = readFileSync(join(specFolder, name), 'utf8').split('\n');
+  const lines = readFileSync(join(spec.path, name), 'utf8').split('\n');
   const [head, ...rows] = lines.filter((line) => line !== '' && !line.startsWith('#')).map((line) => line.split('\t'));
   return rows.map((row) => Object.fromEntries(row.map((cell, i) => [(head as string[])[i] as string, cell])));
 }

@@ -1,11 +1,11 @@
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { type Disk, MemoryDisk, nextBelow, type Random, SeededRandom } from '@quorate/base';
 import { NodeClock } from '@quorate/base/node';
+import { bboltProgram, scratchDir, skipWithout } from '@quorate/harness';
 import { Database, type DatabaseOptions } from './database.ts';
 import type { ReadTransaction } from './read-transaction.ts';
 import { assertSame, changeBoth, ModelBucket, type Workload } from './testing/model-bucket.ts';
@@ -13,7 +13,8 @@ import type { WriteBucket } from './write-bucket.ts';
 
 const clock = new NodeClock();
 const rounds = Number(process.env.QUORATE_ROUNDS ?? 1);
-const checker = process.env.QUORATE_BBOLT;
+const checker = bboltProgram();
+const noChecker = skipWithout(checker);
 const path = '/db';
 
 const workloads: Record<string, Workload> = {
@@ -140,20 +141,16 @@ async function checkCopies(pair: DatabaseAndModel): Promise<void> {
 }
 
 async function checkWithGo(disk: Disk, path: string): Promise<void> {
-  if (checker === undefined) return;
-  const directory = mkdtempSync(join(tmpdir(), 'bbolt-'));
-  try {
-    const file = join(directory, 'db');
-    writeFileSync(file, await disk.readFile(path));
-    assert.match(execFileSync(checker, ['check', file], { encoding: 'utf8' }), /OK/);
-  } finally {
-    rmSync(directory, { recursive: true });
-  }
+  if (!checker.found) return;
+  const directory = scratchDir('bbolt');
+  const file = join(directory, 'db');
+  writeFileSync(file, await disk.readFile(path));
+  assert.match(execFileSync(checker.command, ['check', file], { encoding: 'utf8' }), /OK/);
 }
 
 for (const [name, workload] of Object.entries(workloads)) {
   for (const [index, configuration] of configurations.entries()) {
-    test(`random operations have the same effect on the database and on a plain map: ${name}, configuration ${index}${checker === undefined ? ' (bbolt check skipped: QUORATE_BBOLT is not set)' : ''}`, async () => {
+    test(`random operations have the same effect on the database and on a plain map: ${name}, configuration ${index}${noChecker ? ` (${noChecker})` : ''}`, async () => {
       for (let round = 0; round < rounds; round++) {
         const seed = 1000 * round + index;
         const pair = new DatabaseAndModel(seed, configuration, workload);

@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict';
 import fs from 'node:fs';
-import os from 'node:os';
 import { test } from 'node:test';
 import { MemoryDisk } from '@quorate/base';
 import { NodeClock } from '@quorate/base/node';
 import { NodeDisk } from '@quorate/file-system';
+import { scratchDir } from '@quorate/harness';
 import { Database } from './database.ts';
 import { freeInSteps } from './truncate-in-steps.ts';
 
@@ -20,9 +20,8 @@ test('a large file is freed in steps, each with its own sync', async () => {
   assert.deepEqual(syncedSizes, [34, 18, 16]);
 });
 
-test('closing frees a replaced file, unless a hard link keeps it', async (t) => {
-  const directory = fs.mkdtempSync(`${os.tmpdir()}/quorate-freed-`);
-  t.after(() => fs.rmSync(directory, { recursive: true }));
+test('closing frees a replaced file, unless a hard link keeps it', async () => {
+  const directory = scratchDir('freed');
   const path = `${directory}/db`;
   for (const isLinked of [false, true]) {
     const database = await Database.open({ disk: new NodeDisk(), clock: new NodeClock() }, path);

@@ -1,11 +1,11 @@
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
-import { cpSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { cpSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import * as nodeModule from 'node:module';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { fileURLToPath } from 'node:url';
+import { scratchDir } from '@quorate/harness';
 
 const launcher = fileURLToPath(new URL('../bin/quorate', import.meta.url));
 const sourceLine = (path: string, line: string | undefined): string | undefined =>
@@ -30,9 +30,8 @@ test('log entries and stack traces of the bundled command have positions in the 
 
 test('the command keeps its compiled code beside it, and runs where it may not', {
   skip: 'enableCompileCache' in nodeModule ? false : 'this version of Node.js keeps no compiled code',
-}, (t) => {
-  const folder = mkdtempSync(join(tmpdir(), 'quorate-bundle-'));
-  t.after(() => rmSync(folder, { recursive: true }));
+}, () => {
+  const folder = scratchDir('bundle');
   cpSync(new URL('./bundle', import.meta.url), join(folder, 'bundle'), { recursive: true });
   const version = () => spawnSync(process.execPath, [join(folder, 'bundle', 'main.js'), '--version']).status;
   assert.equal(version(), 0);

@@ -1,13 +1,12 @@
 import assert from 'node:assert/strict';
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { after, test } from 'node:test';
+import { test } from 'node:test';
+import { scratchDir } from '@quorate/harness';
 import { settingsFromFile, UsageError } from 'quorate';
 import { type ConfigurationFile, readConfigurationFile } from './configuration-file.ts';
 
-const folder = mkdtempSync(join(tmpdir(), 'quorate-configuration-'));
-after(() => rmSync(folder, { recursive: true, force: true }));
+const folder = scratchDir('configuration');
 
 function read(content: string | Uint8Array): ConfigurationFile {
   const path = join(folder, 'etcd.conf');

@@ -1,25 +1,24 @@
 import assert from 'node:assert/strict';
 import { spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { fileURLToPath } from 'node:url';
+import { scratchDir } from '@quorate/harness';
 
 const launcher = (name: string) => fileURLToPath(new URL(`../bin/${name}.cjs`, import.meta.url));
 const options = { skip: process.platform === 'win32', timeout: 60_000 };
 
 /** Starts a member in a process group of its own, and returns the output of all its processes when they have ended. */
 async function runUntil(t: TestContext, signal: NodeJS.Signals, target: 'process' | 'group'): Promise<string> {
-  const cwd = mkdtempSync(join(tmpdir(), 'quorate-launcher-'));
+  const cwd = scratchDir('launcher');
   writeFileSync(join(cwd, 'options.cjs'), 'console.error(process.execArgv.join(" "));');
   const flags = ['listen-client', 'advertise-client', 'listen-peer'].map((name) => `--${name}-urls=http://127.0.0.1:0`);
   const env = { ...process.env, NODE_OPTIONS: '--require ./options.cjs' };
   const child = spawn(process.execPath, [launcher('quorate'), ...flags], { cwd, env, detached: true });
   t.after(() => {
     child.kill('SIGKILL');
-    rmSync(cwd, { recursive: true });
   });
   let output = '';
   await new Promise<void>((resolve) => {

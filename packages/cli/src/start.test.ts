@@ -1,22 +1,16 @@
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
-import { chmodSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { chmodSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { type AddressInfo, createServer } from 'node:net';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { type TestContext, test } from 'node:test';
+import { test } from 'node:test';
 import { type LogFields, type Logger, silentLogger } from '@quorate/base';
+import { scratchDir } from '@quorate/harness';
 import { dataDirKind } from './data-dir-kind.ts';
 import { defaultInterface } from './default-host.ts';
 import { describeError } from './describe-error.ts';
 import { parseOpenFilesMax } from './open-files.ts';
 import { notifyServiceManager } from './service-manager.ts';
-
-function folder(t: TestContext): string {
-  const path = mkdtempSync(join(tmpdir(), 'quorate-cli-'));
-  t.after(() => rmSync(path, { recursive: true, force: true }));
-  return path;
-}
 
 /** Returns a logger that records its messages. */
 function recorder(): { readonly logger: Logger; readonly lines: string[] } {
@@ -27,9 +21,9 @@ function recorder(): { readonly logger: Logger; readonly lines: string[] } {
   return { lines, logger: { ...silentLogger, info: write('info'), warn: write('warn'), error: write('error') } };
 }
 
-test('the kind of a data directory depends on its content, and unknown files get a warning', (t) => {
+test('the kind of a data directory depends on its content, and unknown files get a warning', () => {
   const { logger, lines } = recorder();
-  const path = join(folder(t), 'data');
+  const path = join(scratchDir('cli'), 'data');
   assert.equal(dataDirKind(logger, path), 'empty');
   mkdirSync(join(path, 'member'), { recursive: true });
   writeFileSync(join(path, 'stray'), '');
@@ -71,8 +65,8 @@ test('an error is described with its causes but without repetitions, and a port 
   assert.equal(describeError(error), `listen tcp 127.0.0.1:${port}: bind: address already in use`);
 });
 
-test('systemd is notified with its own command if it asks for that, and a failure is only logged', async (t) => {
-  const path = folder(t);
+test('systemd is notified with its own command if it asks for that, and a failure is only logged', async () => {
+  const path = scratchDir('cli');
   const command = join(path, 'systemd-notify');
   writeFileSync(command, `#!/bin/sh\necho "$NOTIFY_SOCKET $@" > ${join(path, 'said')}\n`);
   chmodSync(command, 0o755);

@@ -4,7 +4,7 @@ import { connect } from 'node:net';
 import { type TestContext, test } from 'node:test';
 import { silentLogger } from '@quorate/base';
 import { NodeClock, NodeRandom } from '@quorate/base/node';
-import { freePort } from '@quorate/base/testing';
+import { freePort, waitUntil } from '@quorate/harness';
 import { createGrpcServer } from '@quorate/transport';
 import { createGrpcClient, listen } from '@quorate/transport/node';
 import { startQuorate } from 'quorate';
@@ -22,12 +22,12 @@ function isProbed(localPort: number, remotePort: number): boolean {
   return row.exec(readFileSync(table, 'utf8'))?.[1] === keepAliveTimer;
 }
 
-/** Waits until the connection is accepted. Otherwise the time limit of the test ends it. */
+/** Waits until the connection is accepted. */
 async function assertAccepted(t: TestContext, port: number): Promise<void> {
   const socket = connect(port, '127.0.0.1');
   t.after(() => socket.destroy());
   await once(socket, 'connect');
-  while (!isProbed(port, socket.localPort as number)) await new Promise((resolve) => setImmediate(resolve));
+  await waitUntil('probes', 15_000, () => isProbed(port, socket.localPort as number), 1);
 }
 
 test('every listener of a member sends keep-alive probes on idle connections', { skip, timeout: 20_000 }, async (t) => {
@@ -63,7 +63,7 @@ test('the gateway, a TLS listener and the gRPC client send keep-alive probes on 
   const client = createGrpcClient(deps, { address: plain.address });
   client.connect();
   const [{ remotePort }] = await accepted;
-  while (!isProbed(remotePort, plain.port)) await new Promise((resolve) => setImmediate(resolve));
+  await waitUntil('probes', 15_000, () => isProbed(remotePort, plain.port), 1);
   const picker = new EndpointPicker([{ host: '127.0.0.1', port: plain.port, priority: 0, weight: 0 }], deps.random);
   const options = { host: '127.0.0.1', port: 0, retryDelayMs: 60_000 };
   const gateway = await startForwarder(silentLogger, picker, options);
@@ -76,5 +76,5 @@ test('the gateway, a TLS listener and the gRPC client send keep-alive probes on 
   const forwarded = once(plain.server, 'connection');
   await assertAccepted(t, gateway.port);
   const [outgoing] = await forwarded;
-  while (!isProbed(outgoing.remotePort, plain.port)) await new Promise((resolve) => setImmediate(resolve));
+  await waitUntil('probes', 15_000, () => isProbed(outgoing.remotePort, plain.port), 1);
 });

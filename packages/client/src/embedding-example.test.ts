@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict';
 import { type ChildProcess, fork } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
+import { scratchDir } from '@quorate/harness';
 import { reusablePorts, waitUntil } from '@quorate/testing/network';
 
 /** Calls the coordinator as node-cron 4.6 does, but at the times that the test sends. */
@@ -44,7 +44,7 @@ async function fire(copies: readonly ChildProcess[], time: string): Promise<Chil
 test('the embedded cluster of the manual runs each job once, also after a copy dies', {
   timeout: 60_000,
 }, async (t) => {
-  const cwd = mkdtempSync(join(tmpdir(), 'quorate-example-'));
+  const cwd = scratchDir('example');
   writeFileSync(join(cwd, 'scheduler.mjs'), scheduler);
   writeFileSync(join(cwd, 'app.mjs'), await readExample());
   const copies = ['a', 'b', 'c'].map((name) =>
@@ -54,7 +54,6 @@ test('the embedded cluster of the manual runs each job once, also after a copy d
   t.after(async () => {
     for (const copy of copies) copy.kill('SIGKILL');
     await Promise.all(exits);
-    rmSync(cwd, { recursive: true });
   });
   let output = '';
   for (const copy of copies) copy.stdout?.on('data', (text) => (output += text));

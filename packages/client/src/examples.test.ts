@@ -1,11 +1,11 @@
 import assert from 'node:assert/strict';
 import { execFile } from 'node:child_process';
-import { mkdtempSync, rmSync, statSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { statSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
+import { scratchDir } from '@quorate/harness';
 import { startTestCluster } from '@quorate/testing';
 
 const run = promisify(execFile);
@@ -34,10 +34,9 @@ const outputs: Readonly<Record<string, readonly string[]>> = {
 for (const [name, expected] of Object.entries(outputs)) {
   test(`the example ${name} prints what it says`, { timeout: 60_000 }, async (t) => {
     const cluster = await startTestCluster();
-    const target = mkdtempSync(join(tmpdir(), 'quorate-example-'));
+    const target = scratchDir('example');
     t.after(async () => {
       await cluster.stop();
-      rmSync(target, { recursive: true });
     });
     const file = join(target, 'backup.db');
     const args = [join(folder, `${name}.mjs`), cluster.endpoints[0] as string, file];

@@ -1,22 +1,26 @@
 import assert from 'node:assert/strict';
-import { type ChildProcess, spawn, spawnSync } from 'node:child_process';
-import { once } from 'node:events';
+import { spawnSync } from 'node:child_process';
 import fs from 'node:fs';
-import os from 'node:os';
 import path from 'node:path';
-import { after, test } from 'node:test';
+import { test } from 'node:test';
 import { hasCode, utf8FromBytes, utf8ToBytes } from '@quorate/base';
-import { freePort } from '@quorate/base/testing';
+import { NodeRandom } from '@quorate/base/node';
+import {
+  Child,
+  prepareServer,
+  programOnPath,
+  scratchDir,
+  serverProgram,
+  skipWithout,
+  spawnServer,
+} from '@quorate/harness';
 import { locksOf } from './lock/proc-locks.ts';
 import { NodeDisk } from './node-disk.ts';
-import { NodeRandom } from '@quorate/base/node';
 
-const root = fs.mkdtempSync(path.join(os.tmpdir(), 'quorate-disk-'));
-after(() => fs.rmSync(root, { recursive: true, force: true }));
+const root = scratchDir('disk');
 const create = { write: true, create: true } as const;
 const longRun = Number(process.env.QUORATE_ROUNDS ?? 0) > 0;
-const hasFlock = spawnSync('flock', ['--version']).error === undefined;
-const hasEtcd = spawnSync('etcd', ['--version']).error === undefined;
+const noFlock = process.platform !== 'linux' || skipWithout(programOnPath('flock'));
 
 test('with unsafeNoSync the disk never syncs', async () => {
   for (const unsafeNoSync of [false, true]) {
@@ -114,7 +118,7 @@ for (const [name, options] of [
   ['by flock', {}],
   ['by socket', { flockProgram: '/nowhere/flock', procLocks: '/nowhere/locks' }],
 ] as const) {
-  test(`locks exclude each other ${name}`, { skip: name === 'by flock' && !hasFlock }, async () => {
+  test(`locks exclude each other ${name}`, { skip: name === 'by flock' && noFlock }, async () => {
     const disk = new NodeDisk(options);
     const target = `${root}/locked-${name.replaceAll(' ', '-')}`;
     const first = await disk.open(target, create);
@@ -139,55 +143,48 @@ for (const [name, options] of [
 }
 
 test('tryLock() respects an open-file-description lock of another program', {
-  skip: !fs.existsSync('/proc/locks'),
-}, async (t) => {
+  skip: !fs.existsSync('/proc/locks') || skipWithout(programOnPath('perl')),
+}, async () => {
   const target = `${root}/ofd`;
   fs.writeFileSync(target, 'a record');
   // F_OFD_SETLK (37) with a struct flock of x86-64 and arm64: l_type F_WRLCK, whole file.
   const code = `use Fcntl; open(F,"+<","$ARGV[0]") or die; $l=pack("s s x4 q q l x4",1,0,0,0,0);
 fcntl(F,37,$l) or die "fcntl $!"; $|=1; print "held\\n"; <STDIN>;`;
-  const locker = spawn('perl', ['-e', code, target], { stdio: ['pipe', 'pipe', 'inherit'] });
-  t.after(() => locker.kill());
-  const started = await Promise.race([once(locker.stdout, 'data'), once(locker, 'error').then(() => undefined)]);
-  if (started === undefined) return t.skip('no perl');
+  const locker = new Child('perl', ['-e', code, target]);
+  await locker.waitForLog(/held/);
   const file = await new NodeDisk().open(target, { write: true });
   assert.equal(await file.tryLock('exclusive'), false);
   assert.equal(await file.tryLock('shared'), false);
-  locker.stdin.end();
-  await once(locker, 'exit');
+  locker.process.stdin.end();
+  await locker.exited;
   assert.equal(await file.tryLock('exclusive'), true);
   await file.close();
 });
 
 test('a running etcd keeps its files locked, and waits for a database that is locked here', {
-  skip: !(hasEtcd && hasFlock),
+  skip: noFlock || skipWithout(serverProgram('etcd34')),
 }, async () => {
-  const dir = `${root}/etcd`;
+  const options = await prepareServer('etcd34', { extraArgs: ['--logger=zap'] });
+  const dir = options.dataDir;
   const disk = new NodeDisk();
-  const first = await startEtcd(dir);
-  try {
-    await first.seen('serving client traffic');
-    for (const name of ['snap/db', 'wal/0000000000000000-0000000000000000.wal']) {
-      const file = await disk.open(`${dir}/member/${name}`, { write: true });
-      assert.equal(await file.tryLock('exclusive'), false, name);
-      await file.close();
-    }
-  } finally {
-    await first.stop();
+  const first = spawnServer(options).child;
+  await first.waitForLog(/serving client traffic/);
+  for (const name of ['snap/db', 'wal/0000000000000000-0000000000000000.wal']) {
+    const file = await disk.open(`${dir}/member/${name}`, { write: true });
+    assert.equal(await file.tryLock('exclusive'), false, name);
+    await file.close();
   }
+  await first.stop('SIGKILL');
   const ours = await disk.open(`${dir}/member/snap/db`, { write: true });
   assert.equal(await ours.tryLock('exclusive'), true);
   assert.equal(spawnSync('flock', ['-n', '-x', ours.path, 'true']).status, 1);
-  const second = await startEtcd(dir);
-  try {
-    // etcd logs that it is waiting only after 10 s.
-    await second.seen(longRun ? 'db file is flocked by another process' : 'starting an etcd server');
-    assert.equal(second.log().includes('serving client traffic'), false);
-    await ours.close();
-    await second.seen('serving client traffic');
-  } finally {
-    await second.stop();
-  }
+  const second = spawnServer(options).child;
+  // etcd logs that it is waiting only after 10 s.
+  await second.waitForLog(longRun ? /db file is flocked by another process/ : /starting an etcd server/);
+  assert.equal(second.log.includes('serving client traffic'), false);
+  await ours.close();
+  await second.waitForLog(/serving client traffic/);
+  await second.stop('SIGKILL');
 });
 
 test('the random source returns 32-bit numbers', () => {
@@ -196,38 +193,3 @@ test('the random source returns 32-bit numbers', () => {
   assert.ok(drawn.size > 2990);
   for (const value of drawn) assert.ok(Number.isInteger(value) && value >= 0 && value < 2 ** 32);
 });
-
-async function startEtcd(
-  dir: string,
-): Promise<{ seen(text: string): Promise<void>; log(): string; stop(): Promise<void> }> {
-  const [client, peer] = [await freePort(), await freePort()];
-  const urls = [`http://127.0.0.1:${client}`, `http://127.0.0.1:${peer}`] as const;
-  const child: ChildProcess = spawn('etcd', [
-    ...['--name', 'a', '--data-dir', dir, '--logger', 'zap', '--log-outputs', 'stderr'],
-    ...['--listen-client-urls', urls[0], '--advertise-client-urls', urls[0]],
-    ...['--listen-peer-urls', urls[1], '--initial-advertise-peer-urls', urls[1], '--initial-cluster', `a=${urls[1]}`],
-  ]);
-  const exited = once(child, 'exit');
-  let text = '';
-  let wake = () => {};
-  child.stderr?.on('data', (chunk) => {
-    text += chunk;
-    wake();
-  });
-  child.once('exit', () => wake());
-  return {
-    log: () => text,
-    async seen(wanted) {
-      while (!text.includes(wanted)) {
-        if (child.exitCode !== null) throw new Error(`etcd ended before "${wanted}":\n${text}`);
-        await new Promise<void>((resolve) => {
-          wake = resolve;
-        });
-      }
-    },
-    async stop() {
-      child.kill('SIGKILL');
-      await exited;
-    },
-  };
-}

@@ -1,8 +1,14 @@
 import { type ChildProcessWithoutNullStreams, spawn } from 'node:child_process';
+import { closeSync, openSync, readFileSync } from 'node:fs';
+import { killAtEnd } from './clean-up.ts';
 
 export interface RunOptions {
   readonly stdin?: string | undefined;
-  readonly env?: Readonly<Record<string, string>> | undefined;
+  readonly env?: Readonly<NodeJS.ProcessEnv> | undefined;
+  /** The process gets only `env`, and no variable of this process. */
+  readonly isEnvComplete?: boolean | undefined;
+  /** The process appends all its output to this file, so that the output costs this process no time. */
+  readonly logFile?: string | undefined;
   readonly cwd?: string | undefined;
   readonly timeoutMs?: number | undefined;
 }
@@ -15,24 +21,32 @@ export interface RunResult {
 }
 
 const DEFAULT_RUN_TIMEOUT_MS = 30_000;
+const LOG_TIMEOUT_MS = 60_000;
+const STOP_TIMEOUT_MS = 20_000;
 
-/** A child process whose output is collected. */
+/** A child process whose output is collected. The end of the run kills the process. */
 export class Child {
+  /** With a log file, the process has no streams for its output. */
   readonly process: ChildProcessWithoutNullStreams;
   private readonly stdoutChunks: Buffer[] = [];
   private readonly stderrChunks: Buffer[] = [];
   private readonly outputListeners = new Set<() => void>();
+  private readonly logFile: string | undefined;
   private exitValue: number | string | undefined;
   readonly exited: Promise<number | string>;
 
   constructor(command: string, args: readonly string[], options: RunOptions = {}) {
+    this.logFile = options.logFile;
+    const output = this.logFile === undefined ? 'pipe' : openSync(this.logFile, 'a');
     this.process = spawn(command, args, {
       cwd: options.cwd,
-      env: { ...process.env, ...options.env },
-      stdio: ['pipe', 'pipe', 'pipe'],
-    });
-    this.process.stdout.on('data', (chunk: Buffer) => this.collect(this.stdoutChunks, chunk));
-    this.process.stderr.on('data', (chunk: Buffer) => this.collect(this.stderrChunks, chunk));
+      env: { ...(options.isEnvComplete ? {} : process.env), ...options.env },
+      stdio: ['pipe', output, output],
+    }) as ChildProcessWithoutNullStreams;
+    killAtEnd(this.process);
+    if (output !== 'pipe') closeSync(output);
+    this.process.stdout?.on('data', (chunk: Buffer) => this.collect(this.stdoutChunks, chunk));
+    this.process.stderr?.on('data', (chunk: Buffer) => this.collect(this.stderrChunks, chunk));
     // The child may exit before it has read all input. That is not an error here; its exit status shows the result.
     this.process.stdin.on('error', () => undefined);
     this.exited = new Promise((resolve) => {
@@ -52,6 +66,10 @@ export class Child {
     resolve(this.exitValue);
   }
 
+  get pid(): number {
+    return this.process.pid as number;
+  }
+
   get exit(): number | string | undefined {
     return this.exitValue;
   }
@@ -62,6 +80,21 @@ export class Child {
 
   get stderr(): string {
     return Buffer.concat(this.stderrChunks).toString('utf8');
+  }
+
+  /** All output of the process. */
+  get log(): string {
+    return this.logFile === undefined ? `${this.stdout}${this.stderr}` : readFileSync(this.logFile, 'utf8');
+  }
+
+  /** Waits until the collected output matches. Throws an error with the output if the process ends first. */
+  async waitForLog(pattern: RegExp): Promise<RegExpExecArray> {
+    await this.waitForOutput(() => pattern.test(this.log), LOG_TIMEOUT_MS);
+    const match = pattern.exec(this.log);
+    if (match !== null) return match;
+    throw new Error(
+      `${this.process.spawnfile} (exit: ${this.exit}) has not logged ${pattern}:\n${this.log.slice(-4000)}`,
+    );
   }
 
   /**
@@ -86,6 +119,13 @@ export class Child {
 
   signal(signal: NodeJS.Signals): void {
     if (this.exitValue === undefined) this.process.kill(signal);
+  }
+
+  /** Sends a signal and waits for the exit. Kills the process if the exit takes too long. */
+  stop(signal: NodeJS.Signals = 'SIGTERM', timeoutMs = STOP_TIMEOUT_MS): Promise<number | string> {
+    this.signal(signal);
+    const timer = setTimeout(() => this.signal('SIGKILL'), timeoutMs);
+    return this.exited.finally(() => clearTimeout(timer));
   }
 }
 

@@ -1,16 +1,36 @@
+import { execFileSync } from 'node:child_process';
 import { existsSync } from 'node:fs';
-import { delimiter, join } from 'node:path';
+import { delimiter, join, resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
 
 export const repositoryDir = fileURLToPath(new URL('../../..', import.meta.url));
 export const conformanceDir = join(repositoryDir, 'conformance');
 const binDir = join(conformanceDir, '.bin');
 
-export type ServerKind = 'quorate' | 'etcd34' | 'etcd35' | 'etcd37';
+/** The kinds with a full version in their name come from {@link etcdAt}. */
+export type ServerKind = 'quorate' | 'etcd34' | 'etcd35' | 'etcd36' | 'etcd37' | `etcd-${string}`;
 export type ClientVersion = '3.4' | '3.7';
 
-/** The servers of the comparing suites. Only the suite `backup` uses etcd 3.5. */
-export const serverKinds: readonly ServerKind[] = ['quorate', 'etcd34', 'etcd37'];
+/** The servers of the comparing suites. */
+export const serverKinds: readonly ServerKind[] = ['quorate', 'etcd34', 'etcd35', 'etcd37'];
+
+const etcdPaths = new Map<ServerKind, string>();
+
+/** Makes the etcd at a path a kind of server, which is named after its version. */
+export function etcdAt(path: string): ServerKind {
+  const command = resolve(path);
+  const version = /^etcd Version: (3\.\S+)/.exec(execFileSync(command, ['--version'], { encoding: 'utf8' }))?.[1];
+  if (version === undefined) throw new Error(`${path} is no etcd 3`);
+  const kind = `etcd-${version}` as const;
+  if ((etcdPaths.get(kind) ?? command) !== command) throw new Error(`two programs are ${kind}`);
+  etcdPaths.set(kind, command);
+  return kind;
+}
+
+/** Returns 5 for etcd 3.5. Quorate has the version of etcd 3.7. */
+export function minorVersion(kind: ServerKind): number {
+  return kind === 'quorate' ? 7 : Number(/3\.?(\d+)/.exec(kind)?.[1]);
+}
 
 /** A command with its fixed first arguments, or the reason why it is missing. */
 export type Program =
@@ -25,14 +45,27 @@ export function onPath(name: string): string | undefined {
   return undefined;
 }
 
+export function programOnPath(name: string): Program {
+  const command = onPath(name);
+  return command === undefined
+    ? { found: false, reason: `${name} is not on the PATH` }
+    : { found: true, command, args: [] };
+}
+
+/** Returns the path of a program, for a caller that is skipped without the program. */
+export function commandOf(program: Program): string {
+  if (!program.found) throw new Error(program.reason);
+  return program.command;
+}
+
 /** The programs that scripts/build-go.mjs builds by default. */
-const builtPrograms = ['etcd37', 'etcdctl37', 'etcdutl37', 'bbolt', 'filecheck'] as const;
+const builtPrograms = ['etcd37', 'etcdctl37', 'etcdutl37', 'etcd35', 'bbolt', 'filecheck'] as const;
 
 export function missingPrograms(): string[] {
   return builtPrograms.filter((name) => !existsSync(join(binDir, name)));
 }
 
-function built(name: (typeof builtPrograms)[number] | 'etcd35'): Program {
+function built(name: (typeof builtPrograms)[number] | 'etcd36'): Program {
   const command = join(binDir, name);
   if (existsSync(command)) return { found: true, command, args: [] };
   return { found: false, reason: `${name} is not built (npm run build-go -w @quorate/conformance -- ${name})` };
@@ -67,10 +100,11 @@ export function serverProgram(kind: ServerKind): Program {
     case 'etcd34':
       return installed('etcd', 'ETCD34');
     case 'etcd35':
+    case 'etcd36':
     case 'etcd37':
       return built(kind);
     default:
-      return kind satisfies never;
+      return { found: true, command: etcdPaths.get(kind) ?? kind, args: [] };
   }
 }
 

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { AnyIdWatchRequest, AnyIdWatchResponse, etcdserverpb, services } from '@quorate/api';
 import { copyBytes, silentLogger, utf8FromBytes, utf8ToBytes } from '@quorate/base';
+import { waitUntil } from '@quorate/harness';
 import { createGrpcServer, type GrpcServer, type LocalStream } from '@quorate/transport';
 import { createGrpcClient, listen } from '@quorate/transport/node';
 import { type ProxyState, registerProxy } from './register-proxy.ts';
@@ -82,7 +83,7 @@ test('a response is not cached if a write overtakes it', async () => {
   await put(one, 'a', '1');
   one.etcd.delayedReplies = [];
   const old = get(one, 'a');
-  await until(() => one.etcd.delayedReplies?.length === 1);
+  await waitUntil('the delayed reply', 5000, () => one.etcd.delayedReplies?.length === 1, 1);
   await put(one, 'a', '2');
   for (const release of one.etcd.delayedReplies.splice(0)) release();
   one.etcd.delayedReplies = undefined;
@@ -129,7 +130,7 @@ class Watcher {
   }
 
   async next(count: number): Promise<string[]> {
-    await until(() => this.received.length >= count);
+    await waitUntil('the responses', 5000, () => this.received.length >= count, 1);
     return this.received.splice(0, count);
   }
 }
@@ -145,14 +146,6 @@ function describeResponse(response: AnyIdWatchResponse): string[] {
   );
 }
 
-async function until(holds: () => boolean): Promise<void> {
-  const deadline = Date.now() + 5000;
-  while (!holds()) {
-    assert.ok(Date.now() < deadline, 'timed out');
-    await new Promise((resolve) => setImmediate(resolve));
-  }
-}
-
 test('watchers with the same parameters share one watch', async () => {
   const one = setUp();
   const clients = [new Watcher(one.proxy), new Watcher(one.proxy), new Watcher(one.proxy)];
@@ -164,7 +157,7 @@ test('watchers with the same parameters share one watch', async () => {
   one.etcd.put(bytes('a'), bytes('1'));
   for (const client of clients) assert.deepEqual(await client.next(1), ['0 a=1@2']);
   for (const client of clients) client.stream.cancel();
-  await until(() => one.etcd.watches === 0);
+  await waitUntil('the number of watches', 5000, () => one.etcd.watches === 0, 1);
   assert.equal(one.state.watches(), 0);
 });
 
@@ -183,7 +176,7 @@ test('a watcher gets events from its start revision on, and joins the shared wat
   assert.deepEqual(await fromStart.next(2), ['0 created 2', '0 a=1@2']);
   one.etcd.put(bytes('a'), bytes('2'));
   for (const client of [first, later, fromStart]) assert.deepEqual(await client.next(1), ['0 a=2@3']);
-  await until(() => one.etcd.watches === 1);
+  await waitUntil('the number of watches', 5000, () => one.etcd.watches === 1, 1);
   one.etcd.put(bytes('a'), bytes('3'));
   for (const client of [first, later, fromStart]) assert.deepEqual(await client.next(1), ['0 a=3@4']);
   for (const client of [first, later, fromStart]) client.stream.cancel();
@@ -255,7 +248,7 @@ test('requests keep their order when more arrive over a socket than a stream que
     const createRequest = WatchCreateRequest.create({ key: bytes(`key ${watchId}`), watchId });
     stream.write(AnyIdWatchRequest.encode(AnyIdWatchRequest.create({ createRequest })));
   }
-  await until(() => created.length === ids.length);
+  await waitUntil('the responses', 5000, () => created.length === ids.length, 1);
   assert.deepEqual(created, ids);
 });
 

@@ -16,7 +16,7 @@
 // The check fails if no test detects a mutation, if the random clusters miss one that they should detect, or if the
 // text to replace does not occur exactly once any more.
 import { spawn } from 'node:child_process';
-import { cpSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { cpSync, mkdtempSync, readdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
@@ -109,6 +109,8 @@ function copyOf(edits) {
   for (const name of ['dist', 'testdata', 'package.json']) {
     cpSync(join(packageFolder, name), join(folder, name), { recursive: true, filter: isWanted });
   }
+  // The tests import the harness.
+  symlinkSync(join(packageFolder, '..', '..', 'node_modules'), join(folder, 'node_modules'), 'junction');
   for (const edit of edits) {
     const path = join(folder, 'dist', edit.file);
     const text = edited(readFileSync(path, 'utf8'), edit);

@@ -1,11 +1,8 @@
-import { spawn } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
 import fs from 'node:fs/promises';
-import os from 'node:os';
 import path from 'node:path';
-import { setTimeout } from 'node:timers/promises';
 import { messageOf, silentLogger } from '@quorate/base';
-import { freePorts } from '@quorate/base/testing';
+import { Child, freePorts, removeScratchDir, scratchDir, waitUntil } from '@quorate/harness';
 import aws4 from 'aws4';
 import { openStore } from '../node/stores/open-store.ts';
 
@@ -27,32 +24,22 @@ const parts = ['s3', 'master', 'volume', 'filer'];
 
 /** Starts the `weed` program of SeaweedFS as an S3 server on loopback, which checks signatures. */
 export async function startSeaweed(program: string): Promise<Seaweed> {
-  const directory = await fs.mkdtemp(path.join(os.tmpdir(), 'quorate-seaweed-'));
+  const directory = scratchDir('seaweed');
   const keys = { accessKeyId: randomBytes(10).toString('hex'), secretAccessKey: randomBytes(30).toString('base64') };
   const credentials = [{ accessKey: keys.accessKeyId, secretKey: keys.secretAccessKey }];
   const identities = [{ name: 'test', credentials, actions: ['Admin', 'Read', 'Write', 'List'] }];
   await fs.writeFile(path.join(directory, 's3.json'), JSON.stringify({ identities }));
   const ports = await freePorts(parts.length * 2);
-  const child = spawn(program, argumentsOf(directory, ports), {
+  const options = {
     cwd: directory,
     env: { HOME: directory },
-    stdio: ['ignore', 'ignore', 'pipe'],
-  });
-  let output = '';
-  child.stderr.on('data', (chunk) => {
-    output = `${output}${chunk}`.slice(-4000);
-  });
-  child.on('error', (error) => {
-    output += error.message;
-  });
-  const closed = new Promise((resolve) => child.on('close', resolve));
-  const kill = (): void => void child.kill('SIGKILL');
-  process.on('exit', kill);
+    isEnvComplete: true,
+    logFile: path.join(directory, 'log'),
+  };
+  const child = new Child(program, argumentsOf(directory, ports), options);
   const stop = async (): Promise<void> => {
-    process.off('exit', kill);
-    kill();
-    await closed;
-    await fs.rm(directory, { recursive: true, force: true });
+    await child.stop('SIGKILL');
+    removeScratchDir(directory);
     // No flag moves these sockets into the directory.
     const sockets = parts.map((part, index) => `/tmp/seaweedfs-${part}-grpc-${ports[index * 2 + 1]}.sock`);
     for (const socket of sockets) await fs.rm(socket, { force: true });
@@ -68,17 +55,20 @@ export async function startSeaweed(program: string): Promise<Seaweed> {
     AWS_SHARED_CREDENTIALS_FILE: path.join(directory, 'no-credentials'),
   };
   // The server has no event that says that all of its parts are ready.
-  for (const deadlineMs = Date.now() + startTimeoutMs; ; await setTimeout(pollMs)) {
-    try {
-      await createBucket(host, keys);
-      await writeProbe(env);
-      return { target: `s3://${bucket}/quorate`, env, pid: child.pid ?? 0, stop };
-    } catch (error) {
-      if (child.exitCode === null && child.signalCode === null && Date.now() < deadlineMs) continue;
-      await stop();
-      throw new Error(`SeaweedFS did not start: ${messageOf(error)}\n${output}`);
-    }
-  }
+  let problem: unknown;
+  const isReady = async (): Promise<boolean> => {
+    if (child.exit !== undefined) throw new Error(`exit ${child.exit}`);
+    problem = await createBucket(host, keys)
+      .then(() => writeProbe(env))
+      .catch((error: unknown) => error);
+    return problem === undefined;
+  };
+  await waitUntil('SeaweedFS', startTimeoutMs, isReady, pollMs).catch(async (error: unknown) => {
+    const output = child.log.slice(-4000);
+    await stop();
+    throw new Error(`SeaweedFS did not start: ${messageOf(error)}: ${messageOf(problem)}\n${output}`);
+  });
+  return { target: `s3://${bucket}/quorate`, env, pid: child.pid, stop };
 }
 
 function argumentsOf(directory: string, ports: readonly number[]): string[] {

@@ -1,2 +1,1 @@
-export { freePort, freePorts } from './free-ports.ts';
 export { ManualClock } from './manual-clock.ts';

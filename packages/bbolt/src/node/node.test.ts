@@ -1,14 +1,12 @@
 import assert from 'node:assert/strict';
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { utf8ToBytes } from '@quorate/base';
+import { scratchDir } from '@quorate/harness';
 import { openDatabase } from './index.ts';
 
 test('a database on the disk keeps its content', async (t) => {
-  const folder = mkdtempSync(join(tmpdir(), 'quorate-bbolt-'));
-  t.after(() => rmSync(folder, { recursive: true }));
+  const folder = scratchDir('bbolt');
   const path = join(folder, 'x.db');
   const [name, key, value] = ['bucket', 'key', 'value'].map(utf8ToBytes) as [Uint8Array, Uint8Array, Uint8Array];
   const first = await openDatabase(path);

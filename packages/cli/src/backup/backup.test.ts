@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict';
-import { existsSync, mkdtempSync, readdirSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { existsSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { startBackup } from '@quorate/backup';
 import { CompactedError } from '@quorate/client';
+import { scratchDir } from '@quorate/harness';
 import { startQuorate } from 'quorate';
 import { runProgram } from '../command-line/testing/run-program.ts';
 import { runCtl } from '../ctl/main.ts';
@@ -13,8 +13,7 @@ import { runBackup } from './main.ts';
 const run = (...args: string[]) => runProgram((program) => runBackup(args, program));
 
 test('the commands find deleted keys, bring them back, and restore a member', async (t) => {
-  const folder = mkdtempSync(join(tmpdir(), 'quorate backup '));
-  t.after(() => rmSync(folder, { recursive: true }));
+  const folder = scratchDir('backup with spaces');
   const [to, keyFile, dataDir] = ['backup', 'key', 'restored'].map((name) => join(folder, name)) as [
     string,
     string,

@@ -1,10 +1,9 @@
 import assert from 'node:assert/strict';
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { services } from '@quorate/api';
 import { startBackup } from '@quorate/backup';
+import { scratchDir } from '@quorate/harness';
 import { startQuorate } from 'quorate';
 import { runProgram } from '../command-line/testing/run-program.ts';
 import { wordOf } from '../command-line/words.ts';
@@ -36,9 +35,8 @@ async function startCluster(t: TestContext, token = 'one') {
 type Cluster = Awaited<ReturnType<typeof startCluster>>;
 
 /** Saves the changes of `work`. @returns the folder, and a function that runs a command on the backup */
-async function backUp(t: TestContext, { client }: Cluster, work: () => Promise<unknown>) {
-  const folder = mkdtempSync(join(tmpdir(), 'quorate-undo-'));
-  t.after(() => rmSync(folder, { recursive: true }));
+async function backUp({ client }: Cluster, work: () => Promise<unknown>) {
+  const folder = scratchDir('undo');
   const to = join(folder, 'backup');
   const job = await startBackup({ client, to, intervalMs: 10 });
   await job.flush();
@@ -49,8 +47,8 @@ async function backUp(t: TestContext, { client }: Cluster, work: () => Promise<u
 }
 
 /** Deletes two keys with a lease, and follows the recipe of docs/backup.md up to the import. @returns the file */
-async function deleteAndExport(t: TestContext, cluster: Cluster, id: bigint): Promise<string> {
-  const { folder, backup } = await backUp(t, cluster, async () => {
+async function deleteAndExport(cluster: Cluster, id: bigint): Promise<string> {
+  const { folder, backup } = await backUp(cluster, async () => {
     await cluster.grant(id);
     for (const key of ['config/a', 'config/b']) await cluster.put(key, id);
     await cluster.client.delete({ prefix: 'config/' });
@@ -69,7 +67,7 @@ for (const [id, isCompacted] of [
 ] as const) {
   test(`the recipe returns keys to their lease ${id}${isCompacted ? ', also after a compaction' : ''}`, async (t) => {
     const cluster = await startCluster(t);
-    const file = await deleteAndExport(t, cluster, id);
+    const file = await deleteAndExport(cluster, id);
     if (isCompacted) await cluster.compact();
     assert.equal((await cluster.ctl(['import', file, '--dry-run'])).stderr, '');
     const outcome = await cluster.ctl(['import', file]);
@@ -82,7 +80,7 @@ for (const [id, isCompacted] of [
 
 test('keys whose lease has ended share a new lease, with a warning', async (t) => {
   const cluster = await startCluster(t);
-  const file = await deleteAndExport(t, cluster, generatedId);
+  const file = await deleteAndExport(cluster, generatedId);
   await cluster.revoke(generatedId);
   assert.match(
     (await cluster.ctl(['import', file])).stderr,
@@ -95,7 +93,7 @@ test('keys whose lease has ended share a new lease, with a warning', async (t) =
 
 test('a key that its owner has written again keeps its present lease', async (t) => {
   const cluster = await startCluster(t);
-  const file = await deleteAndExport(t, cluster, generatedId);
+  const file = await deleteAndExport(cluster, generatedId);
   await cluster.grant(8n);
   await cluster.put('config/a', 8n);
   await cluster.ctl(['import', file]);
@@ -110,7 +108,7 @@ for (const [name, id, token, writes, isCompacted] of [
 ] as const) {
   test(`keys do not get an equal lease id in a cluster with ${name}`, async (t) => {
     const [source, other] = [await startCluster(t), await startCluster(t, token)];
-    const file = await deleteAndExport(t, source, id);
+    const file = await deleteAndExport(source, id);
     const [sourceId, otherId] = await Promise.all(
       [source, other].map(async ({ put }) => (await put('first')).header?.clusterId),
     );
@@ -141,7 +139,7 @@ test('log and export take a prefix as bytes, and as log prints it', async (t) =>
   const texts = ['ä\n1', 'ä\\x0a2', 'ä\\x5c3', 'ä\\x2d4', 'ä-5', 'ä\u202e6', 'ä\\\0', '\ufeffä'];
   const binary = Buffer.of(0xc3, 0xa4, 0xff, 0x5c, 0xfe);
   const keys = [binary, Buffer.of(0xff, 0, 1), ...texts.map((text) => Buffer.from(text))];
-  const { backup } = await backUp(t, cluster, async () => {
+  const { backup } = await backUp(cluster, async () => {
     for (const key of keys) await cluster.put(key);
   });
   const lines = (await backup('log')).stdout.trimEnd().split('\n');

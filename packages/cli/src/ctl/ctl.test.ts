@@ -1,34 +1,21 @@
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
-import {
-  existsSync,
-  mkdtempSync,
-  readFileSync,
-  readlinkSync,
-  rmSync,
-  statSync,
-  symlinkSync,
-  writeFileSync,
-} from 'node:fs';
+import { existsSync, readFileSync, readlinkSync, statSync, symlinkSync, writeFileSync } from 'node:fs';
 import { type AddressInfo, connect, createServer } from 'node:net';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, before, test } from 'node:test';
+import { scratchDir } from '@quorate/harness';
 import { startQuorate } from 'quorate';
 import { type Outcome, type ProgramOptions, runProgram } from '../command-line/testing/run-program.ts';
 import { runCtl } from './main.ts';
 
 let member: Awaited<ReturnType<typeof startQuorate>>;
-let directory: string;
+const directory = scratchDir('ctl');
 
 before(async () => {
   member = await startQuorate({ inMemory: true });
-  directory = mkdtempSync(join(tmpdir(), 'quorate-ctl-'));
 });
-after(async () => {
-  await member.stop();
-  rmSync(directory, { recursive: true });
-});
+after(() => member.stop());
 
 function ctlAt(endpoints: string, args: readonly string[], options?: ProgramOptions): Promise<Outcome> {
   return runProgram((program) => runCtl('etcdctl', [`--endpoints=${endpoints}`, ...args], program), options);

@@ -1,16 +1,15 @@
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
-import { chmodSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { chmodSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { fileURLToPath } from 'node:url';
+import { scratchDir } from '@quorate/harness';
 
 const loader = fileURLToPath(new URL('./load-compiled.js', import.meta.url));
 
-test('a module runs with the code of an earlier process, and without a place for it', (t) => {
-  const folder = mkdtempSync(join(tmpdir(), 'quorate-compiled-'));
-  t.after(() => rmSync(folder, { recursive: true, force: true }));
+test('a module runs with the code of an earlier process, and without a place for it', () => {
+  const folder = scratchDir('compiled');
   const path = join(folder, 'module.cjs');
   const cacheFolder = join(folder, 'cache');
   const run = (tag: string, place = cacheFolder): string => {

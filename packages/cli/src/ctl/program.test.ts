@@ -1,8 +1,9 @@
 import assert from 'node:assert/strict';
-import { execFile, spawnSync } from 'node:child_process';
+import { execFile } from 'node:child_process';
 import { type TestContext, test } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
+import { programOnPath, skipWithout } from '@quorate/harness';
 import { startQuorate } from 'quorate';
 
 const launcher = fileURLToPath(new URL('../../bin/quorate', import.meta.url));
@@ -26,10 +27,8 @@ test('the bundle reads durations with either sign for micro', { skip }, async (t
   assert.equal(await runScript(t, script), 'OK\n');
 });
 
-const hasScript = spawnSync('script', ['--version']).status === 0;
-
 test('a terminal without a shell, as in a container, shows escape sequences as text', {
-  skip: !hasScript,
+  skip: skip || skipWithout(programOnPath('script')),
 }, async (t) => {
   const script = `"$QUORATE" ctl put k '\x1b[2J' && script -qec 'exec "$QUORATE" ctl get k' /dev/null`;
   assert.equal(await runScript(t, script), 'OK\nk\r\n\\x1b[2J\r\n');

@@ -8,15 +8,16 @@ import type { AddressInfo } from 'node:net';
 import { dirname, join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { etcdserverpb } from '@quorate/api';
+import { scratchDir } from '@quorate/harness';
 import { runProgram } from '../command-line/testing/run-program.ts';
 import { utl } from '../utl/testing/run-utl.ts';
-import { createSnapshot, temporaryDirectory } from '../utl/testing/sample-store.ts';
+import { createSnapshot } from '../utl/testing/sample-store.ts';
 import { runCtl } from './main.ts';
 
 const ctl = (...args: string[]) => runProgram((program) => runCtl('etcdctl', args, program));
 
-async function sample(t: TestContext) {
-  const file = join(temporaryDirectory(t), 'a.db');
+async function sample() {
+  const file = join(scratchDir('utl'), 'a.db');
   await createSnapshot(file);
   const content = readFileSync(file);
   const assertUnchanged = () => {
@@ -53,8 +54,8 @@ function send(stream: ServerHttp2Stream, blob: Uint8Array = new Uint8Array(0), r
   if (remainingBytes === 0) stream.end();
 }
 
-test('the offline commands of etcdctl 3.5 do what those of etcdutl do', async (t) => {
-  const { file } = await sample(t);
+test('the offline commands of etcdctl 3.5 do what those of etcdutl do', async () => {
+  const { file } = await sample();
   const status = ['snapshot', 'status', file, '-w', 'json'];
   assert.equal((await ctl('--cacert=unused.pem', ...status)).stdout, (await utl(...status)).stdout);
   assert.equal((await ctl('snapshot', 'status', `${file}.missing`)).code, 1);
@@ -76,7 +77,7 @@ test('an unknown subcommand fails, and an abbreviation means what it means in et
 });
 
 test('a save ends when the member stops responding, and keeps the earlier backup', { timeout: 20_000 }, async (t) => {
-  const { file, content, assertUnchanged } = await sample(t);
+  const { file, content, assertUnchanged } = await sample();
   const handlers: Handler[] = [() => {}, (stream) => send(stream, content.subarray(0, 4096), 1)];
   for (const handler of handlers) {
     const flags = [await serve(t, handler), '--keepalive-time=100ms', '--keepalive-timeout=100ms'];
@@ -88,7 +89,7 @@ test('a save ends when the member stops responding, and keeps the earlier backup
 });
 
 test('a save waits for a slow member that responds to probes', async (t) => {
-  const { file, content, assertUnchanged } = await sample(t);
+  const { file, content, assertUnchanged } = await sample();
   let waiting: ServerHttp2Stream | undefined;
   let probes = 0;
   const endpoint = await serve(
@@ -106,7 +107,7 @@ test('a save waits for a slow member that responds to probes', async (t) => {
 });
 
 test('a damaged snapshot does not replace the earlier backup, even if its checksum is right', async (t) => {
-  const { file, content, assertUnchanged } = await sample(t);
+  const { file, content, assertUnchanged } = await sample();
   const damaged = Buffer.from(content.subarray(0, -32)).fill(0xff, 2 * 4096);
   for (const [checksum, reason] of [
     [createHash('sha256').update(damaged).digest(), /integrity check failed/],
@@ -122,7 +123,7 @@ test('a damaged snapshot does not replace the earlier backup, even if its checks
 });
 
 test('a signal removes the partial file of a save', async (t) => {
-  const { file, assertUnchanged } = await sample(t);
+  const { file, assertUnchanged } = await sample();
   const endpoint = await serve(t, () => void child.kill('SIGTERM'));
   const program = join(import.meta.dirname, '../bundle/ctl.cjs');
   const child = spawn(process.execPath, [program, 'ctl', 'snapshot', 'save', file, endpoint], { stdio: 'ignore' });

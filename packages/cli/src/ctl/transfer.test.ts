@@ -1,21 +1,21 @@
 import assert from 'node:assert/strict';
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { closeSync, existsSync, mkdtempSync, openSync, readFileSync, readSync, rmSync, writeFileSync } from 'node:fs';
+import { closeSync, existsSync, openSync, readFileSync, readSync, writeFileSync } from 'node:fs';
 import { type AddressInfo, createServer } from 'node:net';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { Writable } from 'node:stream';
 import { after, test } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { connect } from '@quorate/client';
+import { scratchDir } from '@quorate/harness';
 import { startQuorate } from 'quorate';
 import { type ProgramOptions, runProgram } from '../command-line/testing/run-program.ts';
 import { runCtl } from './main.ts';
 
 const member = await startQuorate({ inMemory: true });
 const client = connect(member.clientUrls);
-const folder = mkdtempSync(join(tmpdir(), 'quorate-transfer-'));
+const folder = scratchDir('transfer');
 const file = join(folder, 'keys');
 const env = { ETCDCTL_ENDPOINTS: member.clientUrls.join() };
 const bundle = fileURLToPath(new URL('../bundle/ctl.cjs', import.meta.url));
@@ -24,7 +24,6 @@ const skip = process.platform !== 'linux';
 after(async () => {
   await client.close();
   await member.stop();
-  rmSync(folder, { recursive: true });
 });
 
 const words = (line: string): string[] => line.split(' ').map((word) => (word === 'FILE' ? file : word));

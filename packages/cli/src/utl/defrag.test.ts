@@ -5,11 +5,12 @@ import { test } from 'node:test';
 import { NodeClock } from '@quorate/base/node';
 import { Database } from '@quorate/bbolt';
 import { NodeDisk } from '@quorate/file-system';
+import { scratchDir } from '@quorate/harness';
 import { utl } from './testing/run-utl.ts';
-import { createStore, temporaryDirectory } from './testing/sample-store.ts';
+import { createStore } from './testing/sample-store.ts';
 
-test('a defragmented database is smaller and has the same content and owner', async (t) => {
-  const directory = temporaryDirectory(t);
+test('a defragmented database is smaller and has the same content and owner', async () => {
+  const directory = scratchDir('utl');
   mkdirSync(join(directory, 'member/snap'), { recursive: true });
   const file = join(directory, 'member/snap/db');
   await createStore(file);
@@ -39,8 +40,8 @@ async function addAndRemoveValue(file: string): Promise<void> {
   await database.close();
 }
 
-test('a database that another process has locked is not changed', async (t) => {
-  const directory = temporaryDirectory(t);
+test('a database that another process has locked is not changed', async () => {
+  const directory = scratchDir('utl');
   mkdirSync(join(directory, 'member/snap'), { recursive: true });
   const file = join(directory, 'member/snap/db');
   await createStore(file);
@@ -54,8 +55,8 @@ test('a database that another process has locked is not changed', async (t) => {
   await database.close();
 });
 
-test('a directory without a database cannot be defragmented', async (t) => {
-  const directory = temporaryDirectory(t);
+test('a directory without a database cannot be defragmented', async () => {
+  const directory = scratchDir('utl');
   const reason = `stat ${directory}/member/snap/db: no such file or directory`;
   assert.deepEqual(await utl('defrag', '--data-dir', directory), {
     code: 1,

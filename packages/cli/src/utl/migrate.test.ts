@@ -1,8 +1,9 @@
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { test } from 'node:test';
+import { scratchDir } from '@quorate/harness';
 import { utl } from './testing/run-utl.ts';
-import { createSnapshot, temporaryDirectory } from './testing/sample-store.ts';
+import { createSnapshot } from './testing/sample-store.ts';
 
 /**
  * The steps of one directory, which begins with version 3.7: the flags, the exit code, and the last message with its
@@ -24,8 +25,8 @@ const steps: readonly (readonly [flags: string, code: number, last: string])[] =
   ['a.b', 128, 'Error: failed to parse target version: strconv.ParseInt: parsing "a": invalid syntax'],
 ];
 
-test('the version of a database changes step by step, or not at all', async (t) => {
-  const directory = temporaryDirectory(t);
+test('the version of a database changes step by step, or not at all', async () => {
+  const directory = scratchDir('utl');
   const [snapshot, dataDir] = [join(directory, 'a.db'), join(directory, 'data')];
   await createSnapshot(snapshot);
   assert.equal((await utl('snapshot', 'restore', snapshot, '--data-dir', dataDir)).code, 0);

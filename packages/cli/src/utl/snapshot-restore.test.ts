@@ -1,13 +1,14 @@
 import assert from 'node:assert/strict';
 import { existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { type TestContext, test } from 'node:test';
+import { test } from 'node:test';
+import { scratchDir } from '@quorate/harness';
 import { startQuorate } from 'quorate';
 import { utl, utlWith } from './testing/run-utl.ts';
-import { createSnapshot, createStore, temporaryDirectory } from './testing/sample-store.ts';
+import { createSnapshot, createStore } from './testing/sample-store.ts';
 
-async function start(t: TestContext) {
-  const directory = temporaryDirectory(t);
+async function start() {
+  const directory = scratchDir('utl');
   const snapshot = join(directory, 'snapshot.db');
   await createSnapshot(snapshot);
   const dataDir = join(directory, 'data');
@@ -32,8 +33,8 @@ async function readWithMember(dataDir: string): Promise<{ value: string; revisio
   }
 }
 
-test('a member starts with the keys of a restored snapshot', async (t) => {
-  const { dataDir, restore } = await start(t);
+test('a member starts with the keys of a restored snapshot', async () => {
+  const { dataDir, restore } = await start();
   const { code, stdout, stderr } = await restore();
   assert.deepEqual([code, stdout], [0, ''], stderr);
   assert.deepEqual(
@@ -43,16 +44,16 @@ test('a member starts with the keys of a restored snapshot', async (t) => {
   assert.deepEqual(await readWithMember(dataDir), { value: '3', revision: '5' });
 });
 
-test('the revision of a restored snapshot can be raised, and older revisions are then compacted', async (t) => {
-  const { dataDir, restore } = await start(t);
+test('the revision of a restored snapshot can be raised, and older revisions are then compacted', async () => {
+  const { dataDir, restore } = await start();
   assert.equal((await restore('--bump-revision=100', '--mark-compacted')).code, 0);
   // No member has finished the compaction yet.
   assert.match((await utl('inspect', dataDir)).stdout, / 105, compacted at 105\n/);
   assert.deepEqual(await readWithMember(dataDir), { value: '3', revision: '105' });
 });
 
-test('the members of one restored cluster have the same cluster id and log', async (t) => {
-  const { directory, snapshot } = await start(t);
+test('the members of one restored cluster have the same cluster id and log', async () => {
+  const { directory, snapshot } = await start();
   const urls = { a: 'http://127.0.0.1:1', b: 'http://127.0.0.1:2', c: 'http://127.0.0.1:3' };
   const cluster = Object.entries(urls).map((pair) => pair.join('='));
   const logs: string[] = [];
@@ -70,8 +71,8 @@ test('the members of one restored cluster have the same cluster id and log', asy
   }
 });
 
-test('a snapshot without a valid digest is rejected, and nothing is left of it', async (t) => {
-  const { directory, snapshot, dataDir, restore: restoreSnapshot } = await start(t);
+test('a snapshot without a valid digest is rejected, and nothing is left of it', async () => {
+  const { directory, snapshot, dataDir, restore: restoreSnapshot } = await start();
   const damaged = readFileSync(snapshot);
   damaged[5000] = 1;
   writeFileSync(snapshot, damaged);
@@ -103,8 +104,8 @@ const refusals: readonly (readonly [flags: readonly string[], code: number, mess
   ],
 ];
 for (const [flags, code, message] of refusals) {
-  test(`a restore with ${flags.join(' ')} is rejected`, async (t) => {
-    const { dataDir, restore } = await start(t);
+  test(`a restore with ${flags.join(' ')} is rejected`, async () => {
+    const { dataDir, restore } = await start();
     const outcome = await restore(...flags);
     assert.equal(outcome.code, code);
     assert.match(outcome.stderr, message);
@@ -112,16 +113,16 @@ for (const [flags, code, message] of refusals) {
   });
 }
 
-test('the environment can ask for a check of the restored directory', async (t) => {
-  const { snapshot, dataDir } = await start(t);
+test('the environment can ask for a check of the restored directory', async () => {
+  const { snapshot, dataDir } = await start();
   const args = ['snapshot', 'restore', snapshot, '--data-dir', dataDir, '--wal-dir', `${dataDir}-wal`];
   const { code, stderr } = await utlWith({ ETCD_VERIFY: 'all' }, ...args);
   assert.equal(code, 0, stderr);
   assert.match(stderr, /\tverification of persisted state successful\t/);
 });
 
-test('a restore replaces no files', async (t) => {
-  const { directory, dataDir, restore } = await start(t);
+test('a restore replaces no files', async () => {
+  const { directory, dataDir, restore } = await start();
   const wal = join(directory, 'wal');
   mkdirSync(wal);
   assert.equal((await restore('--wal-dir', wal)).stderr, `Error: wal-dir "${wal}" exists\n`);

@@ -5,9 +5,10 @@ import { test } from 'node:test';
 import { NodeClock } from '@quorate/base/node';
 import { Database } from '@quorate/bbolt';
 import { NodeDisk } from '@quorate/file-system';
+import { scratchDir } from '@quorate/harness';
 import { KeySet } from './key-set.ts';
 import { utl } from './testing/run-utl.ts';
-import { createSnapshot, createStore, temporaryDirectory } from './testing/sample-store.ts';
+import { createSnapshot, createStore } from './testing/sample-store.ts';
 
 /** etcdutl 3.7.4 prints this for the same file. */
 const outputs = {
@@ -22,8 +23,8 @@ const outputs = {
 `,
 };
 
-test('the status of a snapshot is the same as that of etcdutl, in all formats', async (t) => {
-  const file = join(temporaryDirectory(t), 'a.db');
+test('the status of a snapshot is the same as that of etcdutl, in all formats', async () => {
+  const file = join(scratchDir('utl'), 'a.db');
   await createSnapshot(file);
   const content = readFileSync(file);
   for (const [format, stdout] of Object.entries(outputs)) {
@@ -39,8 +40,8 @@ test('the status of a snapshot is the same as that of etcdutl, in all formats', 
   assert.deepEqual(readFileSync(file), content, 'the file is only read');
 });
 
-test('a file that is no valid database is rejected with the reason', async (t) => {
-  const directory = temporaryDirectory(t);
+test('a file that is no valid database is rejected with the reason', async () => {
+  const directory = scratchDir('utl');
   const file = join(directory, 'a.db');
   await createStore(file);
   const valid = readFileSync(file);
@@ -82,8 +83,8 @@ test('a set of keys has the same size as a set of texts', () => {
   }
 });
 
-test('status rejects the files that restore rejects, but accepts a database without a checksum', async (t) => {
-  const directory = temporaryDirectory(t);
+test('status rejects the files that restore rejects, but accepts a database without a checksum', async () => {
+  const directory = scratchDir('utl');
   const file = join(directory, 'a.db');
   await (await Database.open({ disk: new NodeDisk(), clock: new NodeClock() }, file)).close();
   const foreign = readFileSync(file);

@@ -1,7 +1,4 @@
-/// <reference lib="dom" preserve="true" />
-/// <reference lib="dom.iterable" preserve="true" />
-import { accessSync, constants } from 'node:fs';
-import { delimiter, join } from 'node:path';
+import { onPath } from '@quorate/harness';
 import { type Browser, chromium } from 'playwright-core';
 
 /** The first one has no user interface of its own, so a new page takes much less time. */
@@ -19,16 +16,7 @@ const quietFlags = [
 
 /** Returns the path of a Chromium on PATH, or undefined. */
 export function findChromium(): string | undefined {
-  const folders = (process.env.PATH ?? '').split(delimiter);
-  const paths = names.flatMap((name) => folders.map((folder) => join(folder, name)));
-  return paths.find((path) => {
-    try {
-      accessSync(path, constants.X_OK);
-      return true;
-    } catch {
-      return false;
-    }
-  });
+  return names.map(onPath).find((path) => path !== undefined);
 }
 
 export function launchChromium(executablePath: string): Promise<Browser> {

@@ -1,6 +1,7 @@
 /// <reference lib="dom" preserve="true" />
 import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
+import { skipWithout } from '@quorate/harness';
 import type { Browser, BrowserContextOptions, Page } from 'playwright-core';
 import { findChromium, launchChromium } from './browser.ts';
 import { etcd } from './cluster.ts';
@@ -42,7 +43,7 @@ const stepMs = 20_000;
 export function dashboardSuite<Tested extends Cluster>(name: string, options: SuiteOptions<Tested>): void {
   const executable = findChromium();
   if (executable === undefined) {
-    test(name, { skip: 'no Chromium on PATH' }, () => {});
+    test(name, { skip: skipWithout({ found: false, reason: 'no Chromium on PATH' }) }, () => {});
     return;
   }
   describe(name, () => {

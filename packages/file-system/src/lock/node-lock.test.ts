@@ -2,13 +2,13 @@ import assert from 'node:assert/strict';
 import { spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
 import fs from 'node:fs';
-import os from 'node:os';
 import path from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { openLocked } from '@quorate/base';
+import { programOnPath, scratchDir, skipWithout } from '@quorate/harness';
 import { NodeDisk, type NodeDiskOptions } from '../node-disk.ts';
 
-const skip = process.platform !== 'linux' || spawnSync('flock', ['--version']).error !== undefined;
+const skip = process.platform !== 'linux' || skipWithout(programOnPath('flock'));
 const create = { write: true, create: true, isLockFile: true };
 /** A container does not see the locks of others in the kernel's list. */
 const withFlock = { procLocks: '/nowhere/locks' };
@@ -17,11 +17,7 @@ const container = ['--pid', '--net', '--fork', '--kill-child', '--mount-proc'];
 const hasContainers = spawnSync('unshare', [...container, 'true']).status === 0;
 
 /** Returns a path that is too long for the address of a socket. */
-function lockPath(t: TestContext): string {
-  const directory = fs.mkdtempSync(path.join(os.tmpdir(), `quorate-lock-${'long'.repeat(30)}`));
-  t.after(() => fs.rmSync(directory, { recursive: true, force: true }));
-  return path.join(directory, 'file');
-}
+const lockPath = (): string => path.join(scratchDir('long'.repeat(30)), 'file');
 
 async function startHolder(t: TestContext, file: string, options: NodeDiskOptions, isInContainer: boolean) {
   const code = `import { NodeDisk } from ${JSON.stringify(new URL('../node-disk.js', import.meta.url))};
@@ -42,7 +38,7 @@ for (const [name, first, second] of [
   ['only the second has', withoutFlock, withFlock],
 ] as const) {
   test(`two containers exclude each other until a crash when ${name} flock`, { skip }, async (t) => {
-    const file = lockPath(t);
+    const file = lockPath();
     const holder = await startHolder(t, file, first, hasContainers);
     assert.equal(holder.hasLock, true);
     assert.equal((await startHolder(t, file, second, hasContainers)).hasLock, false);
@@ -54,7 +50,7 @@ for (const [name, first, second] of [
 }
 
 test('a suspended process keeps its lock, also when its queue of connections is full', { skip }, async (t) => {
-  const target = lockPath(t);
+  const target = lockPath();
   (await startHolder(t, target, withoutFlock, false)).child.kill('SIGSTOP');
   const file = await new NodeDisk(withoutFlock).open(target);
   for (let i = 0; i < 600; i++) assert.equal(await file.tryLock('shared'), false);
@@ -64,7 +60,7 @@ test('a suspended process keeps its lock, also when its queue of connections is 
 test('a suspended process whose flock was taken over writes nothing more, and another one continues', {
   skip,
 }, async (t) => {
-  const [taken, kept] = [lockPath(t), lockPath(t)];
+  const [taken, kept] = [lockPath(), lockPath()];
   const holders = await Promise.all([taken, kept].map((file) => startHolder(t, file, withFlock, false)));
   for (const { child } of holders) child.kill('SIGSTOP');
   assert.equal((await startHolder(t, taken, withoutFlock, false)).hasLock, true);
@@ -79,13 +75,13 @@ test('a suspended process whose flock was taken over writes nothing more, and an
 });
 
 test('with flock a locked directory has only ordinary files, which every program can copy', { skip }, async (t) => {
-  const target = lockPath(t);
+  const target = lockPath();
   await startHolder(t, target, withFlock, false);
   assert.ok(fs.readdirSync(path.dirname(target), { withFileTypes: true }).every((entry) => entry.isFile()));
 });
 
-test('of many simultaneous contenders exactly one gets the lock', async (t) => {
-  const target = lockPath(t);
+test('of many simultaneous contenders exactly one gets the lock', async () => {
+  const target = lockPath();
   for (let round = 0; round < 10; round++) {
     const files = await Promise.all(Array.from({ length: 4 }, () => new NodeDisk(withoutFlock).open(target, create)));
     const results = await Promise.all(files.map((file) => file.tryLock('exclusive')));
@@ -94,8 +90,8 @@ test('of many simultaneous contenders exactly one gets the lock', async (t) => {
   }
 });
 
-test('isLockedElsewhere() finds a lock that the kernel does not list', { skip }, async (t) => {
-  const target = lockPath(t);
+test('isLockedElsewhere() finds a lock that the kernel does not list', { skip }, async () => {
+  const target = lockPath();
   const disk = new NodeDisk(withFlock);
   const [holder, other] = [await disk.open(target, { create: true }), await disk.open(target)];
   assert.equal(await other.isLockedElsewhere(), false);
@@ -104,9 +100,9 @@ test('isLockedElsewhere() finds a lock that the kernel does not list', { skip },
   for (const file of [holder, other]) await file.close();
 });
 
-test('a lock stays with a renamed file, and a waiting program locks the file that has the name now', async (t) => {
+test('a lock stays with a renamed file, and a waiting program locks the file that has the name now', async () => {
   for (const disk of [new NodeDisk(withFlock), new NodeDisk(withoutFlock)]) {
-    const target = lockPath(t);
+    const target = lockPath();
     const holders = [await disk.open(target, create), await disk.open(`${target}.new`, create)];
     for (const holder of holders) assert.equal(await holder.tryLock('exclusive'), true);
     const onLocked = async () => {

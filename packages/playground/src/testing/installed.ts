@@ -2,13 +2,13 @@
 // command.
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
-import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
 import { pathToFileURL } from 'node:url';
 import { gzipSync } from 'node:zlib';
 import { assertAccessible, assertFits } from '@quorate/dashboard/testing';
+import { scratchDir, skipWithout } from '@quorate/harness';
 import { runSteps } from '@quorate/simulated-io/node';
 import type { Page } from 'playwright-core';
 import { Run, traceOf } from '../cluster/run.ts';
@@ -21,7 +21,7 @@ import { press, type ServedPlayground, servePlayground, settled, traceOfPage } f
 const command = process.argv[2] ?? '';
 const served = await servePlayground([process.execPath, command]);
 const playground = served as ServedPlayground;
-const options = { skip: served === undefined && 'no Chromium on PATH' };
+const options = { skip: served === undefined && skipWithout({ found: false, reason: 'no Chromium on PATH' }) };
 after(() => served?.stop());
 
 const textOf = async (page: Page, selector: string) => (await page.locator(selector).textContent()) ?? '';
@@ -166,7 +166,7 @@ test(
   '--out writes a page of under 300 KB that works without a server, and replaces no other page',
   options,
   async () => {
-    const folder = mkdtempSync(join(tmpdir(), 'quorate-playground-'));
+    const folder = scratchDir('playground');
     const write = () => spawnSync(process.execPath, [command, 'playground', '--out', folder], { encoding: 'utf8' });
     assert.deepEqual([write().status, write().status], [0, 0]);
     const bytes = readdirSync(folder).reduce((sum, name) => sum + gzipSync(readFileSync(join(folder, name))).length, 0);
@@ -177,6 +177,5 @@ test(
     writeFileSync(index, 'mine');
     assert.match(write().stderr, /belongs to another page/);
     assert.equal(readFileSync(index, 'utf8'), 'mine');
-    rmSync(folder, { recursive: true });
   },
 );

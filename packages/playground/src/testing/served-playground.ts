@@ -1,6 +1,7 @@
 /// <reference lib="dom" preserve="true" />
 import assert from 'node:assert/strict';
-import { errorsOf, findChromium, launchChromium, quorate, startProgram, stopProgram } from '@quorate/dashboard/testing';
+import { errorsOf, findChromium, launchChromium, quorate } from '@quorate/dashboard/testing';
+import { Child } from '@quorate/harness';
 import type { Browser, BrowserContextOptions, Page } from 'playwright-core';
 
 export interface ServedPlayground {
@@ -24,12 +25,8 @@ export async function servePlayground([program = quorate, ...args]: readonly str
 > {
   const executable = findChromium();
   if (executable === undefined) return undefined;
-  const { child, match } = await startProgram(
-    program,
-    [...args, 'playground', '--listen-addr=127.0.0.1:0'],
-    /ready on (http:\S+\/)\./,
-  );
-  const url = match[1] ?? '';
+  const child = new Child(program, [...args, 'playground', '--listen-addr=127.0.0.1:0']);
+  const [, url = ''] = await child.waitForLog(/ready on (http:\S+\/)\./);
   const browser: Browser = await launchChromium(executable);
   return {
     url,
@@ -56,7 +53,7 @@ export async function servePlayground([program = quorate, ...args]: readonly str
     },
     async stop() {
       await browser.close();
-      await stopProgram(child, 'SIGTERM');
+      await child.stop();
     },
   };
 }

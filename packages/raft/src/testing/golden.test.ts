@@ -1,14 +1,15 @@
 import assert from 'node:assert/strict';
-import { existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { test } from 'node:test';
 import { fileURLToPath } from 'node:url';
+import { sharedFolder, skipWithout } from '@quorate/harness';
 import { describeFailures, isScenarioName, rewriteScenarioFile, runScenarioFile } from './suites.ts';
 
 // Runs the scenarios of this package and those in the folder RAFT_TESTDATA. QUORATE_REWRITE=1 updates the expected
 // output of this package's files.
 const own = fileURLToPath(new URL('../../testdata', import.meta.url));
-const foreign = process.env.RAFT_TESTDATA;
+const foreign = sharedFolder('raft-testdata', 'RAFT_TESTDATA');
 
 function scenarioFiles(folder: string): string[] {
   const entries = readdirSync(folder, { recursive: true, withFileTypes: true });
@@ -47,4 +48,5 @@ test('every scenario of this package is in the table of testdata/README.md', () 
   const missing = scenarioFiles(own).filter((name) => !readme.includes(basename(name, '.txt')));
   assert.deepEqual(missing, []);
 });
-if (foreign !== undefined && existsSync(foreign)) testFolder('scenario', foreign);
+if (foreign.found) testFolder('scenario', foreign.path);
+else test('the scenarios of the reference Raft', { skip: skipWithout(foreign) });

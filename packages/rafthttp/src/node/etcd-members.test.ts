@@ -1,15 +1,19 @@
 import assert from 'node:assert/strict';
-import { type ChildProcess, spawn } from 'node:child_process';
-import { once } from 'node:events';
-import { existsSync, mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
 import { after, describe, test } from 'node:test';
-import { fileURLToPath } from 'node:url';
 import { etcdserverpb } from '@quorate/api';
 import { noMetrics, silentLogger, utf8FromBytes, utf8ToBytes } from '@quorate/base';
 import { NodeClock, NodeRandom } from '@quorate/base/node';
-import { freePorts } from '@quorate/base/testing';
+import {
+  type ClientVersion,
+  freePorts,
+  type RunningServer,
+  referenceOf,
+  scratchDir,
+  serverProgram,
+  skipWithout,
+  spawnServer,
+  waitUntil,
+} from '@quorate/harness';
 import { type Entry, MessageType } from '@quorate/raft';
 import { TlsMaterial } from '@quorate/tls/node';
 import { Authority, CertificateFolder, tlsSettings } from '@quorate/tls/testing';
@@ -22,27 +26,9 @@ import { NodePeerDialer } from './node-peer-dialer.ts';
 import { listenPeers, type PeerListener } from './peer-listener.ts';
 
 const clock = new NodeClock();
-const built = fileURLToPath(new URL('../../../../conformance/.bin/etcd37', import.meta.url));
-const programs = {
-  '3.4': process.env.QUORATE_ETCD ?? '/usr/bin/etcd',
-  '3.7': process.env.QUORATE_ETCD37 ?? built,
-} as const;
-type Version = keyof typeof programs;
-
-const root = mkdtempSync(join(tmpdir(), 'quorate-peers-'));
+const waitMs = 30_000;
 const files = new CertificateFolder();
-after(() => {
-  rmSync(root, { recursive: true, force: true });
-  files.remove();
-});
-
-async function until(condition: string, holds: () => boolean | Promise<boolean>): Promise<void> {
-  const endMs = clock.nowMs() + 30_000;
-  while (!(await holds())) {
-    if (clock.nowMs() > endMs) throw new Error(`timeout while waiting until ${condition}`);
-    await new Promise<void>((resolve) => clock.setTimer(10, resolve));
-  }
-}
+after(() => files.remove());
 
 interface Certificates {
   readonly tls: TlsMaterial;
@@ -83,14 +69,12 @@ class MixedPair {
   readonly member: RaftMember;
   readonly transport: ListeningPeerTransport;
   readonly etcdId: bigint;
-  private readonly clientUrl: string;
+  readonly etcd: RunningServer;
   private readonly listener: PeerListener;
   private readonly dialer: NodePeerDialer;
-  private readonly child: ChildProcess;
-  private log = '';
 
   private constructor(parts: {
-    version: Version;
+    version: ClientVersion;
     bootstrap: Bootstrap;
     listener: PeerListener;
     ports: readonly [number, number, number];
@@ -98,11 +82,10 @@ class MixedPair {
     certificates: Certificates | undefined;
   }) {
     const { bootstrap, certificates, listener, ports } = parts;
-    const [clientPort] = ports;
+    const [clientPort, peerPort] = ports;
     const urls = peerUrls(ports, certificates);
     const idOf = (name: string) => bootstrap.members.find((member) => member.name === name)?.id as bigint;
     this.etcdId = idOf('a');
-    this.clientUrl = `http://127.0.0.1:${clientPort}`;
     this.listener = listener;
     this.member = new RaftMember({ memberId: idOf('b'), bootstrap, clock, random: new NodeRandom() });
     this.dialer = new NodePeerDialer({ dialTimeoutMs: 2000, ...secured(certificates) });
@@ -115,19 +98,18 @@ class MixedPair {
     listener.serve(this.transport.handler);
     this.transport.setPeer(this.etcdId, [urls.a]);
     this.member.start(this.transport);
-    this.child = spawn(programs[parts.version], [
-      ...['--name', 'a', '--data-dir', mkdtempSync(join(root, 'a-')), '--logger', 'zap', '--log-outputs', 'stderr'],
-      ...['--listen-client-urls', this.clientUrl, '--advertise-client-urls', this.clientUrl],
-      ...['--listen-peer-urls', urls.a, '--initial-advertise-peer-urls', urls.a],
-      ...['--initial-cluster', `a=${urls.a},b=${urls.b}`, '--initial-cluster-token', 'tok'],
-      ...(certificates === undefined ? [] : certificates.flags),
-    ]);
-    this.child.stderr?.on('data', (chunk) => {
-      this.log += chunk;
+    const initialCluster = `a=${urls.a},b=${urls.b}`;
+    this.etcd = spawnServer({
+      kind: referenceOf(parts.version),
+      dataDir: scratchDir('peers'),
+      clientPort,
+      peerPort,
+      membership: { name: 'a', peerUrl: urls.a, initialCluster, initialClusterState: 'new', token: 'tok' },
+      extraArgs: ['--logger=zap', ...(certificates?.flags ?? [])],
     });
   }
 
-  static async start(version: Version, options: PairOptions = {}): Promise<MixedPair> {
+  static async start(version: ClientVersion, options: PairOptions = {}): Promise<MixedPair> {
     const { certificates, dialerOf = (dialer: PeerDialer) => dialer } = options;
     const ports = (await freePorts(3)) as [number, number, number];
     const urls = peerUrls(ports, certificates);
@@ -140,57 +122,27 @@ class MixedPair {
     this.member.stop();
     await this.transport.stop();
     this.dialer.close();
-    if (this.child.exitCode === null) {
-      this.child.kill('SIGKILL');
-      await once(this.child, 'exit');
-    }
+    await this.etcd.kill();
     await this.listener.close();
   }
 
   logged(text: string): boolean {
-    return this.log.includes(text);
+    return this.etcd.child.log.includes(text);
   }
 
-  logTail(): string {
-    return this.log.split('\n').slice(-25).join('\n');
-  }
-
-  async post(path: string, body: unknown): Promise<Record<string, unknown>> {
-    const response = await fetch(`${this.clientUrl}/v3/${path}`, {
-      method: 'POST',
-      body: JSON.stringify(body),
-      signal: AbortSignal.timeout(15_000),
-    });
-    const result = (await response.json()) as Record<string, unknown>;
-    assert.equal(response.status, 200, JSON.stringify(result));
-    return result;
-  }
-
-  put(key: string, value: string): Promise<unknown> {
-    return this.post('kv/put', { key: btoa(key), value: btoa(value) });
-  }
-
-  async get(key: string): Promise<string | undefined> {
-    const result = await this.post('kv/range', { key: btoa(key), serializable: true });
-    const [found] = (result.kvs ?? []) as { value: string }[];
-    return found && atob(found.value);
+  get(key: string): Promise<string | undefined> {
+    return this.etcd.get(key, { serializable: true });
   }
 
   async electsEtcd(): Promise<void> {
-    await until('etcd leads', () => this.member.leader === this.etcdId);
+    await waitUntil('etcd leads', waitMs, () => this.member.leader === this.etcdId);
     this.member.tick();
-    await until('etcd serves', async () => {
-      try {
-        return (await fetch(`${this.clientUrl}/health`, { signal: AbortSignal.timeout(1000) })).status === 200;
-      } catch {
-        return false;
-      }
-    });
+    await this.etcd.waitHealthy();
   }
 
   async takesLeadership(): Promise<void> {
     this.member.requestLeadership();
-    await until('our member leads', () => this.member.isLeader);
+    await waitUntil('our member leads', waitMs, () => this.member.isLeader);
   }
 
   proposePut(key: string, value: string): void {
@@ -216,7 +168,7 @@ function putKey(entry: Entry): string {
 
 /** Runs a test with a pair of members. The error of a failure includes the last log lines of etcd. */
 async function withPair(
-  version: Version,
+  version: ClientVersion,
   run: (pair: MixedPair) => Promise<void>,
   options: PairOptions = {},
 ): Promise<void> {
@@ -224,31 +176,30 @@ async function withPair(
   try {
     await run(pair);
   } catch (error) {
-    throw new Error(`${(error as Error).message}\n${pair.logTail()}`, { cause: error });
+    throw new Error(`${(error as Error).message}\n${pair.etcd.logTail(25)}`, { cause: error });
   } finally {
     await pair.stop();
   }
 }
 
-for (const version of Object.keys(programs) as Version[]) {
-  const missing = existsSync(programs[version]) ? false : `no etcd ${version} at ${programs[version]}`;
-  const title = `our transport with a real etcd ${version}${missing === false ? '' : ` (${missing})`}`;
-  describe(title, { skip: missing, timeout: 120_000 }, () => {
+for (const version of ['3.4', '3.7'] as const) {
+  const skip = skipWithout(serverProgram(referenceOf(version)));
+  describe(`our transport with a real etcd ${version}`, { skip, timeout: 120_000 }, () => {
     test('sends entries in both directions while either member leads', async () => {
       await withPair(version, async (pair) => {
         const { member } = pair;
         await pair.electsEtcd();
-        for (let i = 0; i < 20; i++) await pair.put(`etcd-leads-${i}`, 'x'.repeat(i * 100));
-        await until('all of its puts are applied here', () => pair.appliedKeys().length === 20);
+        for (let i = 0; i < 20; i++) await pair.etcd.put(`etcd-leads-${i}`, 'x'.repeat(i * 100));
+        await waitUntil('all of its puts are applied here', waitMs, () => pair.appliedKeys().length === 20);
         pair.proposePut('forwarded-by-us', 'y');
-        await until('what we forwarded is there', async () => (await pair.get('forwarded-by-us')) === 'y');
+        await waitUntil('what we forwarded is there', waitMs, async () => (await pair.get('forwarded-by-us')) === 'y');
         assert.ok(member.count(MessageType.MsgHeartbeat) > 0);
 
         await pair.takesLeadership();
-        for (let i = 0; i < 20; i++) await pair.put(`we-lead-${i}`, 'z'.repeat(i * 100));
+        for (let i = 0; i < 20; i++) await pair.etcd.put(`we-lead-${i}`, 'z'.repeat(i * 100));
         assert.ok(member.count(MessageType.MsgProp) >= 20, 'its puts are forwarded to us');
         for (let i = 0; i < 200; i++) pair.proposePut(`own-${i}`, 'w'.repeat(i));
-        await until('our own puts are there', async () => (await pair.get('own-199')) === 'w'.repeat(199));
+        await waitUntil('our own puts are there', waitMs, async () => (await pair.get('own-199')) === 'w'.repeat(199));
         assert.equal(await pair.get('we-lead-19'), 'z'.repeat(1900));
         assert.equal(pair.appliedKeys().length, 20 + 1 + 20 + 200);
 
@@ -262,8 +213,8 @@ for (const version of Object.keys(programs) as Version[]) {
       await withPair(version, async (pair) => {
         await pair.electsEtcd();
         const startMs = clock.nowMs();
-        await until('6 s are over', () => clock.nowMs() - startMs > 6_000);
-        await pair.put('k', 'v');
+        await waitUntil('6 s are over', waitMs, () => clock.nowMs() - startMs > 6_000);
+        await pair.etcd.put('k', 'v');
         assert.ok(!pair.logged('lost TCP streaming connection with remote peer'));
         assert.ok(!pair.logged('prober detected unhealthy status'), 'its probes succeed');
         assert.ok(pair.transport.activeSince(pair.etcdId) !== undefined);
@@ -280,8 +231,8 @@ for (const version of Object.keys(programs) as Version[]) {
         version,
         async (pair) => {
           await pair.electsEtcd();
-          await pair.put('k', 'v');
-          await until('the put is applied here', () => pair.appliedKeys().includes('k'));
+          await pair.etcd.put('k', 'v');
+          await waitUntil('the put is applied here', waitMs, () => pair.appliedKeys().includes('k'));
         },
         { dialerOf: withoutStreams },
       );
@@ -292,10 +243,10 @@ for (const version of Object.keys(programs) as Version[]) {
         version,
         async (pair) => {
           await pair.electsEtcd();
-          await pair.put('etcd-leads', 'x');
-          await until('the put is applied here', () => pair.appliedKeys().includes('etcd-leads'));
+          await pair.etcd.put('etcd-leads', 'x');
+          await waitUntil('the put is applied here', waitMs, () => pair.appliedKeys().includes('etcd-leads'));
           await pair.takesLeadership();
-          await pair.put('we-lead', 'y');
+          await pair.etcd.put('we-lead', 'y');
           assert.equal(await pair.get('we-lead'), 'y');
           assert.ok(!pair.logged('rejected connection'));
         },
@@ -306,7 +257,7 @@ for (const version of Object.keys(programs) as Version[]) {
     test('serves and sends the other requests between members', async () => {
       await withPair(version, async (pair) => {
         await pair.electsEtcd();
-        await pair.put('foo', 'bar');
+        await pair.etcd.put('foo', 'bar');
         const client = makePeerClient({ clock, dialer: new NodePeerDialer({ dialTimeoutMs: 1000 }) });
         const { id, peerUrls } = pair.member.members().find((member) => member.id === pair.etcdId) ?? assert.fail();
         const url = peerUrls[0] as string;
@@ -325,9 +276,9 @@ for (const version of Object.keys(programs) as Version[]) {
             code: 'peer/refused',
             message: /future revision/,
           });
-        const lease = (await pair.post('lease/grant', { TTL: '60' })).ID as string;
+        const lease = (await pair.etcd.post('lease/grant', { TTL: '60' })).ID as string;
         assert.deepEqual(await client.renewLease(url, BigInt(lease), 5000), { kind: 'found', lease: 60 });
-        await pair.post('kv/put', { key: btoa('leased'), lease });
+        await pair.etcd.post('kv/put', { key: btoa('leased'), lease });
         const ttl = await client.leaseTimeToLive(url, BigInt(lease), true, 5000);
         assert.equal(ttl.kind, 'found');
         assert.deepEqual(ttl.kind === 'found' && [ttl.lease.grantedTtlSeconds, ttl.lease.keys.map(utf8FromBytes)], [

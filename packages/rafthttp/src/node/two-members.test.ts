@@ -1,13 +1,12 @@
 import assert from 'node:assert/strict';
 import { createHash } from 'node:crypto';
 import { once } from 'node:events';
-import { mkdtempSync, rmSync } from 'node:fs';
 import { type AddressInfo, connect, createServer, type Server, type Socket } from 'node:net';
-import { tmpdir } from 'node:os';
 import { basename, join } from 'node:path';
 import { after, afterEach, describe, test } from 'node:test';
 import { CodedError, noMetrics, SeededRandom, silentLogger, utf8ToBytes } from '@quorate/base';
 import { NodeClock } from '@quorate/base/node';
+import { scratchDir, waitUntil } from '@quorate/harness';
 import { createEntry, createMessage, type Message, MessageType } from '@quorate/raft';
 import type { TlsSettings } from '@quorate/tls';
 import { selfSignedFiles, TlsMaterial } from '@quorate/tls/node';
@@ -24,9 +23,8 @@ const clock = new NodeClock();
 const a = 0xan;
 const b = 0xbn;
 const closers: (() => Promise<void> | void)[] = [];
-const folder = mkdtempSync(join(tmpdir(), 'quorate-peers-'));
+const folder = scratchDir('peers');
 
-after(() => rmSync(folder, { recursive: true, force: true }));
 afterEach(async () => {
   for (const close of closers.splice(0).reverse()) await close();
 });
@@ -84,17 +82,9 @@ async function pair(options: MemberOptions = {}, other: MemberOptions = options)
   return ends;
 }
 
-async function until(condition: string, holds: () => boolean): Promise<void> {
-  const endMs = clock.nowMs() + 20_000;
-  while (!holds()) {
-    if (clock.nowMs() > endMs) throw new Error(`timeout while waiting until ${condition}`);
-    await new Promise<void>((resolve) => clock.setTimer(5, resolve));
-  }
-}
-
 /** Waits until all four streams are open. */
 async function connected(ends: readonly TestMember[]): Promise<void> {
-  await until('both have opened their streams', () => ends.every((each) => each.served >= 2));
+  await waitUntil('both have opened their streams', 20_000, () => ends.every((each) => each.served >= 2));
 }
 
 function vote(index: number): Message {
@@ -118,7 +108,7 @@ function append(index: number, size = 100): Message {
 /** Sends the message until it arrives, since the streams may not be open yet. */
 async function arrives(ends: [TestMember, TestMember], message: Message): Promise<void> {
   const before = ends[1].source.messages.length;
-  await until('a message arrives', () => {
+  await waitUntil('a message arrives', 20_000, () => {
     ends[0].transport.send([message]);
     return ends[1].source.messages.length > before;
   });
@@ -174,7 +164,7 @@ describe('over loopback', { timeout: 60_000 }, () => {
     const appends = Array.from({ length: 500 }, (_, i) => append(i, (i * 37) % 5000));
     for (let i = 0; i < 500; i += 10) ends[0].transport.send([...appends.slice(i, i + 10), ...votes.slice(i, i + 10)]);
     const { messages } = ends[1].source;
-    await until('all are there', () => messages.length === 1000);
+    await waitUntil('all are there', 20_000, () => messages.length === 1000);
     assert.deepEqual(
       messages.filter((message) => message.type === MessageType.MsgVote),
       votes,
@@ -197,18 +187,18 @@ describe('over loopback', { timeout: 60_000 }, () => {
     await arrives(ends, append(1));
     back.isClosed = true;
     back.cut();
-    await until('the streams to b are closed', () => back.sockets.size === 0);
+    await waitUntil('the streams to b are closed', 20_000, () => back.sockets.size === 0);
     two.source.messages.length = 0;
     await arrives(ends, append(2));
     assert.ok(two.source.messages.every((message) => message.index === 2));
     back.isClosed = false;
-    await until('the streams to b are open again', () => back.sockets.size >= 4);
+    await waitUntil('the streams to b are open again', 20_000, () => back.sockets.size >= 4);
     await arrives(ends, append(3));
     forth.cut();
     back.cut();
-    await until('both notice', () => forth.sockets.size >= 4 && back.sockets.size >= 4);
+    await waitUntil('both notice', 20_000, () => forth.sockets.size >= 4 && back.sockets.size >= 4);
     await arrives(ends, append(4));
-    await until('b is active', () => one.transport.activeSince(b) !== undefined);
+    await waitUntil('b is active', 20_000, () => one.transport.activeSince(b) !== undefined);
   });
 
   test('a pooled connection that is closed while it is used again causes no failure', async () => {
@@ -256,13 +246,13 @@ describe('over loopback', { timeout: 60_000 }, () => {
     closers.push(() => {
       for (const member of members) member.stop();
     });
-    await until('one leads', () => members.some((member) => member.isLeader));
+    await waitUntil('one leads', 20_000, () => members.some((member) => member.isLeader));
     const leader = members.find((member) => member.isLeader) as RaftMember;
     const follower = members.find((member) => member !== leader) as RaftMember;
     for (let i = 0; i < 100; i++) leader.propose(utf8ToBytes(`leader ${i}`));
-    await until('the follower knows who leads', () => follower.leader === leader.memberId);
+    await waitUntil('the follower knows who leads', 20_000, () => follower.leader === leader.memberId);
     follower.propose(utf8ToBytes('follower'));
-    await until('all is applied on both', () => members.every((member) => member.applied.length >= 104));
+    await waitUntil('all is applied on both', 20_000, () => members.every((member) => member.applied.length >= 104));
     assert.deepEqual(members[0].applied, members[1].applied);
   });
 });
@@ -310,7 +300,7 @@ describe('snapshots over loopback', { timeout: 120_000 }, () => {
       }
     };
     ends[0].transport.send([message]);
-    await until('the snapshot is sent', () => ends[0].source.snapshotReports.length > 0);
+    await waitUntil('the snapshot is sent', 20_000, () => ends[0].source.snapshotReports.length > 0);
     assert.deepEqual(ends[0].source.snapshotReports, ['11 finished']);
     assert.equal(receivedBytes, 50 * mebibyte);
     assert.equal(hashes[0].digest('hex'), hashes[1].digest('hex'));
@@ -336,7 +326,7 @@ describe('snapshots over loopback', { timeout: 120_000 }, () => {
       }
     };
     ends[0].transport.send([message]);
-    await until('it has failed', () => ends[0].source.snapshotReports.length > 0);
+    await waitUntil('it has failed', 20_000, () => ends[0].source.snapshotReports.length > 0);
     assert.deepEqual(ends[0].source.snapshotReports, ['11 failed']);
     assert.equal(failure, 'i/o timeout');
   });
@@ -352,7 +342,7 @@ describe('snapshots over loopback', { timeout: 120_000 }, () => {
       }
     };
     ends[0].transport.send([message]);
-    await until('it is over', () => ends[0].source.snapshotReports.length > 0);
+    await waitUntil('it is over', 20_000, () => ends[0].source.snapshotReports.length > 0);
     assert.deepEqual(ends[0].source.snapshotReports, ['11 finished']);
   });
 
@@ -371,7 +361,7 @@ describe('snapshots over loopback', { timeout: 120_000 }, () => {
       }
     };
     ends[0].transport.send([message]);
-    await until('it has failed', () => ends[0].source.snapshotReports.length > 0);
+    await waitUntil('it has failed', 20_000, () => ends[0].source.snapshotReports.length > 0);
     assert.deepEqual(ends[0].source.snapshotReports, ['11 failed']);
     assert.equal(outgoing.closes, 1);
   });
@@ -389,7 +379,7 @@ describe('over TLS', { timeout: 60_000 }, () => {
 
   async function failToSend(ends: [TestMember, TestMember]): Promise<void> {
     for (const { transport } of ends) transport.send([vote(1)]);
-    await until('a post has failed', () => ends[0].source.unreachable.length > 0);
+    await waitUntil('a post has failed', 20_000, () => ends[0].source.unreachable.length > 0);
   }
 
   test('members with certificates of one authority connect in both directions', async () => {

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { readFileSync, renameSync, rmSync } from 'node:fs';
 import { get } from 'node:https';
 import { test } from 'node:test';
-import { freePorts } from '@quorate/base/testing';
+import { freePorts } from '@quorate/harness';
 import { Authority, CertificateFolder } from '@quorate/tls/testing';
 import { hasRole, listCluster } from './testing/list-cluster.ts';
 

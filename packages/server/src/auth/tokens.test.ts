@@ -1,17 +1,16 @@
 import assert from 'node:assert/strict';
 import { createHmac, generateKeyPairSync } from 'node:crypto';
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { after, test } from 'node:test';
+import { test } from 'node:test';
 import { type Logger, SeededRandom, silentLogger } from '@quorate/base';
 import { ManualClock } from '@quorate/base/testing';
+import { scratchDir } from '@quorate/harness';
 import { makeTokenProvider } from './node/make-token-provider.ts';
 import { SimpleTokens } from './simple-tokens.ts';
 import type { TokenProvider } from './token-provider.ts';
 
-const directory = mkdtempSync(join(tmpdir(), 'quorate-tokens-'));
-after(() => rmSync(directory, { recursive: true }));
+const directory = scratchDir('tokens');
 
 function make(spec: string, clock = new ManualClock(), logger: Logger = silentLogger): TokenProvider {
   return makeTokenProvider({ clock, random: new SeededRandom(1), logger }, spec, 300);

@@ -1,19 +1,14 @@
 import assert from 'node:assert/strict';
-import { existsSync, readFileSync } from 'node:fs';
+import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
+import { sharedFolder, skipWithout } from '@quorate/harness';
 import { featureGates, flags } from './flag-table.ts';
 
-const spec = process.env.QUORATE_SPEC;
-const table = spec === undefined ? undefined : join(spec, 'server-flags.tsv');
-const hasTable = table !== undefined && existsSync(table);
+const spec = sharedFolder('spec', 'QUORATE_SPEC');
 
-test(hasTable
-  ? 'the flag table has exactly the flags and feature gates of the specification'
-  : 'the flag table matches the specification (skipped: QUORATE_SPEC names no folder with the table)', {
-  skip: !hasTable,
-}, () => {
-  const rows = readFileSync(table as string, 'utf8')
+test('the flag table has exactly the flags and feature gates of the specification', { skip: skipWithout(spec) }, () => {
+  const rows = readFileSync(join(spec.path, 'server-flags.tsv'), 'utf8')
     .trim()
     .split('\n')
     .slice(1)

@@ -1,17 +1,17 @@
 import assert from 'node:assert/strict';
-import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { type AnyMethod, services } from '@quorate/api';
 import { silentLogger, utf8ToBytes } from '@quorate/base';
 import { NodeClock, NodeRandom } from '@quorate/base/node';
+import { scratchDir } from '@quorate/harness';
 import { createGrpcClient } from '@quorate/transport/node';
 import { openAuditFile } from './audit-file.ts';
 import { startQuorate } from './start-quorate.ts';
 
 test('while authentication is enabled, the audit log has each call with the name of its user', async (t) => {
-  const folder = mkdtempSync(join(tmpdir(), 'quorate-audit-'));
+  const folder = scratchDir('audit');
   const path = join(folder, 'audit.jsonl');
   const member = await startQuorate({ inMemory: true, flags: { 'bcrypt-cost': '4', 'audit-log': path } });
   const deps = { clock: new NodeClock(), logger: silentLogger, random: new NodeRandom() };
@@ -19,7 +19,6 @@ test('while authentication is enabled, the audit log has each call with the name
   t.after(async () => {
     client.close();
     await member.stop();
-    rmSync(folder, { recursive: true });
   });
   const call = async (method: AnyMethod, request: object, token = '') => {
     const metadata: [string, string][] = token === '' ? [] : [['token', token]];
@@ -45,8 +44,7 @@ test('while authentication is enabled, the audit log has each call with the name
 });
 
 test('the audit log drops lines when too many wait for the disk, and an error reports their number', async (t) => {
-  const folder = mkdtempSync(join(tmpdir(), 'quorate-audit-'));
-  t.after(() => rmSync(folder, { recursive: true }));
+  const folder = scratchDir('audit');
   const path = join(folder, 'audit.jsonl');
   const missing: unknown[] = [];
   const logged = new Promise<void>((resolve) => {

@@ -1,11 +1,9 @@
 import assert from 'node:assert/strict';
-import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { mkdirSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
-import { setTimeout } from 'node:timers/promises';
 import type { LogFields } from '@quorate/base';
-import { freePorts } from '@quorate/base/testing';
+import { freePorts, scratchDir, waitUntil } from '@quorate/harness';
 import { Authority, CertificateFolder } from '@quorate/tls/testing';
 import type { QuorateOptions } from './quorate-options.ts';
 import { startQuorate } from './start-quorate.ts';
@@ -14,7 +12,7 @@ const mebibyte = 1024 * 1024;
 
 /** Members with the autopilot, whose options stay the same for each start. */
 async function setUp(t: TestContext, founders: number, options: (folder: string) => QuorateOptions) {
-  const folder = mkdtempSync(join(tmpdir(), 'quorate-autopilot-'));
+  const folder = scratchDir('autopilot');
   const common = options(folder);
   const urls = (await freePorts(4)).map((port) => `${common.peerTls ? 'https' : 'http'}://127.0.0.1:${port}`);
   const lines: string[] = [];
@@ -25,7 +23,6 @@ async function setUp(t: TestContext, founders: number, options: (folder: string)
   const started: { stop(): Promise<void> }[] = [];
   t.after(async () => {
     await Promise.all(started.map((member) => member.stop()));
-    rmSync(folder, { recursive: true });
   });
   const start = async (i: number, more: QuorateOptions = {}) => {
     const listed = urls.slice(0, founders).map((url, k) => `m${k}=${url}`);
@@ -47,9 +44,7 @@ async function setUp(t: TestContext, founders: number, options: (folder: string)
   return { folder, start, logged: (text: string) => lines.find((line) => line.includes(text)) };
 }
 
-async function until(condition: () => unknown): Promise<void> {
-  while (!condition()) await setTimeout(10);
-}
+const until = (holds: () => unknown) => waitUntil(String(holds), 60_000, () => Boolean(holds()));
 
 function withToken(folder: string): QuorateOptions {
   writeFileSync(join(folder, 'token'), '\ufeffa secret of all members\r\n');

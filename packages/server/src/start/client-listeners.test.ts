@@ -5,7 +5,7 @@ import { test } from 'node:test';
 import { etcdserverpb, services } from '@quorate/api';
 import { silentLogger, utf8ToBytes } from '@quorate/base';
 import { NodeClock, NodeRandom } from '@quorate/base/node';
-import { freePorts } from '@quorate/base/testing';
+import { freePorts } from '@quorate/harness';
 import { Authority, CertificateFolder } from '@quorate/tls/testing';
 import { createGrpcClient } from '@quorate/transport/node';
 import { startQuorate } from './start-quorate.ts';

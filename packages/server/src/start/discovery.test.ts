@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { type Init, type Method, services } from '@quorate/api';
 import { silentLogger, utf8ToBytes } from '@quorate/base';
 import { NodeClock, NodeRandom } from '@quorate/base/node';
-import { freePorts } from '@quorate/base/testing';
+import { freePorts } from '@quorate/harness';
 import { createGrpcClient } from '@quorate/transport/node';
 import type { RunningMember } from './start-member.ts';
 import { startQuorate } from './start-quorate.ts';

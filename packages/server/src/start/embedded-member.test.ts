@@ -1,15 +1,12 @@
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { after, test } from 'node:test';
+import { test } from 'node:test';
 import { CodedError, MemoryDisk, silentLogger } from '@quorate/base';
-import { freePorts } from '@quorate/base/testing';
+import { freePorts, scratchDir } from '@quorate/harness';
 import { startQuorate } from './start-quorate.ts';
 
-const folder = mkdtempSync(join(tmpdir(), 'quorate-embedded-'));
-after(() => rmSync(folder, { recursive: true }));
+const folder = scratchDir('embedded');
 
 const evaluate = (script: string) =>
   execFileSync(process.execPath, ['--input-type=module', '--eval', script], { encoding: 'utf8', timeout: 30_000 });

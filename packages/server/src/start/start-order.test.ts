@@ -4,7 +4,7 @@ import { createServer, get, type IncomingMessage, type OutgoingHttpHeaders } fro
 import type { AddressInfo } from 'node:net';
 import { test } from 'node:test';
 import { silentLogger } from '@quorate/base';
-import { freePorts } from '@quorate/base/testing';
+import { freePorts } from '@quorate/harness';
 import type { RunningMember, StartOptions } from './start-member.ts';
 import { startQuorate } from './start-quorate.ts';
 

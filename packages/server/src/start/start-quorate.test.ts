@@ -1,11 +1,9 @@
 import assert from 'node:assert/strict';
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
 import { test } from 'node:test';
 import { etcdserverpb, type MessageCodec, services } from '@quorate/api';
 import { silentLogger, utf8FromBytes, utf8ToBytes } from '@quorate/base';
 import { NodeClock, NodeRandom } from '@quorate/base/node';
+import { scratchDir } from '@quorate/harness';
 import { Authority, CertificateFolder } from '@quorate/tls/testing';
 import type { GrpcClient } from '@quorate/transport';
 import { createGrpcClient } from '@quorate/transport/node';
@@ -88,27 +86,23 @@ test('an embedded member in memory serves reads, writes, transactions, watches a
 });
 
 test('acknowledged writes survive restarts with snapshots in between', async () => {
-  const dataDir = mkdtempSync(join(tmpdir(), 'quorate-embed-'));
+  const dataDir = scratchDir('embed');
   const flags = { 'snapshot-count': '50', 'snapshot-catchup-entries': '10' };
-  try {
-    for (let run = 0; run < 3; run++) {
-      const member = await startQuorate({ dataDir, flags });
-      const client = clientOf(member.clientUrls[0] as string);
-      const before = await call(client, KV.Range, { key: bytes('k'), rangeEnd: bytes('l'), countOnly: true });
-      assert.equal(before.count, run * 100);
-      await Promise.all(
-        Array.from({ length: 100 }, (_, i) => call(client, KV.Put, { key: bytes(`k${run}-${i}`), value: bytes('v') })),
-      );
-      const after = await call(client, KV.Range, { key: bytes('k'), rangeEnd: bytes('l'), limit: 5 });
-      assert.equal(after.count, (run + 1) * 100);
-      assert.equal(after.kvs.length, 5);
-      assert.equal(after.more, true);
-      assert.equal(after.header?.revision, 1 + (run + 1) * 100);
-      client.close();
-      await member.stop();
-    }
-  } finally {
-    rmSync(dataDir, { recursive: true, force: true });
+  for (let run = 0; run < 3; run++) {
+    const member = await startQuorate({ dataDir, flags });
+    const client = clientOf(member.clientUrls[0] as string);
+    const before = await call(client, KV.Range, { key: bytes('k'), rangeEnd: bytes('l'), countOnly: true });
+    assert.equal(before.count, run * 100);
+    await Promise.all(
+      Array.from({ length: 100 }, (_, i) => call(client, KV.Put, { key: bytes(`k${run}-${i}`), value: bytes('v') })),
+    );
+    const after = await call(client, KV.Range, { key: bytes('k'), rangeEnd: bytes('l'), limit: 5 });
+    assert.equal(after.count, (run + 1) * 100);
+    assert.equal(after.kvs.length, 5);
+    assert.equal(after.more, true);
+    assert.equal(after.header?.revision, 1 + (run + 1) * 100);
+    client.close();
+    await member.stop();
   }
 });
 
@@ -168,13 +162,12 @@ test('an unknown flag and an invalid value are rejected with an error code', asy
 });
 
 test('two members cannot use the same data directory', async () => {
-  const dataDir = mkdtempSync(join(tmpdir(), 'quorate-embed-'));
+  const dataDir = scratchDir('embed');
   const member = await startQuorate({ dataDir });
   try {
     await assert.rejects(startQuorate({ dataDir }), { code: 'datadir/locked' });
   } finally {
     await member.stop();
-    rmSync(dataDir, { recursive: true, force: true });
   }
 });
 

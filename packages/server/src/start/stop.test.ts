@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { etcdserverpb, services } from '@quorate/api';
 import { MemoryDisk, silentLogger, utf8ToBytes } from '@quorate/base';
 import { NodeClock, NodeRandom } from '@quorate/base/node';
-import { freePorts } from '@quorate/base/testing';
+import { freePorts } from '@quorate/harness';
 import type { GrpcClient } from '@quorate/transport';
 import { createGrpcClient } from '@quorate/transport/node';
 import type { RunningMember } from './start-member.ts';

@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict';
 import fs from 'node:fs';
-import os from 'node:os';
 import { test } from 'node:test';
 import { type Disk, MemoryDisk } from '@quorate/base';
 import { NodeClock } from '@quorate/base/node';
 import { NodeDisk } from '@quorate/file-system';
+import { scratchDir } from '@quorate/harness';
 import { openBackend } from './bbolt-backend.ts';
 
 const clock = new NodeClock();
@@ -55,9 +55,8 @@ for (const [name, [code, disturb]] of Object.entries(disturbances)) {
   });
 }
 
-test('a replaced file is no database for a program that has it open, unless a hard link keeps it', async (t) => {
-  const directory = fs.mkdtempSync(`${os.tmpdir()}/quorate-replaced-`);
-  t.after(() => fs.rmSync(directory, { recursive: true }));
+test('a replaced file is no database for a program that has it open, unless a hard link keeps it', async () => {
+  const directory = scratchDir('replaced');
   const [disk, path] = [new NodeDisk(), `${directory}/db`];
   const backend = await openFilled(disk, path);
   fs.linkSync(path, `${directory}/backup`);

@@ -1,11 +1,10 @@
 import assert from 'node:assert/strict';
 import fs from 'node:fs';
-import os from 'node:os';
-import path from 'node:path';
 import { test } from 'node:test';
 import { hasCode, type LogFields, MemoryDisk, SeededRandom, silentLogger } from '@quorate/base';
 import { NodeClock } from '@quorate/base/node';
 import { NodeDisk } from '@quorate/file-system';
+import { scratchDir } from '@quorate/harness';
 import { DataDirectory, hasMemberData } from './data-directory.ts';
 import { layoutOf } from './layout.ts';
 
@@ -53,19 +52,15 @@ test('open() warns about unknown files and rejects a directory with member and p
 });
 
 test('on the real disk the directories have mode 0700, the probe file is removed and the lock holds', async () => {
-  const root = fs.mkdtempSync(path.join(os.tmpdir(), 'quorate-datadir-'));
-  try {
-    const deps = { disk: new NodeDisk(), logger: silentLogger };
-    const layout = layoutOf(`${root}/data`);
-    const opened = await DataDirectory.open(deps, layout);
-    for (const name of [layout.root, layout.member, layout.snap]) assert.equal(fs.statSync(name).mode & 0o777, 0o700);
-    assert.deepEqual(fs.readdirSync(layout.snap), []);
-    await assert.rejects(DataDirectory.open(deps, layout), (error) => hasCode(error, 'datadir/locked'));
-    await opened.close();
-    await (await DataDirectory.open(deps, layout)).close();
-  } finally {
-    fs.rmSync(root, { recursive: true, force: true });
-  }
+  const root = scratchDir('datadir');
+  const deps = { disk: new NodeDisk(), logger: silentLogger };
+  const layout = layoutOf(`${root}/data`);
+  const opened = await DataDirectory.open(deps, layout);
+  for (const name of [layout.root, layout.member, layout.snap]) assert.equal(fs.statSync(name).mode & 0o777, 0o700);
+  assert.deepEqual(fs.readdirSync(layout.snap), []);
+  await assert.rejects(DataDirectory.open(deps, layout), (error) => hasCode(error, 'datadir/locked'));
+  await opened.close();
+  await (await DataDirectory.open(deps, layout)).close();
 });
 
 test('only readers share a directory, and every program waits for another, except a member for a member', async () => {
@@ -89,9 +84,8 @@ test('only readers share a directory, and every program waits for another, excep
   }
 });
 
-test('the log says when etcd cannot be kept out', { skip: process.platform !== 'linux' }, async (t) => {
-  const root = fs.mkdtempSync(path.join(os.tmpdir(), 'quorate-datadir-'));
-  t.after(() => fs.rmSync(root, { recursive: true }));
+test('the log says when etcd cannot be kept out', { skip: process.platform !== 'linux' }, async () => {
+  const root = scratchDir('datadir');
   const warnings: string[] = [];
   const logger = { ...silentLogger, warn: (text: string) => void warnings.push(text) };
   await (

@@ -1,23 +1,17 @@
 import assert from 'node:assert/strict';
-import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
+import { readdirSync, readFileSync } from 'node:fs';
 import { createServer, type Socket } from 'node:net';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { type TestContext, test } from 'node:test';
+import { test } from 'node:test';
 import { gunzipSync } from 'node:zlib';
+import { scratchDir } from '@quorate/harness';
 import { openJournal } from './journal.ts';
 import { createLogger } from './json-logger.ts';
 import { RotatingFile } from './rotating-file.ts';
 import { LogSampler } from './sampler.ts';
 
-function folder(t: TestContext): string {
-  const path = mkdtempSync(join(tmpdir(), 'quorate-log-'));
-  t.after(() => rmSync(path, { recursive: true, force: true }));
-  return path;
-}
-
-test('lines have level, time, caller and message, then the fields, and errors have a stack trace', (t) => {
-  const path = join(folder(t), 'x.log');
+test('lines have level, time, caller and message, then the fields, and errors have a stack trace', () => {
+  const path = join(scratchDir('log'), 'x.log');
   const logger = createLogger({ level: 'info', format: 'json', outputs: [path] });
   logger.debug('not this');
   logger.info('hello', { id: 0xabn, error: new Error('why') });
@@ -33,8 +27,8 @@ test('lines have level, time, caller and message, then the fields, and errors ha
   assert.match(second.stacktrace, /logger\.test/);
 });
 
-test('the console format has columns, and the fields are JSON with spaces', (t) => {
-  const path = join(folder(t), 'x.log');
+test('the console format has columns, and the fields are JSON with spaces', () => {
+  const path = join(scratchDir('log'), 'x.log');
   const logger = createLogger({ level: 'warn', format: 'console', outputs: [path] }, 'here');
   logger.warn('hello', { list: ['a', 'b'], text: 'x,\n{y' });
   logger.warn('bare');
@@ -57,8 +51,8 @@ test('lines with the same text are limited to a hundred per second, and then to 
   assert.equal(logged(1_000, 100), 100);
 });
 
-test('a full log file is rotated and compressed, and only a limited number of them is kept', async (t) => {
-  const directory = folder(t);
+test('a full log file is rotated and compressed, and only a limited number of them is kept', async () => {
+  const directory = scratchDir('log');
   let now = Date.UTC(2026, 0, 2, 3, 4, 5, 678);
   const limits = { sizeMegabytesMax: 1, ageDaysMax: 0, backupsMax: 2, inLocalTime: false, compresses: true };
   const file = new RotatingFile(join(directory, 'etcd.log'), limits, () => new Date(now));
@@ -75,8 +69,8 @@ test('a full log file is rotated and compressed, and only a limited number of th
   assert.equal(readFileSync(join(directory, 'etcd.log'), 'utf8'), line('d'));
 });
 
-test('rotated files that are too old are removed, and other files stay', async (t) => {
-  const directory = folder(t);
+test('rotated files that are too old are removed, and other files stay', async () => {
+  const directory = scratchDir('log');
   let now = Date.UTC(2026, 0, 1);
   const limits = { sizeMegabytesMax: 1, ageDaysMax: 1, backupsMax: 0, inLocalTime: false, compresses: false };
   const file = new RotatingFile(join(directory, 'e.log'), limits, () => new Date(now));
@@ -92,7 +86,7 @@ test('rotated files that are too old are removed, and other files stay', async (
 });
 
 test('the journal receives the header, and then each line with its priority', async (t) => {
-  const path = join(folder(t), 'stdout');
+  const path = join(scratchDir('log'), 'stdout');
   const chunks: Buffer[] = [];
   const received = () => Buffer.concat(chunks).toString();
   const server = createServer();
@@ -118,7 +112,7 @@ test('the journal receives the header, and then each line with its priority', as
 });
 
 test('lines for a journal that does not read are limited in memory, and the journal gets the number of dropped lines', async (t) => {
-  const path = join(folder(t), 'stdout');
+  const path = join(scratchDir('log'), 'stdout');
   const server = createServer();
   await new Promise<void>((resolve) => server.listen(path, resolve));
   t.after(() => server.close());

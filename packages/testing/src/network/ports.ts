@@ -61,7 +61,7 @@ export async function reusablePorts(count: number): Promise<number[]> {
   return ports;
 }
 
-/** Finds `count` different free loopback ports, in the same way as {@link reusablePorts}. */
-export function freePorts(count: number): Promise<number[]> {
-  return reusablePorts(count);
+/** Finds `count` different free loopback ports. No other test gets them until this process ends. */
+export async function freePorts(count: number): Promise<number[]> {
+  return (await reservePorts(count)).ports;
 }

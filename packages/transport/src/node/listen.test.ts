@@ -1,33 +1,25 @@
 import assert from 'node:assert/strict';
 import { execFile, execFileSync } from 'node:child_process';
-import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { readFileSync } from 'node:fs';
 import { createServer, request as httpRequest } from 'node:http';
 import * as http2 from 'node:http2';
 import { request as httpsRequest } from 'node:https';
 import { connect as connectSocket } from 'node:net';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, before, describe, test } from 'node:test';
 import { connect as connectTls } from 'node:tls';
 import { promisify } from 'node:util';
 import { SeededRandom, silentLogger } from '@quorate/base';
 import { NodeClock } from '@quorate/base/node';
+import { programOnPath, scratchDir, skipWithout } from '@quorate/harness';
 import { createGrpcServer, type GrpcServer, type HttpFallback, type Peer } from '@quorate/transport';
 import { createGrpcClient, gunzip, type Listener, listen } from '@quorate/transport/node';
 
 const clock = new NodeClock();
 const run = promisify(execFile);
 
-function missing(command: string): string | false {
-  try {
-    execFileSync(command, ['version'], { stdio: 'ignore' });
-    return false;
-  } catch (error) {
-    return (error as { code?: string }).code === 'ENOENT' ? `${command} is not installed` : false;
-  }
-}
-const noCurl = missing('curl');
-const noOpenssl = missing('openssl');
+const noCurl = skipWithout(programOnPath('curl'));
+const noOpenssl = skipWithout(programOnPath('openssl'));
 
 let lastPeer: Peer | null = null;
 
@@ -180,7 +172,7 @@ test('a port without an HTTP server closes HTTP/1 connections', async () => {
 });
 
 test('the server listens on a unix socket', async () => {
-  const folder = mkdtempSync(join(tmpdir(), 'quorate-'));
+  const folder = scratchDir('transport');
   const server = newServer();
   const listener = await listen(server, { path: join(folder, 's') });
   const caller = client({ address: `unix:${join(folder, 's')}` });
@@ -188,7 +180,6 @@ test('the server listens on a unix socket', async () => {
   caller.close();
   server.close();
   await listener.close();
-  rmSync(folder, { recursive: true });
 });
 
 test('listen rejects if the port is in use', async () => {
@@ -199,9 +190,9 @@ test('listen rejects if the port is in use', async () => {
   await listener.close();
 });
 
-describe(`one TLS port${noOpenssl === false ? '' : ` (${noOpenssl})`}`, { skip: noOpenssl }, () => {
+describe('one TLS port', { skip: noOpenssl }, () => {
   const server = newServer();
-  const folder = mkdtempSync(join(tmpdir(), 'quorate-'));
+  const folder = scratchDir('transport');
   const files = { key: join(folder, 'key.pem'), cert: join(folder, 'cert.pem') };
   let listener: Listener;
   let key: Buffer;
@@ -226,7 +217,6 @@ describe(`one TLS port${noOpenssl === false ? '' : ` (${noOpenssl})`}`, { skip: 
     server.close();
     await listener.close();
     httpServer.closeAllConnections();
-    rmSync(folder, { recursive: true });
   });
 
   test('accepts our client with and without a certificate', async () => {

@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { MemoryDisk } from '@quorate/base';
-import { freePorts } from '@quorate/base/testing';
+import { freePorts } from '@quorate/harness';
 import { startTestCluster } from '@quorate/testing';
 import { waitUntil } from '@quorate/testing/network';
 import { Authority, CertificateFolder } from '@quorate/tls/testing';

@@ -2,11 +2,11 @@ import assert from 'node:assert/strict';
 import { readdirSync, readFileSync } from 'node:fs';
 import { Readable } from 'node:stream';
 import { test } from 'node:test';
-import { temporaryDirectory } from '../../utl/testing/sample-store.ts';
+import { scratchDir } from '@quorate/harness';
 import { OutputFile } from './output-file.ts';
 
-test('two exports to one file leave the complete one that ends last', async (t) => {
-  const directory = temporaryDirectory(t);
+test('two exports to one file leave the complete one that ends last', async () => {
+  const directory = scratchDir('utl');
   const path = `${directory}/keys`;
   async function* interrupted() {
     yield 'first ';

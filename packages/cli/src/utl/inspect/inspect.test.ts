@@ -1,16 +1,17 @@
 import assert from 'node:assert/strict';
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { type TestContext, test } from 'node:test';
+import { test } from 'node:test';
+import { scratchDir } from '@quorate/harness';
 import { startQuorate } from 'quorate';
 import { utl } from '../testing/run-utl.ts';
-import { createStore, temporaryDirectory } from '../testing/sample-store.ts';
+import { createStore } from '../testing/sample-store.ts';
 
 const base64 = (text: string): string => Buffer.from(text, 'latin1').toString('base64');
 
 /** Returns the data directory of a member that has stored two keys and a user. */
-async function stoppedMember(t: TestContext): Promise<string> {
-  const dataDir = join(temporaryDirectory(t), 'data');
+async function stoppedMember(): Promise<string> {
+  const dataDir = join(scratchDir('utl'), 'data');
   const member = await startQuorate({ dataDir, flags: { name: 'm1' } });
   const post = async (path: string, body: object) => {
     const response = await fetch(`${member.clientUrls[0]}/v3/${path}`, { method: 'POST', body: JSON.stringify(body) });
@@ -23,8 +24,8 @@ async function stoppedMember(t: TestContext): Promise<string> {
   return dataDir;
 }
 
-test('the overview of a data directory has the members, the revision and the log', async (t) => {
-  const dataDir = await stoppedMember(t);
+test('the overview of a data directory has the members, the revision and the log', async () => {
+  const dataDir = await stoppedMember();
   const { code, stdout } = await utl('inspect', dataDir);
   assert.equal(code, 0);
   for (const line of [/^ {2}member +\w+, name "m1", /m, /^ {2}revision +3$/m, /^ {2}bucket +key: 2 keys$/m]) {
@@ -36,8 +37,8 @@ test('the overview of a data directory has the members, the revision and the log
   assert.deepEqual([database.buckets.key, database.buckets.authUsers, log.entries.first], [2, 1, 1]);
 });
 
-test('each log entry is one line with its decoded request, and passwords are hidden', async (t) => {
-  const dataDir = await stoppedMember(t);
+test('each log entry is one line with its decoded request, and passwords are hidden', async () => {
+  const dataDir = await stoppedMember();
   const { stdout } = await utl('inspect', dataDir, '--log');
   const lines = stdout.trimEnd().split('\n');
   assert.match(lines[0] ?? '', /^1\t1\tconf_change\tAddNode \w+ \{"id":/);
@@ -60,8 +61,8 @@ test('each log entry is one line with its decoded request, and passwords are hid
   );
 });
 
-test('the content of a bucket is listed in decoded form', async (t) => {
-  const file = join(temporaryDirectory(t), 'a.db');
+test('the content of a bucket is listed in decoded form', async () => {
+  const file = join(scratchDir('utl'), 'a.db');
   await createStore(file);
   const list = async (name: string, ...flags: string[]) =>
     (await utl('inspect', file, '--bucket', name, ...flags)).stdout;
@@ -83,8 +84,8 @@ test('the content of a bucket is listed in decoded form', async (t) => {
   assert.deepEqual([missing.code, missing.stderr], [1, 'Error: the database has no bucket "nothing"\n']);
 });
 
-test('the overview reports a damaged part, and still shows the other', async (t) => {
-  const dataDir = await stoppedMember(t);
+test('the overview reports a damaged part, and still shows the other', async () => {
+  const dataDir = await stoppedMember();
   const wal = join(dataDir, 'member/wal');
   const segment = join(wal, readdirSync(wal).find((name) => name.endsWith('.wal')) ?? '');
   const content = readFileSync(segment);

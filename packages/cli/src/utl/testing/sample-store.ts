@@ -1,21 +1,11 @@
 import { createHash } from 'node:crypto';
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
-import type { TestContext } from 'node:test';
+import { readFileSync, writeFileSync } from 'node:fs';
 import { authpb } from '@quorate/api';
 import { latin1ToBytes, utf8ToBytes } from '@quorate/base';
 import { NodeClock } from '@quorate/base/node';
 import { NodeDisk } from '@quorate/file-system';
 import { KeyValueEncoder } from '@quorate/state-machine';
 import { type Backend, BucketId, encodeRevisionKey, MetaKey, openBackend } from '@quorate/storage';
-
-/** Creates a directory that the end of the test removes. */
-export function temporaryDirectory(t: TestContext): string {
-  const directory = mkdtempSync(join(tmpdir(), 'quorate-utl-'));
-  t.after(() => rmSync(directory, { recursive: true, force: true }));
-  return directory;
-}
 
 /**
  * Creates a database with these revisions, of which revision 3 is compacted:

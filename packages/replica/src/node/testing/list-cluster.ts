@@ -1,9 +1,7 @@
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { TestContext } from 'node:test';
 import { silentLogger } from '@quorate/base';
-import { freePorts } from '@quorate/base/testing';
+import { freePorts, scratchDir } from '@quorate/harness';
 import { type Replica, type ReplicaError, type ReplicaOptions, type Role, startReplica } from '../../index.ts';
 
 /** Appends each command to a list, and returns the length of the list. */
@@ -31,12 +29,12 @@ export interface ListNode extends Replica {
 
 /** Prepares the nodes 1 to `size` of a cluster with real sockets and files, and a URL for one more. */
 export async function listCluster(t: TestContext, size: number, common: Partial<ReplicaOptions> = {}) {
-  const root = mkdtempSync(join(tmpdir(), 'replica-'));
+  const root = scratchDir('replica');
   const urls = (await freePorts(size + 1)).map((port) => `127.0.0.1:${port}`);
   const peers = Object.fromEntries(urls.slice(0, size).map((url, i) => [i + 1, url]));
   const started: Replica[] = [];
   const stopAll = () => Promise.all(started.splice(0).map((node) => node.stop()));
-  t.after(() => stopAll().then(() => rmSync(root, { recursive: true })));
+  t.after(stopAll);
   const pathOf = (name: number | string) => join(root, String(name));
   const start = async (id: number | string, options: Partial<ReplicaOptions> = {}): Promise<ListNode> => {
     const machine = new ListMachine();

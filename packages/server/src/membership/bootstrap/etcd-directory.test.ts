@@ -1,15 +1,23 @@
 import assert from 'node:assert/strict';
-import { type ChildProcess, execFileSync, spawn, spawnSync } from 'node:child_process';
+import { execFileSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
-import { once } from 'node:events';
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { after, test } from 'node:test';
+import { test } from 'node:test';
 import { silentLogger } from '@quorate/base';
 import { NodeClock, NodeRandom } from '@quorate/base/node';
-import { freePort } from '@quorate/base/testing';
 import { NodeDisk } from '@quorate/file-system';
+import {
+  type ClientVersion,
+  commandOf,
+  freePort,
+  launch,
+  prepareServer,
+  referenceOf,
+  scratchDir,
+  serverProgram,
+  skipWithout,
+  toolProgram,
+} from '@quorate/harness';
 import { noPeers } from '@quorate/replica/core';
 import { BucketId, openBackend } from '@quorate/storage';
 import { MetricsRegistry } from '@quorate/telemetry';
@@ -24,77 +32,25 @@ import { openMemberStorage } from './open-storage.ts';
 import { noNames } from './testing/peers.ts';
 
 /** Tests that Quorate opens the data directories of real etcd members, and that etcd opens them again afterwards. */
-const etcd34 = { server: process.env.QUORATE_ETCD ?? 'etcd', control: process.env.QUORATE_ETCDCTL ?? 'etcdctl' };
-const etcd37 = { server: process.env.QUORATE_ETCD37 ?? '', control: process.env.QUORATE_ETCDCTL37 ?? '' };
-const etcdutl37 = process.env.QUORATE_ETCDUTL37 ?? '';
+const skip34 = skipWithout(serverProgram('etcd34'), toolProgram('etcdctl', '3.4'));
+const skip37 = skipWithout(serverProgram('etcd37'), toolProgram('etcdctl', '3.7'), toolProgram('etcdutl', '3.7'));
+const root = scratchDir('directories');
 
-const isInstalled = (program: string) => program !== '' && spawnSync(program, ['--version']).error === undefined;
-const skip34 = isInstalled(etcd34.server) ? false : 'no etcd on the path';
-const skip37 = isInstalled(etcd37.server) ? false : 'QUORATE_ETCD37 names no etcd';
-const skipRestore = isInstalled(etcdutl37) ? skip37 : 'QUORATE_ETCDUTL37 names no etcdutl';
+type Etcd = Awaited<ReturnType<typeof startEtcd>>;
 
-const root = mkdtempSync(join(tmpdir(), 'quorate-directories-'));
-const running = new Set<ChildProcess>();
-after(() => {
-  for (const child of running) child.kill('SIGKILL');
-  rmSync(root, { recursive: true, force: true });
-});
-
-type Programs = typeof etcd34;
-
-interface Etcd {
-  readonly peerUrl: string;
-  /** Runs etcdctl. */
-  control(...args: string[]): string;
-  stop(signal?: NodeJS.Signals): Promise<void>;
-}
-
-async function startEtcd(programs: Programs, directory: string, peerUrl: string, ...flags: string[]): Promise<Etcd> {
-  const client = `http://127.0.0.1:${await freePort()}`;
-  const child = spawn(
-    programs.server,
-    [
-      ...[
-        '--name',
-        'a',
-        '--data-dir',
-        directory,
-        '--logger',
-        'zap',
-        '--log-outputs',
-        'stderr',
-        '--snapshot-count',
-        '20',
-      ],
-      ...['--listen-client-urls', client, '--advertise-client-urls', client],
-      ...['--listen-peer-urls', peerUrl, '--initial-advertise-peer-urls', peerUrl, '--initial-cluster', `a=${peerUrl}`],
-      ...flags,
-    ],
-    { stdio: ['ignore', 'ignore', 'pipe'] },
+async function startEtcd(version: ClientVersion, dataDir: string, peerUrl: string) {
+  const server = await launch(
+    await prepareServer(referenceOf(version), {
+      dataDir,
+      peerPort: Number(new URL(peerUrl).port),
+      bootstrapArgs: ['--name=a', `--initial-advertise-peer-urls=${peerUrl}`, `--initial-cluster=a=${peerUrl}`],
+      extraArgs: ['--snapshot-count=20'],
+    }),
   );
-  running.add(child);
-  const exited = once(child, 'exit').then(() => running.delete(child));
-  let log = '';
-  await new Promise<void>((resolve, reject) => {
-    child.stderr.on('data', (chunk) => {
-      log += chunk;
-      if (log.includes('serving client traffic')) resolve();
-    });
-    child.once('exit', () => reject(new Error(`etcd ended:\n${log}`)));
-  });
-  return {
-    peerUrl,
-    control: (...args) =>
-      execFileSync(programs.control, ['--endpoints', client, ...args], {
-        encoding: 'utf8',
-        env: { ...process.env, ETCDCTL_API: '3' },
-        stdio: ['ignore', 'pipe', 'pipe'],
-      }),
-    stop: async (signal = 'SIGTERM') => {
-      child.kill(signal);
-      await exited;
-    },
-  };
+  const options = { encoding: 'utf8', env: { ...process.env, ETCDCTL_API: '3' }, stdio: 'pipe' } as const;
+  const control = (...args: string[]): string =>
+    execFileSync(commandOf(toolProgram('etcdctl', version)), ['--endpoints', server.clientUrl, ...args], options);
+  return Object.assign(server, { peerUrl, control });
 }
 
 const newPeerUrl = async () => `http://127.0.0.1:${await freePort()}`;
@@ -149,8 +105,8 @@ async function startOf(directory: string) {
   return { index: snapshot.index, voters: voters.length, learners: learners.length, members: cluster.members.length };
 }
 
-function fill(etcd: Etcd, count: number, value: string): void {
-  for (let i = 0; i < count; i++) etcd.control('put', `k${i}`, value);
+async function fill(etcd: Etcd, count: number, value: string): Promise<void> {
+  for (let i = 0; i < count; i++) await etcd.put(`k${i}`, value);
 }
 
 /**
@@ -177,8 +133,8 @@ test('a directory of 3.4 with snapshots, a learner and a rejected learner opens 
   timeout: 60_000,
 }, async () => {
   const directory = join(root, 'learner');
-  const etcd = await startEtcd(etcd34, directory, await newPeerUrl());
-  fill(etcd, 30, 'theirs');
+  const etcd = await startEtcd('3.4', directory, await newPeerUrl());
+  await fill(etcd, 30, 'theirs');
   addLearners(etcd);
   await etcd.stop();
   const start = await startOf(directory);
@@ -197,14 +153,11 @@ test('a directory of 3.4 with snapshots, a learner and a rejected learner opens 
       assert.equal(member.storageVersion(), '3.5.0');
     });
   }
-  const again = await startEtcd(etcd34, directory, etcd.peerUrl);
-  try {
-    assert.equal(again.control('get', 'k29', '--print-value-only').trim(), 'ours 2');
-    assert.equal(membersOf(again).length, 2);
-    again.control('put', 'last', '1');
-  } finally {
-    await again.stop();
-  }
+  const again = await startEtcd('3.4', directory, etcd.peerUrl);
+  assert.equal(again.control('get', 'k29', '--print-value-only').trim(), 'ours 2');
+  assert.equal(membersOf(again).length, 2);
+  again.control('put', 'last', '1');
+  await again.stop();
 });
 
 test('the members of a 3.4 directory without snapshots are read from the log alone', {
@@ -212,7 +165,7 @@ test('the members of a 3.4 directory without snapshots are read from the log alo
   timeout: 60_000,
 }, async () => {
   const directory = join(root, 'log');
-  const etcd = await startEtcd(etcd34, directory, await newPeerUrl());
+  const etcd = await startEtcd('3.4', directory, await newPeerUrl());
   addLearners(etcd);
   await etcd.stop();
   const expected = { index: 0, voters: 1, learners: 1, members: 2 };
@@ -235,8 +188,8 @@ test('a directory of a single 3.4 member without snapshots opens, and the cluste
   timeout: 60_000,
 }, async () => {
   const directory = join(root, 'alone');
-  const etcd = await startEtcd(etcd34, directory, await newPeerUrl());
-  fill(etcd, 3, 'theirs');
+  const etcd = await startEtcd('3.4', directory, await newPeerUrl());
+  await fill(etcd, 3, 'theirs');
   await etcd.stop();
   await withQuorate(directory, async (member) => {
     assert.equal(await read(member, 'k2'), 'theirs');
@@ -251,8 +204,8 @@ test('a directory of a 3.4 member that crashed before its first write opens', {
   timeout: 60_000,
 }, async () => {
   const directory = join(root, 'empty');
-  const etcd = await startEtcd(etcd34, directory, await newPeerUrl());
-  await etcd.stop('SIGKILL');
+  const etcd = await startEtcd('3.4', directory, await newPeerUrl());
+  await etcd.kill();
   await withQuorate(directory, async (member) => {
     assert.equal(member.cluster.members[0]?.name, 'a');
     await put(member, 'k', 'ours');
@@ -264,11 +217,11 @@ test('a 3.4 directory that starts with --force-new-cluster has a single member',
   timeout: 60_000,
 }, async () => {
   const directory = join(root, 'forced');
-  const etcd = await startEtcd(etcd34, directory, await newPeerUrl());
-  fill(etcd, 30, 'theirs');
+  const etcd = await startEtcd('3.4', directory, await newPeerUrl());
+  await fill(etcd, 30, 'theirs');
   etcd.control('member', 'add', 'b', '--peer-urls=http://127.0.0.1:1');
   // The cluster has no quorum any more.
-  await etcd.stop('SIGKILL');
+  await etcd.kill();
   await withQuorate(
     directory,
     async (member) => {
@@ -289,8 +242,8 @@ test('a 3.4 directory that starts with --force-new-cluster has a single member',
 
 test('a directory that etcdctl 3.4 restored starts', { skip: skip34, timeout: 60_000 }, async () => {
   const directory = join(root, 'backup-34');
-  const etcd = await startEtcd(etcd34, directory, await newPeerUrl());
-  fill(etcd, 30, 'theirs');
+  const etcd = await startEtcd('3.4', directory, await newPeerUrl());
+  await fill(etcd, 30, 'theirs');
   etcd.control('snapshot', 'save', join(root, 'old.snapshot'));
   const restored = join(root, 'restored-34');
   const url = await newPeerUrl();
@@ -312,8 +265,8 @@ test('a directory of 3.7 with snapshots, a learner and a rejected learner opens 
   timeout: 60_000,
 }, async () => {
   const directory = join(root, 'newest');
-  const etcd = await startEtcd(etcd37, directory, await newPeerUrl());
-  fill(etcd, 30, 'theirs');
+  const etcd = await startEtcd('3.7', directory, await newPeerUrl());
+  await fill(etcd, 30, 'theirs');
   addLearners(etcd);
   await etcd.stop();
   const start = await startOf(directory);
@@ -327,35 +280,27 @@ test('a directory of 3.7 with snapshots, a learner and a rejected learner opens 
       for (let i = 0; i < 30; i++) await put(member, `k${i}`, `ours ${run}`);
     });
   }
-  const again = await startEtcd(etcd37, directory, etcd.peerUrl);
-  try {
-    assert.equal(again.control('get', 'k29', '--print-value-only').trim(), 'ours 1');
-    assert.equal(membersOf(again).length, 2);
-  } finally {
-    await again.stop();
-  }
+  const again = await startEtcd('3.7', directory, etcd.peerUrl);
+  assert.equal(again.control('get', 'k29', '--print-value-only').trim(), 'ours 1');
+  assert.equal(membersOf(again).length, 2);
+  await again.stop();
 });
 
 test('a directory that etcdutl 3.7 restored starts, with its new members only', {
-  skip: skipRestore,
+  skip: skip37,
   timeout: 60_000,
 }, async () => {
   const directory = join(root, 'backup-37');
-  const etcd = await startEtcd(etcd37, directory, await newPeerUrl());
+  const etcd = await startEtcd('3.7', directory, await newPeerUrl());
   etcd.control('member', 'add', 'b', '--learner', '--peer-urls=http://127.0.0.1:1');
-  fill(etcd, 30, 'theirs');
+  await fill(etcd, 30, 'theirs');
   etcd.control('snapshot', 'save', join(root, 'new.snapshot'));
   await etcd.stop();
   const restored = join(root, 'restored-37');
   const url = await newPeerUrl();
   const where = ['--data-dir', restored, '--name', 'a', '--initial-cluster', `a=${url}`];
-  execFileSync(
-    etcdutl37,
-    ['snapshot', 'restore', join(root, 'new.snapshot'), ...where, '--initial-advertise-peer-urls', url],
-    {
-      stdio: 'pipe',
-    },
-  );
+  const restore = ['snapshot', 'restore', join(root, 'new.snapshot'), ...where, '--initial-advertise-peer-urls', url];
+  execFileSync(commandOf(toolProgram('etcdutl', '3.7')), restore, { stdio: 'pipe' });
   for (let run = 0; run < 2; run++) {
     await withQuorate(restored, async (member) => {
       assert.deepEqual(
@@ -366,10 +311,7 @@ test('a directory that etcdutl 3.7 restored starts, with its new members only', 
       await put(member, 'k', 'ours');
     });
   }
-  const again = await startEtcd(etcd37, restored, url);
-  try {
-    assert.equal(again.control('get', 'k', '--print-value-only').trim(), 'ours');
-  } finally {
-    await again.stop();
-  }
+  const again = await startEtcd('3.7', restored, url);
+  assert.equal(again.control('get', 'k', '--print-value-only').trim(), 'ours');
+  await again.stop();
 });

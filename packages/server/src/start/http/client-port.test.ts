@@ -1,14 +1,13 @@
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdtempSync, rmSync } from 'node:fs';
 import { request as httpRequest, type IncomingMessage } from 'node:http';
 import * as http2 from 'node:http2';
 import { connect } from 'node:net';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { Readable } from 'node:stream';
 import { after, before, describe, test } from 'node:test';
+import { programOnPath, scratchDir, skipWithout } from '@quorate/harness';
 import { WebSocket } from 'ws';
 import type { RunningMember } from '../start-member.ts';
 import { startQuorate } from '../start-quorate.ts';
@@ -207,20 +206,11 @@ test('open streams and idle connections do not delay a stop', { timeout: waitMs 
   await Promise.all(closed);
 });
 
-function missingOpenssl(): string | false {
-  try {
-    execFileSync('openssl', ['version'], { stdio: 'ignore' });
-    return false;
-  } catch {
-    return 'openssl is not installed';
-  }
-}
-
 test('HTTP/2 over TLS serves the gateway and gRPC on one port', {
-  skip: missingOpenssl(),
+  skip: skipWithout(programOnPath('openssl')),
   timeout: waitMs,
 }, async () => {
-  const folder = mkdtempSync(join(tmpdir(), 'quorate-http-'));
+  const folder = scratchDir('http');
   const [key, cert] = [join(folder, 'key.pem'), join(folder, 'cert.pem')];
   execFileSync(
     'openssl',
@@ -268,6 +258,5 @@ test('HTTP/2 over TLS serves the gateway and gRPC on one port', {
   } finally {
     session.destroy();
     await member.stop();
-    rmSync(folder, { recursive: true });
   }
 });
