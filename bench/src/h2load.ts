@@ -1,6 +1,6 @@
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { removeScratchDir, scratchDir } from '@quorate/harness';
 import { runProgram } from './run-program.ts';
 
 export interface LoadShape {
@@ -30,33 +30,30 @@ export function frameMessage(message: Uint8Array): Uint8Array {
  * @throws Error when calls failed
  */
 export async function runH2load(url: string, path: string, message: Uint8Array, shape: LoadShape): Promise<LoadResult> {
-  const directory = mkdtempSync(join(tmpdir(), 'quorate-h2load-'));
-  try {
-    const body = join(directory, 'body');
-    const log = join(directory, 'log');
-    writeFileSync(body, frameMessage(message));
-    const output = await runProgram('h2load', [
-      `-c${shape.connections}`,
-      `-m${shape.streams}`,
-      `-n${shape.requests}`,
-      `-d${body}`,
-      `--log-file=${log}`,
-      '-Hcontent-type: application/grpc',
-      '-Hte: trailers',
-      `${url}${path}`,
-    ]);
-    const perSecond = Number(/finished in [^,]+, ([\d.]+) req\/s/.exec(output)?.[1]);
-    const succeeded = Number(/(\d+) succeeded/.exec(output)?.[1]);
-    if (succeeded !== shape.requests)
-      throw new Error(`h2load: ${succeeded} of ${shape.requests} calls succeeded\n${output}`);
-    const times = readFileSync(log, 'utf8')
-      .split('\n')
-      .filter((line) => line !== '')
-      .map((line) => Number(line.split('\t')[2]) / 1000)
-      .sort((a, b) => a - b);
-    const at = (share: number) => times[Math.min(times.length - 1, Math.floor(times.length * share))] ?? Number.NaN;
-    return { perSecond, p50: at(0.5), p99: at(0.99) };
-  } finally {
-    rmSync(directory, { recursive: true, force: true });
-  }
+  const directory = scratchDir('h2load');
+  const body = join(directory, 'body');
+  const log = join(directory, 'log');
+  writeFileSync(body, frameMessage(message));
+  const output = await runProgram('h2load', [
+    `-c${shape.connections}`,
+    `-m${shape.streams}`,
+    `-n${shape.requests}`,
+    `-d${body}`,
+    `--log-file=${log}`,
+    '-Hcontent-type: application/grpc',
+    '-Hte: trailers',
+    `${url}${path}`,
+  ]);
+  const perSecond = Number(/finished in [^,]+, ([\d.]+) req\/s/.exec(output)?.[1]);
+  const succeeded = Number(/(\d+) succeeded/.exec(output)?.[1]);
+  if (succeeded !== shape.requests)
+    throw new Error(`h2load: ${succeeded} of ${shape.requests} calls succeeded\n${output}`);
+  const times = readFileSync(log, 'utf8')
+    .split('\n')
+    .filter((line) => line !== '')
+    .map((line) => Number(line.split('\t')[2]) / 1000)
+    .sort((a, b) => a - b);
+  removeScratchDir(directory);
+  const at = (share: number) => times[Math.min(times.length - 1, Math.floor(times.length * share))] ?? Number.NaN;
+  return { perSecond, p50: at(0.5), p99: at(0.99) };
 }

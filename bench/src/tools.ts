@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict';
 import { randomBytes } from 'node:crypto';
-import { existsSync, mkdtempSync, readFileSync, rmSync, statSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { existsSync, readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { bytes, connect } from '@quorate/client';
+import { scratchDir } from '@quorate/harness';
 import { median } from './rows.ts';
 import { runProgram } from './run-program.ts';
 import { findProgram, type Server, type ServerKind, startRestored, startServer } from './servers.ts';
@@ -88,26 +88,22 @@ export async function compareTools(rounds: number): Promise<void> {
   if (!existsSync(commandOf('etcd', 'utl')[0]) || findProgram('time') === undefined) {
     throw new Error("this needs GNU time and etcd's tools: npm run build-go -w @quorate/conformance");
   }
-  const directory = mkdtempSync(join(tmpdir(), 'quorate-bench-tools-'));
+  const directory = scratchDir('bench-tools');
   const file = join(directory, 'snapshot.db');
   const samples = new ProcessSamples(directory);
   const server = await startServer('quorate', { isSecure: false });
-  try {
-    for (let i = 0; i < rounds * startsPerRound; i++) {
-      await samples.run('Node.js without a program', [process.execPath, '--eval=0']);
-      for (const kind of kinds)
-        await samples.run(`put, ${kind}`, [...commandOf(kind, 'ctl'), `--endpoints=${server.url}`, 'put', 'a', 'b']);
-    }
-    await fill(server);
-    for (let round = 0; round < rounds; round++) {
-      for (const kind of kinds) await saveAndRestore(samples, server, kind, file);
-    }
-    console.log(
-      `node ${process.version}, a backup of ${(statSync(file).size / 2 ** 30).toFixed(2)} GiB, medians of ${rounds} alternating rounds`,
-    );
-    samples.print();
-  } finally {
-    await server.stop();
-    rmSync(directory, { recursive: true });
+  for (let i = 0; i < rounds * startsPerRound; i++) {
+    await samples.run('Node.js without a program', [process.execPath, '--eval=0']);
+    for (const kind of kinds)
+      await samples.run(`put, ${kind}`, [...commandOf(kind, 'ctl'), `--endpoints=${server.url}`, 'put', 'a', 'b']);
   }
+  await fill(server);
+  for (let round = 0; round < rounds; round++) {
+    for (const kind of kinds) await saveAndRestore(samples, server, kind, file);
+  }
+  console.log(
+    `node ${process.version}, a backup of ${(statSync(file).size / 2 ** 30).toFixed(2)} GiB, medians of ${rounds} alternating rounds`,
+  );
+  samples.print();
+  await server.stop();
 }

@@ -1,12 +1,12 @@
 import assert from 'node:assert/strict';
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { readFileSync, rmSync } from 'node:fs';
 import { writeFile } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
+import { scratchDir } from '@quorate/harness';
 import { findProgram, startServer } from './servers.ts';
 
 const quorate = fileURLToPath(new URL('../../bin/quorate', import.meta.url));
@@ -77,14 +77,10 @@ async function measure(cwd: string, url: string, line: string, code: number): Pr
 export async function measureTransfer(): Promise<void> {
   if (findProgram('time') === undefined) throw new Error('this needs GNU time');
   const server = await startServer('quorate', { isSecure: false });
-  const directory = mkdtempSync(join(tmpdir(), 'quorate-bench-transfer-'));
+  const directory = scratchDir('bench-transfer');
   console.log(
     `node ${process.version}, ${keyCount} keys: largest memory (limit ${mebibytesMax} MiB) and user CPU time`,
   );
-  try {
-    for (const [line, code] of steps) await measure(directory, server.url, line, code);
-  } finally {
-    rmSync(directory, { recursive: true });
-    await server.stop();
-  }
+  for (const [line, code] of steps) await measure(directory, server.url, line, code);
+  await server.stop();
 }

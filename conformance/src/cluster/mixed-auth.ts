@@ -95,8 +95,8 @@ export const authParts: readonly MixedPart[] = [
           const name = `${live.name}: a token of ${member.name} (${member.kind}) at all members`;
           verdict(live.report, name, await checkToken(member, live.cluster.members));
         }
-        // etcd 3.4 checks fewer parts of a transaction, so it differs from later members of etcd, too.
-        if (minorVersion(run.etcdKind) > 4) {
+        // Before etcd 3.7, a member may apply a transaction that another member of etcd denies.
+        if (minorVersion(run.etcdKind) > 6) {
           const problems = await writeRandomly(new SeededRandom(run.seed), live.cluster.members);
           verdict(live.report, `${live.name}: random writes under changing permissions`, problems);
         }

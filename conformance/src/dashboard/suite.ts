@@ -1,4 +1,4 @@
-import { repositoryDir, run, type ServerKind, serverProgram } from '@quorate/harness';
+import { commandOf, repositoryDir, run, type ServerKind, serverProgram } from '@quorate/harness';
 import type { Options } from '../options.ts';
 import type { Report } from '../support/report.ts';
 import { runCertificatesPart } from './certificates-part.ts';
@@ -13,14 +13,11 @@ const variable = 'DASHBOARD_ETCD';
 
 async function runTests(kind: ServerKind, report: Report): Promise<void> {
   const program = serverProgram(kind);
-  if (!program.found) {
-    report.missing(`dashboard with ${kind}`, program.reason);
-    return;
-  }
+  if (report.lacks(`dashboard with ${kind}`, program)) return;
   const args = ['scripts/test.mjs', 'packages/dashboard/dist/app', '--test-reporter=tap'];
   const { stdout, stderr } = await run(process.execPath, args, {
     cwd: repositoryDir,
-    env: kind === 'quorate' ? {} : { [variable]: program.command },
+    env: kind === 'quorate' ? {} : { [variable]: commandOf(program) },
     timeoutMs: testsTimeoutMs,
   });
   // Tests that use a browser belong to a suite, so their lines are indented.

@@ -29,7 +29,7 @@ const WORKERS = 10;
 const ROUNDS_PER_FIXTURE = 8;
 const LOAD_MS_MAX = 1200;
 const OLD_READS = 6;
-const DOWNGRADE_REFUSAL = 'cluster cannot be downgraded';
+const DOWNGRADE_REFUSAL = /cluster cannot be downgraded|invalid downgrade; server version is lower/;
 
 interface Fixture {
   readonly directory: string;
@@ -249,7 +249,7 @@ class KillSuite {
     try {
       server = await launch({ kind, dataDir, clientPort, peerPort });
     } catch (error) {
-      if (errorText(error).includes(DOWNGRADE_REFUSAL)) this.skipKind(name, kind);
+      if (DOWNGRADE_REFUSAL.test(errorText(error))) this.skipKind(name, kind);
       else this.report.fail(name, errorText(error));
       return;
     }

@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import {
   Child,
+  commandOf,
   launchFresh,
   type RunningServer,
   removeScratchDir,
@@ -24,6 +25,7 @@ import { errorText } from '../support/text.ts';
 // behavior for all kinds.
 
 const TIMEOUT_MS = 20_000;
+const etcdctlPath = (): string => commandOf(toolProgram('etcdctl', '3.7'));
 const WATCHERS = 5;
 const GETS = 10;
 
@@ -49,19 +51,15 @@ interface Scenario {
 }
 
 async function etcdctl(endpoint: string, ...args: readonly string[]): Promise<string> {
-  const tool = toolProgram('etcdctl', '3.7');
-  if (!tool.found) throw new Error(tool.reason);
-  const { stdout, stderr, exit } = await run(tool.command, [`--endpoints=${endpoint}`, ...args]);
+  const { stdout, stderr, exit } = await run(etcdctlPath(), [`--endpoints=${endpoint}`, ...args]);
   if (exit !== 0) throw new Error(`etcdctl ${args.join(' ')}: ${stderr}`);
   return stdout.trim();
 }
 
 /** Sets `a` to 2 if it is 1. */
 async function compareAndPut(endpoint: string): Promise<string> {
-  const tool = toolProgram('etcdctl', '3.7');
-  if (!tool.found) throw new Error(tool.reason);
   const stdin = 'value("a") = "1"\n\nput a 2\n\n\n';
-  return (await run(tool.command, [`--endpoints=${endpoint}`, 'txn'], { stdin })).stdout.trim();
+  return (await run(etcdctlPath(), [`--endpoints=${endpoint}`, 'txn'], { stdin })).stdout.trim();
 }
 
 /** Returns the status and the body of a page. With TLS it does not verify the server certificate. */
@@ -139,9 +137,7 @@ const scenarios: readonly Scenario[] = [
     expected: ['fewer at the server', ...Array.from({ length: WATCHERS }, () => 'PUT w 1')],
     run: async (context) => {
       const { endpoint } = await context.start();
-      const tool = toolProgram('etcdctl', '3.7');
-      if (!tool.found) throw new Error(tool.reason);
-      const watch = () => new Child(tool.command, [`--endpoints=${endpoint}`, 'watch', 'w']);
+      const watch = () => new Child(etcdctlPath(), [`--endpoints=${endpoint}`, 'watch', 'w']);
       const children = [watch()];
       try {
         const watchers = /^etcd_debugging_mvcc_watcher_total /;
