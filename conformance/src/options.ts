@@ -1,6 +1,6 @@
 import { randomInt } from 'node:crypto';
 import { parseArgs } from 'node:util';
-import { type ClientVersion, type ServerKind, serverKinds, type ToolVersion } from '@quorate/harness';
+import { type ClientVersion, etcdAt, type ServerKind, serverKinds, type ToolVersion } from '@quorate/harness';
 import { soakFlags, soakUsage } from './soak-options.ts';
 
 const suiteNames = [
@@ -102,8 +102,8 @@ export const usage = `usage: node conformance/dist/main.js [options]
   --rounds n               rounds of the suites kill and replica (default 20)
 ${soakUsage}
   --minutes n              duration of the chaos, partition, client and robustness suites; 0, the default, selects the quick form of all cluster suites
-  --open-with a,b          servers that must open the data directory after a kill (default etcd34,etcd37)
-  --mix-with a,b           other servers of the mixed suite (default etcd34,etcd37)
+  --open-with a,b          servers that must open the data directory after a kill (default etcd34,etcd35,etcd37)
+  --mix-with a,b           other servers of the mixed suite, also etcd36 and paths of any etcd (default etcd34,etcd35,etcd37)
   --previous path          bin/quorate of an earlier release, which the suites autopilot and backup upgrade from
   --verbose                print each step that passed
   --quick                  run only the CI tests of the suites upstream, robustness, mistakes, autopilot and backup
@@ -121,6 +121,10 @@ function parseList<T extends string>(value: string, allowed: readonly T[], optio
     .split(',')
     .filter((item) => item !== '')
     .map((item) => oneOf(item, allowed, option));
+}
+
+function parseMixed(value: string): ServerKind {
+  return /[/\\]/.test(value) ? etcdAt(value) : oneOf(value, [...serverKinds, 'etcd36'], 'mix-with');
 }
 
 function parseInteger(value: string, option: string): number {
@@ -164,8 +168,8 @@ export function parseOptions(args: readonly string[]): Options | undefined {
       rounds: { type: 'string', default: '20' },
       ...soakFlags,
       minutes: { type: 'string', default: '0' },
-      'open-with': { type: 'string', default: 'etcd34,etcd37' },
-      'mix-with': { type: 'string', default: 'etcd34,etcd37' },
+      'open-with': { type: 'string', default: 'etcd34,etcd35,etcd37' },
+      'mix-with': { type: 'string', default: 'etcd34,etcd35,etcd37' },
       previous: { type: 'string' },
       verbose: { type: 'boolean', default: false },
       keep: { type: 'boolean', default: false },
@@ -208,7 +212,10 @@ export function parseOptions(args: readonly string[]): Options | undefined {
     megabytes: parseNumber(values.megabytes, 'megabytes', 'of 0 or more'),
     minutes: parseNumber(values.minutes, 'minutes', 'of 0 or more'),
     openWith: parseList(values['open-with'], serverKinds, 'open-with'),
-    mixWith: parseList(values['mix-with'], serverKinds, 'mix-with'),
+    mixWith: values['mix-with']
+      .split(',')
+      .filter((item) => item !== '')
+      .map(parseMixed),
     previous: values.previous,
   };
 }
