@@ -32,15 +32,6 @@ const healthIntervalMs = 100;
 const healthTimeoutMs = 5_000;
 const stopTimeoutMs = 60_000;
 
-/**
- * Ends a child that still runs when this program exits, such as one that a failed scenario starts during its cleanup.
- */
-export function killAtExit(child: ChildProcess): void {
-  const kill = (): void => void child.kill('SIGKILL');
-  process.on('exit', kill);
-  child.once('exit', () => process.off('exit', kill));
-}
-
 /** A process of `quorate backup run`. */
 export class BackupJob {
   private readonly child: Child;

@@ -2,7 +2,6 @@ import assert from 'node:assert/strict';
 import { appendFileSync } from 'node:fs';
 import { get } from 'node:http';
 import { join } from 'node:path';
-import { killAtExit } from '@quorate/bench/backup-job';
 import { Child, run, scratchDir } from '@quorate/harness';
 import { runScenarios } from '../autopilot/run-scenarios.ts';
 import type { Scenario } from '../autopilot/scenario.ts';
@@ -30,7 +29,6 @@ export class DeploySite extends BackupSite {
   spawn(name: string, program: string, ...args: string[]): Child {
     const child = new Child(program, args, { cwd: this.directory });
     child.process.stderr.on('data', (chunk) => appendFileSync(this.path(`${name}.log`), chunk));
-    killAtExit(child.process);
     this.children.set(child, name);
     return child;
   }

@@ -34,6 +34,6 @@ export async function runDeploySuite(options: Options, report: Report): Promise<
     const { exit, stderr } = await run('sh', ['-c', precondition], { cwd: python, timeoutMs: 600_000 });
     const scenario = { name, isQuick: true, run: async (site: DeploySite) => void (await check(site)) };
     if (exit === 0) await runOnSites([scenario], { ...options, filter: '' }, report);
-    else report.skip(name, `\`${precondition}\` fails: ${stderr.trim()}`);
+    else report.missing(name, `\`${precondition}\` fails: ${stderr.trim()}`);
   }
 }

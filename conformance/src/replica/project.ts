@@ -3,7 +3,6 @@ import { once } from 'node:events';
 import { cpSync, mkdtempSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
-import { killAtExit } from '@quorate/bench/backup-job';
 import { Child, waitUntil } from '@quorate/harness';
 import { reusablePorts } from '@quorate/testing/network';
 import type { Actions } from './nodes/serve.ts';
@@ -57,7 +56,6 @@ export class Project {
     // The cache shortens the many restarts.
     const env = { NODE_COMPILE_CACHE: join(this.directory, '../compile-cache') };
     const node = new Node<Served>(this.execPath, args.map(String), { cwd: this.directory, env });
-    killAtExit(node.process);
     this.nodes.add(node);
     void node.exited.then((exit) => {
       if (!node.isKilled) this.fail(new Error(`${args.join(' ')} has ended (${exit}):\n${node.stderr}`));

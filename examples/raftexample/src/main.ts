@@ -1,8 +1,7 @@
 import { once } from 'node:events';
 import { parseArgs } from 'node:util';
 import { noMetrics, utf8ToBytes } from '@quorate/base';
-import { NodeClock, NodeRandom } from '@quorate/base/node';
-import { NodeDisk } from '@quorate/file-system';
+import { NodeClock, NodeDisk, NodeRandom } from '@quorate/base/node';
 import { RaftNode, RawNode } from '@quorate/raft';
 import { createLogger } from '@quorate/telemetry/node';
 import { DurableLog, type NodeDeps } from './durable-log.ts';

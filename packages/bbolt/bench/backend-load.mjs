@@ -5,9 +5,8 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { NodeClock } from '@quorate/base/node';
+import { NodeClock, NodeDisk } from '@quorate/base/node';
 import { Database } from '@quorate/bbolt';
-import { NodeDisk } from '@quorate/file-system';
 
 const total = Number(process.argv[2] ?? 1) * 1e6;
 const directory = mkdtempSync(join(process.argv[3] ?? tmpdir(), 'bbolt-bench-'));

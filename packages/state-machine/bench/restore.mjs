@@ -3,8 +3,7 @@
 // and then reads from cold pages. It reports time, memory and the longest time that the event loop was blocked.
 import { etcdserverpb } from '@quorate/api';
 import { latin1ToBytes, SeededRandom, silentLogger } from '@quorate/base';
-import { NodeClock } from '@quorate/base/node';
-import { NodeDisk } from '@quorate/file-system';
+import { NodeClock, NodeDisk } from '@quorate/base/node';
 import { openBackend } from '@quorate/storage';
 import { hashKeys, openStore, PutCall } from '../dist/mvcc/index.js';
 

@@ -4,8 +4,7 @@ import fs from 'node:fs';
 import os from 'node:os';
 import path from 'node:path';
 import { noMetrics, silentLogger } from '@quorate/base';
-import { NodeClock } from '@quorate/base/node';
-import { NodeDisk } from '@quorate/file-system';
+import { NodeClock, NodeDisk } from '@quorate/base/node';
 import { Wal, zeroSnapshot } from '../dist/wal/index.js';
 import { RecordEncoder } from '../dist/wal/record-encoder.js';
 

@@ -1,6 +1,5 @@
-import { NodeClock } from '@quorate/base/node';
+import { NodeClock, NodeDisk } from '@quorate/base/node';
 import { Database, type DatabaseOptions } from '@quorate/bbolt';
-import { NodeDisk } from '@quorate/file-system';
 
 /**
  * Opens the database in this file, or creates it.

@@ -164,7 +164,7 @@ const flags: readonly ProxyFlag[] = [
     default: '',
     meaning: 'Key prefix of leases on keys',
     refused:
-      'keys that a client leases to read them by itself need every writer to go through such a proxy; serializable reads are cached without it',
+      'this cache is correct only if all writers use such a proxy. The proxy caches serializable reads without this flag',
   },
   {
     name: 'experimental-enable-grpc-logging',
@@ -172,7 +172,7 @@ const flags: readonly ProxyFlag[] = [
     default: 'false',
     meaning: 'Logs every message',
     refused:
-      'it puts keys, values and passwords into the log; an audit log of the members (--audit-log) has who did what',
+      'the flag would write keys, values and passwords to the log. To record who did what, start the members with --audit-log',
   },
 ];
 

@@ -1,5 +1,5 @@
 import type { DiskFile, OpenOptions } from '@quorate/base';
-import { NodeDisk } from '@quorate/file-system';
+import { NodeDisk } from '@quorate/base/node';
 import type { Progress } from '../command-line/progress.ts';
 
 /** Shows the progress of work that reads or writes files. */

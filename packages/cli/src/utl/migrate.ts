@@ -1,8 +1,7 @@
 import { etcdserverpb } from '@quorate/api';
 import { type Logger, latin1ToBytes, noMetrics, readUint64BE, utf8ToBytes } from '@quorate/base';
-import { NodeClock } from '@quorate/base/node';
+import { NodeClock, NodeDisk } from '@quorate/base/node';
 import type { WriteBucket } from '@quorate/bbolt';
-import { NodeDisk } from '@quorate/file-system';
 import { compareVersions, parseVersion, readV2Request } from '@quorate/state-machine';
 import {
   BucketId,

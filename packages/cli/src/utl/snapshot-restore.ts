@@ -1,6 +1,5 @@
 import { hasCode, noMetrics } from '@quorate/base';
-import { NodeClock, NodeRandom } from '@quorate/base/node';
-import { NodeDisk } from '@quorate/file-system';
+import { NodeClock, NodeDisk, NodeRandom } from '@quorate/base/node';
 import { restoreSnapshot } from 'quorate/parts';
 import { ExitError, exitCodes, type Invocation } from '../command-line/command.ts';
 import { Progress } from '../command-line/progress.ts';

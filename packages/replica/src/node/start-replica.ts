@@ -1,7 +1,6 @@
 import { resolve } from 'node:path';
 import type { Logger } from '@quorate/base';
-import { NodeClock, NodeRandom } from '@quorate/base/node';
-import { NodeDisk } from '@quorate/file-system';
+import { NodeClock, NodeDisk, NodeRandom } from '@quorate/base/node';
 import { listenPeers, NodePeerDialer } from '@quorate/rafthttp/node';
 import { noTls } from '@quorate/tls';
 import { TlsMaterial } from '@quorate/tls/node';

@@ -56,3 +56,10 @@ test('a call that took too long is logged with its sizes, and a slow range also 
     'response size': 20,
   });
 });
+
+test('a slow entry of etcd 3.5 in the format of the version 2 store is logged too', () => {
+  const { setup, slow } = start();
+  const data = etcdserverpb.Request.encode(etcdserverpb.Request.create({ id: 1n, method: 'PUT', path: '/0/version' }));
+  slow.applied(data, 200);
+  assert.equal(setup.fields[0]?.request, `v2 of ${data.length} bytes`);
+});

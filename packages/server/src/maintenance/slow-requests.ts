@@ -1,5 +1,6 @@
 import { etcdserverpb } from '@quorate/api';
 import { type Counter, type Logger, latin1FromBytes, type Metrics } from '@quorate/base';
+import { readV2Request } from '@quorate/state-machine';
 import { formatDuration, formatTime } from '@quorate/text-formats';
 import type { UnaryStats } from '@quorate/transport';
 
@@ -64,6 +65,8 @@ function shown(ms: number): string {
 
 /** Describes the request in an entry with its keys and sizes. */
 function describeEntry(data: Uint8Array): string {
+  // etcd 3.4 and 3.5 write some entries as requests of the version 2 store, which are no InternalRaftRequest.
+  if (readV2Request(data) !== undefined) return `v2 of ${data.length} bytes`;
   const { put, deleteRange, txn, ...others } = etcdserverpb.InternalRaftRequest.decode(data);
   if (put !== undefined) return `put:<key:${text(put.key)} value_size:${put.value.length} >`;
   if (deleteRange !== undefined) {

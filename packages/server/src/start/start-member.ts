@@ -1,7 +1,6 @@
 import { createHash } from 'node:crypto';
 import { CleanupStack, type Clock, CodedError, type Disk, type Logger, MemoryDisk } from '@quorate/base';
-import { NodeClock, NodeRandom } from '@quorate/base/node';
-import { NodeDisk } from '@quorate/file-system';
+import { NodeClock, NodeDisk, NodeRandom } from '@quorate/base/node';
 import { RecentCalls } from '@quorate/gateway';
 import { MetricsRegistry } from '@quorate/telemetry';
 import type { MemberUrl } from '@quorate/text-formats';

@@ -22,7 +22,10 @@ export class SendTimes {
     const histogram = (name: string, help: string) =>
       metrics.histogram(`etcd_debugging_server_watch_send_loop_${name}_seconds`, help, bounds);
     this.responses = histogram('watch_stream_duration', 'Time to make and queue a response with events');
-    this.events = histogram('watch_stream_duration_per_event', 'The same, divided by the number of its events');
+    this.events = histogram(
+      'watch_stream_duration_per_event',
+      'Time to make and queue a response with events, for each event',
+    );
     this.controls = histogram('control_stream_duration', 'Time to make and queue a response without events');
     this.progress = histogram('progress_duration', 'Time of one round of progress notifications on a stream');
     this.eventCounter = metrics.counter('etcd_debugging_mvcc_events_total', 'Events delivered to the watch sender');

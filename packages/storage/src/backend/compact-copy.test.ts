@@ -2,8 +2,7 @@ import assert from 'node:assert/strict';
 import fs from 'node:fs';
 import { test } from 'node:test';
 import { type Disk, MemoryDisk } from '@quorate/base';
-import { NodeClock } from '@quorate/base/node';
-import { NodeDisk } from '@quorate/file-system';
+import { NodeClock, NodeDisk } from '@quorate/base/node';
 import { scratchDir } from '@quorate/harness';
 import { openBackend } from './bbolt-backend.ts';
 

@@ -3,7 +3,7 @@ import fs from 'node:fs';
 import path from 'node:path';
 import { describe, it, type TestContext } from 'node:test';
 import { CodedError, type OpenOptions, silentLogger } from '@quorate/base';
-import { NodeDisk } from '@quorate/file-system';
+import { NodeDisk } from '@quorate/base/node';
 import { DirectoryStore } from './directory-store.ts';
 import { pausedContent, readAll, temporaryDirectory } from './testing/fixtures.ts';
 

@@ -1,4 +1,4 @@
-import { NodeDisk } from '@quorate/file-system';
+import { NodeDisk } from '@quorate/base/node';
 import type { BackupStore, StoreSettings } from '../../backup-store.ts';
 import { DirectoryStore } from './directory-store.ts';
 import { parseTarget } from './parse-target.ts';

@@ -1,7 +1,6 @@
 import { stat } from 'node:fs/promises';
 import { noMetrics } from '@quorate/base';
-import { NodeClock } from '@quorate/base/node';
-import { NodeDisk } from '@quorate/file-system';
+import { NodeClock, NodeDisk } from '@quorate/base/node';
 import { layoutOf, readInstanceRecord, walExists } from '@quorate/storage';
 import { ExitError, exitCodes, type Invocation, type Program, SilentExit } from '../../command-line/command.ts';
 import type { FlagValues } from '../../command-line/flag.ts';

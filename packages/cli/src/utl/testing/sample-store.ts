@@ -2,8 +2,7 @@ import { createHash } from 'node:crypto';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { authpb } from '@quorate/api';
 import { latin1ToBytes, utf8ToBytes } from '@quorate/base';
-import { NodeClock } from '@quorate/base/node';
-import { NodeDisk } from '@quorate/file-system';
+import { NodeClock, NodeDisk } from '@quorate/base/node';
 import { KeyValueEncoder } from '@quorate/state-machine';
 import { type Backend, BucketId, encodeRevisionKey, MetaKey, openBackend } from '@quorate/storage';
 

@@ -4,8 +4,7 @@ import { createHash } from 'node:crypto';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { silentLogger } from '@quorate/base';
-import { NodeClock, NodeRandom } from '@quorate/base/node';
-import { NodeDisk } from '@quorate/file-system';
+import { NodeClock, NodeDisk, NodeRandom } from '@quorate/base/node';
 import {
   type ClientVersion,
   commandOf,

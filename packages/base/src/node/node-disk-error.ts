@@ -3,6 +3,7 @@ import { CodedError } from '@quorate/base';
 const codes: Readonly<Record<string, string>> = {
   ENOENT: 'disk/not-found',
   EEXIST: 'disk/exists',
+  ELOCKLOST: 'disk/locked',
   ENOSPC: 'disk/no-space',
   EDQUOT: 'disk/no-space',
 };

@@ -2,8 +2,13 @@ import fs from 'node:fs';
 import fsPromises from 'node:fs/promises';
 import path from 'node:path';
 import { type Disk, type DiskFile, hasCode, type LockScope, type OpenOptions } from '@quorate/base';
-import type { LockTarget } from './lock/lock-target.ts';
-import { acquireLock, isLockedElsewhere, type NodeLock, type NodeLockOptions } from './lock/node-lock.ts';
+import {
+  acquireLock,
+  isLockedElsewhere,
+  type LockTarget,
+  type NodeLock,
+  type NodeLockOptions,
+} from '@quorate/file-lock';
 import { diskError } from './node-disk-error.ts';
 
 export type NodeDiskOptions = Partial<NodeLockOptions> & {
@@ -19,9 +24,21 @@ interface Locks extends NodeLockOptions {
   readonly held: Set<NodeLock>;
 }
 
+function throwDiskError(error: unknown): never {
+  throw diskError(error);
+}
+
 /** Every change of a file begins with this, because the files may belong to another program once a lock is lost. */
 function confirmLocks({ held }: Locks): void {
-  for (const lock of held) lock.confirm?.();
+  for (const lock of held) confirmLock(lock);
+}
+
+function confirmLock(lock: NodeLock | undefined): void {
+  try {
+    lock?.confirm?.();
+  } catch (error) {
+    throw diskError(error);
+  }
 }
 
 /** Gives access to the files of the machine. */
@@ -225,7 +242,9 @@ class NodeFile implements DiskFile {
 
   private async replaceLock(exclusive: boolean): Promise<boolean> {
     this.releaseLock();
-    this.lock = await acquireLock(await this.lockTarget(), exclusive, { ...this.locks, ...this.options });
+    this.lock = await acquireLock(await this.lockTarget(), exclusive, { ...this.locks, ...this.options }).catch(
+      throwDiskError,
+    );
     if (this.lock !== undefined) this.locks.held.add(this.lock);
     return this.lock !== undefined;
   }
@@ -248,11 +267,11 @@ class NodeFile implements DiskFile {
   }
 
   async isLockedElsewhere({ quick = false } = {}): Promise<boolean> {
-    return isLockedElsewhere(await this.lockTarget(), this.lock, { ...this.locks, quick });
+    return isLockedElsewhere(await this.lockTarget(), this.lock, { ...this.locks, quick }).catch(throwDiskError);
   }
 
   async isAt(name: string): Promise<boolean> {
-    this.lock?.confirm?.();
+    confirmLock(this.lock);
     const own = fs.fstatSync(this.fd, { bigint: true });
     // path.resolve() would cancel a symbolic link against a following `..`.
     const named = await statIfExists(this.base === '' || path.isAbsolute(name) ? name : `${this.base}/${name}`);

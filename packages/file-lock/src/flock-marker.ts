@@ -3,7 +3,6 @@ import path from 'node:path';
 import { performance } from 'node:perf_hooks';
 import { clearInterval, setInterval } from 'node:timers';
 import { setTimeout } from 'node:timers/promises';
-import { CodedError } from '@quorate/base';
 import { removeLockFile, uniqueLockPrefix } from './lock-files.ts';
 import type { LockTarget } from './lock-target.ts';
 
@@ -53,7 +52,8 @@ export async function markFlock(target: LockTarget, exclusive: boolean): Promise
         const isInPlace = fs.statSync(target.path, { bigint: true, throwIfNoEntry: false })?.ino === target.ino;
         if ((error as NodeJS.ErrnoException).code === 'ENOENT' && isInPlace) {
           const cause = 'a program without flock may have taken it while this one was suspended';
-          throw new CodedError('disk/locked', `the lock of ${target.path} is lost: ${marker} was deleted, so ${cause}`);
+          const message = `the lock of ${target.path} is lost: ${marker} was deleted, so ${cause}`;
+          throw Object.assign(new Error(message), { code: 'ELOCKLOST' });
         }
       }
       touchedMs = nowMs;

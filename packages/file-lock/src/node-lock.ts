@@ -1,12 +1,13 @@
 import { spawn } from 'node:child_process';
 import fs from 'node:fs';
-import type { LockScope } from '@quorate/base';
-import { diskError } from '../node-disk-error.ts';
 import { hasFlockMarker, markFlock } from './flock-marker.ts';
 import type { LockAttempt, LockTarget } from './lock-target.ts';
 import { hasOpenFlagLocks, lockByOpenFlag } from './open-flag-lock.ts';
 import { locksOf, type ProcLock } from './proc-locks.ts';
 import { isLockedBySocket, lockByAbstractSocket, lockBySocket } from './socket-lock.ts';
+
+/** The programs that respect a lock: all, including etcd; all Quorate programs; or those in one network namespace. */
+type LockScope = 'all' | 'quorate' | 'namespace';
 
 /** The lock of one open file. */
 export interface NodeLock {
@@ -16,7 +17,7 @@ export interface NodeLock {
   readonly pid?: number;
   /** Releases the other parts of the lock. */
   readonly release: () => void;
-  /** Throws if the lock is lost. Only a lock with a marker can be. */
+  /** Throws an error with the code `ELOCKLOST` if the lock is lost. Only a lock with a marker can be lost. */
   readonly confirm?: () => void;
 }
 
@@ -105,7 +106,7 @@ async function listedLocks({ dev, ino }: LockTarget, options: NodeLockOptions): 
     return locksOf(await fs.promises.readFile(options.procLocks, 'latin1'), dev, ino);
   } catch (error) {
     if ((error as NodeJS.ErrnoException).code === 'ENOENT') return [];
-    throw diskError(error);
+    throw error;
   }
 }
 
@@ -119,7 +120,7 @@ function runFlock(program: string, how: '-x' | '-s' | '-u', fd: number): Promise
     const child = spawn(program, ['-n', how, '3'], { stdio: ['ignore', 'ignore', 'ignore', fd] });
     child.once('error', (error: NodeJS.ErrnoException) => {
       if (error.code === 'ENOENT' || error.code === 'EACCES') resolve('unsupported');
-      else reject(diskError(error));
+      else reject(error);
     });
     child.once('exit', (code) => {
       if (code === 0) resolve(child.pid as number);

@@ -3,8 +3,7 @@ import { spawnSync } from 'node:child_process';
 import fs from 'node:fs';
 import path from 'node:path';
 import { test } from 'node:test';
-import { hasCode, utf8FromBytes, utf8ToBytes } from '@quorate/base';
-import { NodeRandom } from '@quorate/base/node';
+import { locksOf } from '@quorate/file-lock';
 import {
   Child,
   prepareServer,
@@ -14,7 +13,8 @@ import {
   skipWithout,
   spawnServer,
 } from '@quorate/harness';
-import { locksOf } from './lock/proc-locks.ts';
+import { hasCode, utf8FromBytes, utf8ToBytes } from '../index.ts';
+import { NodeRandom } from './index.ts';
 import { NodeDisk } from './node-disk.ts';
 
 const root = scratchDir('disk');
