@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { type ChildProcess, execFileSync } from 'node:child_process';
+import { execFileSync } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
 import { Child, freePort, waitUntil } from '@quorate/harness';
 import type { BackupTarget } from './backup-target.ts';

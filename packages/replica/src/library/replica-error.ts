@@ -58,4 +58,5 @@ export const onlyMachineAdvice =
 
 export const lostMajorityAdvice =
   'Call recoverReplica with the directory that has the data as from, a new dataDir, and only that node in peers. Start the node, ' +
-  'start the others with empty directories and join: true, and call addMember for them.';
+  'start the others with empty directories and join: true, and call addMember for them. ' +
+  'If the machines store their state, first copy that state on every node, because these steps replace it.';
