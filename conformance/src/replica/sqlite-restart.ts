@@ -7,7 +7,7 @@ import { SqliteCluster } from './sqlite-cluster.ts';
 const noteBytes = 50_000;
 /** A smaller run shares its machine with other tests, so it only reports its time. */
 const goal = { megabytes: 1000, seconds: 3 };
-const [savedSnapshot, partialSnapshot] = [/\.snap\.db$/, /tmp/];
+const [savedSnapshot, partialSnapshot] = [/\.snap\.db$/, /^tmp\d/];
 
 /** Measures the restart of a node of the SQLite example that has a large database and a long log. */
 export async function restartLargeDatabase(project: Project, megabytes: number): Promise<string> {
@@ -27,6 +27,9 @@ export async function restartLargeDatabase(project: Project, megabytes: number):
     await cluster.kill(follower);
     return follower;
   });
+  // Real nodes have machines of their own, so the snapshots of the others must not take the disk and the processors.
+  const isQuiet = () => [1, 2, 3].every((other) => other === id || sizeOf(other, partialSnapshot) === 0);
+  await project.until('the snapshots of the other nodes', isQuiet, Infinity);
   const filledBytes = cluster.acknowledged.size * noteBytes;
   const [filled, inLog] = [filledBytes, filledBytes - sizeOf(id, savedSnapshot)].map((bytes) =>
     Math.round(bytes / 1e6),

@@ -63,11 +63,9 @@ export class StateFiles extends SnapshotStore {
     return purgeFiles(this.fileDeps, this.directory, '.snap', countMax);
   }
 
-  override async removeLeftovers(): Promise<string[]> {
-    const names = (await this.fileDeps.disk.list(this.directory)).filter(
-      (name) => /^(tmp|db\.tmp)/.test(name) && name !== positionMark,
-    );
-    return removeFiles(this.fileDeps, this.directory, names, 'removed a leftover file');
+  /** Lists the snapshots that an earlier run has not completed. */
+  async unfinishedStates(): Promise<string[]> {
+    return (await this.fileDeps.disk.list(this.directory)).filter((name) => /^tmp\d+$/.test(name));
   }
 
   /**
@@ -152,15 +150,9 @@ async function openOrCreate(context: NodeContext, opened: CleanupStack): Promise
     const identity = await prepareFirstStart(context, logStatusFile);
     await (await Wal.create(deps, walOptions, jsonBytes(identity))).close();
   }
-  // The removal of a large file takes as long as reading the log.
-  const [log, removal] = await Promise.allSettled([
-    openLog(deps, { ...walOptions, checkEnd }, snapshots),
-    snapshots.removeLeftovers(),
-  ]);
-  if (log.status === 'rejected') throw log.reason;
-  const { wal, content, start } = log.value;
+  const leftovers = await snapshots.unfinishedStates();
+  const { wal, content, start } = await openLog(deps, { ...walOptions, checkEnd }, snapshots);
   opened.add(wal);
-  if (removal.status === 'rejected') throw removal.reason;
   if (wal.metadata.length === 0) throw new CodedError('wal/corrupt', 'the beginning of the log is missing');
   const identity = parseJson<Identity>(wal.metadata);
   checkIdentity(identity, settings);
@@ -174,6 +166,9 @@ async function openOrCreate(context: NodeContext, opened: CleanupStack): Promise
   }
   await snapshots.requireDatabase(start.index);
   await removeFiles(deps, layout.snap, await snapshots.statesExcept(start.index), 'removed an unused snapshot');
+  // The removal of a large file takes a second and delays each sync, so the start does not wait for it.
+  const removal = removeFiles(deps, layout.snap, leftovers, 'removed a leftover file');
+  opened.add({ close: async () => void (await removal) });
   const raftStorage = isEmpty
     ? new PackedStorage()
     : raftStorageOf({ ...start, confState: start.confState ?? emptyConfState }, content);
