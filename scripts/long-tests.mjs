@@ -1,0 +1,66 @@
+// Names the tests that `npm test` leaves out, so that it ends within three minutes. `npm test -- --long` and CI run
+// them. A test file belongs here if it needs more than about four seconds, and cannot be made faster.
+
+/** Beginnings of the paths of test files, without `packages/` and `dist/`. */
+const longTests = [
+  // These tests drive a browser.
+  'dashboard/app/access/access-view',
+  'dashboard/app/cluster/cluster-view',
+  'dashboard/app/history/time',
+  'dashboard/app/keys/keys-view',
+  'dashboard/app/login/',
+  'dashboard/app/value/editing',
+  // These tests run the real etcd.
+  'rafthttp/node/etcd-members',
+  'server/membership/bootstrap/etcd-directory',
+  'storage/backend/etcd-file',
+  'storage/wal/etcd-interop',
+  // These tests run many random inputs or simulated clusters.
+  'bbolt/random-operations',
+  'fuzz/',
+  'playground/cluster/run',
+  'playground/model/functions',
+  'raft/testing/cluster/cluster-',
+  'replica/node/simulate-machine',
+  'simulator/autopilot-model/',
+  'simulator/checkers/check-history',
+  'simulator/crash-points',
+  'simulator/determinism',
+  'simulator/faults/disk-corruption',
+  'simulator/faults/quota',
+  'simulator/replica-model/',
+  'simulator/scenarios',
+  'state-machine/apply/long-entry',
+  'state-machine/mvcc/key-index/key-index.',
+  'state-machine/watch/random-watches',
+  // These tests start many processes, or wait for elections and timeouts in real time.
+  'backup/backup.',
+  'backup/node/stores/s3-network',
+  'backup/timelines',
+  'base/node/node-lock',
+  'cli/backup/undo',
+  'cli/ctl/doctor/doctor',
+  'cli/signals',
+  'client/embedding-example',
+  'client/examples',
+  'conformance/client/',
+  'examples/raftexample/three-processes',
+  'harness/',
+  'raft/testing/package/',
+  'rafthttp/node/two-members',
+  'replica/node/cluster.',
+  'replica/node/equal-states',
+  'replica/node/recovery',
+  'replica/node/single-node',
+  'replica/node/slow-restore',
+  'scripts/released',
+  'server/start/autopilot',
+  'server/start/embedded-member',
+  'testing/test-cluster',
+];
+
+/** @param {string} path the built test file, relative to the repository */
+export const shortPathOf = (path) => path.replace(/^packages\//, '').replace('/dist/', '/');
+
+/** @param {string} path */
+export const isLongTest = (path) => longTests.some((start) => shortPathOf(path).startsWith(start));
