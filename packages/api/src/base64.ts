@@ -40,8 +40,8 @@ function encodeInLoop(bytes: Uint8Array): string {
 
 /**
  * Decodes base64 as etcd's gateway does. The function uses the URL-safe alphabet if the text contains `-` or `_`, and
- * otherwise the standard alphabet. The text must be padded when its length is a multiple of four, and must not be
- * padded otherwise. Line ends are skipped.
+ * otherwise the standard alphabet. Padding with `=` is optional, and is allowed only if the length of the text is a
+ * multiple of four. Line ends are skipped.
  * @returns undefined when the text is not base64.
  */
 export function decodeBase64(text: string): Uint8Array | undefined {

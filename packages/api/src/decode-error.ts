@@ -4,7 +4,8 @@
  * - `out-of-range`: a 64-bit integer is not a safe integer, in a field of type `number` without the option `saturates`.
  * - `invalid-tag`: the field number is 0 or above 2^29-1, the wire type is reserved, or a group does not match.
  * - `invalid-utf8`: a proto3 string is not UTF-8.
- * - `too-deep`: messages or groups are nested too deeply, or duplicates of sub-messages are nested.
+ * - `too-deep`: messages or groups are nested too deeply, or a sub-message occurs several times at so many levels that
+ *   merging the duplicates is too much work.
  */
 export type DecodeErrorCode =
   | 'truncated'

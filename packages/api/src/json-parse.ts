@@ -1,9 +1,7 @@
-/**
- * A JSON parser (RFC 8259) that keeps information which `JSON.parse` loses: 64-bit numbers, duplicate names, and the
- * end of each value when a body contains several values.
- */
+// A JSON parser (RFC 8259) that keeps information which `JSON.parse` loses: 64-bit numbers, duplicate names, and the
+// end of each value when a body contains several values.
 
-/** A number with its original text. */
+/** A JSON number with its original text, so that a 64-bit integer loses no digits. */
 export class JsonNumber {
   readonly text: string;
 

@@ -3,9 +3,9 @@ import type { AnyMessageCodec, Field, MessageCodec } from './codec.ts';
 import { JsonError, JsonNumber, JsonObject, type JsonValue, parseJson } from './json-parse.ts';
 
 /**
- * Converts messages to and from the JSON of etcd's gateway. Field names are those of the .proto files; lowerCamelCase
- * is accepted as input too. 64-bit integers are decimal strings, bytes are base64, enums are names. Zero values are
- * left out, except for a sub-message or a member of a oneof that is set.
+ * A value in the JSON of etcd's gateway, which `toJson` writes and `fromJson` reads. Field names are those of the
+ * .proto files; lowerCamelCase is accepted as input too. 64-bit integers are decimal strings, bytes are base64, enums
+ * are names. Zero values are left out, except for a sub-message or a member of a oneof that is set.
  */
 
 export type JsonOutput = boolean | number | string | JsonOutput[] | { [name: string]: JsonOutput };

@@ -3,9 +3,9 @@ import { DecodeError } from './decode-error.ts';
 import { decodeUtf8, decodeUtf8Lossy } from './utf8.ts';
 
 /**
- * Reads and writes the protobuf wire format without creating objects. A reader returns the value and stores the
- * position after it in `cursor.position`. A writer returns the position after the value. All readers stay within
- * `[position, end)` of the bytes.
+ * The wire types of protobuf. The functions `read…` and `write…` read and write the wire format without creating
+ * objects. A reader returns the value and stores the position after it in `cursor.position`. A writer returns the
+ * position after the value. All readers stay within `[position, end)` of the bytes.
  *
  * ```
  * message = field*                field = tag value

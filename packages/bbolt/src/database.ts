@@ -279,7 +279,7 @@ export class Database {
   /**
    * Returns the steps of one pass that shrinks the file in place. A step counts as a write transaction. Other write
    * transactions may run between two steps. The pass needs at most about `slackBytes` of additional space. The pass
-   * ends early if old read transactions prevent the reuse of more space than that.
+   * ends early if old read transactions keep more than `slackBytes` of freed pages from being reused.
    * @throws CodedError bbolt/transaction-open, bbolt/failed, bbolt/corrupt, bbolt/closed, bbolt/read-only
    */
   async *shrink(slackBytes = shrinkSlackBytesDefault): ShrinkSteps {

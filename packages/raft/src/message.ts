@@ -245,7 +245,7 @@ export function isLocalMessage(type: MessageType): boolean {
   }
 }
 
-/** Tells whether only a node of the configuration may send this type. */
+/** Tells whether this type is a response. `step` rejects a response from a node that is not in the configuration. */
 export function isResponseMessage(type: MessageType): boolean {
   switch (type) {
     case MessageType.MsgAppResp:

@@ -13,8 +13,8 @@ export function isLocalTarget(id: bigint): boolean {
 }
 
 /**
- * The state that must be durable before dependent messages are sent (figure 2 of the Raft paper, section 3.8 of the
- * thesis).
+ * The state that must be durable before the node sends messages that depend on this state (figure 2 of the Raft paper,
+ * section 3.8 of the thesis).
  */
 export interface HardState {
   /** The current term of the node; 0 before the first term. */

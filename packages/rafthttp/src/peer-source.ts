@@ -89,7 +89,7 @@ export interface WaitingPeerSource {
 /** Everything that the peer port needs from an etcd member. */
 export interface PeerSource extends RaftPeerSource, MemberPeerSource {}
 
-/** Connects this member to the other members. The replica uses this interface under the name `PeerNetwork`. */
+/** Connects this member to the other members. `PeerNetwork` is another name for this interface. */
 export interface PeerTransport {
   send(messages: readonly Message[]): void;
   /**

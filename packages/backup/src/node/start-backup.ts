@@ -48,7 +48,7 @@ export interface Backup extends AsyncDisposable {
   /** Resolves when all changes before the call can be restored, including changes of users and roles. */
   flush(options?: { readonly timeoutMs?: number }): Promise<void>;
   /**
-   * Saves the last changesand stops the job. This takes at most 10 seconds, or 25 seconds if the changes need a
+   * Saves the last changes and stops the job. This takes at most 10 seconds, or 25 seconds if the changes need a
    * snapshot. Call this method before the client is closed.
    * @returns false if some changes may not have been saved
    */

@@ -15,7 +15,7 @@ const text = (name: string, meaning: string, rest?: Partial<Flag>): Flag => ({
 
 const sourceFlags: readonly Flag[] = [
   text('from', 'the directory or s3://bucket/prefix of the backup', { isRequired: true }),
-  text('timeline', 'the timeline (one unbroken history of a cluster) to read, if several timelines contain the moment'),
+  text('timeline', 'the timeline (one unbroken history of a cluster) to read, if several cover the same time'),
 ];
 const identityFlag = text('identity-file', 'the file with the secret keys of an encrypted backup');
 const readFlags = [...sourceFlags, identityFlag];
@@ -119,7 +119,7 @@ const root: Command = {
           name: 'bump-revision',
           kind: 'uint',
           meaning:
-            'adds this number to the revision and compacts the history; without the flag, adds at least a billion; 0 keeps the history',
+            'adds this number to the revision and compacts the history; if you omit the flag, the number is at least a billion; an explicit 0 keeps the revision and the history',
         },
         formatFlag,
       ],

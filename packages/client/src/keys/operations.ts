@@ -27,8 +27,8 @@ export interface RangeFilters {
 /** The settings of a put. They also apply to a put in a transaction. */
 export interface PutSettings {
   /**
-   * The key expires after this time, unless it is put again. The cluster sets the minimum time, which is at least one
-   * second.
+   * The key expires after this time, unless it is put again. The cluster raises a shorter time to its minimum TTL,
+   * which is at least one second.
    */
   readonly ttlSeconds?: number | undefined;
   /** The key expires with this lease. Without a lease, the key does not expire. */

@@ -28,8 +28,8 @@ export interface WatchOptions {
   /** Reports only puts or only deletes. */
   readonly only?: 'put' | 'delete' | undefined;
   /**
-   * Also reports when the server confirms that there are no further changes: `batches` then returns a batch without
-   * events.
+   * Also reports progress notifications, in which the server confirms that it has sent all changes. `batches` returns a
+   * batch without events for such a notification.
    */
   readonly progress?: boolean | undefined;
   /**

@@ -21,8 +21,8 @@ export interface TokenProvider extends TokenObserver {
   generatePrefix(): string;
   issue(granted: AuthenticatedUser): IssueResult;
   /**
-   * Returns the index of the log entry that created the token, or the index of the preceding entry. Returns 0 when the
-   * token depends on no entry.
+   * Returns the log index that the token contains. The token was created by the entry at this index or by the next
+   * entry. Returns 0 when the token depends on no entry.
    */
   entryIndexOf(token: string): number;
   /** Returns the identity that a valid token belongs to. `authRevision` is the current auth revision. */

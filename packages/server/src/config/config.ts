@@ -98,7 +98,7 @@ export interface MemberConfig extends HttpSettings {
    */
   readonly compactHashCheckMs: number;
   /**
-   * A member disarms its own NOSPACE alarmwhen its database has enough free space again. It then also disarms the
+   * A member disarms its own NOSPACE alarm when its database has enough free space again. It then also disarms the
    * NOSPACE alarms of removed members.
    */
   readonly autoDisarmNoSpace: boolean;

@@ -50,8 +50,8 @@ export interface MemberDeps {
    */
   readonly compactEveryEntries?: number;
   /**
-   * The member does not shrink the database to free less than this space. Simulations set this value, because their
-   * files are small.
+   * The member shrinks the database only if that frees at least this number of bytes. Simulations set this value,
+   * because their files are small.
    */
   readonly shrinkSlackBytes?: number;
   /** The member calls this function after each applied entry. Simulations use the function to compare the members. */

@@ -59,21 +59,9 @@ function gaugesOf(
   replica: MemberReplica,
 ): [name: string, help: string, read: () => number][] {
   return [
-    [
-      'etcd_server_has_leader',
-      'Whether or not a leader exists. 1 is existence, 0 is not.',
-      () => Number(member.hasLeader()),
-    ],
-    [
-      'etcd_server_is_leader',
-      'Whether or not this member is a leader. 1 if is, 0 otherwise.',
-      () => Number(member.isLeader()),
-    ],
-    [
-      'etcd_server_is_learner',
-      'Whether or not this member is a learner. 1 if is, 0 otherwise.',
-      () => Number(member.isLearner()),
-    ],
+    ['etcd_server_has_leader', '1 if this member knows a leader, and 0 otherwise.', () => Number(member.hasLeader())],
+    ['etcd_server_is_leader', '1 if this member is the leader, and 0 otherwise.', () => Number(member.isLeader())],
+    ['etcd_server_is_learner', '1 if this member is a learner, and 0 otherwise.', () => Number(member.isLearner())],
     [
       'etcd_server_proposals_applied_total',
       'The total number of consensus proposals applied.',

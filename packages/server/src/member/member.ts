@@ -32,7 +32,7 @@ import type { PeerRequestHandler } from './peer-request-handler.ts';
 import { ServingState } from './serving-state.ts';
 
 /**
- * A member of a cluster: its storage, its state machine and its replica, without sockets. {@link MemberDeps} contains
+ * A member of a cluster: its storage, its state machine and its Raft node, without sockets. {@link MemberDeps} contains
  * everything that the member needs from its environment.
  */
 export class Member implements MemberContext, HealthSource, VersionSource {

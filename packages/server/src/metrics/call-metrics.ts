@@ -31,7 +31,7 @@ function handlingObserver(metrics: Metrics, path: string, type: GrpcType): CallO
   const slash = path.lastIndexOf('/');
   const handling = metrics.histogram(
     'grpc_server_handling_seconds',
-    'Histogram of response latency (seconds) of gRPC that had been application-level handled by the server.',
+    'The time in seconds that the server takes to handle a gRPC call.',
     handlingBounds,
     { grpc_type: type, grpc_service: path.slice(1, slash), grpc_method: path.slice(slash + 1) },
   );

@@ -48,7 +48,7 @@ export function registerProcessMetrics(metrics: MetricsRegistry): void {
   metrics
     .gauge(
       'etcd_server_go_version',
-      "Which Node.js version server is running with. 1 for 'server_go_version' label with current version.",
+      "Always 1. The label 'server_go_version' has the version of Node.js that runs the server.",
       {
         server_go_version: `node${process.versions.node}`,
       },

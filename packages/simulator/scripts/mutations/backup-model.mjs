@@ -60,7 +60,7 @@ export const backupModel = [
   },
   {
     name: 'new timeline follows all others',
-    why: 'A new timeline counts as the successor of all other timelines. So a restore no longer offers another cluster whose job is stopped.',
+    why: 'A new timeline counts as the successor of all other timelines. So if the job of another cluster is stopped, a restore no longer offers the timeline of that cluster.',
     edits: [edit('job/choose-timeline.js', 'likely.length === 1 ? [...likely] : []', '[...latest]')],
   },
   {

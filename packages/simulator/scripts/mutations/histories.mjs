@@ -38,7 +38,7 @@ export const histories = [
   },
   {
     name: 'id is proposed while a member is silent',
-    why: 'A member that does not respond already has an instance id. The cluster chooses a second id, and then refuses that member.',
+    why: 'A member already has an instance id, but does not respond. The cluster chooses a second id, and then refuses that member.',
     edits: [edit('instance/instance-monitor.js', 'id === memberId || reports.some(', 'true || reports.some(')],
   },
   {
@@ -74,7 +74,7 @@ export const histories = [
   },
   {
     name: 'candidate counts after a gap',
-    why: 'A member has missed the first proposal of an instance id, and accepts the second proposal.',
+    why: 'Only the first proposal of an instance id is valid. A member has missed that proposal, and takes the id from the second proposal.',
     test: 'server/dist/membership/instance/cluster-instance.test.js',
     edits: [edit('instance/cluster-instance.js', 'this.watchedIndex <= candidate.afterIndex', 'true')],
   },

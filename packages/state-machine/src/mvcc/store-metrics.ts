@@ -29,22 +29,22 @@ export class StoreMetrics {
     this.txns = metrics.counter('etcd_mvcc_txn_total', 'Transactions with more than one operation');
     this.hashSeconds = metrics.histogram(
       'etcd_mvcc_hash_rev_duration_seconds',
-      'Time of a hash by revision',
+      'Time to hash the keys up to a revision',
       exponentialBounds(0.01, 2, 15),
     );
     this.indexCompactionMs = metrics.histogram(
       'etcd_debugging_mvcc_index_compaction_pause_duration_milliseconds',
-      'Key-index compaction time',
+      'Time to compact the index of the keys',
       [0.5, ...pauseBuckets],
     );
     this.compactionBatchMs = metrics.histogram(
       'etcd_debugging_mvcc_db_compaction_pause_duration_milliseconds',
-      'Backend batch time in a compaction',
+      'Duration of one batch of a database compaction',
       pauseBuckets,
     );
     this.compactionMs = metrics.histogram(
       'etcd_debugging_mvcc_db_compaction_total_duration_milliseconds',
-      'Whole backend compaction time',
+      'Duration of a whole database compaction',
       exponentialBounds(100, 2, 14),
     );
     this.lastCompaction = metrics.gauge(
@@ -55,7 +55,7 @@ export class StoreMetrics {
       'etcd_debugging_mvcc_db_compaction_keys_total',
       'Revisions removed by compaction',
     );
-    this.putBytes = metrics.gauge('etcd_debugging_mvcc_total_put_size_in_bytes', 'Key plus value bytes of puts');
+    this.putBytes = metrics.gauge('etcd_debugging_mvcc_total_put_size_in_bytes', 'Size of written keys and values');
   }
 
   countPut(bytes: number): void {

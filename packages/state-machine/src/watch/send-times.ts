@@ -24,11 +24,11 @@ export class SendTimes {
     this.responses = histogram('watch_stream_duration', 'Time to make and queue a response with events');
     this.events = histogram(
       'watch_stream_duration_per_event',
-      'Time to make and queue a response with events, for each event',
+      'Time to make and queue a watch response, divided by the number of its events',
     );
     this.controls = histogram('control_stream_duration', 'Time to make and queue a response without events');
     this.progress = histogram('progress_duration', 'Time of one round of progress notifications on a stream');
-    this.eventCounter = metrics.counter('etcd_debugging_mvcc_events_total', 'Events delivered to the watch sender');
+    this.eventCounter = metrics.counter('etcd_debugging_mvcc_events_total', 'Watch events queued for sending');
   }
 
   /** Starts the measurement of responses that have the same events. */

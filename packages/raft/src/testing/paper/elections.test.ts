@@ -180,7 +180,7 @@ test('Section 5.2: each election has a new random timeout', () => {
   assert.deepEqual(ticks, [13, 17, 10, 19]);
 });
 
-test('Section 5.6: a leader remains while heartbeats are much faster than the election timeout', () => {
+test('Section 5.6: the leader does not change while the heartbeat interval is much shorter than the election timeout', () => {
   const cluster = new PaperCluster({ logs: emptyLogs(5), options: { random: new SeededRandom(7) } });
   cluster.elect(3n);
   // Every second round of heartbeats is lost.

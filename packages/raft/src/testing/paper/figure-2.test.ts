@@ -263,7 +263,7 @@ test('Figure 2, all servers 2: a higher term in any request or response is accep
   }
 });
 
-test('Figure 2, followers 1: a follower only responds to requests', () => {
+test('Figure 2, followers 1: a follower sends only responses, and no requests of its own', () => {
   const server = new Peer(1n);
   assert.deepEqual(server.tick(ELECTION_TICK - 1), []);
   assert.deepEqual(typesOf(server.receive(requestVote(2n, 1))), [MessageType.MsgVoteResp]);

@@ -103,7 +103,7 @@ test('Section 5.3: a rejection contains a hint, the index at which to continue, 
   assert.deepEqual([shortLogResponse?.rejectHint, shortLogResponse?.logTerm], [2, 1]);
 });
 
-test('Section 5.3: for its hint, the follower skips all its entries whose term is higher than the previous term in the rejected request', () => {
+test('Section 5.3: when a follower chooses the hint, it skips all its entries whose term is higher than prevLogTerm of the rejected request', () => {
   const follower = new Peer(2n, { log: [1, 1, 3, 3, 3], term: 4 });
   const [response] = follower.receive(append(1n, 4, { previous: { index: 4, term: 2 } }));
   assert.deepEqual([response?.rejectHint, response?.logTerm], [2, 1]);
