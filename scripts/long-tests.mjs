@@ -16,9 +16,11 @@ const longTests = [
   'storage/backend/etcd-file',
   'storage/wal/etcd-interop',
   // These tests run many random inputs or simulated clusters.
+  'api/codecs',
   'bbolt/random-operations',
   'fuzz/',
   'playground/cluster/run',
+  'playground/lessons/lessons',
   'playground/model/functions',
   'raft/testing/cluster/cluster-',
   'replica/node/simulate-machine',
@@ -33,16 +35,19 @@ const longTests = [
   'state-machine/apply/long-entry',
   'state-machine/mvcc/key-index/key-index.',
   'state-machine/watch/random-watches',
+  'storage/wal/wal-crash',
   // These tests start many processes, or wait for elections and timeouts in real time.
   'backup/backup.',
   'backup/node/stores/s3-network',
   'backup/timelines',
   'base/node/node-lock',
   'cli/backup/undo',
+  'cli/ctl/ctl.',
   'cli/ctl/doctor/doctor',
   'cli/signals',
   'client/embedding-example',
   'client/examples',
+  'client/interruptions',
   'conformance/client/',
   'examples/raftexample/three-processes',
   'harness/',
@@ -57,6 +62,7 @@ const longTests = [
   'server/start/autopilot',
   'server/start/embedded-member',
   'testing/test-cluster',
+  'transport/client/grpc-client.',
 ];
 
 /** @param {string} path the built test file, relative to the repository */

@@ -29,7 +29,7 @@ test('endpoints are accepted in all usual forms', () => {
 
 for (const [flags, problem] of [
   [['--auto-tls', '--self-signed-cert-validity=0'], /^selfSignedCertValidity is invalid/],
-  [['--experimental-leasing-prefix=x'], /^--experimental-leasing-prefix is refused: this cache is correct only/],
+  [['--experimental-leasing-prefix=x'], /^--experimental-leasing-prefix is refused: etcd caches leased keys/],
   [['--experimental-enable-grpc-logging'], /^--experimental-enable-grpc-logging is refused: .*passwords/],
   [['--resolver-ttl=5'], /^invalid resolver-prefix/],
 ] as const) {

@@ -164,7 +164,7 @@ const flags: readonly ProxyFlag[] = [
     default: '',
     meaning: 'Key prefix of leases on keys',
     refused:
-      'this cache is correct only if all writers use such a proxy. The proxy caches serializable reads without this flag',
+      'etcd caches leased keys in the proxy, which is correct only if all writers use such a proxy. Quorate caches serializable reads without this flag',
   },
   {
     name: 'experimental-enable-grpc-logging',

@@ -5,10 +5,7 @@ import type { RawSettings } from './parse.ts';
  * relies on its effect.
  */
 export const unsupportedFlags: ReadonlyMap<string, string> = new Map([
-  [
-    'memory-mlock',
-    'Node.js cannot lock memory, and the database is read through a cache of its own instead of mapped memory',
-  ],
+  ['memory-mlock', 'Node.js cannot lock memory, and Quorate does not map the database into memory'],
   ['socket-reuse-port', 'Node.js 20 cannot set SO_REUSEPORT'],
 ]);
 
