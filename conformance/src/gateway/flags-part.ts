@@ -1,4 +1,4 @@
-import { freePorts } from '@quorate/testing/network';
+import { freePorts } from '@quorate/harness';
 import { runPart, type ServerRole } from '../grpc/pair.ts';
 import type { Options } from '../options.ts';
 import type { Report } from '../support/report.ts';

@@ -6,6 +6,7 @@ import { text } from 'node:stream/consumers';
 import {
   Child,
   commandOf,
+  freePorts,
   launchFresh,
   type RunningServer,
   removeScratchDir,
@@ -16,7 +17,6 @@ import {
   toolProgram,
   waitUntil,
 } from '@quorate/harness';
-import { freePorts } from '@quorate/testing/network';
 import type { Options } from '../options.ts';
 import type { Report } from '../support/report.ts';
 import { errorText } from '../support/text.ts';

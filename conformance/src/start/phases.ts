@@ -1,6 +1,5 @@
 import { join } from 'node:path';
-import { launch, type RunningServer, type ServerKind, waitUntil } from '@quorate/harness';
-import { freePorts } from '@quorate/testing/network';
+import { freePorts, launch, type RunningServer, type ServerKind, waitUntil } from '@quorate/harness';
 import { Cluster } from '../support/cluster.ts';
 import type { ClusterMember } from '../support/cluster-member.ts';
 import { addLines, type LogSummary } from './log-summary.ts';

@@ -1,10 +1,13 @@
 import { mkdirSync, mkdtempSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { freePorts, type PeerNetwork } from '@quorate/testing/network';
+import { type PeerNetwork, reservePorts } from '@quorate/testing/network';
 import { scratchDir } from './clean-up.ts';
 import type { ServerKind } from './programs.ts';
 import { type LaunchOptions, type Membership, type RunningServer, spawnServer } from './server.ts';
+
+/** Returns free loopback ports. No other test gets them until this process ends. */
+export const freePorts = async (count: number): Promise<number[]> => (await reservePorts(count)).ports;
 
 export const freePort = async (): Promise<number> => (await freePorts(1))[0] as number;
 

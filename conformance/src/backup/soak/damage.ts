@@ -17,22 +17,25 @@ async function listSoleSegments(soak: Soak, timeline: string): Promise<Segment[]
     .map((one) => ({ ...one, timeline }));
 }
 
-/** Runs a job without further snapshots, and returns a segment between the last snapshot and the last hash. */
+/** Runs a job with a long snapshot interval, and returns a segment after the last snapshot, which `verify` reads. */
 export async function writeVerifiedSegment(soak: Soak): Promise<Segment> {
+  const { files } = soak.deps;
+  const { timeline } = await soak.job.whenSaved(await soak.whenSaved());
   await soak.job.stop();
-  await soak.startJob('6h');
-  await soak.advance();
-  const after = await soak.whenSaved();
-  const { timeline } = await soak.job.whenSaved(after);
-  const findSegment = async () => (await listSoleSegments(soak, timeline)).find(({ low }) => low >= after);
-  await waitUntil('a segment', TIMEOUT_MS, async () => (await findSegment()) !== undefined, 100);
-  // A job saves a hash when it starts. After a slow hash it waits longer than its interval.
-  await soak.job.stop();
-  const listHashes = async () => (await soak.deps.files.list(`${timeline}/hashes`)).files.map(({ name }) => name);
+  // A job saves a hash when it starts. It may save a snapshot before that hash.
+  const listHashes = async () => (await files.list(`${timeline}/hashes`)).files.map(({ name }) => name);
   const known = new Set(await listHashes());
   await soak.startJob('6h');
   await waitUntil('a hash', TIMEOUT_MS, async () => (await listHashes()).some((name) => !known.has(name)), 100);
-  return (await findSegment()) ?? assert.fail('the segment is gone');
+  await soak.advance();
+  let segment: Segment | undefined;
+  const findSegment = async () => {
+    const after = Math.max(...(await listRevisionFiles(files, timeline, 'snapshots')).map(({ high }) => high));
+    segment = (await listSoleSegments(soak, timeline)).find(({ low }) => low >= after);
+    return segment !== undefined;
+  };
+  await waitUntil('a segment', TIMEOUT_MS, findSegment, 100);
+  return segment as Segment;
 }
 
 /** Inverts one bit of a segment. `verify` must pass before the change and fail after it. */

@@ -36,6 +36,7 @@ export async function listenOnFreePort(server: Server): Promise<number> {
   throw new Error('no free ports', { cause });
 }
 
+/** The ports stay reserved until `release` is called or the process ends. */
 export interface ReservedPorts {
   readonly ports: number[];
   release(): Promise<unknown>;
@@ -61,7 +62,7 @@ export async function reusablePorts(count: number): Promise<number[]> {
   return ports;
 }
 
-/** Finds `count` different free loopback ports. No other test gets them until this process ends. */
-export async function freePorts(count: number): Promise<number[]> {
-  return (await reservePorts(count)).ports;
+/** Finds `count` different free loopback ports, in the same way as {@link reusablePorts}. */
+export function freePorts(count: number): Promise<number[]> {
+  return reusablePorts(count);
 }

@@ -1,7 +1,8 @@
 import assert from 'node:assert/strict';
 import { createHash } from 'node:crypto';
 import { readFile } from 'node:fs/promises';
-import { freePorts, waitUntil } from '@quorate/testing/network';
+import { freePorts } from '@quorate/harness';
+import { waitUntil } from '@quorate/testing/network';
 import type { Page, Route } from 'playwright-core';
 import { etcd, startCluster } from '../../testing/cluster.ts';
 import { dashboardSuite } from '../../testing/dashboard-suite.ts';
