@@ -50,7 +50,8 @@ const nameOf = (path) => relative(root, path).replaceAll(sep, '/');
  * @param {string} folder gets a file for each batch, which imports its test files
  */
 function batchesOf(files, folder) {
-  const [alone, packages] = [[], new Map()];
+  const alone = [];
+  const packages = new Map();
   for (const path of files) {
     const name = shortPathOf(nameOf(path)).split('/')[0];
     if (isLongTest(nameOf(path)) || needsOwnProcess.test(readFileSync(path, 'utf8'))) alone.push(path);

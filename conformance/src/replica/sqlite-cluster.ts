@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { randomInt, randomUUID } from 'node:crypto';
-import { renameSync } from 'node:fs';
+import { renameSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { ids } from './examples.ts';
 import type { Note, SqliteActions } from './nodes/sqlite-node.ts';
@@ -47,6 +47,12 @@ export class SqliteCluster {
   async kill(...victims: readonly number[]): Promise<void> {
     this.kills += victims.length;
     await Promise.all(victims.map((id) => this.node(id).kill()));
+  }
+
+  /** A node does not join a recovered cluster while its database has the notes of the earlier cluster. */
+  removeDatabase(id: number): void {
+    for (const suffix of ['', '-wal', '-shm'])
+      rmSync(join(this.project.directory, `notes-${id}.db${suffix}`), { force: true });
   }
 
   /** Moves the directory of a node aside and returns its new path. The database stays. */

@@ -87,6 +87,7 @@ async function recoverFromSurvivor(cluster: SqliteCluster): Promise<void> {
   for (const id of lost) {
     peers[id] = cluster.peerUrl(id);
     cluster.moveDirectory(id);
+    cluster.removeDatabase(id);
     cluster.start(id, { peers, join: true });
     await cluster.node(survivor).call('add', id, cluster.peerUrl(id));
   }

@@ -240,3 +240,17 @@ test('a wrong state that a power loss brings back after a repair is replaced aga
   await itemsAfterStart();
   assert.equal(machine.calls.restore, restore);
 });
+
+test('an empty node does not join a cluster that would replace the commands of another cluster', async (t) => {
+  const { start, peers } = await listCluster(t, 2);
+  const first = await start(1, { machine: new DurableList(), peers: { 1: peers[1] as string } });
+  await first.propose('new');
+  const machine = new DurableList();
+  machine.restore(['acknowledged'], { position: 1, instance: 'earlier' });
+  await assert.rejects(start(2, { machine, join: true }), /has 1 commands of another cluster/);
+  assert.deepEqual(machine.items, ['acknowledged']);
+  machine.restore(machine.items, { position: 0, instance: '' });
+  const second = await start(2, { machine, join: true });
+  await first.addMember(2, peers[2] as string);
+  assert.deepEqual(await second.read(() => machine.items), ['new']);
+});

@@ -27,7 +27,8 @@ export async function findIdentity(context: NodeContext): Promise<Identity> {
   const { id, url, peers, cluster } = settings;
   const own = { format: 1, id, url, cluster } as const;
   // The directory of a machine that has run in a cluster is lost, or only not mounted.
-  const hasRun = !settings.join && storedPositionOf(user.machine).instance !== '';
+  const stored = storedPositionOf(user.machine);
+  const hasRun = !settings.join && stored.instance !== '';
   for (let attempt = 1; ; attempt++) {
     const { responses, problems } = await survey(context, peers);
     // The first node of a cluster that has grown may still have only itself in its options.
@@ -42,7 +43,14 @@ export async function findIdentity(context: NodeContext): Promise<Identity> {
       if (other !== undefined) throw otherCluster(`the nodes ${first.id} and ${other.id} belong to different clusters`);
       if (description.cluster !== cluster) {
         throw otherCluster(
-          `node ${first.id} at ${first.url} belongs to the cluster ${JSON.stringify(description.cluster)}, not ${JSON.stringify(cluster)}`,
+          `node ${first.id} at ${first.url} belongs to the cluster ${JSON.stringify(description.cluster)}, not ${JSON.stringify(cluster)}. ` +
+            'If this node is not one of its members, use another address',
+        );
+      }
+      if (stored.position > 0 && stored.instance !== '' && stored.instance !== description.instance) {
+        throw otherCluster(
+          `the machine has ${stored.position} commands of another cluster than that of node ${first.id}, and joining would replace them. ` +
+            "If you do not need them, reset the machine's stored position to 0 and its instance to '', and start again.",
         );
       }
       const membership = new Membership(description.members);
