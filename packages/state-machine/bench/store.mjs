@@ -30,10 +30,10 @@ const successful = (result) => /** @type {Exclude<T, string>} */ (result);
 
 const keyOf = (i) => `key/${String(i).padStart(16, '0')}`;
 const value = new Uint8Array(256).fill(120);
-function putEntry(i) {
+function putEntry(i, header) {
   const put = PutRequest.create({ key: latin1ToBytes(keyOf(i)), value });
   const bytes = InternalRaftRequest.encode(
-    InternalRaftRequest.create({ header: RequestHeader.create({ id: BigInt(i + 1) }), put }),
+    InternalRaftRequest.create({ header: RequestHeader.create({ id: BigInt(i + 1), ...header }), put }),
   );
   return new Uint8Array(bytes);
 }
@@ -84,13 +84,13 @@ async function measureLoop(name, promise) {
 let { store, applier } = await open();
 const batch = 20_000;
 
-function applyPuts(name, operations, pick) {
+function applyPuts(name, operations, pick, header = {}) {
   let ms = 0;
   let cpu = 0;
   for (let done = 0; done < operations; done += batch) {
     const entries = [];
     for (let i = 0; i < Math.min(batch, operations - done); i++) {
-      entries.push({ index: applier.appliedIndex + 1 + i, term: 1, data: putEntry(pick(done + i)) });
+      entries.push({ index: applier.appliedIndex + 1 + i, term: 1, data: putEntry(pick(done + i), header) });
     }
     const start = performance.now();
     const startCpu = cpuMs();
@@ -110,6 +110,8 @@ console.log(
   `rss with ${count} keys: ${(rss / 1048576).toFixed(0)} MiB, ${(rss / count).toFixed(0)} bytes a key with its record`,
 );
 applyPuts('put, one of 1000 keys', 200_000, (i) => (i * 31) % 1000);
+// `PutEntry` does not read a header with further fields.
+applyPuts('the same with the generated codec', 200_000, (i) => (i * 31) % 1000, { authRevision: 1n });
 applyPuts('put, any existing key', 200_000, (i) => (i * 104729) % count);
 
 const gets = Array.from({ length: 100_000 }, (_, i) =>
