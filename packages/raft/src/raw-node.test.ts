@@ -5,6 +5,8 @@ import {
   ConfChangeType,
   createConfChange,
   createConfChangeV2,
+  createConfState,
+  createEntry,
   createMessage,
   describeReady,
   EntryType,
@@ -403,4 +405,24 @@ test('a configuration change that is stored but not applied delays a second chan
   raw.proposeConfChange(add);
   while (raw.hasReady()) committed.push(...processReady(true));
   assert.equal(committed.at(-1), '6 true');
+});
+
+test('only a leader restores a commit index that the application knows', () => {
+  const storage = new MemoryStorage();
+  storage.applySnapshot({
+    data: new Uint8Array(0),
+    metadata: { index: 1, term: 1, confState: createConfState({ voters: [1n, 2n] }) },
+  });
+  storage.setHardState({ term: 1, vote: 0n, commit: 1 });
+  storage.append([createEntry(1, 2, EntryType.Normal, bytesOf('a'))]);
+  const node = new RawNode({ ...base, id: 1n, storage });
+  const commitAfterRestore = () => {
+    node.restoreCommitIndex(2);
+    return node.basicStatus().hardState.commit;
+  };
+  assert.equal(commitAfterRestore(), 1);
+  node.campaign();
+  node.advance(node.ready());
+  node.step(createMessage({ type: MessageType.MsgVoteResp, from: 2n, to: 1n, term: 2 }));
+  assert.equal(commitAfterRestore(), 2);
 });

@@ -386,6 +386,15 @@ export class RawNode {
     return this.raft.log.lastIndex();
   }
 
+  /**
+   * Raises the commit index of a leader to an entry that the application knows to be committed. A restart can lose the
+   * latest commit index, and a new leader regains it only when a majority has stored an entry of its own term. Other
+   * roles ignore this call, because their entry at this index may not be the committed one.
+   */
+  restoreCommitIndex(index: number): void {
+    if (this.raft.state === StateType.Leader) this.raft.log.commitTo(index);
+  }
+
   /** Returns the complete status, with a copy of the progress that a leader has recorded for each node. */
   status(): Status {
     return statusOf(this.raft);

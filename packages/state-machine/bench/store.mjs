@@ -111,7 +111,7 @@ console.log(
 );
 applyPuts('put, one of 1000 keys', 200_000, (i) => (i * 31) % 1000);
 // `PutEntry` does not read a header with further fields.
-applyPuts('the same with the generated codec', 200_000, (i) => (i * 31) % 1000, { authRevision: 1n });
+applyPuts('the same with the generated codec', 200_000, (i) => (i * 31) % 1000, { authRevision: 1 });
 applyPuts('put, any existing key', 200_000, (i) => (i * 104729) % count);
 
 const gets = Array.from({ length: 100_000 }, (_, i) =>

@@ -24,7 +24,10 @@ export interface SnapshotInfo {
 export interface StoredPosition {
   /** The position of the last command that was applied to the state. */
   readonly position: number;
-  /** The random id of the cluster. The id is empty for a state that belongs to no cluster yet. */
+  /**
+   * The random id of the cluster. It is empty before the first command. After a recovery it begins with `recovery`,
+   * until the new cluster applies a command.
+   */
   readonly instance: string;
 }
 

@@ -25,7 +25,7 @@ import { loopMetrics } from './node-metrics.ts';
 import { type NodeFiles, staleLogError } from './open-files.ts';
 import { lostMajorityAdvice } from './replica-error.ts';
 import { confChangeOf, Membership, raftIdOf } from './state/membership.ts';
-import { storedPositionOf } from './state/stored-position.ts';
+import { machineInstanceOf, storedPositionOf } from './state/stored-position.ts';
 import { UserStateMachine } from './state/user-state-machine.ts';
 import { StreamSnapshots } from './stream-snapshots.ts';
 
@@ -76,7 +76,7 @@ export class NodeParts {
     this.memberId = raftIdOf(settings.id);
     const node = this.makeNode();
     const state: UserStateMachine = new UserStateMachine({
-      user,
+      user: { ...user, instanceOf: (cluster) => machineInstanceOf(cluster, files.identity.clusterId) },
       node,
       snapshots,
       onApplied: () => this.entriesApplied(),
@@ -89,7 +89,13 @@ export class NodeParts {
     });
     this.state = state;
     const isConnected = (id: bigint) => this.transport.activeSince(id) !== undefined;
-    const policy = new StreamSnapshots(context, { state, node, snapshots, isConnected });
+    const policy = new StreamSnapshots(context, {
+      state,
+      node,
+      snapshots,
+      isConnected,
+      withNode: (action) => this.loop.withNode(action),
+    });
     this.policy = policy;
     this.snapshotter = new Snapshotter(
       { clock, logger, wal, snapshots, raftStorage, policy, onFatal, raftApplied: () => node.basicStatus().applied },

@@ -12,7 +12,7 @@ import type { Settings } from './settings.ts';
 import type { ClusterState } from './state/cluster-state.ts';
 import { hashOf } from './state/membership.ts';
 import { infoOf, restoreSnapshot, type SnapshotDeps, verifySnapshot } from './state/snapshot-stream.ts';
-import { storedPositionOf } from './state/stored-position.ts';
+import { recoveryInstance, storedPositionOf } from './state/stored-position.ts';
 import { UserStateMachine } from './state/user-state-machine.ts';
 import { userDepsOf } from './user-deps.ts';
 
@@ -28,7 +28,7 @@ export async function recoverDirectory(deps: RecoveryDeps, settings: Settings, f
   const { disk, sizes } = deps;
   const { id, url, cluster, peers, dataDir } = settings;
   const [layout, opened] = [layoutOf(dataDir), new CleanupStack()];
-  const user = userDepsOf(deps, settings, () => {});
+  const user = { ...userDepsOf(deps, settings, () => {}), instanceOf: () => recoveryInstance };
   try {
     if (await hasMemberData(deps, layout))
       throw invalid(`${dataDir} has the files of a node; recover into a new directory`);
@@ -119,7 +119,6 @@ async function replay(
   const state = new UserStateMachine({
     user,
     snapshots,
-    isRecovery: true,
     node: { applyConfChange: () => emptyConfState },
     onApplied: ignore,
     onRestored: ignore,

@@ -53,9 +53,9 @@ export const changedUrlAdvice =
   'Check dataDir and peers. A URL stays with its node: add a node with a new id at the new address, or use recoverReplica if the cluster does not run.';
 
 export const onlyMachineAdvice =
-  'If only the machines have the data, stop all nodes and choose the machine with the highest stored position. Reset that ' +
-  "position to 0 and its instance to ''. Start its node with a new directory, only itself in peers, and without join. " +
-  'Positions and idempotency keys then begin anew.';
+  'If only the machines have the data, stop all nodes and copy the state of every machine. Among the machines with the instance ' +
+  "of the latest cluster, choose the one with the highest stored position. Reset that position to 0 and its instance to ''. " +
+  'Start its node with a new directory, only itself in peers, and without join. Positions and idempotency keys then begin anew.';
 
 export const lostMajorityAdvice =
   'Call recoverReplica with the directory that has the data as from, a new dataDir, and only that node in peers. Start the node, ' +

@@ -17,6 +17,8 @@ export interface StreamSnapshotsDeps {
   readonly node: RawNode;
   readonly snapshots: SnapshotStore;
   readonly isConnected: (raftId: bigint) => boolean;
+  /** Runs the action on the raft node, and then processes its effects. */
+  readonly withNode: (action: (node: RawNode) => void) => void;
 }
 
 const mebibyte = 1024 * 1024;
@@ -127,7 +129,12 @@ export class StreamSnapshots implements SnapshotPolicy {
   }
 
   entriesApplied(): void {
-    if (this.waiting.length > 0 && this.canSave()) for (const open of this.waiting.splice(0)) open();
+    if (this.waiting.length === 0) return;
+    const { state, withNode } = this.deps;
+    if (this.canSave()) for (const open of this.waiting.splice(0)) open();
+    // The followers that wait for this snapshot may be needed to commit the entries that the machine already has. The
+    // machine proves that the next entry was committed, and a leader has every committed entry.
+    else if (state.isMachineAhead) withNode((node) => node.restoreCommitIndex(state.appliedIndex + 1));
   }
 
   private openNow(message: Message): OutgoingSnapshot {

@@ -18,6 +18,7 @@ export function userDepsOf(
     codec,
     version,
     checkRunning,
+    instanceOf: ({ instance }) => instance ?? '',
     slices: new SliceScheduler(clock),
     waits: new MachineWaits(),
   };

@@ -254,3 +254,17 @@ test('an empty node does not join a cluster that would replace the commands of a
   await first.addMember(2, peers[2] as string);
   assert.deepEqual(await second.read(() => machine.items), ['new']);
 });
+
+test('a recovered machine does not found a second cluster when its directory is missing', async (t) => {
+  const { start, pathOf, peers } = await listCluster(t, 1);
+  const machine = new DurableList();
+  const old = await start(1, { machine });
+  await old.propose('a');
+  await old.stop();
+  const recovered = { machine, dataDir: pathOf('recovered') };
+  await recoverReplica({ ...common(), ...recovered, id: 1, peers, from: pathOf(1) });
+  const missing = { machine, dataDir: pathOf('missing'), timeoutMs: 1000 };
+  await assert.rejects(start(1, missing), { code: 'replica/timeout' });
+  await (await start(1, recovered)).stop();
+  await assert.rejects(start(1, missing), { code: 'replica/timeout' });
+});

@@ -30,6 +30,8 @@ export class ListMachines {
   private readonly stored = new Map<string, Stored>();
   private readonly installed = new Map<string, number>();
   private released = 1;
+  /** An interrupted recovery may have applied the end of a log that a crash has then taken away. */
+  isRecovering = false;
 
   constructor(random: Random, isAlone: boolean, check: Check) {
     const kind = pick(random, ['memory', 'memory', 'file', 'durable', 'durable']);
@@ -101,6 +103,10 @@ export class ListMachines {
         for await (const part of records as AsyncIterable<number[]>) list.push(...part);
         if (this.restoreMsMax > 0 && position > 0) await delay(clock, between(random, 0, this.restoreMsMax));
         Object.assign(state, { list, position, instance });
+        if (this.isRecovering && instance.startsWith('recovery-')) {
+          this.isRecovering = false;
+          if (position < log.length) this.forgetAfter(position);
+        }
         // An empty node first restores what its own machine had.
         const isRight = position === 0 || String(list) === String([...imported, ...log.slice(0, position)]);
         check('restore', isRight, `${id} has restored other commands`);

@@ -125,6 +125,7 @@ class ReplicaModel {
         cluster.addHost(false).recovery = { from: '/state.backup', content: backup.content };
       }
     } else {
+      machines.isRecovering = true;
       cluster.hosts.push(
         Object.assign(survivor, { dataDir: '/recovered', recovery: { from: survivor.dataDir }, join: false }),
       );

@@ -2,7 +2,7 @@ import { delay } from '@quorate/base';
 import type { NodeContext } from '../node-context.ts';
 import { onlyMachineAdvice, ReplicaError } from '../replica-error.ts';
 import { type Address, hashOf, Membership } from '../state/membership.ts';
-import { storedPositionOf } from '../state/stored-position.ts';
+import { recoveredInstance, recoveryInstance, storedPositionOf } from '../state/stored-position.ts';
 import { survey, surveyContacts } from './survey.ts';
 
 /** The metadata of the log, as JSON. */
@@ -47,7 +47,10 @@ export async function findIdentity(context: NodeContext): Promise<Identity> {
             'If this node is not one of its members, use another address',
         );
       }
-      if (stored.position > 0 && stored.instance !== '' && stored.instance !== description.instance) {
+      if (
+        stored.position > 0 &&
+        !['', description.instance, recoveredInstance(description.clusterId)].includes(stored.instance)
+      ) {
         throw otherCluster(
           `the machine has ${stored.position} commands of another cluster than that of node ${first.id}, and joining would replace them. ` +
             "If you do not need them, reset the machine's stored position to 0 and its instance to '', and start again.",
@@ -67,7 +70,11 @@ export async function findIdentity(context: NodeContext): Promise<Identity> {
     }
     if (hasRun && attempt % warnEveryAttempts === 1) {
       const text = `the machine has the state of a cluster, but ${settings.dataDir} is empty, so this node waits for that cluster`;
-      deps.logger.warn(`${text}. Check dataDir and its volume. ${onlyMachineAdvice}`);
+      const advice =
+        stored.instance === recoveryInstance
+          ? 'A recovery may not have finished: call recoverReplica again.'
+          : onlyMachineAdvice;
+      deps.logger.warn(`${text}. Check dataDir and its volume. ${advice}`);
     }
     if (attempt % warnEveryAttempts === 0) deps.logger.warn('waiting for a running cluster to join', { problems });
     await delay(deps.clock, 2 * settings.heartbeatMs);

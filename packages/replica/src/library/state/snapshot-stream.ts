@@ -20,6 +20,8 @@ export interface SnapshotDeps {
   /** It throws once the node stops, which ends long work. */
   readonly checkRunning: () => void;
   readonly waits: MachineWaits;
+  /** Returns the instance that the machine stores with this state. */
+  readonly instanceOf: (cluster: ClusterState) => string;
 }
 
 /** The items of a snapshot are those of {@link ClusterState}, this word as JSON, and the machine's value or records. */
@@ -233,12 +235,12 @@ async function* readItems(
 }
 
 async function restoreMachine(
-  { machine, codec, waits }: SnapshotDeps,
+  { machine, codec, waits, instanceOf }: SnapshotDeps,
   form: Form,
   items: AsyncIterable<Item>,
   { cluster, digest }: { readonly cluster: ClusterState; readonly digest: StateDigest | undefined },
 ): Promise<void> {
-  const info = { ...infoOf(cluster), instance: cluster.instance ?? '' };
+  const info = { ...infoOf(cluster), instance: instanceOf(cluster) };
   let isComplete = false;
   async function* records(): AsyncGenerator<unknown> {
     for await (const item of items) {

@@ -7,13 +7,23 @@ import { ReplicaError } from '../replica-error.ts';
 import type { ClusterState } from './cluster-state.ts';
 import type { SnapshotDeps } from './snapshot-stream.ts';
 
+/** A machine has this instance during a recovery, which may also apply commands that no cluster has committed. */
+export const recoveryInstance = 'recovery';
+
+/** The recovered state of a machine has this instance until the new cluster applies its first command. */
+export const recoveredInstance = (clusterId: string): string => `${recoveryInstance}-${clusterId}`;
+
+/** Only a state without any command has no instance, so that a node never overlooks that its machine has run. */
+export const machineInstanceOf = ({ instance, position }: ClusterState, clusterId: string): string =>
+  instance ?? (position === 0 ? '' : recoveredInstance(clusterId));
+
 /**
  * Returns the position up to which the machine has the commands of this directory, or 0 if the machine needs the
  * snapshot.
  */
 export function usablePosition({ machine, logger }: SnapshotDeps, snapshot: ClusterState, log: Storage): number {
   const { position, instance } = storedPositionOf(machine);
-  if (position === 0 || instance === '') return 0;
+  if (position === 0 || instance === '' || instance.startsWith(recoveryInstance)) return 0;
   if (instance === (snapshot.instance ?? firstNonce(log))) return position < snapshot.position ? 0 : position;
   logger.warn('the machine has the state of another cluster, and gets the state of this directory', { position });
   return 0;

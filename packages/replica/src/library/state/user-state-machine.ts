@@ -27,8 +27,6 @@ export interface UserStateMachineDeps {
   readonly user: SnapshotDeps;
   readonly node: Pick<RawNode, 'applyConfChange'>;
   readonly snapshots: SnapshotStore;
-  /** A recovery also applies entries that may not be committed, so its state belongs to no cluster. */
-  readonly isRecovery?: boolean;
   /** The state machine calls it after each batch of entries, and after a long entry. */
   readonly onApplied: () => void;
   /** A snapshot from the leader has replaced the state. */
@@ -81,9 +79,14 @@ export class UserStateMachine implements StateMachine<true>, AppliedEntries {
     this.deps = deps;
   }
 
+  /** Tells whether the machine has stored commands that this process has not yet reached in the log. */
+  get isMachineAhead(): boolean {
+    return !this.isRestoring && this.cluster.position < this.stored.position;
+  }
+
   /** Tells whether the state is exactly that of {@link appliedIndex}. After an error of the machine it never is. */
   get isBetweenEntries(): boolean {
-    return this.batch === undefined && !this.isRestoring && this.cluster.position >= this.stored.position;
+    return this.batch === undefined && !this.isRestoring && !this.isMachineAhead;
   }
 
   apply(entry: Entry, slice: Slice): AppliedRequest<true> | 'unfinished' | undefined {
@@ -164,7 +167,7 @@ export class UserStateMachine implements StateMachine<true>, AppliedEntries {
       return droppedResult;
     }
     const value = decodeCommand(codec, command, position);
-    const instance = this.deps.isRecovery ? '' : (this.cluster.instance ?? '');
+    const instance = this.deps.user.instanceOf(this.cluster);
     try {
       const result = machine.apply(value, position, this.cluster.version, instance);
       if (isThenable(result)) throw new TypeError('it must not return a promise');
