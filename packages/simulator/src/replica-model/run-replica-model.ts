@@ -150,20 +150,20 @@ class ReplicaModel {
   }
 
   private async propose(replica: Replica, command: number, options: object): Promise<void> {
-    const { position } = (await replica.propose(command, options)) as { position: number };
+    const result = await replica.propose(command, options).catch((error: ReplicaError) => {
+      // A machine that stores its state does not apply the command again at a start, so its result is gone.
+      if (error.code !== 'replica/invalid-result' || !this.machines.hasPositions) throw error;
+      this.check('result', this.log.includes(command), `${command} has lost its result, but is not applied`);
+    });
+    if (result === undefined) return;
+    const { position } = result as { position: number };
     this.check('result', this.log[position - 1] === command, `${command} has the result of position ${position}`);
     this.seen = Math.max(this.seen, position);
   }
 
   private proposeNamed(sequence: number, command = ++this.lastCommand): Promise<void> {
     this.named.push({ command, sequence });
-    return this.retry((replica) =>
-      this.propose(replica, command, { clientId: 'named', sequence, timeoutMs: 300 }).catch((error: ReplicaError) => {
-        // A machine that stores its state does not apply the command again at a start, so its result is gone.
-        if (error.code !== 'replica/invalid-result' || !this.machines.hasPositions) throw error;
-        this.check('result', this.log.includes(command), `${command} has lost its result, but is not applied`);
-      }),
-    );
+    return this.retry((replica) => this.propose(replica, command, { clientId: 'named', sequence, timeoutMs: 300 }));
   }
 
   private async proposeBurst(): Promise<void> {
