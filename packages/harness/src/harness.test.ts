@@ -55,7 +55,7 @@ for (const [end, code] of [
 ]) {
   test(`a test that ${end} leaves no process and no directory`, { skip }, async () => {
     const { stderr, exit } = await runTest(`const child = new harness.Child('sleep', ['600']);
-      console.error(child.pid, harness.scratchDir('inner')); ${code}`);
+      console.error(String(child.pid), harness.scratchDir('inner')); ${code}`);
     const [, pid, directory = ''] = /^(\d+) (.+)/.exec(stderr) ?? assert.fail(stderr);
     assert.ok(exit !== 0 && exit !== 'timeout' && !existsSync(directory), `exit ${exit}`);
     // The command line of a process that has ended is empty or missing.
