@@ -1,5 +1,5 @@
 // Names the tests that `npm test` leaves out, so that it ends within three minutes. `npm test -- --long` and CI run
-// them. A test file belongs here if it needs more than about four seconds, and cannot be made faster.
+// them. A test file belongs here if it needs more than about four seconds.
 
 /** Beginnings of the paths of test files, without `packages/` and `dist/`. */
 const longTests = [

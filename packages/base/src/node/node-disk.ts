@@ -24,10 +24,6 @@ interface Locks extends NodeLockOptions {
   readonly held: Set<NodeLock>;
 }
 
-function throwDiskError(error: unknown): never {
-  throw diskError(error);
-}
-
 /** Every change of a file begins with this, because the files may belong to another program once a lock is lost. */
 function confirmLocks({ held }: Locks): void {
   for (const lock of held) confirmLock(lock);
@@ -242,9 +238,8 @@ class NodeFile implements DiskFile {
 
   private async replaceLock(exclusive: boolean): Promise<boolean> {
     this.releaseLock();
-    this.lock = await acquireLock(await this.lockTarget(), exclusive, { ...this.locks, ...this.options }).catch(
-      throwDiskError,
-    );
+    const target = await this.lockTarget();
+    this.lock = await withDiskErrors(acquireLock(target, exclusive, { ...this.locks, ...this.options }));
     if (this.lock !== undefined) this.locks.held.add(this.lock);
     return this.lock !== undefined;
   }
@@ -267,7 +262,7 @@ class NodeFile implements DiskFile {
   }
 
   async isLockedElsewhere({ quick = false } = {}): Promise<boolean> {
-    return isLockedElsewhere(await this.lockTarget(), this.lock, { ...this.locks, quick }).catch(throwDiskError);
+    return withDiskErrors(isLockedElsewhere(await this.lockTarget(), this.lock, { ...this.locks, quick }));
   }
 
   async isAt(name: string): Promise<boolean> {
