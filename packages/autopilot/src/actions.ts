@@ -14,6 +14,7 @@ const actions = {
   shrink: ['info', 'has shrunk the database file'],
   disarm: ['info', 'disarms alarm NOSPACE'],
   'disarm-corrupt': ['warn', 'disarms alarm CORRUPT'],
+  transfer: ['warn', 'transfers the leadership'],
 } as const;
 
 export type Action = keyof typeof actions;

@@ -1,4 +1,4 @@
-import { delay, PeriodicTask } from '@quorate/base';
+import { delay, type LogFields, PeriodicTask } from '@quorate/base';
 import type { Quota } from '@quorate/state-machine';
 import { ActionLog } from './actions.ts';
 import { CorruptAlarms } from './alarms/corrupt-alarms.ts';
@@ -110,6 +110,11 @@ export class Autopilot {
    */
   get isDisputed(): boolean {
     return this.comparison.verdict === 'disputed';
+  }
+
+  /** Logs and counts an automatic transfer of the leadership. */
+  recordTransfer(reason: string, figures: LogFields): void {
+    this.deps.log.record('transfer', reason, figures);
   }
 
   /** Handles a request of another autopilot. @throws CodedError peer/bad-message */

@@ -56,6 +56,8 @@ interface AdvancePlan {
 export class RawNode {
   private readonly raft: Raft;
   private readonly asyncStorageWrites: boolean;
+  /** Tells whether a Ready may contain committed entries that are not stored yet. */
+  private readonly allowsUnstable: boolean;
   private previousSoftState: SoftState;
   private previousHardState: HardState;
   /** The plan of the accepted Ready until that is done; undefined when there is nothing to step. */
@@ -69,6 +71,7 @@ export class RawNode {
   constructor(config: RaftConfig) {
     this.raft = new Raft(config);
     this.asyncStorageWrites = config.asyncStorageWrites ?? false;
+    this.allowsUnstable = !this.asyncStorageWrites || this.raft.settings.applyUnstable;
     this.previousSoftState = this.raft.softState();
     this.previousHardState = this.raft.hardState();
   }
@@ -238,7 +241,7 @@ export class RawNode {
       raft.messages.length > 0 ||
       raft.messagesAfterAppend.length > 0 ||
       log.unstable.hasNextEntries() ||
-      log.hasNextCommitted(!this.asyncStorageWrites) ||
+      log.hasNextCommitted(this.allowsUnstable) ||
       log.unstable.nextSnapshot() !== undefined ||
       raft.readStates.length > 0 ||
       this.changedSoftState() !== undefined ||
@@ -268,7 +271,7 @@ export class RawNode {
       readStates: raft.readStates.length === 0 ? noReadStates : raft.readStates,
       entries,
       snapshot: unstable.nextSnapshot(),
-      committedEntries: raft.log.nextCommitted(!this.asyncStorageWrites),
+      committedEntries: raft.log.nextCommitted(this.allowsUnstable),
       messages: raft.messages as readonly Message[],
       mustSync:
         entries.length > 0 || raft.term !== this.previousHardState.term || raft.vote !== this.previousHardState.vote,
@@ -312,7 +315,7 @@ export class RawNode {
     raft.log.unstable.acceptInProgress();
     const last = ready.committedEntries.at(-1);
     if (last !== undefined) {
-      raft.log.acceptApplying(last.index, this.applyingSize(ready.committedEntries), !this.asyncStorageWrites);
+      raft.log.acceptApplying(last.index, this.applyingSize(ready.committedEntries), this.allowsUnstable);
     }
     raft.trace('Ready');
   }

@@ -30,7 +30,7 @@ export interface Ready {
    * must be applied.
    */
   readonly snapshot: Snapshot | undefined;
-  /** The entries to apply. They are already stored or among `entries`. */
+  /** The entries to apply. They are already stored or among `entries`, unless `applyUnstable` is set. */
   readonly committedEntries: readonly Entry[];
   /**
    * The messages to send after everything above is stored. With asynchronous storage writes, send the messages at once,

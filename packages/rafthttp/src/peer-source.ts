@@ -39,9 +39,15 @@ export interface RaftPeerSource {
   openSnapshot(message: Message): Promise<OutgoingSnapshot>;
   /** Tells raft that the transport could not send a message to this member. */
   reportUnreachable(id: bigint): void;
+  /**
+   * All streams from and to this member are closed, and a new connection has failed. The member has probably stopped.
+   */
+  reportRefused?(id: bigint): void;
   reportSnapshot(id: bigint, status: 'finished' | 'failed'): void;
   /** Another member has reported that this member was removed. This member stops permanently. */
   removedByPeer(): void;
+  /** Returns the speed of this member as JSON, for another member. */
+  readonly speed?: (() => string) | undefined;
 }
 
 /**
@@ -68,6 +74,8 @@ export interface MemberPeerSource {
   /** Handles autopilot requests. The value is undefined on a member without an autopilot. */
   readonly autopilot?: AutopilotHandler | undefined;
   readonly instance?: InstanceSource | undefined;
+  /** Tells the next leader the remaining times of the leases. @throws CodedError for an invalid request */
+  readonly leaseTimes?: ((request: string) => string) | undefined;
 }
 
 /** The instance of a member's cluster. */

@@ -15,6 +15,7 @@ export type {
   RoleStatus,
   StateMachine,
 } from './loop/contract.ts';
+export { leaderLeaseShare } from './loop/failover.ts';
 export {
   InitialElectionTickAdvance,
   type InitialElectionTickAdvanceOptions,
@@ -36,3 +37,4 @@ export { RequestIds } from './loop/request-ids.ts';
 export { type LogStatus, LogStatusFile } from './lost-log/log-status.ts';
 export { LostLogGuard } from './lost-log/lost-log-guard.ts';
 export type { ListedMember } from './lost-log/member-lists.ts';
+export { SpeedMonitor } from './speed/speed-monitor.ts';

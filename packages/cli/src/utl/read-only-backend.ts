@@ -20,6 +20,7 @@ export function readOnlyBackend(view: BackendView): Backend {
     setConsistentIndex: refuse,
     holdBatch: refuse,
     releaseBatch: refuse,
+    followLog: refuse,
     commit: refuse,
     pendingBytes: () => 0,
     whenBelow: () => undefined,

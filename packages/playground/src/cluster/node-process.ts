@@ -114,7 +114,7 @@ export class NodeProcess {
     });
     if (snapshot !== undefined) this.register.load(snapshot);
     this.snapshotter = this.makeSnapshotter(raftStorage, start.index);
-    this.replica = this.makeReplica(raftStorage);
+    this.replica = this.makeReplica(raftStorage, settings);
   }
 
   /** @param founders the members of the new cluster, if this node is one of them */
@@ -176,7 +176,7 @@ export class NodeProcess {
     );
   }
 
-  private makeReplica(raftStorage: PackedStorage): Replica<true, FailureName> {
+  private makeReplica(raftStorage: PackedStorage, { preVote }: Settings): Replica<true, FailureName> {
     const { id, clock, activeSince } = this.deps;
     const common = { clock, logger: silentLogger, metrics: noReplicaMetrics };
     const ids = new RequestIds(BigInt(id), clock.wallMs());
@@ -196,7 +196,7 @@ export class NodeProcess {
         onFatal: (error) => this.fail(error),
         onRoleChange: () => {},
       },
-      { electionMs, heartbeatMs, readTimeoutMs: requestTimeoutMs },
+      { electionMs, heartbeatMs, preVote, readTimeoutMs: requestTimeoutMs },
     );
     replica.network = {
       ...noPeers,

@@ -52,6 +52,12 @@ export interface RaftConfig {
    */
   readonly asyncStorageWrites?: boolean;
   /**
+   * With asynchronous storage writes, a committed entry is returned to be applied before this node has stored the
+   * entry. A slow disk then does not delay the results. The application must not make its state durable before the
+   * entries. Default false.
+   */
+  readonly applyUnstable?: boolean;
+  /**
    * Limits the size of the entries in one append message. A larger entry is still sent, alone. With 0 each message has
    * one entry. Default Infinity.
    */
@@ -136,6 +142,7 @@ export function resolveConfig(config: RaftConfig): Settings {
     random: config.random,
     applied: config.applied ?? 0,
     asyncStorageWrites: config.asyncStorageWrites ?? false,
+    applyUnstable: config.applyUnstable ?? false,
     maxSizePerMsg,
     maxCommittedSizePerReady: config.maxCommittedSizePerReady || maxSizePerMsg || 1,
     maxUncommittedEntriesSize: config.maxUncommittedEntriesSize || unlimited,

@@ -10,7 +10,7 @@ import {
   encodeRenewRequest,
   encodeTimeToLiveRequest,
 } from '../protocol/lease-codec.ts';
-import { autopilotPath, instancePath } from '../protocol/paths.ts';
+import { autopilotPath, instancePath, leaseTimesPath, speedPath } from '../protocol/paths.ts';
 import { errorText } from '../protocol/responses.ts';
 import { LeaseRenewals } from './lease-renewals.ts';
 
@@ -134,6 +134,14 @@ class HttpPeerClient implements PeerClient {
 
   instance(url: string, request: string, timeoutMs: number): Promise<string | undefined> {
     return this.postJson(url, instancePath, request, timeoutMs);
+  }
+
+  speed(url: string, timeoutMs: number): Promise<string | undefined> {
+    return this.postJson(url, speedPath, '{}', timeoutMs);
+  }
+
+  leaseTimes(url: string, request: string, timeoutMs: number): Promise<string | undefined> {
+    return this.postJson(url, leaseTimesPath, request, timeoutMs);
   }
 
   /** Returns undefined if the member does not have the path. */

@@ -1,3 +1,5 @@
 /* Only Quorate has these paths. */
 export const autopilotPath = '/quorate/autopilot';
 export const instancePath = '/quorate/instance';
+export const speedPath = '/quorate/speed';
+export const leaseTimesPath = '/quorate/lease-times';

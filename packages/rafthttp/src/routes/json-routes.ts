@@ -15,11 +15,11 @@ import {
 } from '../protocol/responses.ts';
 import { readSmallBody } from './small-body.ts';
 
-/** POST /quorate/autopilot and POST /quorate/instance */
+/** Serves a POST with JSON in both directions. Only Quorate has such paths. */
 export async function serveJson(
   clock: Clock,
   request: IncomingPeerRequest,
-  handler: ((request: string) => Promise<string>) | undefined,
+  handler: ((request: string) => Promise<string> | string) | undefined,
 ): Promise<HandlerResponse> {
   if (handler === undefined) return notFound();
   if (request.method !== 'POST') return methodNotAllowed('POST');

@@ -180,6 +180,10 @@ export class MemberRoutes {
     return serveJson(this.context.clock, request, instance && ((text) => instance.handle(text)));
   }
 
+  leaseTimes(request: IncomingPeerRequest): Promise<HandlerResponse> {
+    return serveJson(this.context.clock, request, this.source.leaseTimes);
+  }
+
   private readBody(request: IncomingPeerRequest): Promise<Uint8Array | HandlerResponse> {
     return readSmallBody(this.context.clock, request, this.context.limits.stallMs);
   }

@@ -3,7 +3,7 @@ import { gatedHandler } from '../instance-gate.ts';
 import type { HandlerResponse, IncomingPeerRequest, PeerHandler } from '../peer-http.ts';
 import type { MemberPeerSource } from '../peer-source.ts';
 import { idText } from '../protocol/headers.ts';
-import { autopilotPath, instancePath } from '../protocol/paths.ts';
+import { autopilotPath, instancePath, leaseTimesPath, speedPath } from '../protocol/paths.ts';
 import { internalError, notFound } from '../protocol/responses.ts';
 import type { PeerContext } from '../transport/peer-context.ts';
 import type { PeerRegistry } from '../transport/peer-registry.ts';
@@ -19,6 +19,7 @@ const raftPaths = (raft: RaftRoutes): Routes => [
   ['/raft/snapshot', (request) => raft.snapshot(request)],
   ['/raft/probing', () => raft.probing()],
   ['/raft/stream/', (request) => raft.stream(request)],
+  [speedPath, (request) => raft.speed(request)],
 ];
 
 const memberPaths = (member: MemberRoutes): Routes => [
@@ -30,6 +31,7 @@ const memberPaths = (member: MemberRoutes): Routes => [
   ['/quorate/leases', (request) => member.renewLeases(request)],
   [autopilotPath, (request) => member.autopilot(request)],
   [instancePath, (request) => member.instance(request)],
+  [leaseTimesPath, (request) => member.leaseTimes(request)],
   ['/leases/internal', (request) => member.leaseTimeToLive(request)],
   ['/downgrade/enabled', (request) => member.isDowngradeEnabled(request)],
 ];

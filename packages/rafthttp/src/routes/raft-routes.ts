@@ -10,6 +10,7 @@ import type { PeerContext } from '../transport/peer-context.ts';
 import { isForRaft, type PeerRegistry } from '../transport/peer-registry.ts';
 import { isStreamKind } from '../transport/stream-kind.ts';
 import { BodyReader, readWhole, withStallTimeout } from './body.ts';
+import { serveJson } from './json-routes.ts';
 
 /** The label for snapshots whose sender is unknown. */
 const unknownSender = 'UNKNOWN_SNAPSHOT_SENDER';
@@ -136,6 +137,11 @@ export class RaftRoutes {
   probing(): HandlerResponse {
     const headers = { 'Content-Type': 'text/plain; charset=utf-8' };
     return { kind: 'whole', status: 200, headers, body: `${probeJson(this.context.clock.wallMs())}\n` };
+  }
+
+  /** POST /quorate/speed */
+  speed(request: IncomingPeerRequest): Promise<HandlerResponse> {
+    return serveJson(this.context.clock, request, this.context.source.speed);
   }
 
   private async readSnapshotMessage(reader: BodyReader): Promise<Message> {

@@ -29,6 +29,7 @@ export class IncomingStream {
   private readonly activity: Activity;
   private readonly picker: UrlPicker;
   private readonly onMessage: (message: Message) => void;
+  private readonly onDialFailed: () => void;
   private state: State = { name: 'idle' };
   private request: { cancel(): void } | undefined;
   private receivedBytes: Counter | undefined;
@@ -40,7 +41,7 @@ export class IncomingStream {
     context: PeerContext,
     id: bigint,
     kind: StreamKind,
-    parts: { activity: Activity; picker: UrlPicker; onMessage: (message: Message) => void },
+    parts: { activity: Activity; picker: UrlPicker; onMessage: (message: Message) => void; onDialFailed: () => void },
   ) {
     this.context = context;
     this.id = id;
@@ -48,6 +49,11 @@ export class IncomingStream {
     this.activity = parts.activity;
     this.picker = parts.picker;
     this.onMessage = parts.onMessage;
+    this.onDialFailed = parts.onDialFailed;
+  }
+
+  get isOpen(): boolean {
+    return this.state.name === 'reading';
   }
 
   start(): void {
@@ -176,6 +182,7 @@ export class IncomingStream {
     }
     this.release();
     this.pause();
+    if (state.name === 'dialing') this.onDialFailed();
   }
 
   /** Waits until the next attempt may start. The handler of the last message may have stopped this stream. */

@@ -33,7 +33,7 @@ export class Peer {
       msgapp: new OutgoingStream(context, id, 'msgapp', activity),
       message: new OutgoingStream(context, id, 'message', activity),
     };
-    const parts = { activity, picker, onMessage };
+    const parts = { activity, picker, onMessage, onDialFailed: () => this.reportIfRefused() };
     this.incoming = [
       new IncomingStream(context, id, 'msgapp', parts),
       new IncomingStream(context, id, 'message', parts),
@@ -84,6 +84,12 @@ export class Peer {
     this.pipeline.stop();
     this.snapshots.stop();
     this.activity.remove();
+  }
+
+  private reportIfRefused(): void {
+    const { msgapp, message } = this.outgoing;
+    const hasStream = msgapp.isAttached || message.isAttached || this.incoming.some(({ isOpen }) => isOpen);
+    if (!hasStream) this.context.source.reportRefused?.(this.id);
   }
 
   private channelFor(message: Message): { trySend(message: Message): boolean } {

@@ -143,6 +143,16 @@ export interface ReplicaOptions<Command = unknown, Result = unknown, Snapshot = 
   readonly electionMs?: number | undefined;
   /** By default the nodes compare their states. A node stops if its state differs from the state of the majority. */
   readonly compareStates?: boolean | undefined;
+  /**
+   * While this node leads, it transfers the leadership to a node that is lastingly faster, reaches more nodes or has a
+   * higher `leaderPriority`. The default is false.
+   */
+  readonly chooseLeader?: boolean | undefined;
+  /**
+   * With `chooseLeader`, a node with a higher number is preferred as the leader, and a node with 0 is never chosen. The
+   * default is 1.
+   */
+  readonly leaderPriority?: number | undefined;
   /** By default, problems that need an operator go to standard error. */
   readonly logger?: Logger | undefined;
   /**

@@ -1,6 +1,12 @@
 import { emptyBytes, PeriodicTask } from '@quorate/base';
 import type { RawNode } from '@quorate/raft';
-import { entryBytesMax, identifyingDialer, type ListeningPeerTransport, makePeerTransport } from '@quorate/rafthttp';
+import {
+  entryBytesMax,
+  identifyingDialer,
+  type ListeningPeerTransport,
+  makePeerTransport,
+  type PeerDialer,
+} from '@quorate/rafthttp';
 import { DirectoryMonitor } from '../log/directory-monitor.ts';
 import { Snapshotter } from '../log/snapshotter.ts';
 import { InitialElectionTickAdvance } from '../loop/initial-election-tick-advance.ts';
@@ -17,6 +23,7 @@ import { MembershipCalls } from './calls/membership-calls.ts';
 import { ClusterMonitor } from './cluster/cluster-monitor.ts';
 import { type Description, describingHandler, fetchDescription, isOtherCluster } from './cluster/description.ts';
 import { removedError } from './cluster/first-start.ts';
+import { makeSpeedMonitor } from './cluster/make-speed-monitor.ts';
 import { StateComparison } from './cluster/state-comparison.ts';
 import { VersionUpgrade } from './cluster/version-upgrade.ts';
 import { countCommands, EntryKind, entryEncoder } from './format/entries.ts';
@@ -106,7 +113,9 @@ export class NodeParts {
     this.comparison = new StateComparison(context, { loop: this.loop, state, describe: () => this.describe() });
     this.guard = this.makeGuard();
     const { loop, guard } = this;
-    this.transport = this.makeTransport();
+    const dialer = identifyingDialer(context.deps.sockets.dialer, { text: () => state.cluster.instance });
+    const speed = makeSpeedMonitor(context, { loop, state, dialer });
+    this.transport = this.makeTransport(dialer, () => speed.describe());
     loop.network = this.transport;
     this.commands = new CommandSender(context, { loop, state, guard });
     this.changes = new MembershipCalls(context, { loop, state, describe: () => this.describe() });
@@ -123,8 +132,10 @@ export class NodeParts {
       each(this.comparison),
       each(upgrade),
       guard,
+      speed,
       new DirectoryMonitor({ clock, disk, directory, wal, onFatal }),
       new PeriodicTask(clock, settings.heartbeatMs, () => this.tick()),
+      new PeriodicTask(clock, settings.heartbeatMs, () => this.saveAppliedIndex().catch(onFatal)),
       this.makeTickAdvance(),
     ];
   }
@@ -175,8 +186,10 @@ export class NodeParts {
     await Promise.allSettled([this.transport.stop(), this.snapshotter.stop(), this.saveAppliedIndex()]);
   }
 
-  private saveAppliedIndex(): Promise<void> {
-    return this.files.applied.raise(this.state.appliedIndex);
+  private async saveAppliedIndex(): Promise<void> {
+    const { appliedIndex } = this.state;
+    await this.loop.whenLogDurable();
+    await this.files.applied.raise(appliedIndex);
   }
 
   private entriesApplied(): void {
@@ -212,13 +225,14 @@ export class NodeParts {
    */
   private flush(): void {
     const { membership } = this.state.cluster;
+    const onDurable = () => {
+      if (membership !== this.connected) return;
+      this.durable = membership;
+      this.connectMembers(membership);
+    };
     this.isFlushDue = false;
     this.loop.propose(EntryKind.flush, emptyBytes, {
-      applied: () => {
-        if (membership !== this.connected) return;
-        this.durable = membership;
-        this.connectMembers(membership);
-      },
+      applied: () => void this.loop.whenLogDurable().then(onDurable).catch(this.context.fail),
       failed: () => {
         this.isFlushDue = true;
       },
@@ -233,7 +247,6 @@ export class NodeParts {
   }
 
   private tick(): void {
-    this.saveAppliedIndex().catch(this.context.fail);
     if (this.isFlushDue) this.flush();
     this.dropFirstEntries();
     this.commands.tick();
@@ -292,9 +305,10 @@ export class NodeParts {
     const { random, detailLogger: logger } = this.context.deps;
     const { electionMs, heartbeatMs } = this.context.settings;
     const { identity, raftStorage } = this.files;
+    const appliesAfterSync = typeof this.context.user.machine.storedPosition === 'function';
     const node = makeRaftNode(
       { random, logger, raftStorage },
-      { memberId: this.memberId, electionMs, heartbeatMs, preVote: true, stepDownOnRemoval: true },
+      { memberId: this.memberId, electionMs, heartbeatMs, preVote: true, stepDownOnRemoval: true, appliesAfterSync },
     );
     if (identity.isFounder && raftStorage.lastIndex() === 0) {
       const changes = identity.firstPeers.map((peer) => confChangeOf({ ...peer, stage: 'voter' }));
@@ -329,7 +343,7 @@ export class NodeParts {
         ),
         onRoleChange: () => this.roleChanged(),
       },
-      { electionMs, heartbeatMs, readTimeoutMs: timeoutMs },
+      { electionMs, heartbeatMs, preVote: true, readTimeoutMs: timeoutMs },
     );
   }
 
@@ -370,10 +384,9 @@ export class NodeParts {
     );
   }
 
-  private makeTransport(): ListeningPeerTransport {
+  private makeTransport(dialer: PeerDialer, speed: () => string): ListeningPeerTransport {
     const { deps, settings, metrics } = this.context;
-    const { state, loop, guard, policy } = this;
-    const dialer = identifyingDialer(deps.sockets.dialer, { text: () => state.cluster.instance });
+    const { loop, guard, policy } = this;
     return makePeerTransport(
       { clock: deps.clock, logger: deps.detailLogger, metrics, dialer },
       { peerUrls: [settings.url], limits: { snapshotStallMs } },
@@ -388,8 +401,10 @@ export class NodeParts {
         },
         openSnapshot: (message) => policy.open(message),
         reportUnreachable: (id) => loop.withNode((node) => node.reportUnreachable(id)),
+        reportRefused: (id) => loop.peerRefused(id),
         reportSnapshot: (id, status) => loop.withNode((node) => node.reportSnapshot(id, status)),
         removedByPeer: () => this.stopAfterRemoval(),
+        speed,
       },
     );
   }

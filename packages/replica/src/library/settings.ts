@@ -17,6 +17,8 @@ export interface Settings extends Address {
   readonly machine: Machine;
   readonly version: number;
   readonly compareStates: boolean;
+  readonly chooseLeader: boolean;
+  readonly leaderPriority: number;
   readonly codec: Codec;
   readonly commandBytesMax: number;
   readonly snapshotEvery: number | undefined;
@@ -33,6 +35,7 @@ export function settingsOf(options: ReplicaOptions): Settings {
   checkCallOptions(options, [
     ...['id', 'peers', 'dataDir', 'machine', 'join', 'cluster', 'listen', 'tls', 'codec'],
     ...['commandBytesMax', 'snapshotEvery', 'electionMs', 'compareStates', 'logger', 'onFatal'],
+    ...['chooseLeader', 'leaderPriority'],
   ]);
   const {
     dataDir,
@@ -46,6 +49,7 @@ export function settingsOf(options: ReplicaOptions): Settings {
     codec = jsonCodec,
   } = options;
   const { commandBytesMax = mebibyte, electionMs = 1_000, compareStates = true } = options;
+  const { chooseLeader = false, leaderPriority = 1 } = options;
   const hasTls = tls !== undefined;
   const id = checkId(options.id);
   const peers = checkPeers(options.peers, hasTls);
@@ -61,6 +65,9 @@ export function settingsOf(options: ReplicaOptions): Settings {
   // A machine that was written for an earlier release may use this name for something else.
   const version = Number.isSafeInteger(machine.version) ? Math.max(1, machine.version as number) : 1;
   checkType('compareStates', compareStates, 'boolean');
+  checkType('chooseLeader', chooseLeader, 'boolean');
+  checkInteger('leaderPriority', leaderPriority, 0);
+  if (!chooseLeader && leaderPriority !== 1) throw invalid('leaderPriority needs chooseLeader: true');
   checkProperties('codec', codec, ['encode', 'decode'], 'function');
   if (hasTls) checkProperties('tls', tls, ['certFile', 'keyFile', 'caFile'], 'string');
   if (logger !== undefined) checkProperties('logger', logger, ['debug', 'info', 'warn', 'error'], 'function');
@@ -87,6 +94,8 @@ export function settingsOf(options: ReplicaOptions): Settings {
     heartbeatMs,
     version,
     compareStates,
+    chooseLeader,
+    leaderPriority,
   };
 }
 

@@ -183,6 +183,8 @@ export class Snapshotter {
     // The state must have reached this index on disk before any file says that the log up to it is not needed.
     const data = await policy.save();
     if (data === undefined) return;
+    // The entry at this index may have been applied before its sync.
+    await wal.sync();
     await snapshots.save({ data, metadata: { confState, index, term } });
     await wal.saveSnapshot({ index, term, confState });
     await wal.release(index);

@@ -83,6 +83,8 @@ export interface ReplicaDeps<Result, Failure, Author> {
 export interface ReplicaOptions {
   readonly heartbeatMs: number;
   readonly electionMs: number;
+  /** Raft uses pre-votes, so followers may replace a dead leader before the election timeout. */
+  readonly preVote: boolean;
   /** All members run in this process. */
   readonly sharesProcess?: boolean | undefined;
   readonly readTimeoutMs: number;
@@ -110,6 +112,11 @@ export interface ReplicaLimits {
    * repeats them.
    */
   readonly installBacklogBytesMax: number;
+  /**
+   * Bytes of the entries that are not durable on this member. Above this size a leader delays proposals, and a follower
+   * drops entries, which the leader repeats.
+   */
+  readonly unsyncedBytesMax: number;
   /** The longest time in milliseconds that entries are applied in one turn of the event loop. */
   readonly sliceMs: number;
 }
@@ -119,6 +126,7 @@ export const defaultLimits: ReplicaLimits = {
   receivedMessagesMax: 4096,
   applyGapMax: 5_000,
   installBacklogBytesMax: 64 * 1024 * 1024,
+  unsyncedBytesMax: 128 * 1024 * 1024,
   sliceMs: 4,
 };
 

@@ -5,10 +5,7 @@ import { raftLogger } from './raft-logger.ts';
 const heartbeatTick = 1;
 /** The size of the entries in one append message. */
 const messageBytesMax = 512 * 1024;
-/**
- * The size of the committed entries in one `Ready`. Under load each `Ready` waits for a sync of the log, so a low limit
- * would delay long entries by many syncs. The replica applies them in slices, and does not block the event loop.
- */
+/** The size of the committed entries that wait to be applied. The replica applies them in slices. */
 const applyBytesMax = 16 * 1024 * 1024;
 const inflightMessagesMax = 512;
 /**
@@ -33,6 +30,10 @@ export interface RaftNodeOptions {
   readonly preVote: boolean;
   readonly stepDownOnRemoval?: boolean;
   readonly logsDebug?: boolean;
+  /**
+   * The state machine may store an entry as soon as it has applied the entry, so the log must store the entry first.
+   */
+  readonly appliesAfterSync?: boolean;
 }
 
 /** Creates the raft node that a replica drives. */
@@ -52,6 +53,8 @@ export function raftConfigOf(deps: RaftNodeDeps, options: RaftNodeOptions): Raft
     maxUncommittedEntriesSize: uncommittedBytesMax,
     maxInflightMsgs: inflightMessagesMax,
     maxInflightBytes: inflightBytesMax,
+    asyncStorageWrites: true,
+    applyUnstable: options.appliesAfterSync !== true,
     checkQuorum: true,
     skipCommitAcks: true,
     confirmOwnReads: true,

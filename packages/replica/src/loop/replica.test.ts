@@ -38,6 +38,8 @@ function makeReplica(limits: Partial<ReplicaLimits> = {}, voters: readonly bigin
     maxSizePerMsg: 1024,
     maxInflightMsgs: 16,
     checkQuorum,
+    asyncStorageWrites: true,
+    applyUnstable: true,
   });
   node.bootstrap(voters.map((id) => ({ id })));
   const setup = {
@@ -108,6 +110,7 @@ function makeReplica(limits: Partial<ReplicaLimits> = {}, voters: readonly bigin
     {
       heartbeatMs,
       electionMs: 10 * heartbeatMs,
+      preVote: false,
       readTimeoutMs: 1000,
       priorityKinds: new Set([9]),
       limits,

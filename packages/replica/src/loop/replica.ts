@@ -11,13 +11,18 @@ import {
 import type { PeerTransport } from '@quorate/rafthttp';
 import { ApplyQueue } from './apply-queue.ts';
 import { defaultLimits, type ReplicaDeps, type ReplicaLimits, type ReplicaOptions } from './contract.ts';
+import { Failover } from './failover.ts';
+import { Inbox } from './inbox.ts';
+import { LogWriter } from './log-writer.ts';
 import { LostProposals } from './lost-proposals.ts';
 import { noPeers } from './no-peers.ts';
 import type { Failures, PendingRead, ProposalOutcome } from './outcomes.ts';
 import { PendingReads } from './pending-reads.ts';
 import type { Proposer } from './proposer.ts';
+import { sortMessages } from './ready-messages.ts';
 import { ReplicaRole } from './replica-role.ts';
 import { SnapshotRestore } from './snapshot-restore.ts';
+import type { OwnDelays } from './speed-meter.ts';
 import { markRestoring, Successors } from './successors.ts';
 import { Ticker } from './ticker.ts';
 import { TurnTime } from './turn-time.ts';
@@ -27,8 +32,7 @@ const resolved = Promise.resolve();
 
 /**
  * Drives raft. All requests and messages of one turn of the event loop form one batch. `turn` then processes raft's
- * `Ready`: persist, send, apply, in the order that safety needs. While a sync is in flight, the next batch is
- * collected.
+ * `Ready`: send, persist and apply. No step waits for a sync of an earlier `Ready`.
  */
 export class Replica<Result, Failure, Author = never> {
   /** While this is false, raft gets no ticks and starts no election. */
@@ -48,20 +52,21 @@ export class Replica<Result, Failure, Author = never> {
    * snapshot.
    */
   private readonly reads: PendingReads<Failure>;
-  /** Only this queue changes the state machine. Everything in it is committed, and durable on this member. */
+  /** Only this queue changes the state machine. Everything in it is committed. */
   private readonly applying: ApplyQueue<Result>;
   /** It is refreshed after every input that can change raft's role, before the replica proposes or sends. */
   private readonly role: ReplicaRole;
   private readonly restore: SnapshotRestore;
   private readonly successors: Successors;
+  private readonly writer: LogWriter;
+  private readonly failover: Failover;
+  private readonly inbox: Inbox;
+  private readonly id: bigint;
   /**
-   * While `scheduled`, one turn is deferred. While `persisting`, one `Ready` is being written and no other is taken.
-   * `stopped` is final: nothing is sent or applied after it.
+   * While `scheduled`, one turn is deferred. While `saving`, a snapshot from the leader is being written, and no
+   * `Ready` is taken. `stopped` is final: nothing is sent or applied after it.
    */
-  private state: 'idle' | 'scheduled' | 'persisting' | 'stopped' = 'idle';
-  private persistingSinceMs = 0;
-  /** Messages that raft has not seen, in the order of their arrival. */
-  private received: Message[] = [];
+  private state: 'idle' | 'scheduled' | 'saving' | 'stopped' = 'idle';
   /** The commit index of the last `Ready`. It never decreases, and no entry after it is in {@link applying}. */
   private commitIndex: number;
   /**
@@ -92,6 +97,7 @@ export class Replica<Result, Failure, Author = never> {
         else metrics.readIndexesFailed(batches);
       },
     });
+    this.id = node.basicStatus().id;
     this.commitIndex = node.basicStatus().hardState.commit;
     this.successors = new Successors(node);
     this.role = this.makeRole();
@@ -100,21 +106,41 @@ export class Replica<Result, Failure, Author = never> {
       { node, snapshotter, applying: this.applying },
       this.limits.installBacklogBytesMax,
     );
-    this.ticker = new Ticker(
+    const { role, restore, successors } = this;
+    const { logger, log } = deps;
+    const onFatal = (error: unknown) => this.fail(error);
+    const deliver = (messages: readonly Message[]) => this.deliver(messages);
+    this.writer = new LogWriter({ clock, log, deliver, onSynced: (tookMs) => this.handleSynced(tookMs), onFatal });
+    const mayCampaign = () => this.mayCampaign && !restore.isActive;
+    const run = (action: () => void) => this.afterMessages(action);
+    const failover = new Failover({ clock, logger, node, role, mayCampaign, run }, options);
+    this.failover = failover;
+    this.inbox = new Inbox(
+      { logger, node, role, restore, successors, failover, isLogBehind: () => this.isLogBehind },
+      this.limits.receivedMessagesMax,
+    );
+    this.ticker = this.makeTicker();
+  }
+
+  private makeTicker(): Ticker {
+    const { clock, logger, metrics, node } = this.deps;
+    const isConnected = (id: bigint) => this.network.activeSince(id) !== undefined;
+    return new Ticker(
       {
         clock,
-        logger: deps.logger,
+        logger,
         metrics,
         node,
         role: this.role,
         restore: this.restore,
         mayCampaign: () => this.mayCampaign,
-        syncSinceMs: () => (this.state === 'persisting' ? this.persistingSinceMs : undefined),
-        stepReceivedMessages: () => this.stepReceivedMessages(),
+        syncSinceMs: () => this.writer.syncSinceMs,
+        voterAhead: () => this.successors.furthestAhead(this.configuration.voters.filter(isConnected)),
+        stepReceivedMessages: () => this.inbox.stepAll(),
         onTick: (nowMs) => this.expireCalls(nowMs),
         onFatal: (error) => this.fail(error),
       },
-      options,
+      this.options,
     );
   }
 
@@ -172,6 +198,7 @@ export class Replica<Result, Failure, Author = never> {
   stop(): void {
     this.state = 'stopped';
     this.ticker.stop();
+    this.failover.stop();
     this.applying.stop();
     this.proposer.failAll(this.failures.stopped);
     this.reads.failAll(this.failures.stopped);
@@ -221,6 +248,26 @@ export class Replica<Result, Failure, Author = never> {
   /** Tells whether this leader has asked another member to take over during its term. */
   get hasOfferedLeadership(): boolean {
     return this.deps.node.hasOfferedLeadership;
+  }
+
+  /** The previous leader, if that member has asked this leader to take over, and no term lies between theirs. */
+  get predecessor(): bigint | undefined {
+    const { offer } = this.inbox;
+    return this.isLeader && offer?.term === this.term - 1 ? offer.from : undefined;
+  }
+
+  get delays(): OwnDelays {
+    return this.ticker.delays();
+  }
+
+  /** Returns the last index that a member has stored, as far as this leader knows. */
+  matchOf(id: bigint): number | undefined {
+    return this.deps.node.status().progress.get(id)?.match;
+  }
+
+  /** Resolves when all entries that are applied now are durable on this member. */
+  whenLogDurable(): Promise<void> {
+    return this.deps.log.sync();
   }
 
   /** Proposes a request. `request` is copied before this returns. */
@@ -311,8 +358,7 @@ export class Replica<Result, Failure, Author = never> {
 
   /** Queues a message from another member. Returns false when the message was dropped. */
   receive(message: Message): boolean {
-    if (this.state === 'stopped' || this.received.length >= this.limits.receivedMessagesMax) return false;
-    this.received.push(message);
+    if (this.state === 'stopped' || !this.inbox.add(message)) return false;
     // Proposals gain from a larger batch. Any other message waits only for those that were read together with it.
     if (message.type === MessageType.MsgProp || this.state !== 'idle') this.schedule();
     else {
@@ -320,6 +366,23 @@ export class Replica<Result, Failure, Author = never> {
       void resolved.then(this.nextTurn);
     }
     return true;
+  }
+
+  /** All connections to this member are closed, and a new connection has failed. */
+  peerRefused(id: bigint): void {
+    if (this.state !== 'stopped') this.failover.peerRefused(id);
+  }
+
+  /** Runs the action of a timer. The messages that have arrived meanwhile come first. */
+  private afterMessages(action: () => void): void {
+    try {
+      this.inbox.stepAll();
+      action();
+      this.role.refresh();
+      this.schedule();
+    } catch (error) {
+      this.fail(error);
+    }
   }
 
   /** Runs `action` on the raft node, and then processes its effects. */
@@ -355,8 +418,8 @@ export class Replica<Result, Failure, Author = never> {
   }
 
   /**
-   * Processes one turn: gives raft the queued messages and proposals, then persists, sends and applies until raft has
-   * no more work or a sync is in flight.
+   * Processes one turn: gives raft the queued messages and proposals, then sends, persists and applies until raft has
+   * no more work.
    */
   private turn(): void {
     if (this.state !== 'scheduled') return;
@@ -388,7 +451,7 @@ export class Replica<Result, Failure, Author = never> {
   }
 
   private proposePending(): void {
-    this.stepReceivedMessages();
+    this.inbox.stepAll();
     // As in etcd, proposals and reads wait for a leader until they time out.
     if (this.role.leader === 0n) return;
     if (
@@ -402,22 +465,6 @@ export class Replica<Result, Failure, Author = never> {
     if (context !== undefined) this.requestReadIndex(context);
   }
 
-  private stepReceivedMessages(): void {
-    const { received } = this;
-    const queuedSnapshot = this.restore.takeQueued();
-    if (queuedSnapshot !== undefined) received.unshift(queuedSnapshot);
-    if (received.length === 0) return;
-    this.received = [];
-    for (const message of received) {
-      // The message waits for the new leader.
-      if (message.type === MessageType.MsgProp && this.role.isTransferring()) this.received.push(message);
-      else this.stepMessage(message);
-    }
-    // The messages may have ended the leader's term. Without this, raft would reject the next proposals instead of the
-    // replica queueing them.
-    this.role.refresh();
-  }
-
   private requestReadIndex(sequence: number): void {
     this.deps.node.readIndex(this.proposer.ids.toBytes(sequence));
   }
@@ -428,7 +475,7 @@ export class Replica<Result, Failure, Author = never> {
    * and beyond `queuedBytesMax` an error.
    */
   private isThrottled(): boolean {
-    if (this.isWaitingForDisk || this.applying.isBusy) return true;
+    if (this.isWaitingForDisk || this.applying.isBusy || this.isLogBehind) return true;
     const caughtUp = this.deps.machine.whenDiskCaughtUp?.();
     if (caughtUp === undefined) return false;
     this.isWaitingForDisk = true;
@@ -442,60 +489,70 @@ export class Replica<Result, Failure, Author = never> {
     return true;
   }
 
-  private stepMessage(received: Message): void {
-    const message = this.restore.filter(received);
-    if (message === undefined) return;
-    // A leader accepts no proposals during a transfer, so a hopeless one must not begin.
-    if (message.type === MessageType.MsgTransferLeader && this.successorsAmong([message.from]).length === 0) return;
-    const refused = this.deps.node.step(message);
-    if (refused !== undefined) this.deps.logger.debug('raft message refused', { reason: refused.message });
-    else if (this.role.isLeader) this.successors.record(message);
+  private get isLogBehind(): boolean {
+    return this.writer.unsyncedBytes > this.limits.unsyncedBytesMax;
   }
 
   /**
-   * Persists, sends and applies, in the order that raft's guarantees need:
-   * - A leader may send before its own write is durable (Raft thesis, section 10.2.1). A follower's responses wait for
-   *   the write.
-   * - An entry is applied only when it is committed. An entry or a snapshot of this same `Ready` must also be durable
-   *   on this member first.
+   * Sends, persists and applies. docs/decisions/0028 has the argument for this order.
+   * - Entries, heartbeats and forwarded requests are sent at once.
+   * - Acknowledgements, votes and vote requests wait until the log is durable. That includes the leader's own
+   *   acknowledgement. So an entry is committed only when a majority has it on disk.
+   * - A committed entry is applied at once, even if this member is not part of that majority. Code that makes applied
+   *   state durable must first wait for the log.
    */
   private processReady(ready: Ready): void {
     const { snapshot } = ready;
     if (ready.hardState) this.commitIndex = ready.hardState.commit;
     if (ready.softState || (ready.hardState && ready.hardState.term !== this.role.term)) this.role.refresh();
     for (const state of ready.readStates) this.processReadState(state.requestContext, state.index);
-    if (snapshot === undefined) this.append(ready);
-    const sendsBeforeSync = this.role.isLeader;
-    if (sendsBeforeSync) this.network.send(ready.messages);
-    const mustSync = ready.mustSync || snapshot !== undefined;
-    const appliesDuringSync = mustSync && !appliesOwnWrites(ready);
-    const afterSync = () => {
-      if (!sendsBeforeSync) this.network.send(this.isRestoring ? markRestoring(ready.messages) : ready.messages);
-      if (snapshot !== undefined) {
-        this.restore.installationStarted();
-        this.applying.addSnapshot(snapshot);
-      }
-      if (!appliesDuringSync) this.applying.add(ready.committedEntries);
-      this.advance(ready);
-    };
-    if (!mustSync) afterSync();
-    else
-      this.waitForSync(snapshot === undefined ? this.deps.log.sync() : this.saveSnapshot(snapshot, ready), afterSync);
-    if (appliesDuringSync) this.applying.add(ready.committedEntries);
-  }
-
-  private append(ready: Ready): void {
-    if (ready.hardState !== undefined || ready.entries.length > 0) this.deps.log.append(ready.hardState, ready.entries);
+    const { atOnce, afterSync, afterApply } = sortMessages(ready.messages);
+    if (snapshot !== undefined) this.restore.savingStarted();
+    this.send(atOnce);
+    if (snapshot !== undefined) {
+      this.saveSnapshot(snapshot, ready, afterSync).catch((error) => this.fail(error));
+      return;
+    }
     this.storeInMemory(ready);
+    this.writer.write(ready, afterSync);
+    this.applying.add(ready.committedEntries);
+    if (afterApply === undefined) return;
+    if (this.applying.isBusy) this.applying.afterApplied(() => this.withNode((node) => node.step(afterApply)));
+    else this.deps.node.step(afterApply);
   }
 
-  private async saveSnapshot(snapshot: Snapshot, ready: Ready): Promise<void> {
-    this.restore.savingStarted();
+  private send(messages: readonly Message[]): void {
+    if (messages.length > 0) this.network.send(this.isRestoring ? markRestoring(messages) : messages);
+  }
+
+  /** Passes the messages for this member to raft, and sends the others. */
+  private deliver(messages: readonly Message[]): void {
+    if (this.state === 'stopped' || messages.length === 0) return;
+    this.send(messages.filter(({ to }) => to !== this.id));
+    for (const message of messages) if (message.to === this.id) this.deps.node.step(message);
+  }
+
+  private handleSynced(tookMs: number): void {
+    this.ticker.meter.synced(tookMs);
+    if (this.state === 'idle') this.state = 'scheduled';
+    this.turn();
+  }
+
+  /** Later records of the log follow the snapshot, so the replica takes no `Ready` until the snapshot is durable. */
+  private async saveSnapshot(snapshot: Snapshot, ready: Ready, afterSync: readonly Message[]): Promise<void> {
+    const isStopped = () => this.state === 'stopped';
+    if (!isStopped()) this.state = 'saving';
     // Entries of the previous `Ready` may still use the log and the state that this snapshot replaces.
     await this.applying.whenIdle();
-    if (this.state === 'stopped') return;
+    if (isStopped()) return;
     await this.deps.snapshotter.saveReceived(snapshot, ready);
+    if (isStopped()) return;
     this.storeInMemory(ready);
+    this.restore.installationStarted();
+    this.applying.addSnapshot(snapshot);
+    this.state = 'scheduled';
+    this.deliver(afterSync);
+    this.turn();
   }
 
   private storeInMemory({ snapshot, hardState, entries }: Ready): void {
@@ -503,34 +560,6 @@ export class Replica<Result, Failure, Author = never> {
     if (snapshot !== undefined) raftStorage.applySnapshot(snapshot);
     if (hardState !== undefined) raftStorage.setHardState(hardState);
     if (entries.length > 0) raftStorage.append(entries);
-  }
-
-  /** Runs `then` and the next turn once the write is durable, unless the member has stopped meanwhile. */
-  private waitForSync(synced: Promise<void>, then: () => void): void {
-    if (this.state !== 'stopped') this.state = 'persisting';
-    this.persistingSinceMs = this.deps.clock.nowMs();
-    const resume = () => {
-      try {
-        if (this.state === 'persisting') then();
-      } catch (error) {
-        this.fail(error);
-      }
-      if (this.state !== 'persisting') return;
-      this.state = 'scheduled';
-      this.turn();
-    };
-    synced.then(resume, (error) => this.fail(error));
-  }
-
-  /** Tells raft that the `Ready` is stored and sent. When entries take long, raft is informed once they are applied. */
-  private advance(ready: Ready): void {
-    const { node } = this.deps;
-    if (!this.applying.isBusy) {
-      node.advance(ready);
-      return;
-    }
-    const applied = node.advanceStored();
-    if (applied !== undefined) this.applying.afterApplied(() => this.withNode(() => node.step(applied)));
   }
 
   private processReadState(context: Uint8Array, index: number): void {
@@ -558,9 +587,4 @@ export class Replica<Result, Failure, Author = never> {
     this.stop();
     this.deps.onFatal(error);
   }
-}
-
-function appliesOwnWrites({ snapshot, entries, committedEntries }: Ready): boolean {
-  const firstNew = entries[0]?.index ?? Number.POSITIVE_INFINITY;
-  return snapshot !== undefined || (committedEntries.at(-1)?.index ?? 0) >= firstNew;
 }

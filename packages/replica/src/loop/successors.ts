@@ -38,6 +38,14 @@ export class Successors {
     this.restoring.clear();
   }
 
+  /** Returns the voter that has stored the most entries, if it has stored more than this leader and can take over. */
+  furthestAhead(voters: readonly bigint[]): bigint | undefined {
+    const { id: ownId, progress } = this.node.status();
+    const matchOf = (id: bigint) => progress.get(id)?.match ?? 0;
+    const ahead = this.among(voters).filter((id) => matchOf(id) > matchOf(ownId));
+    return ahead.sort((one, other) => matchOf(other) - matchOf(one))[0];
+  }
+
   /**
    * Returns the voters that neither receive nor restore a snapshot, as far as this member knows. Those that keep up
    * come first.

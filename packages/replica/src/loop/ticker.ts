@@ -4,6 +4,7 @@ import type { ReplicaOptions } from './contract.ts';
 import type { ReplicaMetrics } from './replica-metrics.ts';
 import type { ReplicaRole } from './replica-role.ts';
 import type { SnapshotRestore } from './snapshot-restore.ts';
+import { type OwnDelays, SpeedMeter } from './speed-meter.ts';
 import { Watchdog } from './watchdog.ts';
 
 export interface TickerDeps {
@@ -18,6 +19,8 @@ export interface TickerDeps {
   /** Returns when the sync in flight began; undefined when there is none. */
   readonly syncSinceMs: () => number | undefined;
   readonly stepReceivedMessages: () => void;
+  /** Returns a connected voter that has stored more entries than this leader. */
+  readonly voterAhead: () => bigint | undefined;
   /** The ticker calls it after each tick of raft. */
   readonly onTick: (nowMs: number) => void;
   readonly onFatal: (error: unknown) => void;
@@ -27,15 +30,19 @@ export interface TickerDeps {
 export class Ticker {
   /** The time of the last tick. Timeouts that need no better precision use it instead of the clock. */
   lastTickMs: number;
+  readonly meter: SpeedMeter;
   private readonly deps: TickerDeps;
   private readonly options: ReplicaOptions;
   private readonly watchdog: Watchdog;
   private timer: Timer | undefined;
+  /** The sync of this leader that a follower has overtaken, and the time when the ticker noticed that. */
+  private overtaken: { readonly syncSinceMs: number; readonly sinceMs: number } | undefined;
 
   constructor(deps: TickerDeps, options: ReplicaOptions) {
     this.deps = deps;
     this.options = options;
     this.lastTickMs = deps.clock.nowMs();
+    this.meter = new SpeedMeter(options.heartbeatMs);
     this.watchdog = new Watchdog({ ...options, onStall: (what, ms) => this.reportStall(what, ms) }, this.lastTickMs);
   }
 
@@ -47,6 +54,11 @@ export class Ticker {
     this.timer?.cancel();
   }
 
+  delays(): OwnDelays {
+    const sinceMs = this.watchdog.isDiskStalled ? this.deps.syncSinceMs() : undefined;
+    return this.meter.delays(sinceMs === undefined ? 0 : this.lastTickMs - sinceMs);
+  }
+
   /** Lets the election timer run ahead, unless this member must not campaign. */
   advance(ticks: number): void {
     const { node, restore, mayCampaign } = this.deps;
@@ -55,7 +67,9 @@ export class Ticker {
 
   private tick(): void {
     this.start();
-    this.lastTickMs = this.deps.clock.nowMs();
+    const nowMs = this.deps.clock.nowMs();
+    this.meter.ticked(nowMs - this.lastTickMs);
+    this.lastTickMs = nowMs;
     try {
       this.tickRaft();
       this.deps.onTick(this.lastTickMs);
@@ -66,14 +80,15 @@ export class Ticker {
 
   /**
    * Queued messages are processed before the tick, so that a blocked member does not count unread heartbeats as
-   * missing. But a leader whose disk is stalled processes none: it then counts its followers as lost and steps down.
+   * missing.
    */
   private tickRaft(): void {
     const { node, role, restore, metrics } = this.deps;
-    const { isLeader } = role;
     const syncSinceMs = this.deps.syncSinceMs();
     const intervals = this.watchdog.tick(this.lastTickMs, syncSinceMs);
-    if (syncSinceMs !== undefined && !(isLeader && this.watchdog.isDiskStalled)) this.deps.stepReceivedMessages();
+    this.deps.stepReceivedMessages();
+    const { isLeader } = role;
+    if (isLeader && syncSinceMs !== undefined) this.leaveStalledDisk(syncSinceMs);
     if (!this.deps.mayCampaign()) return;
     // After the event loop was blocked, the followers may have elected another leader. So the blocked time counts too,
     // up to the point where this leader steps down.
@@ -83,6 +98,22 @@ export class Ticker {
     if (restore.isActive) restore.tick();
     else for (let i = 0; i < ticks; i++) node.tick();
     role.refresh();
+  }
+
+  /**
+   * Transfers the leadership when a follower has finished a write an election timeout ago, and this leader has not. If
+   * all disks are equally slow, the leader stays.
+   */
+  private leaveStalledDisk(syncSinceMs: number): void {
+    const { logger, node, voterAhead } = this.deps;
+    const { lastTickMs: nowMs } = this;
+    const successor = nowMs - syncSinceMs < this.options.heartbeatMs ? undefined : voterAhead();
+    if (successor === undefined) return;
+    if (this.overtaken?.syncSinceMs !== syncSinceMs) this.overtaken = { syncSinceMs, sinceMs: nowMs };
+    if (nowMs - this.overtaken.sinceMs < this.options.electionMs) return;
+    this.overtaken = undefined;
+    logger.warn('the disk is stalled, so this leader transfers the leadership', { 'transferee-member-id': successor });
+    node.transferLeader(successor);
   }
 
   private reportStall(what: 'disk' | 'loop', stalledMs: number): void {

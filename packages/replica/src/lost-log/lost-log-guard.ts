@@ -27,6 +27,7 @@ export interface LostLogGuardDeps extends Pick<MemberListsDeps, 'memberId' | 'fe
     | 'receive'
     | 'withNode'
     | 'linearizableRead'
+    | 'whenLogDurable'
   >;
   /** The log has become complete. */
   readonly onComplete: () => void;
@@ -324,12 +325,14 @@ export class LostLogGuard {
     }, this.deps.onFatal);
   }
 
-  /** After a linearizable read the log has every entry that was committed before it. */
+  /** After a linearizable read and a sync, the log has every entry that was committed before the read. */
   private async complete(): Promise<void> {
     const { status } = this;
     const { replica, logStatusFile, logger, onComplete } = this.deps;
     const isCurrent = () => this.status === status && !this.isStopped;
     if ((await readBarrier(replica)) !== undefined || !isCurrent()) return;
+    await replica.whenLogDurable();
+    if (!isCurrent()) return;
     await logStatusFile.save({ kind: 'complete' });
     if (!isCurrent()) return;
     if (status.kind === 'recovering') logger.warn('this member has its data again, and takes part in elections');

@@ -1,4 +1,4 @@
-import type { SettingReader } from './setting-reader.ts';
+import { defaults, type SettingReader } from './setting-reader.ts';
 
 export interface AutopilotConfig {
   /** The peer URLs of the cluster to join, besides those of the initial cluster. */
@@ -11,6 +11,8 @@ export interface AutopilotConfig {
   readonly hasClusterToken?: boolean;
   /** The member never forms a cluster. */
   readonly onlyJoins: boolean;
+  /** The autopilot prefers a member with a higher number as the leader. The default is 1. */
+  readonly leaderPriority?: number;
   /** This process has run the member before, so the cluster exists even if all directories are gone. */
   readonly hasRun?: boolean;
 }
@@ -25,11 +27,12 @@ export function readAutopilot(read: SettingReader): AutopilotConfig | undefined 
     joinTokenFile: read.text('join-token-file'),
     compacts: !read.isSet('auto-compaction-retention'),
     hasClusterToken: read.isSet('initial-cluster-token'),
+    leaderPriority: read.number('leader-priority'),
     onlyJoins: read.text('initial-cluster-state') === 'existing' || (joinUrls.length > 0 && !hasFounders),
   };
 }
 
 export function problemWithAutopilot(read: SettingReader): string | undefined {
-  const flag = ['join', 'join-token-file'].find((name) => read.text(name) !== '');
+  const flag = ['join', 'join-token-file', 'leader-priority'].find((name) => read.text(name) !== defaults.get(name));
   return flag === undefined || read.bool('autopilot') ? undefined : `--${flag} needs --autopilot`;
 }

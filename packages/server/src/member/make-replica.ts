@@ -73,6 +73,7 @@ export function makeReplica(context: PartContext, quota: Quota, slow: SlowReques
     {
       heartbeatMs: config.heartbeatMs,
       electionMs: config.electionMs,
+      preVote: config.preVote,
       sharesProcess: config.sharesProcess,
       readTimeoutMs: requestTimeoutMs,
       priorityKinds: new Set(config.featureGates.get('PriorityRequest') ? [RequestField.leaseRevoke] : []),

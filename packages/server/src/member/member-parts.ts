@@ -18,10 +18,12 @@ import { HeaderBytes } from '../services/header-bytes.ts';
 import { LeaderLeases } from '../services/leader-leases.ts';
 import { OpenStreams } from '../services/member-context.ts';
 import { checkpointLeases, Leadership, type LeadershipDeps, revokeLeases } from './leadership.ts';
+import { LeaseHandover } from './lease-handover.ts';
 import { makeAutopilot } from './make-autopilot.ts';
 import { makeInstanceParts } from './make-instance.ts';
 import { makeLostLogGuard } from './make-lost-log-guard.ts';
 import { makeReplica, type ReplicaParts } from './make-replica.ts';
+import { makeSpeedMonitor } from './make-speed-monitor.ts';
 import { openAccess } from './member-auth.ts';
 import type { MemberPart } from './member-part.ts';
 import type { ServiceParts } from './member-services.ts';
@@ -78,6 +80,8 @@ export function makeParts(context: PartContext): MemberParts {
   const autopilot = makeAutopilot(context, { replica, changes, quota, history, appliedIndex });
   const streams = new OpenStreams();
   const leadership = makeLeadership(context, replica, { peers, streams, expiry });
+  const speed = makeSpeedMonitor(context, { replica, leadership, autopilot });
+  const handover = new LeaseHandover({ ...deps, memberId, cluster, lessor, expiry, replica }, config.electionMs);
   const leases = new LeaderLeases({ clock, peerClient, cluster, replica, lessor, expiry, appliedIndex }, options);
   const isDatabaseLost = () => state.backend.isFileLost?.();
   const monitor = new DirectoryMonitor({ clock, disk, directory, wal, isDatabaseLost, onFatal });
@@ -99,6 +103,8 @@ export function makeParts(context: PartContext): MemberParts {
     access,
     autopilot,
     instance: instanceParts.handler,
+    speed: () => speed.describe(),
+    leaseTimes: (request) => handover.handle(request),
     deliver: (message) => guard.receive(message),
     onRemoved: () => peers.stopAfterRemoval(0),
   });
@@ -111,9 +117,9 @@ export function makeParts(context: PartContext): MemberParts {
     stop: () => hub.close(),
   };
   const data = [watches, { stop: () => state.close() }, snapshotter, context.instance];
-  const tasks = [instanceParts.monitor, maintenance, noSpace, ...(autopilot === undefined ? [] : [autopilot])];
+  const tasks = [instanceParts.monitor, speed, maintenance, noSpace, ...(autopilot === undefined ? [] : [autopilot])];
   return {
-    all: [monitor, access, peers, guard, leadership, versions, ...tasks, replica, replica.network, ...data],
+    all: [monitor, access, peers, guard, leadership, handover, versions, ...tasks, replica, replica.network, ...data],
     node,
     machine,
     replica,
@@ -149,7 +155,7 @@ export function makeParts(context: PartContext): MemberParts {
   };
 }
 
-function makeMembership(context: PartContext, { node, machine, snapshotter, replica }: ReplicaParts) {
+function makeMembership(context: PartContext, { machine, snapshotter, replica }: ReplicaParts) {
   const { deps, config, storage, state, requestTimeoutMs } = context;
   const { clock, logger, metrics, sha1, peerClient, onFatal } = deps;
   const { memberId, clusterId, cluster, firstPeers } = storage;
@@ -178,7 +184,7 @@ function makeMembership(context: PartContext, { node, machine, snapshotter, repl
       replica,
       appliedIndex,
       network: { activeSince: (id) => replica.network.activeSince(id) },
-      matchOf: (id) => node.status().progress.get(id)?.match,
+      matchOf: (id) => replica.matchOf(id),
     },
     options,
   );

@@ -42,16 +42,17 @@ export class MemberState {
   readonly auth: AuthStore;
   private readonly deps: PartDeps;
   private readonly config: MemberConfig;
-  private readonly files: Pick<MemberStorage, 'snapshots' | 'directory'>;
+  private readonly files: Pick<MemberStorage, 'snapshots' | 'directory' | 'wal'>;
   private current: Database;
   /** Replaced databases that may still have readers, with the timer that closes each of them. */
   private readonly replacedBackends = new Map<Backend, { cancel(): void }>();
 
   private constructor(deps: PartDeps, config: MemberConfig, storage: MemberStorage, lessor: Lessor, store: MvccStore) {
-    const { cluster, backend, snapshots, directory } = storage;
+    const { cluster, backend, snapshots, directory, wal } = storage;
     this.deps = deps;
     this.config = config;
-    this.files = { snapshots, directory };
+    this.files = { snapshots, directory, wal };
+    backend.followLog(() => wal.whenDurable());
     this.cluster = cluster;
     this.lessor = lessor;
     this.current = { backend, store };
@@ -92,6 +93,7 @@ export class MemberState {
     const { deps, config, files } = this;
     const received = await files.snapshots.requireDatabase(metadata.index);
     const backend = await replaceDatabase(deps, config, this.backend, received, files.directory.layout.database);
+    backend.followLog(() => files.wal.whenDurable());
     const finishStore = await loadStoreOver(deps, config, backend, this.lessor);
     return () => {
       this.release(this.current);

@@ -29,6 +29,7 @@ export interface PeerRequestHandlerDeps extends Pick<MemberDeps, 'clock' | 'logg
   readonly snapshots: SnapshotStore;
   readonly replica: Pick<LinearizableReads, 'linearizableRead'> & {
     withNode(action: (node: RawNode) => void): void;
+    peerRefused(id: bigint): void;
   };
   /** Passes a message to raft. Returns false when too many wait. */
   readonly deliver: (message: Message) => boolean;
@@ -39,6 +40,8 @@ export interface PeerRequestHandlerDeps extends Pick<MemberDeps, 'clock' | 'logg
   readonly onRemoved: () => void;
   readonly autopilot: Pick<Autopilot, 'handle' | 'isDisputed'> | undefined;
   readonly instance: InstanceSource;
+  readonly speed: () => string;
+  readonly leaseTimes: (request: string) => string;
 }
 
 /** Handles the requests that other members send to the peer port. */
@@ -47,6 +50,8 @@ export class PeerRequestHandler implements PeerSource {
   readonly clusterId: bigint;
   readonly autopilot: AutopilotHandler | undefined;
   readonly instance: InstanceSource;
+  readonly speed: () => string;
+  readonly leaseTimes: (request: string) => string;
   private readonly deps: PeerRequestHandlerDeps;
 
   constructor(deps: PeerRequestHandlerDeps) {
@@ -55,6 +60,8 @@ export class PeerRequestHandler implements PeerSource {
     this.clusterId = deps.clusterId;
     this.autopilot = deps.autopilot?.handle.bind(deps.autopilot);
     this.instance = deps.instance;
+    this.speed = deps.speed;
+    this.leaseTimes = deps.leaseTimes;
   }
 
   private get cluster(): Cluster {
@@ -103,6 +110,10 @@ export class PeerRequestHandler implements PeerSource {
 
   reportUnreachable(id: bigint): void {
     this.deps.replica.withNode((node) => node.reportUnreachable(id));
+  }
+
+  reportRefused(id: bigint): void {
+    this.deps.replica.peerRefused(id);
   }
 
   reportSnapshot(id: bigint, status: 'finished' | 'failed'): void {

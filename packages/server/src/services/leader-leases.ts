@@ -1,7 +1,7 @@
 import type { ErrorSymbol } from '@quorate/api';
 import { type Clock, latin1ToBytes } from '@quorate/base';
 import type { PeerClient, PeerLease, PeerLeaseResult } from '@quorate/rafthttp';
-import { readBarrier } from '@quorate/replica/core';
+import { leaderLeaseShare, readBarrier } from '@quorate/replica/core';
 import { type Cluster, type LeaseExpiry, type Lessor, renewError } from '@quorate/state-machine';
 import { callLeader } from '../membership/call-leader.ts';
 import { waitForApplied } from '../replica/applied-entries.ts';
@@ -48,10 +48,10 @@ const forwardedMax = 64;
 const pauseMs = 50;
 
 /**
- * The share of the election timeout for which a confirmation is valid. The rest is for clocks of different speed and
- * late ticks.
+ * The share of the election timeout for which a confirmation is valid. It is half of what the followers promise,
+ * because clocks differ in speed.
  */
-const confirmationShare = 0.5;
+const confirmationShare = leaderLeaseShare / 2;
 
 /**
  * Renews leases and reads their remaining TTL. Only the leader knows these: it responds by itself, and any other member
@@ -59,8 +59,8 @@ const confirmationShare = 0.5;
  *
  * A leader may have been replaced without knowing it, and the new leader may have revoked a lease. So a leader renews a
  * lease only if a quorum has confirmed its leadership a short time ago, or does so after the request. (etcd asks only
- * after the leader's clock has stalled.) The members of that quorum elect no other leader for an election timeout,
- * unless this one asks another member to take over.
+ * after the leader's clock has stalled.) The members of that quorum elect no other leader for a tenth of an election
+ * timeout, unless this one asks another member to take over.
  */
 export class LeaderLeases {
   private readonly deps: LeaderLeasesDeps;

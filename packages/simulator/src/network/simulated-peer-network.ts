@@ -206,6 +206,9 @@ export function peerClientOf(network: Network, node: SimulatedNode, nodeAt: Node
       callPeer(network, node, nodeAt(url), timeoutMs, ({ member, waiting }) =>
         (member?.peerRequestHandler ?? waiting)?.autopilot?.(request),
       ),
+    speed: (url, timeoutMs) => gatedCall(url, timeoutMs, ({ peerRequestHandler: handler }) => handler.speed()),
+    leaseTimes: (url, request, timeoutMs) =>
+      gatedCall(url, timeoutMs, ({ peerRequestHandler: handler }) => handler.leaseTimes(request)),
     version: (url, timeoutMs) =>
       call(url, timeoutMs, ({ peerRequestHandler: handler }) => ({
         server: etcdVersion,

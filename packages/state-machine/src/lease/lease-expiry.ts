@@ -69,6 +69,7 @@ export class LeaseExpiry implements LeaseObserver {
   private readonly logger: Logger;
   private readonly options: Required<LeaseExpiryOptions>;
   private isPromoted = false;
+  private demotedMs = 0;
   /** While this member is the primary, every lease has exactly one entry here. A revoked lease has at most one. */
   private readonly expiries = new DeadlineHeap();
   private readonly checkpoints = new DeadlineHeap();
@@ -105,14 +106,40 @@ export class LeaseExpiry implements LeaseObserver {
     this.isPromoted = true;
     const now = this.clock.nowMs();
     for (const lease of spreadExpiries(this.lessor.all(), now + extendMs)) {
+      lease.isExpiryEstimated = true;
       this.expiries.push(lease.expiryMs, lease);
       this.scheduleCheckpoint(lease, now);
     }
     this.scheduleScan();
   }
 
+  /**
+   * Returns the time that a lease had left when this member stopped being the primary. Returns undefined for a lease
+   * that was granted afterwards.
+   */
+  remainingMsAtDemotion({ expiryMs }: Lease): number | undefined {
+    return expiryMs === Number.POSITIVE_INFINITY ? undefined : Math.max(0, Math.ceil(expiryMs - this.demotedMs));
+  }
+
+  /**
+   * Replaces the estimates of the promotion with the expiries that the previous primary has handed over. A lease that
+   * was renewed or granted meanwhile keeps its expiry. Call it only on the primary.
+   */
+  adoptExpiries(expiriesMs: ReadonlyMap<bigint, number>): void {
+    this.expiries.clear();
+    this.revokedInHeap = 0;
+    for (const lease of this.lessor.all()) {
+      if (lease.isExpiryEstimated)
+        lease.expiryMs = Math.min(lease.expiryMs, expiriesMs.get(lease.id) ?? lease.expiryMs);
+      this.expiries.push(lease.expiryMs, lease);
+    }
+    // The next transfer may come before the first regular scan.
+    this.scan(this.scanEpoch, 0);
+  }
+
   /** Stops the expiry of leases, because this member is no longer the leader. */
   demote(): void {
+    if (this.isPromoted) this.demotedMs = this.clock.nowMs();
     this.isPromoted = false;
     this.scanEpoch++;
     this.scanTimer?.cancel();
@@ -203,6 +230,7 @@ export class LeaseExpiry implements LeaseObserver {
     // The expiry must never move back: promotion may have set a later one, and the heap entry would then be visited too
     // late.
     lease.expiryMs = Math.max(lease.expiryMs, now + lease.ttlSeconds * 1000);
+    lease.isExpiryEstimated = false;
     this.renewedCounter.add(1);
     return lease.ttlSeconds;
   }

@@ -11,10 +11,14 @@ export class Lease {
   keys: Set<string> | undefined = undefined;
   isRevoked = false;
   /**
-   * Holds the expiry on the primary's clock. `LeaseExpiry` sets it, and it is valid only while this member is the
+   * Holds the expiry on the primary's clock. `LeaseExpiry` sets it, and it does not change while this member is not the
    * primary.
    */
   expiryMs = Number.POSITIVE_INFINITY;
+  /**
+   * Tells whether the expiry is still the estimate from the promotion of this member, because no renewal has followed.
+   */
+  isExpiryEstimated = false;
 
   constructor(id: bigint, ttlSeconds: number, remainingTtlSeconds: number, grantOrder: number) {
     this.id = id;

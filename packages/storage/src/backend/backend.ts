@@ -159,6 +159,11 @@ export interface Backend extends BackendReader {
   retire(): Promise<void>;
   /** Makes the file unusable for programs that wait for its lock, once the other database has its name. */
   markReplaced?(): Promise<void>;
+  /**
+   * Makes each later commit wait for the log, so that the file never gets ahead of the log. The promise must resolve
+   * when all entries that are applied at the time of the call are durable.
+   */
+  followLog(whenLogDurable: () => Promise<void>): void;
   /** Tells whether another program has deleted or replaced the file. */
   isFileLost?(): Promise<boolean>;
 

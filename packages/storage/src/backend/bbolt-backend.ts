@@ -128,6 +128,7 @@ class BboltBackend implements Backend {
   private failure: unknown;
   /** The consistent index of the newest commit. */
   private committedIndex: number;
+  private whenLogDurable: (() => Promise<void>) | undefined;
   consistentIndex: number;
   consistentTerm: number;
 
@@ -190,6 +191,10 @@ class BboltBackend implements Backend {
   setConsistentIndex(index: number, term: number): void {
     this.consistentIndex = index;
     this.consistentTerm = term;
+  }
+
+  followLog(whenLogDurable: () => Promise<void>): void {
+    this.whenLogDurable = whenLogDurable;
   }
 
   holdBatch(): void {
@@ -318,6 +323,7 @@ class BboltBackend implements Backend {
       const transaction = this.database.beginWrite();
       try {
         await writeBatch(transaction, batch, new Slice(this.clock));
+        await this.whenLogDurable?.();
         await transaction.commit();
       } finally {
         transaction.rollback();

@@ -104,6 +104,8 @@ class MemoryBackend implements Backend {
     this.consistentTerm = term;
   }
 
+  followLog(): void {}
+
   holdBatch(): void {
     this.batchReleased ??= new Deferred();
   }

@@ -87,6 +87,7 @@ export class Wal {
   private last: number;
   private needsSync = false;
   private failure: WalError | undefined;
+  private isClosedIntact = false;
   private inFlight: Promise<void> | undefined;
   private queued: Promise<void> | undefined;
 
@@ -322,6 +323,11 @@ export class Wal {
     return this.queued;
   }
 
+  /** Does the same as {@link sync}, but also resolves after {@link close} has written all records. */
+  whenDurable(): Promise<void> {
+    return this.isClosedIntact ? resolved : this.sync();
+  }
+
   private flush(): Promise<void> {
     this.needsSync = false;
     const slab = this.encoder.takeSlab();
@@ -387,6 +393,7 @@ export class Wal {
       // The callers that wait for this sync get the failure. Closing continues in any case.
     }
     const failed = this.failure;
+    this.isClosedIntact = failed === undefined && !this.needsSync;
     this.failure = walError('wal/closed', `wal: ${this.directory} is closed`);
     try {
       await this.writer.close();

@@ -1,0 +1,94 @@
+import type { Clock, Logger, Timer } from '@quorate/base';
+import { type Message, MessageType, type RawNode, StateType } from '@quorate/raft';
+import type { ReplicaOptions } from './contract.ts';
+import type { ReplicaRole } from './replica-role.ts';
+
+/**
+ * After its last message from the leader, a follower votes for no other member for this share of the election timeout,
+ * unless the leader asks for it. A leader may rely on that time.
+ */
+export const leaderLeaseShare = 0.1;
+/** The share of the election timeout between the campaigns of two followers. */
+const staggerShare = 0.02;
+const campaignsMax = 4;
+
+export interface FailoverDeps {
+  readonly clock: Clock;
+  readonly logger: Logger;
+  readonly node: RawNode;
+  readonly role: ReplicaRole;
+  readonly mayCampaign: () => boolean;
+  /** Runs the action, and then processes its effects on raft. */
+  readonly run: (action: () => void) => void;
+}
+
+/**
+ * Replaces a leader whose process has ended, before the election timeout. A proxy can also refuse connections for a
+ * leader that lives. So a follower only forgets the leader and asks for pre-votes. The members that still hear from the
+ * leader ignore that request.
+ */
+export class Failover {
+  private readonly deps: FailoverDeps;
+  private readonly options: Pick<ReplicaOptions, 'electionMs' | 'preVote'>;
+  private suspicion: { readonly leader: bigint; readonly timer: Timer } | undefined;
+
+  constructor(deps: FailoverDeps, options: ReplicaOptions) {
+    this.deps = deps;
+    this.options = options;
+  }
+
+  /** All connections to this member are closed, and a new connection has failed. */
+  peerRefused(id: bigint): void {
+    const { logger, node, role } = this.deps;
+    if (id !== role.leader || !this.options.preVote || this.suspicion?.leader === id) return;
+    this.stop();
+    this.after(leaderLeaseShare, id, () => {
+      logger.warn('the leader has closed its connections and refuses new ones', { 'leader-member-id': id });
+      node.forgetLeader();
+      const ownId = node.basicStatus().id;
+      const followers = role.confState.voters.filter((voter) => voter !== id);
+      const rank = followers.filter((voter) => voter < ownId).length;
+      if (followers.includes(ownId)) this.campaignAfter(1 + rank, followers.length, id, 0);
+    });
+  }
+
+  /** The campaign is repeated, because the other followers may notice the failure later. */
+  private campaignAfter(staggers: number, followers: number, leader: bigint, campaigns: number): void {
+    const { node, mayCampaign } = this.deps;
+    this.after(staggers * staggerShare, leader, () => {
+      if (campaigns === campaignsMax || !mayCampaign()) return;
+      node.campaign();
+      this.campaignAfter(followers * 2 ** campaigns, followers, leader, campaigns + 1);
+    });
+  }
+
+  /** Runs the action after this share of the election timeout, unless the leader responds or the term ends. */
+  private after(share: number, leader: bigint, action: () => void): void {
+    const { clock, node, run } = this.deps;
+    const { term } = node.basicStatus().hardState;
+    const timer = clock.setTimer(share * this.options.electionMs, () =>
+      run(() => {
+        if (this.suspicion?.timer !== timer) return;
+        this.suspicion = undefined;
+        if (node.basicStatus().hardState.term === term) action();
+      }),
+    );
+    this.suspicion = { leader, timer };
+  }
+
+  /** Sees each received message, and returns whether raft gets the message. */
+  admits({ type, from, index }: Message): boolean {
+    if (this.suspicion === undefined) return true;
+    if (from === this.suspicion.leader) this.stop();
+    if (type !== MessageType.MsgPreVote) return true;
+    // Two distant followers with the same log would give each other their pre-votes, and then split the votes.
+    const { node } = this.deps;
+    const { id, softState } = node.basicStatus();
+    return !(softState.state === StateType.PreCandidate && id < from && index === node.lastIndex());
+  }
+
+  stop(): void {
+    this.suspicion?.timer.cancel();
+    this.suspicion = undefined;
+  }
+}

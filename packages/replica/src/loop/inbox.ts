@@ -1,0 +1,70 @@
+import type { Logger } from '@quorate/base';
+import { type Message, MessageType, type RawNode } from '@quorate/raft';
+import type { Failover } from './failover.ts';
+import type { ReplicaRole } from './replica-role.ts';
+import type { SnapshotRestore } from './snapshot-restore.ts';
+import type { Successors } from './successors.ts';
+
+export interface InboxDeps {
+  readonly logger: Logger;
+  readonly node: RawNode;
+  readonly role: ReplicaRole;
+  readonly restore: SnapshotRestore;
+  readonly successors: Successors;
+  readonly failover: Failover;
+  /** Tells whether the entries that are not durable yet have reached their limit. */
+  readonly isLogBehind: () => boolean;
+}
+
+/** The messages of other members that raft has not seen, in the order of their arrival. */
+export class Inbox {
+  /** The last request of a leader that this member take over. */
+  offer: Pick<Message, 'from' | 'term'> | undefined;
+  private readonly deps: InboxDeps;
+  private readonly messagesMax: number;
+  private messages: Message[] = [];
+
+  constructor(deps: InboxDeps, messagesMax: number) {
+    this.deps = deps;
+    this.messagesMax = messagesMax;
+  }
+
+  /** Returns false when the inbox is full. */
+  add(message: Message): boolean {
+    if (this.messages.length >= this.messagesMax) return false;
+    this.messages.push(message);
+    return true;
+  }
+
+  /** Passes the messages to raft. A proposal stays while the leadership moves, or while the disk is too far behind. */
+  stepAll(): void {
+    const { role, restore, isLogBehind } = this.deps;
+    const { messages } = this;
+    const queuedSnapshot = restore.takeQueued();
+    if (queuedSnapshot !== undefined) messages.unshift(queuedSnapshot);
+    if (messages.length === 0) return;
+    this.messages = [];
+    for (const message of messages) {
+      const mustWait =
+        message.type === MessageType.MsgProp && (role.isTransferring() || (role.isLeader && isLogBehind()));
+      if (mustWait) this.messages.push(message);
+      else this.step(message);
+    }
+    // The messages may have ended the leader's term. Without this, raft would reject the next proposals instead of the
+    // replica queueing them.
+    role.refresh();
+  }
+
+  private step(received: Message): void {
+    const { logger, node, role, restore, successors, failover, isLogBehind } = this.deps;
+    const message = restore.filter(received);
+    if (message === undefined || !failover.admits(message)) return;
+    if (message.type === MessageType.MsgApp && isLogBehind()) return;
+    // A leader accepts no proposals during a transfer, so a hopeless one must not begin.
+    if (message.type === MessageType.MsgTransferLeader && successors.among([message.from]).length === 0) return;
+    if (message.type === MessageType.MsgTimeoutNow) this.offer = message;
+    const refused = node.step(message);
+    if (refused !== undefined) logger.debug('raft message refused', { reason: refused.message });
+    else if (role.isLeader) successors.record(message);
+  }
+}

@@ -1,0 +1,79 @@
+import type { Clock } from '@quorate/base';
+import { entriesSize, type Message, type Ready } from '@quorate/raft';
+import type { EntryLog } from './contract.ts';
+
+export interface LogWriterDeps {
+  readonly clock: Pick<Clock, 'nowMs'>;
+  readonly log: EntryLog;
+  /** Everything that these messages depend on is durable. */
+  readonly deliver: (messages: readonly Message[]) => void;
+  /** A sync has ended, and its messages are delivered. */
+  readonly onSynced: (tookMs: number) => void;
+  readonly onFatal: (error: unknown) => void;
+}
+
+/** The records that one sync makes durable. */
+interface Batch {
+  bytes: number;
+  readonly messages: Message[];
+}
+
+/**
+ * Writes the log in the background, like the append thread of etcd's raft. One sync is in flight at a time. All records
+ * that arrive meanwhile share the next sync.
+ */
+export class LogWriter {
+  /** The size of the entries that are not durable yet. */
+  unsyncedBytes = 0;
+  /** The time when the sync in flight began; undefined when there is none. */
+  syncSinceMs: number | undefined;
+  private readonly deps: LogWriterDeps;
+  private syncing: Batch | undefined;
+  private next: Batch | undefined;
+
+  constructor(deps: LogWriterDeps) {
+    this.deps = deps;
+  }
+
+  /** Appends the records of a `Ready`. Delivers the messages when these records and all earlier records are durable. */
+  write({ hardState, entries, mustSync }: Ready, messages: readonly Message[]): void {
+    if (hardState !== undefined || entries.length > 0) this.deps.log.append(hardState, entries);
+    if (mustSync) {
+      const bytes = entriesSize(entries);
+      this.next ??= { bytes: 0, messages: [] };
+      this.next.bytes += bytes;
+      this.unsyncedBytes += bytes;
+    }
+    const batch = this.next ?? this.syncing;
+    if (batch === undefined) this.deps.deliver(messages);
+    else for (const message of messages) addMessage(batch, message);
+    if (this.syncing === undefined) this.startSync();
+  }
+
+  private startSync(): void {
+    const { clock, log, deliver, onSynced, onFatal } = this.deps;
+    const batch = this.next;
+    this.next = undefined;
+    this.syncing = batch;
+    this.syncSinceMs = undefined;
+    if (batch === undefined) return;
+    const sinceMs = clock.nowMs();
+    this.syncSinceMs = sinceMs;
+    const finish = () => {
+      this.unsyncedBytes -= batch.bytes;
+      this.startSync();
+      deliver(batch.messages);
+      onSynced(clock.nowMs() - sinceMs);
+    };
+    log.sync().then(finish).catch(onFatal);
+  }
+}
+
+/**
+ * A newer message replaces an older message of the same type and receiver. So one acknowledgement covers the whole
+ * batch, and a stalled disk collects only a few messages.
+ */
+function addMessage({ messages }: Batch, message: Message): void {
+  const older = messages.findIndex(({ type, to }) => type === message.type && to === message.to);
+  messages[older < 0 ? messages.length : older] = message;
+}

@@ -1,0 +1,167 @@
+import { type Clock, type Logger, type Metrics, PeriodicTask } from '@quorate/base';
+import type { PeerClient } from '@quorate/rafthttp';
+import type { Replica } from '../loop/replica.ts';
+import { causes, type MemberSpeed, slowCauses, speedsOf } from './compare-members.ts';
+import { Lasting } from './lasting.ts';
+import { LeaderChooser, type LeaderChooserDeps } from './leader-chooser.ts';
+import { decodeReport, encodeReport, type SpeedReport } from './speed-report.ts';
+
+export interface SpeedMonitorDeps extends LeaderChooserDeps {
+  readonly clock: Clock;
+  readonly logger: Logger;
+  readonly metrics: Metrics;
+  readonly peerClient: Pick<PeerClient, 'speed'>;
+  readonly replica: LeaderChooserDeps['replica'] & Pick<Replica<unknown, unknown>, 'delays' | 'network'>;
+  readonly members: () => readonly { readonly id: bigint; readonly peerUrls: readonly string[] }[];
+}
+
+export interface SpeedMonitorOptions {
+  readonly electionMs: number;
+  readonly priority: number;
+  /** The first word of the names of the metrics. */
+  readonly metricPrefix: string;
+}
+
+/** What this member knows about another connected member. */
+interface Peer {
+  isAsking: boolean;
+  /** The number of failed requests, which selects the next URL. */
+  failures: number;
+  /** The latest round trips. A failed request empties the list. */
+  roundTripsMs: number[];
+  report: SpeedReport | undefined;
+}
+
+/** The shortest of this number of round trips counts, because the others may include the wait for an event loop. */
+const roundTripsMax = 4;
+
+/**
+ * Asks the other members for their speed, and measures the round trips of these requests. The results go to metrics and
+ * to the choice of the leader.
+ */
+export class SpeedMonitor {
+  private readonly deps: SpeedMonitorDeps;
+  private readonly options: SpeedMonitorOptions;
+  private readonly chooser: LeaderChooser;
+  private readonly task: PeriodicTask;
+  private readonly slow: Lasting<string>;
+  private readonly peers = new Map<bigint, Peer>();
+  /** The members whose lack of a report is logged. */
+  private readonly unmeasured = new Set<bigint>();
+  private shownIds: readonly bigint[] = [];
+  private shownSlow: readonly string[] = [];
+
+  constructor(deps: SpeedMonitorDeps, options: SpeedMonitorOptions) {
+    const { electionMs } = options;
+    this.deps = deps;
+    this.options = options;
+    this.chooser = new LeaderChooser(deps, electionMs);
+    this.slow = new Lasting(electionMs);
+    const pauseMs = deps.transfer === undefined ? 2 * electionMs : electionMs / 2;
+    this.task = new PeriodicTask(deps.clock, pauseMs, () => this.round());
+  }
+
+  start(): void {
+    this.show(this.speeds());
+    this.task.start();
+  }
+
+  stop(): void {
+    this.task.stop();
+  }
+
+  /** Returns the response to the request of another member. */
+  describe(): string {
+    return encodeReport(this.ownReport());
+  }
+
+  private round(): void {
+    const { clock, memberId, members } = this.deps;
+    // A connected member has proved that it belongs to this cluster.
+    const connected = members().filter(({ id }) => id !== memberId && this.isConnected(id));
+    for (const id of this.peers.keys()) if (!connected.some((member) => member.id === id)) this.peers.delete(id);
+    const speeds = this.speeds();
+    this.show(speeds);
+    this.chooser.round(speeds, clock.nowMs());
+    for (const { id, peerUrls } of connected) void this.ask(id, peerUrls);
+  }
+
+  private isConnected(id: bigint): boolean {
+    return this.deps.replica.network.activeSince(id) !== undefined;
+  }
+
+  private async ask(id: bigint, urls: readonly string[]): Promise<void> {
+    const { clock, peerClient } = this.deps;
+    const peer = this.peers.get(id) ?? { isAsking: false, failures: 0, roundTripsMs: [], report: undefined };
+    this.peers.set(id, peer);
+    if (peer.isAsking) return;
+    peer.isAsking = true;
+    const sinceMs = clock.nowMs();
+    try {
+      const text = await peerClient.speed?.(urls[peer.failures % urls.length] as string, this.options.electionMs);
+      peer.roundTripsMs = [...peer.roundTripsMs, clock.nowMs() - sinceMs].slice(-roundTripsMax);
+      peer.report = text === undefined ? undefined : decodeReport(text, id);
+      if (peer.report?.lastTransfer !== undefined) this.chooser.learn(peer.report.lastTransfer, clock.nowMs());
+      if (text === undefined) this.logUnmeasured(id);
+    } catch {
+      peer.failures++;
+      peer.roundTripsMs = [];
+      peer.report = undefined;
+    }
+    peer.isAsking = false;
+  }
+
+  private logUnmeasured(id: bigint): void {
+    if (this.unmeasured.has(id)) return;
+    this.unmeasured.add(id);
+    this.deps.logger.info('a member runs etcd or an earlier release, and does not report its speed', {
+      member: this.deps.nameOf(id),
+      'left-out':
+        'That member gets no automatic transfer of the leadership, and starts none. It waits for the election timeout when its leader dies. A transfer from or to that member restarts the TTLs of all leases.',
+    });
+  }
+
+  private ownReport(): SpeedReport {
+    const { clock, memberId, replica } = this.deps;
+    const reached = [...this.peers].filter(([id, peer]) => peer.roundTripsMs.length > 0 && this.isConnected(id));
+    return {
+      ...replica.delays,
+      id: memberId,
+      priority: this.options.priority,
+      roundTripsMs: new Map(reached.map(([id, peer]) => [id, Math.min(...peer.roundTripsMs)])),
+      lastTransfer: this.chooser.lastTransfer(clock.nowMs()),
+    };
+  }
+
+  private speeds(): MemberSpeed[] {
+    const reports = [...this.peers.values()].flatMap(({ report }) => report ?? []);
+    return speedsOf([this.ownReport(), ...reports], this.deps.replica.configuration.voters);
+  }
+
+  private show(speeds: readonly MemberSpeed[]): void {
+    const { clock, logger, metrics, nameOf } = this.deps;
+    const { electionMs, metricPrefix } = this.options;
+    const findings = speeds.flatMap((one) => slowCauses(one, speeds, electionMs).map((cause) => `${one.id} ${cause}`));
+    const slow = this.slow.update(findings, clock.nowMs());
+    const ids = speeds.map(({ id }) => id);
+    for (const id of new Set([...this.shownIds, ...ids])) {
+      for (const cause of causes) {
+        const labels = { member: nameOf(id), cause };
+        const ms = speeds.find((speed) => speed.id === id)?.delaysMs[cause] ?? 0;
+        const key = `${id} ${cause}`;
+        metrics
+          .gauge(`${metricPrefix}_member_delay_seconds`, delayHelp, labels)
+          .set(Number.isFinite(ms) ? ms / 1000 : 0);
+        metrics.gauge(`${metricPrefix}_member_slow`, slowHelp, labels).set(Number(slow.includes(key)));
+        if (slow.includes(key) && !this.shownSlow.includes(key))
+          logger.warn('a member is much slower than the others', { ...labels, delay: `${ms.toFixed(1)}ms` });
+      }
+    }
+    this.shownIds = ids;
+    this.shownSlow = slow;
+  }
+}
+
+const delayHelp =
+  'The delay of a member by cause: a typical sync of its log (disk), the mean wait for its event loop (event-loop), or its round trip to the nearest majority (network).';
+const slowHelp = '1 while a member is clearly and lastingly slower than the others for this cause, and 0 otherwise.';
