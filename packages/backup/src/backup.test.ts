@@ -18,6 +18,8 @@ async function startClient(t: TestContext, flags: QuorateOptions['flags'] = {}):
 
 const until = (what: string, condition: () => boolean | Promise<boolean>) => waitUntil(what, 30_000, condition, 5);
 
+const problemsOf = async (setup: BackupSetup) => (await setup.verify()).flatMap(({ problem }) => problem ?? []);
+
 function flipBit(setup: BackupSetup, name: string): void {
   const content = setup.files.get(name) as Uint8Array;
   content[content.length >> 1] = (content[content.length >> 1] as number) ^ 1;
@@ -187,10 +189,11 @@ test('a missing or archived snapshot is reported, and the job warns once', async
   await putEach(client, backup, 'c');
   await backup.stop();
   assert.equal(setup.warnings.filter((line) => line.includes(`${middle} is archived`)).length, 1);
-  assert.deepEqual(
-    (await setup.verify()).flatMap(({ problem }) => problem ?? []),
-    ['their snapshot is missing', `the snapshot ${oldest} is missing`, `the snapshot ${middle} is archived`],
-  );
+  assert.deepEqual(await problemsOf(setup), [
+    'their snapshot is missing',
+    `the snapshot ${oldest} is missing`,
+    `the snapshot ${middle} is archived`,
+  ]);
   for (const name of setup.files.keys()) if (name.includes('/manifests/')) flipBit(setup, name);
   assert.ok((await setup.verify()).some(({ problem }) => problem?.startsWith('the manifest is missing or damaged')));
 });
@@ -214,10 +217,7 @@ test('verify accepts a snapshot that the segments have not reached yet', async (
   await client.auth.addRole('reader');
   await backup.stop();
   for (const name of setup.names('changes')) if (/\/0*\d-0*3-/.test(name)) setup.files.delete(name);
-  assert.deepEqual(
-    (await setup.verify()).flatMap(({ problem }) => problem ?? []),
-    [],
-  );
+  assert.deepEqual(await problemsOf(setup), []);
 });
 
 test('the retention frees a target that is too full for a manifest', async (t) => {
@@ -231,10 +231,7 @@ test('the retention frees a target that is too full for a manifest', async (t) =
   await until('the removal', () => setup.names('snapshots').length === 1);
   setup.bytesMax = Infinity;
   await second.flush();
-  assert.deepEqual(
-    (await setup.verify()).flatMap(({ problem }) => problem ?? []),
-    [],
-  );
+  assert.deepEqual(await problemsOf(setup), []);
 });
 
 test('while the target is away the job is unhealthy and its memory bounded, and then it loses nothing', async (t) => {

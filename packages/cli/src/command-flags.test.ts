@@ -13,20 +13,26 @@ const group: CommandGroup = {
   ],
 };
 
-function valuesOf(line: string): Record<string, string> {
+function valuesOf(line: string): object {
   const read = readCommandLine(treeOf(group), line.split(' '));
   assert.ok('values' in read, line);
-  return Object.fromEntries(read.values);
+  const { values } = read;
+  return {
+    to: values.text('to'),
+    fast: values.isOn('fast'),
+    count: values.integer('count'),
+    pause: values.text('pause'),
+  };
 }
 
 test('flags may come before the command, with their value after = or as the next word', () => {
-  const standard = { to: 'a:1', fast: 'false', count: '0', pause: '1s' };
+  const standard = { to: 'a:1', fast: false, count: 0, pause: '1s' };
   for (const [line, values] of [
     ['start', {}],
     ['--to=b:1 start', { to: 'b:1' }],
     ['--to b:1 start --to c:1', { to: 'b:1,c:1' }],
-    ['--fast start --count 0x10', { fast: 'true', count: '16' }],
-    ['start --fast false --pause=5m', { fast: 'true', pause: '5m' }],
+    ['--fast start --count 0x10', { fast: true, count: 16 }],
+    ['start --fast false --pause=5m', { fast: true, pause: '5m' }],
     ['start --fast=F word -- --to=b:1', {}],
   ] as const) {
     assert.deepEqual(valuesOf(line), { ...standard, ...values }, line);

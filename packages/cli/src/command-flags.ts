@@ -1,7 +1,7 @@
 import { nearestName } from 'quorate/config';
 import type { Command, CommandTree } from './command-line/command.ts';
 import { findCommand } from './command-line/find-command.ts';
-import type { Flag } from './command-line/flag.ts';
+import type { Flag, FlagValues } from './command-line/flag.ts';
 import { helpText, usageText } from './command-line/help.ts';
 import { FlagError, readFlags } from './command-line/read-flags.ts';
 
@@ -14,7 +14,7 @@ export interface CommandGroup {
 }
 
 /** A command line either prints `text`, or runs `start` with the values of all flags. */
-export type Invocation = { readonly text: string } | { readonly values: ReadonlyMap<string, string> };
+export type Invocation = { readonly text: string } | { readonly values: FlagValues };
 
 /** The command line is invalid. The message includes the usage text. */
 export class CommandUsageError extends Error {}
@@ -43,8 +43,7 @@ export function readCommandLine({ program, root, help: style }: CommandTree, arg
   }
   try {
     const { values, wantsHelp } = readFlags(flags, found.rest);
-    if (wantsHelp) return { text: helpText(found, style) };
-    return { values: new Map(flags.map((flag) => [flag.name, values.canonical(flag.name)])) };
+    return wantsHelp ? { text: helpText(found, style) } : { values };
   } catch (error) {
     if (!(error instanceof FlagError)) throw error;
     const [, unknown] = /^unknown flag: --(.*)$/s.exec(error.message) ?? [];

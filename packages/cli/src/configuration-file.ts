@@ -133,10 +133,7 @@ function refuseSyntax({ text, lineAt, hasInvalidUtf8 }: FileText, { message, cod
   refuse(message.replace(/\s+/g, ' '), line, hint);
 }
 
-/**
- * Rejects text that YAML accepts with another meaning than the user intended: comments in JSON, and text in another
- * encoding.
- */
+/** Rejects text that YAML accepts with an unintended meaning: comments in JSON, and text in another encoding. */
 function refuseMisreadText({ text, lineAt, hasInvalidUtf8 }: FileText, document: Document.Parsed): void {
   visit(document, {
     Scalar(role, { range, type, value }, parents) {

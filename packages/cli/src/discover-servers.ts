@@ -11,9 +11,7 @@ export interface DiscoveryOptions {
   readonly discoverySuffix: string;
   /** Also accepts servers without TLS, and then checks no certificates. */
   readonly acceptsInsecure: boolean;
-  /**
-   * These authorities must have signed the certificates of the servers. If it is empty, certificates are not checked.
-   */
+  /** These authorities must have signed the certificates of the servers. An empty path disables the check. */
   readonly trustedCaFile: string;
 }
 

@@ -3,10 +3,7 @@ import { readdirSync, readFileSync, readlinkSync } from 'node:fs';
 /** The state of a listening socket in /proc/net/tcp. */
 const listening = '0A';
 
-/**
- * Returns the inode of the socket that listens on a port, from the text of /proc/net/tcp or tcp6 (proc_pid_net(5)), or
- * undefined.
- */
+/** Returns the inode of the socket that listens on a port. `table` is /proc/net/tcp or tcp6 (proc_pid_net(5)). */
 export function listenerInode(table: string, port: number): string | undefined {
   const suffix = `:${port.toString(16).toUpperCase().padStart(4, '0')}`;
   for (const line of table.split('\n')) {
@@ -16,10 +13,7 @@ export function listenerInode(table: string, port: number): string | undefined {
   return undefined;
 }
 
-/**
- * Returns the name and id of the process that listens on a TCP port, as far as this user may see it. Only Linux tells
- * it.
- */
+/** Returns the process that listens on a TCP port. It works only on Linux, for processes that this user may see. */
 export function portOwner(port: number): { readonly name: string; readonly pid: number } | undefined {
   for (const file of ['/proc/net/tcp', '/proc/net/tcp6']) {
     const inode = attempt(() => listenerInode(readFileSync(file, 'latin1'), port));

@@ -2,8 +2,7 @@ import { execFile } from 'node:child_process';
 import { writeSync } from 'node:fs';
 import { promisify } from 'node:util';
 import type { Logger } from '@quorate/base';
-
-type Environment = Readonly<Record<string, string | undefined>>;
+import type { Environment } from 'quorate/config';
 
 const runTimeoutMs = 5_000;
 

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { chmodSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { type AddressInfo, createServer } from 'node:net';
+import { createServer } from 'node:net';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { type LogFields, type Logger, silentLogger } from '@quorate/base';
@@ -11,6 +11,7 @@ import { defaultInterface } from './default-host.ts';
 import { describeError } from './describe-error.ts';
 import { parseOpenFilesMax } from './open-files.ts';
 import { notifyServiceManager } from './service-manager.ts';
+import { listenOnLoopback } from './testing/servers.ts';
 
 /** Returns a logger that records its messages. */
 function recorder(): { readonly logger: Logger; readonly lines: string[] } {
@@ -54,14 +55,8 @@ test('an error is described with its causes but without repetitions, and a port 
   const cause = new Error('within');
   assert.equal(describeError(new Error('around', { cause })), 'around: within');
   assert.equal(describeError(new Error('within', { cause })), 'within');
-  const listening = createServer().listen(0, '127.0.0.1');
-  t.after(() => listening.close());
-  await once(listening, 'listening');
-  const { port } = listening.address() as AddressInfo;
-  const [error] = await once(createServer().listen(port, '127.0.0.1'), 'error').then(
-    (values) => values,
-    (reason: unknown) => [reason],
-  );
+  const port = await listenOnLoopback(t, createServer());
+  const [error] = await once(createServer().listen(port, '127.0.0.1'), 'error');
   assert.equal(describeError(error), `listen tcp 127.0.0.1:${port}: bind: address already in use`);
 });
 

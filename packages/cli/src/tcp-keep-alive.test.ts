@@ -7,9 +7,9 @@ import { NodeClock, NodeRandom } from '@quorate/base/node';
 import { freePort, waitUntil } from '@quorate/harness';
 import { createGrpcServer } from '@quorate/transport';
 import { createGrpcClient, listen } from '@quorate/transport/node';
-import { startQuorate } from 'quorate';
 import { EndpointPicker } from './gateway/endpoint-picker.ts';
 import { startForwarder } from './gateway/tcp-forwarder.ts';
+import { startInMemory } from './testing/servers.ts';
 
 const table = '/proc/net/tcp';
 const skip = !existsSync(table) && 'needs the socket table of Linux';
@@ -36,8 +36,7 @@ test('every listener of a member sends keep-alive probes on idle connections', {
   const info = (message: string, fields?: Readonly<Record<string, unknown>>) => {
     if (message === 'serving peer traffic') messages.push(String(fields?.address));
   };
-  const member = await startQuorate({
-    inMemory: true,
+  const member = await startInMemory(t, {
     logger: { ...silentLogger, info },
     peerUrls: ['http://127.0.0.1:0'],
     flags: {
@@ -45,7 +44,6 @@ test('every listener of a member sends keep-alive probes on idle connections', {
       'listen-metrics-urls': `http://127.0.0.1:${metricsPort}`,
     },
   });
-  t.after(() => member.stop());
   const portOf = (address: string | undefined) => Number(address?.split(':').at(-1));
   for (const port of [portOf(member.clientUrls[0]), metricsPort, portOf(messages[0])]) await assertAccepted(t, port);
 });

@@ -1,12 +1,13 @@
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { existsSync } from 'node:fs';
-import { type AddressInfo, createServer } from 'node:net';
+import { createServer } from 'node:net';
 import { test } from 'node:test';
 import { type LogFields, silentLogger } from '@quorate/base';
 import { listenerInode } from './port-owner.ts';
 import { isSessionLeader } from './shell-session.ts';
 import { failureText, readyText, StartLog } from './terminal.ts';
+import { listenOnLoopback } from './testing/servers.ts';
 
 test('the inode of a listener is found by its port, and not that of a connection', () => {
   const table = `  sl  local_address rem_address   st tx_queue rx_queue tr tm->when retrnsmt   uid  timeout inode
@@ -17,10 +18,7 @@ test('the inode of a listener is found by its port, and not that of a connection
 });
 
 test('a port in use is reported with the process that uses it', async (t) => {
-  const server = createServer().listen(0, '127.0.0.1');
-  await once(server, 'listening');
-  t.after(() => server.close());
-  const { port } = server.address() as AddressInfo;
+  const port = await listenOnLoopback(t, createServer());
   const second = createServer().listen(port, '127.0.0.1');
   const [error] = await once(second, 'error');
   const owner = existsSync('/proc/net/tcp') ? `.+ \\(process ${process.pid}\\)` : 'another process';

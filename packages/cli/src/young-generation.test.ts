@@ -2,10 +2,7 @@ import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import { test } from 'node:test';
 
-/**
- * Returns the size of the young generation in MiB after allocations that survive a collection, with this clock between
- * them.
- */
+/** Returns the MiB of the young generation after a load whose collections seem to have this interval. */
 function sizeAfterLoad(msPerCollection: number): number {
   const program = `
     import { setImmediate } from 'node:timers/promises';

@@ -3,9 +3,7 @@ import { setFlagsFromString } from 'node:v8';
 import { maySetFlag } from './v8-flags.ts';
 
 const growthFlag = '--semi-space-growth-factor';
-/**
- * With longer pauses between collections, a larger young generation saves less than one percent of the processor time.
- */
+/** With longer pauses between collections, a larger young generation saves less than 1% of the processor time. */
 const frequentMs = 150;
 const frequentCollectionsMin = 2;
 

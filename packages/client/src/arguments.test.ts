@@ -54,14 +54,8 @@ test('do and else add operations', async () => {
 test('operators mean what they say', async () => {
   await client.put('operator', '1');
   for (const [operator, expected] of Object.entries({ '>=': '110', '<=': '011', '==': '010', '!==': '101' })) {
-    const results = await Promise.all(
-      [0, 1, 2].map((version) =>
-        client
-          .transaction()
-          .if(compare.version('operator', operator as never, version))
-          .commit(),
-      ),
-    );
+    const conditions = [0, 1, 2].map((version) => compare.version('operator', operator as never, version));
+    const results = await Promise.all(conditions.map((condition) => client.transaction().if(condition).commit()));
     assert.equal(results.map(({ succeeded }) => Number(succeeded)).join(''), expected, operator);
   }
 });
@@ -128,27 +122,12 @@ test('arguments that would do harm if ignored are rejected', async () => {
   await assert.rejects(client.delete({ from: 'x', end: 'y' } as never), invalid);
   await assert.rejects(client.delete({ prefix: 'x', to: 'xa' }), invalid);
   await assert.rejects(client.delete('harm', ifRevision), invalid);
-  await assert.rejects(
-    client
-      .transaction()
-      .do(op.put('harm', '1', ifRevision))
-      .commit(),
-    invalid,
-  );
-  await assert.rejects(
-    client
-      .transaction()
-      .do([op.get('harm')] as never)
-      .commit(),
-    invalid,
-  );
-  await assert.rejects(
-    client
-      .transaction()
-      .if(compare.value('harm', '>=', '1'))
-      .commit(),
-    invalid,
-  );
+  for (const transaction of [
+    client.transaction().do(op.put('harm', '1', ifRevision)),
+    client.transaction().do([op.get('harm')] as never),
+    client.transaction().if(compare.value('harm', '>=', '1')),
+  ])
+    await assert.rejects(transaction.commit(), invalid);
   await assert.rejects(client.put('harm', '1', { lease: Promise.resolve() as never }), invalid);
   await assert.rejects(client.auth.grantPermission('role', 'rw' as never, 'harm'), invalid);
   await assert.rejects(client.withValues(json()).put('harm', Promise.resolve(1)), { name: 'InvalidValueError' });
@@ -165,18 +144,12 @@ test('ignored arguments cause one warning each, and the calls work', async () =>
   const other = cluster.connect({ onWarning: (text) => warnings.push(text), ...{ hosts: 'a' } });
   assert.match(warnings.pop() ?? '', /connect ignores the option hosts/);
   await using _held = await client.lock('warn');
+  const openEnd = { from: 'z', to: undefined };
   for (const [call, expected] of [
     [() => other.put('warn', '1', { ttl: 5 } as never), /put ignores the option ttl/],
     [() => other.put('warn', '1', { ifRevision: undefined }), /unconditionally/],
-    [() => other.delete({ from: 'z', to: undefined }), /^delete covers all keys/],
-    [
-      () =>
-        other
-          .transaction()
-          .do(op.delete({ from: 'z', to: undefined }))
-          .commit(),
-      /op.delete covers all keys/,
-    ],
+    [() => other.delete(openEnd), /^delete covers all keys/],
+    [() => other.transaction().do(op.delete(openEnd)).commit(), /op.delete covers all keys/],
     [() => other.watch('warn', (() => {}) as never).close(), /watch ignores a function/],
     [() => other.range({ prefix: 'warn' }, { limit: -1 }).toArray(), /limit of range/],
     [() => other.count({ from: 'warn', end: 'x' } as never), /selector ignores the option end/],

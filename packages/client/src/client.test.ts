@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
 import { services } from '@quorate/api';
+import { utf8FromBytes } from '@quorate/base';
 import { startTestCluster, type TestCluster } from '@quorate/testing';
 import { waitUntil } from '@quorate/testing/network';
 import type { Client } from './client.ts';
@@ -199,11 +200,7 @@ test('calls for users and roles', async () => {
   );
   const permissions = await auth.permissionsOf('reader');
   assert.deepEqual(
-    permissions.map(({ access, key, rangeEnd }) => [
-      access,
-      String.fromCharCode(...key),
-      String.fromCharCode(...rangeEnd),
-    ]),
+    permissions.map(({ access, key, rangeEnd }) => [access, utf8FromBytes(key), utf8FromBytes(rangeEnd)]),
     [
       ['read', 'x/', 'x0'],
       ['readWrite', 'y', ''],

@@ -35,9 +35,7 @@ for (const [name, expected] of Object.entries(outputs)) {
   test(`the example ${name} prints what it says`, { timeout: 60_000 }, async (t) => {
     const cluster = await startTestCluster();
     const target = scratchDir('example');
-    t.after(async () => {
-      await cluster.stop();
-    });
+    t.after(() => cluster.stop());
     const file = join(target, 'backup.db');
     const args = [join(folder, `${name}.mjs`), cluster.endpoints[0] as string, file];
     const { stdout, stderr } = await run(process.execPath, args, {

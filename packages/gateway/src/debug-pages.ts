@@ -20,6 +20,7 @@ export interface DebugSource {
 }
 
 const htmlType = ['Content-Type', 'text/html; charset=utf-8'] as const;
+const textType = ['Content-Type', 'text/plain; charset=utf-8'] as const;
 const profilePath = '/debug/pprof/';
 /** The default is etcd's. The maximum is our own. */
 const defaultSeconds = 30;
@@ -87,26 +88,16 @@ export class DebugPages {
   private serveProfile(name: string, params: URLSearchParams, response: HttpResponse): boolean {
     switch (name) {
       case '':
-        response.send(
-          200,
-          [['Content-Type', 'text/plain; charset=utf-8']],
-          'cmdline\nheap?seconds=30\nprofile?seconds=30\n',
-        );
+        response.send(200, [textType], 'cmdline\nheap?seconds=30\nprofile?seconds=30\n');
         return true;
       case 'cmdline':
-        response.send(200, [['Content-Type', 'text/plain; charset=utf-8']], this.source.commandLine().join('\0'));
+        response.send(200, [textType], this.source.commandLine().join('\0'));
         return true;
       case 'profile':
-        failOnError(
-          this.record(params, response, 'profile.cpuprofile', (seconds) => this.source.profileCpu(seconds)),
-          response,
-        );
+        failOnError(this.record(params, response, 'profile.cpuprofile', 'profileCpu'), response);
         return true;
       case 'heap':
-        failOnError(
-          this.record(params, response, 'heap.heapprofile', (seconds) => this.source.profileHeap(seconds)),
-          response,
-        );
+        failOnError(this.record(params, response, 'heap.heapprofile', 'profileHeap'), response);
         return true;
       default:
         return false;
@@ -117,7 +108,7 @@ export class DebugPages {
     params: URLSearchParams,
     response: HttpResponse,
     fileName: string,
-    profile: (seconds: number) => Promise<string>,
+    method: 'profileCpu' | 'profileHeap',
   ): Promise<void> {
     const seconds = Number(params.get('seconds') ?? defaultSeconds);
     if (!(seconds > 0 && seconds <= secondsMax)) {
@@ -131,7 +122,7 @@ export class DebugPages {
     }
     this.isProfiling = true;
     try {
-      const text = await profile(seconds);
+      const text = await this.source[method](seconds);
       const disposition = ['Content-Disposition', `attachment; filename="${fileName}"`] as const;
       response.send(200, [['Content-Type', 'application/json'], disposition], text);
     } finally {

@@ -256,14 +256,13 @@ test('browsers get the dashboard with a strict policy, and programs the same 404
   const setup = { deps: { dashboard: async () => dashboard } };
   const get = (target: string, headers: Record<string, string> = {}) =>
     serveExchange(new FakeExchange('GET', target, headers), setup);
-  const header = ({ headers }: FakeExchange, name: string) => headers[name];
   const browser = await get('/', { accept: 'text/html,*/*' });
-  assert.deepEqual([browser.status, header(browser, 'Location')], [302, 'dashboard/']);
+  assert.deepEqual([browser.status, browser.headers.Location], [302, 'dashboard/']);
   assert.equal((await get('/', { accept: '*/*' })).status, 404);
   const page = await get('/dashboard/');
-  assert.deepEqual([page.status, header(page, 'Content-Type')], [200, 'text/html; charset=utf-8']);
-  assert.match(header(page, 'Content-Security-Policy') ?? '', /^default-src 'none'; script-src 'self'; /);
-  assert.equal((await get('/dashboard/', { 'if-none-match': header(page, 'ETag') ?? '' })).status, 304);
-  assert.equal(header(await get('/dashboard/', { 'accept-encoding': 'gzip, br' }), 'Content-Encoding'), 'gzip');
+  assert.deepEqual([page.status, page.headers['Content-Type']], [200, 'text/html; charset=utf-8']);
+  assert.match(page.headers['Content-Security-Policy'] ?? '', /^default-src 'none'; script-src 'self'; /);
+  assert.equal((await get('/dashboard/', { 'if-none-match': page.headers.ETag ?? '' })).status, 304);
+  assert.equal((await get('/dashboard/', { 'accept-encoding': 'gzip, br' })).headers['Content-Encoding'], 'gzip');
   assert.equal((await get('/dashboard/other.js')).status, 404);
 });

@@ -49,10 +49,7 @@ export interface HttpRouterOptions {
 const commonNameText =
   'CommonName of client sending a request against gateway will be ignored and not used as expected';
 
-/**
- * Serves all requests on the client port that are not gRPC. It checks the host and the certificate before it routes a
- * request.
- */
+/** Serves all requests on the client port that are not gRPC. It checks the host and the certificate first. */
 export class HttpRouter {
   private readonly deps: HttpRouterDeps;
   private readonly cors: Cors;

@@ -1,9 +1,6 @@
 import { messageOf } from '@quorate/base';
 import type { CallBudget } from '@quorate/transport';
-/**
- * The names of response headers have the case of HTTP/1, and HTTP/2 converts them to lower case. The values are latin1
- * text.
- */
+/** The names of response headers have the case of HTTP/1, and HTTP/2 converts them to lower case. Values are latin1. */
 export type HeaderList = readonly (readonly [name: string, value: string])[];
 
 /** Request headers, with names in lower case. With HTTP/2 `host` is the value of `:authority`. */

@@ -19,10 +19,7 @@ function setUp() {
   const pending: UnaryCall[] = [];
   server.registerUnary(path, (call) => pending.push(call));
   const call = async () => {
-    const response = server.local.unary(path, nothing).then(
-      () => {},
-      () => {},
-    );
+    const response = server.local.unary(path, nothing).catch(() => {});
     await clock.advanceAsync(0);
     return { pending: pending.at(-1) as UnaryCall, response };
   };
@@ -59,10 +56,7 @@ test('the page is served only if it is enabled, and only to clients on the same 
   const recent = new RecentCalls(new ManualClock({ turns: 'automatic' }));
   const serve = (remoteAddress: string, requests?: RecentCalls) => {
     const exchange = new FakeExchange('GET', '/debug/requests', {}, { remoteAddress });
-    const pages = new DebugPages({} as DebugSource, {
-      profiles: true,
-      ...(requests === undefined ? {} : { requests }),
-    });
+    const pages = new DebugPages({} as DebugSource, { profiles: true, requests });
     return { isServed: pages.serve(exchange.request, exchange), status: exchange.status };
   };
   assert.deepEqual(serve('127.0.0.1:1', recent), { isServed: true, status: 200 });

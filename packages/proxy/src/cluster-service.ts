@@ -13,9 +13,7 @@ export interface ProxyAddress {
   readonly address: string;
 }
 
-/**
- * Serves etcdserverpb.Cluster. The member list has the proxies instead of the servers, if there are registered proxies.
- */
+/** Serves etcdserverpb.Cluster. If proxies are registered, the member list has them instead of the servers. */
 export function registerCluster(
   server: GrpcServer,
   context: ProxyContext,

@@ -12,10 +12,7 @@ const methods = services.KV.methods;
 export interface KeyValueContext extends ProxyContext {
   readonly namespace: Namespace;
   readonly cache: RangeCache;
-  /**
-   * If it is true, a read never returns an older revision than an earlier one. The cache is not used then, because it
-   * may be older.
-   */
+  /** A read never returns an older revision than an earlier read. Reads then bypass the cache, which may be older. */
   readonly isOrdered: boolean;
 }
 

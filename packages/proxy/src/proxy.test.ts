@@ -135,6 +135,14 @@ class Watcher {
   }
 }
 
+/** Returns a new watcher when its watch is created. */
+async function watchKey({ proxy }: Setup, key: string): Promise<Watcher> {
+  const watcher = new Watcher(proxy);
+  watcher.create({ key: bytes(key) });
+  await watcher.next(1);
+  return watcher;
+}
+
 function describeResponse(response: AnyIdWatchResponse): string[] {
   const { watchId, header, created, canceled, cancelReason, events } = response;
   if (canceled) return [`${watchId} cancelled ${cancelReason}`.trim()];
@@ -148,11 +156,7 @@ function describeResponse(response: AnyIdWatchResponse): string[] {
 
 test('watchers with the same parameters share one watch', async () => {
   const one = setUp();
-  const clients = [new Watcher(one.proxy), new Watcher(one.proxy), new Watcher(one.proxy)];
-  for (const client of clients) {
-    client.create({ key: bytes('a') });
-    await client.next(1);
-  }
+  const clients = [await watchKey(one, 'a'), await watchKey(one, 'a'), await watchKey(one, 'a')];
   assert.equal(one.etcd.watches, 1);
   one.etcd.put(bytes('a'), bytes('1'));
   for (const client of clients) assert.deepEqual(await client.next(1), ['0 a=1@2']);
@@ -163,9 +167,7 @@ test('watchers with the same parameters share one watch', async () => {
 
 test('a watcher gets events from its start revision on, and joins the shared watch when it has caught up', async () => {
   const one = setUp();
-  const first = new Watcher(one.proxy);
-  first.create({ key: bytes('a') });
-  await first.next(1);
+  const first = await watchKey(one, 'a');
   one.etcd.put(bytes('a'), bytes('1'));
   await first.next(1);
   const later = new Watcher(one.proxy);
@@ -184,9 +186,7 @@ test('a watcher gets events from its start revision on, and joins the shared wat
 
 test('a watch continues after the last delivered revision when its stream fails', async () => {
   const one = setUp();
-  const client = new Watcher(one.proxy);
-  client.create({ key: bytes('a') });
-  await client.next(1);
+  const client = await watchKey(one, 'a');
   one.etcd.put(bytes('a'), bytes('1'));
   await client.next(1);
   one.etcd.failWatches();
@@ -254,12 +254,7 @@ test('requests keep their order when more arrive over a socket than a stream que
 
 test('a client that does not read delays no other client and misses no event', async () => {
   const one = setUp();
-  const quick = new Watcher(one.proxy);
-  const slow = new Watcher(one.proxy);
-  for (const client of [quick, slow]) {
-    client.create({ key: bytes('a') });
-    await client.next(1);
-  }
+  const [quick, slow] = [await watchKey(one, 'a'), await watchKey(one, 'a')];
   slow.stream.pause();
   const value = bytes('v'.repeat(100_000));
   for (let i = 0; i < 40; i++) one.etcd.put(bytes('a'), value);

@@ -6,7 +6,6 @@ import {
   type UnaryCallback,
 } from '@quorate/transport';
 
-/** A call to the servers has this metadata and this timeout. */
 export interface UpstreamOptions {
   readonly metadata: RequestMetadata;
   /** The default is no timeout. */
@@ -16,7 +15,6 @@ export interface UpstreamOptions {
 /** The proxy does not need the response headers of a stream. */
 export type UpstreamStream = Omit<ClientStream, 'onHeaders'>;
 
-/** Cancels a call. */
 export interface Cancellable {
   cancel(): void;
 }
@@ -53,10 +51,7 @@ export class EndpointPool implements Upstream {
     return this.order;
   }
 
-  /**
-   * Replaces the endpoints. An empty list changes nothing. The clients of removed endpoints are closed, so their calls
-   * fail.
-   */
+  /** Replaces the endpoints, unless the list is empty. Calls to removed endpoints fail, because their clients close. */
   setEndpoints(endpoints: readonly string[]): void {
     if (endpoints.length === 0) return;
     this.order = [...new Set(endpoints)];

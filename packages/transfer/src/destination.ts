@@ -9,9 +9,7 @@ export interface Destination {
   grant(ttlSeconds: number): Promise<bigint>;
   /** @param key is a key that the user may read */
   clusterId(key: Uint8Array): Promise<bigint>;
-  /**
-   * Returns the lease that a key had at a revision; 0 if it had none, did not exist, or the revision is in the future.
-   */
+  /** Returns the lease that a key had at a revision; 0 for no lease, a missing key or a future revision. */
   leaseAt(key: Uint8Array, revision: number): Promise<bigint | 'compacted'>;
   /** Returns true if a transaction was rejected for its size. */
   isTooLarge(error: unknown): boolean;

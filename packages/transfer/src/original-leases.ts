@@ -48,9 +48,7 @@ export class OriginalLeases {
     return { kind: 'original', id };
   }
 
-  /**
-   * Clusters that start with the same flags have the same id, so the history decides as long as the destination has it.
-   */
+  /** Clusters with the same flags have the same id, so the history decides as long as the destination has it. */
   private async isOriginal(key: Uint8Array, id: bigint, { clusterId, revision }: LeaseOrigin): Promise<boolean> {
     if (clusterId !== (await this.destination.clusterId(key))) return false;
     const earlier = await this.destination.leaseAt(key, revision);

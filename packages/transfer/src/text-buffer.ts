@@ -2,10 +2,7 @@ import { concatBytes, emptyBytes, encodingOf } from '@quorate/base';
 import { FileError } from './file-error.ts';
 import { documentMebibytesMax, limitError, mebibyte } from './limits.ts';
 
-/**
- * Holds the part of a file that is read but not yet parsed. It decodes UTF-8 and UTF-16, and converts all line ends to
- * LF.
- */
+/** Holds the read but unparsed part of a file. It decodes UTF-8 and UTF-16, and converts all line ends to LF. */
 export class TextBuffer {
   text = '';
   /** The line of the file in which `text` begins. */

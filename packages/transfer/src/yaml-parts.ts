@@ -23,9 +23,7 @@ export interface ListStart {
   readonly indent: string;
 }
 
-/**
- * Reads YAML. All other lines of an entry are indented more than its dash, so a list can be split without parsing it.
- */
+/** Reads YAML. An entry's later lines are indented more than its dash, so a list can be split without parsing it. */
 export async function* yamlParts(buffer: TextBuffer, list: ListStart | undefined): AsyncGenerator<Part> {
   const parser = new YamlParser();
   if (list === undefined) {

@@ -5,10 +5,7 @@ import type { Snapshot } from './timeline.ts';
 /** A restore to a time has no later change, and all changes that are older by this much. */
 export const precisionMs = 2_000;
 
-/**
- * A part of a period that one job has saved while its wall clock did not jump. Times can be compared only within a
- * stretch.
- */
+/** One job has saved this part of a period while its wall clock did not jump. Only its times are comparable. */
 export interface Stretch {
   readonly period: Period;
   readonly job: string;

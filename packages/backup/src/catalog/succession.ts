@@ -7,10 +7,7 @@ export function endOf(timeline: Timeline): Pick<Predecessor, 'timeline' | 'runMs
   return { timeline: timeline.id, runMs: timeline.runMs, revision: spanOf(timeline).lastRevision };
 }
 
-/**
- * Tells which timelines of a target came after which. Timelines without such an order overlap, and may be those of two
- * clusters.
- */
+/** Orders the timelines of a target. Timelines without an order overlap, and may belong to two clusters. */
 export class Succession {
   /** Each comes after its predecessors. */
   readonly timelines: readonly Timeline[];
@@ -49,9 +46,7 @@ export class Succession {
   }
 }
 
-/**
- * Earlier releases wrote no manifests, so only the wall clock orders their timelines, and each may be another history.
- */
+/** Earlier releases wrote no manifests. Only the wall clock orders their timelines, whose histories may differ. */
 function orderByTime(timelines: readonly Timeline[]): (readonly [string, Predecessor[]])[] {
   const spans = timelines.map((timeline) => ({ timeline, ...spanOf(timeline) })).sort((a, b) => a.fromMs - b.fromMs);
   const entries = spans.map(({ timeline, untilMs }) => ({

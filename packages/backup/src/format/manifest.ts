@@ -14,9 +14,7 @@ export interface Predecessor {
   /** These two are the end of the predecessor. */
   readonly runMs: number;
   readonly revision: number;
-  /**
-   * The run time of this timeline at which the first successor began. It is negative if that was an earlier timeline.
-   */
+  /** The run time of this timeline at which the first successor began; negative if that was an earlier timeline. */
   readonly sinceRunMs: number;
   /** The part of the pauses between later timelines that the retention believes. */
   readonly pausedMs: number;
@@ -37,10 +35,7 @@ export interface SnapshotEntry extends SnapshotPlace {
   readonly members: readonly string[];
 }
 
-/**
- * Says what the names of a timeline cannot. Jobs only add to it, so the manifests of a timeline can be merged in any
- * order.
- */
+/** Holds what the file names of a timeline cannot. Jobs only add to it, so manifests merge in any order. */
 export interface Manifest {
   /** The instance id of a cluster of Quorate. */
   readonly instance?: string | undefined;

@@ -36,9 +36,7 @@ export interface SegmentFields {
   readonly untilMs: number;
   /** A job has a random id, and adds one to it when its wall clock jumps. */
   readonly job: string;
-  /**
-   * A job numbers its segments by the run time. A merged segment replaces all from its first number to its last one.
-   */
+  /** A job numbers its segments by the run time. A merged segment replaces all segments in its range of numbers. */
   readonly firstNumber: number;
   readonly lastNumber: number;
 }

@@ -12,9 +12,7 @@ import { allocateUnsafe, crc32c, emptyBytes } from '@quorate/base';
 
 const Kind = { put: 1, delete: 2, time: 3, probe: 4, lease: 5 } as const;
 
-/**
- * The result of linearizable reads: the cluster had reached the revision by `byMs`, and had no later one at `untilMs`.
- */
+/** Linearizable reads show that the cluster had reached the revision by `byMs`, and no later one at `untilMs`. */
 export interface Probe {
   readonly revision: number;
   readonly byMs: number;

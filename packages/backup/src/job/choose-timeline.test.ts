@@ -8,6 +8,7 @@ import { predecessorsFor } from './choose-timeline.ts';
 import { type TimelineEnd, timelineEnd } from './timeline-end.ts';
 
 const cluster = { clusterId: 'a', instance: undefined };
+const [first, second] = [timelineName(0, 'a', 1), timelineName(9_000, 'a', 2)];
 
 /** Returns a segment as earlier releases name it. */
 const segment = (id: string, after: number) => {
@@ -16,7 +17,6 @@ const segment = (id: string, after: number) => {
 };
 
 test('the timelines of an earlier release keep their order when a job continues the last one', () => {
-  const [first, second] = [timelineName(0, 'a', 1), timelineName(9_000, 'a', 2)];
   const earlier = timelineOf(first, [segment(first, 1)]);
   const succession = new Succession([earlier, timelineOf(second, [segment(second, 9)])]);
   const findings = { succession, cluster, previous: undefined, verdicts: new Map([[second, 'proven' as const]]) };
@@ -28,7 +28,6 @@ test('the timelines of an earlier release keep their order when a job continues 
 });
 
 test('a timeline that the cluster has left for an earlier one keeps its last state', () => {
-  const [first, second] = [timelineName(0, 'a', 1), timelineName(9_000, 'a', 2)];
   const succession = new Succession([timelineOf(first, [segment(first, 1)]), timelineOf(second, [segment(second, 9)])]);
   const verdicts = new Map<string, TimelineEnd | 'proven'>([
     [second, timelineEnd('compacted')],
@@ -43,7 +42,6 @@ test('a timeline that the cluster has left for an earlier one keeps its last sta
 });
 
 test('a timeline of an earlier release keeps its last state if the cluster cannot prove its history', () => {
-  const [first, second] = [timelineName(0, 'a', 1), timelineName(9_000, 'a', 2)];
   const succession = new Succession([timelineOf(first, [segment(first, 1)])]);
   const findings = { succession, cluster, previous: undefined, verdicts: new Map([[first, timelineEnd('compacted')]]) };
   const [entry] = predecessorsFor(findings, { id: second, runMs: 0, pauseMsAfter: () => 0 });

@@ -43,10 +43,7 @@ export class WallClock {
   }
 }
 
-/**
- * Counts the time for which jobs have written a timeline. It stands still while no job runs, and the wall clock cannot
- * move it.
- */
+/** Counts only the time for which jobs have written a timeline. The wall clock cannot move it. */
 export class RunClock {
   private readonly clock: Clock;
   private offsetMs: number;

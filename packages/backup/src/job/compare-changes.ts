@@ -5,9 +5,7 @@ import { checksumOf, type RevisionWatch } from './revision-watch.ts';
 import { timelineEnd } from './timeline-end.ts';
 import type { TimelineWriter } from './timeline-writer.ts';
 
-/**
- * A cluster that was rolled back may repeat the last change, so a proof also reads this much of the changes before it.
- */
+/** A cluster that was rolled back may repeat the last change, so a proof also reads this much earlier history. */
 export const provenRevisionsMax = 1_000;
 export const provenBytesMax = 1024 * 1024;
 

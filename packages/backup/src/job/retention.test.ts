@@ -82,18 +82,10 @@ test('the retention keeps every moment since its limit, and no snapshot more tha
 test('a job that runs for a moment now and then prunes at twice the retention, and three jumps of the clock do not prune', () => {
   const left = (wallMsOf: (step: number) => number) =>
     pruned([[ownId, { restarts: true, runStepMs: 10, wallMsOf }]], 10 * stepMs)[0]?.snapshots.length;
-  assert.equal(
-    left((step) => step * stepMs),
-    21,
-  );
-  assert.equal(
-    left((step) => step * 10 + Math.floor(step / 10) * yearMs),
-    40,
-  );
-  assert.equal(
-    left((step) => step * 10 + (step % 2) * yearMs),
-    40,
-  );
+  const steady = left((step) => step * stepMs);
+  const jumpingThreeTimes = left((step) => step * 10 + Math.floor(step / 10) * yearMs);
+  const alternating = left((step) => step * 10 + (step % 2) * yearMs);
+  assert.deepEqual([steady, jumpingThreeTimes, alternating], [21, 40, 40]);
 });
 
 test('an ended timeline stays whole for a retention, and its last state until a later timeline has its history', () => {

@@ -43,9 +43,7 @@ export class SnapshotKeeper {
   /** The count of the writer at the last snapshot. */
   private changeBytes = 0;
   private unconfirmed: Snapshot | undefined;
-  /**
-   * The last snapshot from before the present connection. A cluster that was rolled back since may have other users.
-   */
+  /** The last snapshot before the present connection. A cluster that was rolled back since may have other users. */
   private beforeConnection: Snapshot | undefined;
   private durationMs = 0;
   private failures = 0;

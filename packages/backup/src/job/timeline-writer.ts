@@ -131,10 +131,7 @@ export class TimelineWriter {
     return { name, content: encodeSegment({ name, keys, sumBefore: start.sum, end }, content) };
   }
 
-  /**
-   * Two segments a second would make a restore slow. The job cannot read what it has encrypted, so it merges from
-   * memory.
-   */
+  /** Two segments a second would slow a restore. The job cannot decrypt its files, so it merges from memory. */
   private keepForMerge(cut: NumberedCut, bytes: number): void {
     const nowMs = this.deps.clock.nowMs();
     if (this.small.length > 0 && this.small[0]?.job !== cut.job) this.mergeSmall();

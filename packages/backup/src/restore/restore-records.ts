@@ -23,9 +23,7 @@ export async function loadRestores(store: BackupStore): Promise<RestoreFields[]>
   return (await store.list(restoresFolder)).files.flatMap((file) => parseRestore(file) ?? []);
 }
 
-/**
- * Leaves a record in the target, because no job may save the revisions of the restored cluster before the next restore.
- */
+/** Leaves a record in the target, because a job may not have saved the restored cluster before the next restore. */
 export function recordRestore(store: BackupStore, fields: RestoreFields): Promise<void> {
   const { revision, bump, restore, member } = fields;
   return store.write(restoreName(fields), utf8ToBytes(`${JSON.stringify({ revision, bump, restore, member })}\n`));

@@ -8,10 +8,7 @@ import type { Change } from './replay.ts';
 /** A lease gets this TTL if it had ended before the job could ask for it. */
 export const defaultTtlSeconds = 60;
 
-/**
- * Finds the leases that the keys have after the changes. Those of the snapshot stay, and expire unless a client renews
- * them.
- */
+/** Finds the leases that the keys have after the changes. The leases of the snapshot stay until they expire. */
 export class RestoredLeases {
   private readonly leaseOfKey = new Map<string, bigint>();
   private readonly records = new Map<bigint, LeaseRecord>();

@@ -8,24 +8,20 @@ import { scratchDir } from '@quorate/harness';
 import { startQuorate } from 'quorate';
 import { runProgram } from '../command-line/testing/run-program.ts';
 import { runCtl } from '../ctl/main.ts';
+import { startInMemory } from '../testing/servers.ts';
 import { runBackup } from './main.ts';
 
 const run = (...args: string[]) => runProgram((program) => runBackup(args, program));
 
 test('the commands find deleted keys, bring them back, and restore a member', async (t) => {
   const folder = scratchDir('backup with spaces');
-  const [to, keyFile, dataDir] = ['backup', 'key', 'restored'].map((name) => join(folder, name)) as [
-    string,
-    string,
-    string,
-  ];
+  const [to, keyFile, dataDir] = [join(folder, 'backup'), join(folder, 'key'), join(folder, 'restored')];
   const recipient = (await run('keygen', keyFile)).stdout.trim();
   assert.match((await run('keygen', keyFile)).stderr, /exists/);
   const from = [`--from=${to}`, `--identity-file=${keyFile}`];
   assert.match((await run('list', ...from)).stderr, /there is no backup in/);
 
-  const member = await startQuorate({ inMemory: true });
-  t.after(() => member.stop());
+  const member = await startInMemory(t);
   const client = member.client();
   const backup = await startBackup({ client, to, recipients: [recipient], intervalMs: 10 });
   await backup.flush();

@@ -1,40 +1,41 @@
-import type { Command, CommandTree, Program } from '../command-line/command.ts';
-import type { Flag } from '../command-line/flag.ts';
+import {
+  type Command,
+  type CommandTree,
+  exactArguments,
+  maximumArguments,
+  type Program,
+} from '../command-line/command.ts';
+import { type Flag, flag } from '../command-line/flag.ts';
 import { helpCommand } from '../command-line/help-command.ts';
 import { runCommand } from '../command-line/run-command.ts';
 import { exportFlags } from '../ctl/commands/export-flags.ts';
 import { newMemberFlags } from '../utl/commands.ts';
 import { connectionFlags } from './connection-flags.ts';
 
-const text = (name: string, meaning: string, rest?: Partial<Flag>): Flag => ({
-  name,
-  kind: 'string',
-  meaning,
-  ...rest,
-});
-
 const sourceFlags: readonly Flag[] = [
-  text('from', 'the directory or s3://bucket/prefix of the backup', { isRequired: true }),
-  text('timeline', 'the timeline (one unbroken history of a cluster) to read, if several cover the same time'),
+  flag('from', 'string', 'the directory or s3://bucket/prefix of the backup', { isRequired: true }),
+  flag(
+    'timeline',
+    'string',
+    'the timeline (one unbroken history of a cluster) to read, if several cover the same time',
+  ),
 ];
-const identityFlag = text('identity-file', 'the file with the secret keys of an encrypted backup');
+const identityFlag = flag('identity-file', 'string', 'the file with the secret keys of an encrypted backup');
 const readFlags = [...sourceFlags, identityFlag];
 const momentFlags: readonly Flag[] = [
-  { name: 'revision', kind: 'uint', meaning: 'the last revision to include' },
-  text('time', 'the moment, such as "10m ago", 14:03:20 or 2026-12-26T14:03:20Z'),
+  flag('revision', 'uint', 'the last revision to include'),
+  flag('time', 'string', 'the moment, such as "10m ago", 14:03:20 or 2026-12-26T14:03:20Z'),
 ];
-const formatFlag = text('write-out', 'the format of the output (simple, json)', {
+const formatFlag = flag('write-out', 'string', 'the format of the output (simple, json)', {
   short: 'w',
   default: 'simple',
   choices: ['simple', 'json'],
 });
-const tempFlag = text(
+const tempFlag = flag(
   'temp-dir',
+  'string',
   'a directory with room for the database; by default the temporary directory of the system',
 );
-
-const atMost = (count: number) => (args: readonly string[]) =>
-  args.length <= count ? undefined : `accepts at most ${count} arg(s), received ${args.length}`;
 
 const root: Command = {
   name: 'backup',
@@ -45,37 +46,39 @@ const root: Command = {
       summary: 'Saves snapshots and all changes until you stop the command',
       examples: 'quorate backup run --endpoints=127.0.0.1:2379 --to=/var/backups/etcd',
       flags: [
-        text('to', 'the directory or s3://bucket/prefix to write to', { isRequired: true }),
-        {
-          name: 'recipient',
-          kind: 'strings',
-          meaning: 'a public key that encrypts the backup, in the format of the encryption tool age',
-        },
-        text('recipients-file', 'a file with public keys as for --recipient, one key on each line'),
-        {
-          name: 'unencrypted',
-          kind: 'bool',
-          meaning: 'allows an unencrypted backup even if the last backup in --to is encrypted',
-        },
-        text('interval', 'how often changes are saved', { default: '500ms' }),
-        text('snapshot-interval', 'the longest time between two snapshots', { default: '6h' }),
-        text('hash-interval', 'the shortest time between two hashes that are saved for "verify"; 0 saves no hashes', {
-          default: '1m',
-        }),
-        text('retention', 'how far back a restore can go; only time in which "backup run" is running counts', {
-          default: '7d',
-        }),
-        text('listen-metrics', 'the address for /health and /metrics, such as 127.0.0.1:9379'),
+        flag('to', 'string', 'the directory or s3://bucket/prefix to write to', { isRequired: true }),
+        flag('recipient', 'strings', 'a public key that encrypts the backup, in the format of the encryption tool age'),
+        flag('recipients-file', 'string', 'a file with public keys as for --recipient, one key on each line'),
+        flag('unencrypted', 'bool', 'allows an unencrypted backup even if the last backup in --to is encrypted'),
+        flag('interval', 'string', 'how often changes are saved', { default: '500ms' }),
+        flag('snapshot-interval', 'string', 'the longest time between two snapshots', { default: '6h' }),
+        flag(
+          'hash-interval',
+          'string',
+          'the shortest time between two hashes that are saved for "verify"; 0 saves no hashes',
+          {
+            default: '1m',
+          },
+        ),
+        flag(
+          'retention',
+          'string',
+          'how far back a restore can go; only time in which "backup run" is running counts',
+          {
+            default: '7d',
+          },
+        ),
+        flag('listen-metrics', 'string', 'the address for /health and /metrics, such as 127.0.0.1:9379'),
         ...connectionFlags,
       ],
-      argumentProblem: atMost(0),
+      argumentProblem: maximumArguments(0),
       run: async (invocation) => (await import('./run.ts')).runJob(invocation),
     },
     {
       name: 'list',
       summary: 'Shows the periods that can be restored',
       flags: [...readFlags, formatFlag],
-      argumentProblem: atMost(0),
+      argumentProblem: maximumArguments(0),
       run: async (invocation) => (await import('./list.ts')).list(invocation),
     },
     {
@@ -85,12 +88,12 @@ const root: Command = {
       examples: "quorate backup log 'ids/\\xff\\x00' --from=/var/backups/etcd --deletes --since='1h ago'",
       flags: [
         ...readFlags,
-        text('since', 'shows only changes since this time, in the format of "restore --time"'),
-        { name: 'deletes', kind: 'bool', meaning: 'shows only deletes' },
-        { name: 'keys', kind: 'bool', meaning: 'shows each key, not one line for each revision' },
+        flag('since', 'string', 'shows only changes since this time, in the format of "restore --time"'),
+        flag('deletes', 'bool', 'shows only deletes'),
+        flag('keys', 'bool', 'shows each key, not one line for each revision'),
         formatFlag,
       ],
-      argumentProblem: atMost(1),
+      argumentProblem: maximumArguments(1),
       run: async (invocation) => (await import('./log.ts')).log(invocation),
     },
     {
@@ -99,7 +102,7 @@ const root: Command = {
       summary: 'Writes keys as they were at a given moment, in a format for "quorate ctl import"',
       examples: 'quorate backup export config/ --from=/var/backups/etcd --time="10m ago" | quorate ctl import',
       flags: [...readFlags, ...momentFlags, ...exportFlags, tempFlag],
-      argumentProblem: atMost(1),
+      argumentProblem: maximumArguments(1),
       run: async (invocation) => (await import('./export.ts')).exportKeys(invocation),
     },
     {
@@ -109,41 +112,36 @@ const root: Command = {
       flags: [
         ...readFlags,
         ...momentFlags,
-        text(
+        flag(
           'snapshot',
+          'string',
           'the snapshot to start from; for each further member, pass the name that the restore of the first member printed',
         ),
-        text('data-dir', 'the new data directory', { isRequired: true }),
+        flag('data-dir', 'string', 'the new data directory', { isRequired: true }),
         ...newMemberFlags,
-        {
-          name: 'bump-revision',
-          kind: 'uint',
-          meaning:
-            'adds this number to the revision and compacts the history; if you omit the flag, the number is at least a billion; an explicit 0 keeps the revision and the history',
-        },
+        flag(
+          'bump-revision',
+          'uint',
+          'adds this number to the revision and compacts the history; if you omit the flag, the number is at least a billion; an explicit 0 keeps the revision and the history',
+        ),
         formatFlag,
       ],
-      argumentProblem: atMost(0),
+      argumentProblem: maximumArguments(0),
       run: async (invocation) => (await import('./restore.ts')).restore(invocation),
     },
     {
       name: 'verify',
       summary:
         'Restores into a temporary file, and compares the hash of its keys with a hash that the cluster has reported',
-      flags: [
-        ...readFlags,
-        { name: 'all', kind: 'bool', meaning: 'checks all snapshots, not only the newest' },
-        tempFlag,
-        formatFlag,
-      ],
-      argumentProblem: atMost(0),
+      flags: [...readFlags, flag('all', 'bool', 'checks all snapshots, not only the newest'), tempFlag, formatFlag],
+      argumentProblem: maximumArguments(0),
       run: async (invocation) => (await import('./verify.ts')).verifyBackup(invocation),
     },
     {
       name: 'keygen',
       usage: '<file>',
       summary: 'Writes a new secret key to a file, and prints its public key',
-      argumentProblem: (args) => (args.length === 1 ? undefined : `accepts 1 arg(s), received ${args.length}`),
+      argumentProblem: exactArguments(1),
       run: async (invocation) => (await import('./keys.ts')).keygen(invocation),
     },
     helpCommand(),

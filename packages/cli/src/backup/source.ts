@@ -60,7 +60,6 @@ export function withSource({ program, flags }: Invocation, work: (source: Source
 export const timelineOf = (flags: FlagValues): string | undefined =>
   flags.isSet('timeline') ? flags.text('timeline').replace(/\/$/, '') : undefined;
 
-/** Reads the moment from the flags. */
 export function momentOf({ flags }: Invocation, source: Source): Moment {
   const timeline = timelineOf(flags);
   if (flags.isSet('revision') && flags.isSet('time')) throw badArguments('give --revision or --time, not both');

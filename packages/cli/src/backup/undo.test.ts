@@ -4,10 +4,10 @@ import { type TestContext, test } from 'node:test';
 import { services } from '@quorate/api';
 import { startBackup } from '@quorate/backup';
 import { scratchDir } from '@quorate/harness';
-import { startQuorate } from 'quorate';
 import { runProgram } from '../command-line/testing/run-program.ts';
 import { wordOf } from '../command-line/words.ts';
 import { runCtl } from '../ctl/main.ts';
+import { startInMemory } from '../testing/servers.ts';
 import { runBackup } from './main.ts';
 
 const { LeaseGrant, LeaseRevoke } = services.Lease.methods;
@@ -16,8 +16,7 @@ const generatedId = 0x694d_9b6e_51c2_7a04n;
 
 /** Starts a member. Members with the same token have the same cluster id. */
 async function startCluster(t: TestContext, token = 'one') {
-  const member = await startQuorate({ inMemory: true, flags: { 'initial-cluster-token': token } });
-  t.after(() => member.stop());
+  const member = await startInMemory(t, { flags: { 'initial-cluster-token': token } });
   const client = member.client();
   const env = { ETCDCTL_ENDPOINTS: member.clientUrls.join() };
   return {

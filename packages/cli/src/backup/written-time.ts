@@ -40,10 +40,7 @@ const datePatterns = [
 
 const half = String.raw` ?(?<half>[ap])\.?m\b\.?`;
 const fraction = String.raw`(?:[.,](?<fraction>\d+))?`;
-/**
- * Each pattern matches the time of day at the start of a text. Names of files have it with hyphens or without
- * separators.
- */
+/** Each pattern matches the time of day at the start of a text. File names have hyphens or no separators in it. */
 const clockPatterns = [
   String.raw`(?<hour>\d\d?)([:.h])(?<minute>\d\d)(?:\2(?<second>\d\d)${fraction})?(?:${half})?`,
   String.raw`(?<hour>\d\d?)${half}`,

@@ -38,7 +38,6 @@ export interface CommandTree {
   readonly help: HelpStyle;
 }
 
-/** Settings for the help of a program. */
 export interface HelpStyle {
   /** The flags of the root are listed by a command of their own, not in every help text. */
   readonly hidesRootFlags: boolean;
@@ -48,7 +47,6 @@ export interface HelpStyle {
   readonly repeatsErrors?: boolean;
 }
 
-/** A command with its subcommands. */
 export interface Command {
   readonly name: string;
   /** What follows the name in the first line of the help, for example `<key> [range_end]`. */
@@ -60,10 +58,7 @@ export interface Command {
   readonly examples?: string;
   /** The heading above the command in the help of its parent. */
   readonly group?: string;
-  /**
-   * Only older versions of etcd's tool have the command. It does not make the abbreviation of another command
-   * ambiguous.
-   */
+  /** Only older versions of etcd's tool have the command. It makes no abbreviation of another command ambiguous. */
   readonly isLegacy?: boolean;
   readonly flags?: readonly Flag[];
   /** These flags belong to the subcommands too. */
@@ -75,8 +70,24 @@ export interface Command {
   readonly argumentProblem?: (args: readonly string[], path: string) => string | undefined;
   /** Replaces the exit code 1 of errors, for a command that reports a difference with that code. */
   readonly failureCode?: number;
-  readonly run?: (invocation: Invocation) => void | Promise<void>;
+  readonly run?: Run;
 }
+
+export type Run = (invocation: Invocation) => void | Promise<void>;
+
+/** Returns the functions of a module by name. Only a command that runs loads its module. */
+export function lazyModule<Module>(load: () => Promise<Module>) {
+  type RunName = { [Name in keyof Module]: Module[Name] extends Run ? Name : never }[keyof Module];
+  return (name: RunName): Run =>
+    async (invocation) =>
+      ((await load())[name] as Run)(invocation);
+}
+
+export const exactArguments = (count: number) => (args: readonly string[]) =>
+  args.length === count ? undefined : `accepts ${count} arg(s), received ${args.length}`;
+
+export const maximumArguments = (count: number) => (args: readonly string[]) =>
+  args.length <= count ? undefined : `accepts at most ${count} arg(s), received ${args.length}`;
 
 /** The command fails: the program prints `Error: ` and the message, and ends with this code. */
 export class ExitError extends Error {

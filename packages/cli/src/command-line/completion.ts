@@ -5,10 +5,7 @@ import { helpFlag, isValueOptional, longFlag, shortFlag } from './read-flags.ts'
 
 const shells = ['bash', 'zsh', 'fish', 'powershell'] as const;
 
-/**
- * The command `completion`, which prints a script for a shell. The script asks the hidden command `__complete` for
- * proposals.
- */
+/** Prints a completion script for a shell. The script asks the hidden command `__complete` for proposals. */
 export function completionCommand(group?: string): Command {
   return {
     name: 'completion',

@@ -18,10 +18,7 @@ export interface FoundCommand {
   readonly isRoot: boolean;
 }
 
-/**
- * Finds the command like the library cobra: names may be shortened as long as they are unique, and flags may stand
- * before them.
- */
+/** Finds the command as the library cobra does: a unique prefix is enough for a name, and flags may come first. */
 export function findCommand(root: Command, program: string, args: readonly string[]): FoundCommand {
   const rootFlags = root.sharedFlags ?? [];
   let command = root;

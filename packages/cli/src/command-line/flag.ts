@@ -14,6 +14,10 @@ export interface Flag {
   readonly isRequired?: boolean;
 }
 
+export function flag(name: string, kind: Flag['kind'], meaning: string, more?: Partial<Flag>): Flag {
+  return { name, kind, meaning, ...more };
+}
+
 /** The default of a flag as text, also if its definition has none. */
 export function defaultOf({ kind, default: text }: Flag): string {
   if (text !== undefined) return text;
@@ -104,13 +108,6 @@ export class FlagValues {
 
   durationMs(name: string): number {
     return parseDurationMs(this.text(name)) ?? 0;
-  }
-
-  /** Returns the text in the form that all texts with the same meaning have: `true` for `1`, and `16` for `0x10`. */
-  canonical(name: string): string {
-    const kind = this.flags.get(name)?.kind;
-    if (kind === 'bool') return String(this.isOn(name));
-    return kind === 'int' || kind === 'uint' || kind === 'uint32' ? String(this.integer(name)) : this.text(name);
   }
 
   /** Returns the value as Go prints it. */

@@ -4,9 +4,7 @@ import type { Flag } from './flag.ts';
 import { helpText, usageText } from './help.ts';
 import { FlagError, readFlags } from './read-flags.ts';
 
-/**
- * Runs a command line and returns the exit code. Its messages are those that etcd's tools have from the library cobra.
- */
+/** Runs a command line and returns the exit code. The messages are those of the library cobra, which etcd uses. */
 export async function runCommand(tree: CommandTree, args: readonly string[], program: Program): Promise<number> {
   if (args[0] === '__complete') {
     const { proposals } = await import('./completion.ts');

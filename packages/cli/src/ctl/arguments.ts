@@ -1,8 +1,14 @@
-import { ExitError, exitCodes } from '../command-line/command.ts';
+import { ExitError, exitCodes, type Invocation } from '../command-line/command.ts';
 
-/** Fails because of wrong arguments. */
 export function badArguments(message: string): ExitError {
   return new ExitError(exitCodes.badArguments, message);
+}
+
+/** Returns the only argument. @param problem is the message for any other number of arguments */
+export function onlyArgument({ args }: Invocation, problem: string): string {
+  const [first] = args;
+  if (first === undefined || args.length > 1) throw badArguments(problem);
+  return first;
 }
 
 const limits = { uint: [0n, 2n ** 64n - 1n], int: [-(2n ** 63n), 2n ** 63n - 1n] } as const;
@@ -20,7 +26,6 @@ export function parseInteger(text: string, base: 10 | 16, kind: keyof typeof lim
   return value < min || value > max ? fail('value out of range') : value;
 }
 
-/** Reads the id of a lease. */
 export function leaseId(text: string, what = 'lease ID arg'): bigint {
   const id = parseInteger(text, 16, 'int');
   if (typeof id === 'string') throw badArguments(`bad ${what} (${id}), expecting ID in Hex`);

@@ -1,12 +1,12 @@
 import assert from 'node:assert/strict';
-import { once } from 'node:events';
 import { existsSync, readFileSync, readlinkSync, statSync, symlinkSync, writeFileSync } from 'node:fs';
-import { type AddressInfo, connect, createServer } from 'node:net';
+import { connect, createServer } from 'node:net';
 import { join } from 'node:path';
 import { after, before, test } from 'node:test';
 import { scratchDir } from '@quorate/harness';
 import { startQuorate } from 'quorate';
 import { type Outcome, type ProgramOptions, runProgram } from '../command-line/testing/run-program.ts';
+import { listenOnLoopback, startInMemory } from '../testing/servers.ts';
 import { runCtl } from './main.ts';
 
 let member: Awaited<ReturnType<typeof startQuorate>>;
@@ -150,8 +150,7 @@ test('import tells how many keys it has written before a mistake, and names a mi
 });
 
 test('copy keeps to the limits of the destination', async (t) => {
-  const strict = await startQuorate({ inMemory: true, flags: { 'max-txn-ops': 100, 'max-request-bytes': 30_000 } });
-  t.after(() => strict.stop());
+  const strict = await startInMemory(t, { flags: { 'max-txn-ops': 100, 'max-request-bytes': 30_000 } });
   await output(['import'], { input: manyKeys('limits/', 150, 'x'.repeat(7_000)) });
   const destination = `--dest-endpoints=${strict.clientUrls[0]}`;
   assert.equal(await output(['copy', 'limits/', destination]), 'created: 150, changed: 0, unchanged: 0\n');
@@ -178,8 +177,7 @@ test('an export to a link replaces its target, and only when it is complete', as
 });
 
 test('make-mirror signs in with a password file, and shows its progress', async (t) => {
-  const other = await startQuorate({ inMemory: true });
-  t.after(() => other.stop());
+  const other = await startInMemory(t);
   const destination = other.clientUrls[0] ?? '';
   for (const line of ['user add root:secret', 'user grant-role root root', 'auth enable'])
     assert.equal((await ctlAt(destination, line.split(' '))).code, 0);
@@ -282,9 +280,7 @@ for (const key of ['existing', 'missing']) {
         if (requests < 2) server.write(chunk);
       });
     });
-    t.after(() => proxy.close());
-    await once(proxy.listen(0, '127.0.0.1'), 'listening');
-    const { port } = proxy.address() as AddressInfo;
+    const port = await listenOnLoopback(t, proxy);
     const outcome = await ctlAt(`127.0.0.1:${port}`, ['history', key, '--command-timeout=1s']);
     assert.deepEqual(outcome, { code: 1, stdout: '', stderr: 'Error: context deadline exceeded\n' });
   });

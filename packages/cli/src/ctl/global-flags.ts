@@ -1,60 +1,37 @@
-import type { Flag } from '../command-line/flag.ts';
+import { type Flag, flag } from '../command-line/flag.ts';
 import { formatFlag } from '../command-line/output.ts';
 
 /** The flags of all commands of `etcdctl`. */
 export const globalFlags: readonly Flag[] = [
-  { name: 'endpoints', kind: 'strings', default: '127.0.0.1:2379', meaning: 'the client addresses of the members' },
-  { name: 'debug', kind: 'bool', meaning: 'shows the settings and the calls on stderr' },
+  flag('endpoints', 'strings', 'the client addresses of the members', { default: '127.0.0.1:2379' }),
+  flag('debug', 'bool', 'shows the settings and the calls on stderr'),
   formatFlag,
-  { name: 'hex', kind: 'bool', meaning: 'prints keys, values and ids in hexadecimal form' },
-  { name: 'dial-timeout', kind: 'duration', default: '2s', meaning: 'how long an attempt to connect may take' },
-  { name: 'command-timeout', kind: 'duration', default: '5s', meaning: 'how long a short command may take' },
-  {
-    name: 'keepalive-time',
-    kind: 'duration',
-    default: '2s',
-    meaning: 'the time after which an idle connection is checked',
-  },
-  {
-    name: 'keepalive-timeout',
-    kind: 'duration',
+  flag('hex', 'bool', 'prints keys, values and ids in hexadecimal form'),
+  flag('dial-timeout', 'duration', 'how long an attempt to connect may take', { default: '2s' }),
+  flag('command-timeout', 'duration', 'how long a short command may take', { default: '5s' }),
+  flag('keepalive-time', 'duration', 'the time after which an idle connection is checked', { default: '2s' }),
+  flag('keepalive-timeout', 'duration', 'how long "snapshot save" waits for the response to a keepalive check', {
     default: '6s',
-    meaning: 'how long "snapshot save" waits for the response to a keepalive check',
-  },
-  { name: 'max-request-bytes', kind: 'int', meaning: 'the largest request to send; 0 means 2 MiB' },
-  { name: 'max-recv-bytes', kind: 'int', meaning: 'the largest response to accept; 0 means 2 GiB' },
-  {
-    name: 'insecure-transport',
-    kind: 'bool',
+  }),
+  flag('max-request-bytes', 'int', 'the largest request to send; 0 means 2 MiB'),
+  flag('max-recv-bytes', 'int', 'the largest response to accept; 0 means 2 GiB'),
+  flag(
+    'insecure-transport',
+    'bool',
+    'connects without TLS, unless an endpoint begins with https or a certificate is given',
+    { default: 'true' },
+  ),
+  flag('insecure-discovery', 'bool', 'also accepts endpoints from SRV records that do not use TLS', {
     default: 'true',
-    meaning: 'connects without TLS, unless an endpoint begins with https or a certificate is given',
-  },
-  {
-    name: 'insecure-discovery',
-    kind: 'bool',
-    default: 'true',
-    meaning: 'also accepts endpoints from SRV records that do not use TLS',
-  },
-  { name: 'insecure-skip-tls-verify', kind: 'bool', meaning: 'accepts any certificate of the servers, for tests' },
-  { name: 'cert', kind: 'string', meaning: 'the file with the certificate of this client' },
-  { name: 'key', kind: 'string', meaning: 'the file with the key of this client' },
-  {
-    name: 'cacert',
-    kind: 'string',
-    meaning: 'the file with the CA certificates that verify the servers',
-  },
-  { name: 'auth-jwt-token', kind: 'string', meaning: 'a token, used instead of a user and a password' },
-  {
-    name: 'user',
-    kind: 'string',
-    meaning: 'name[:password] of the user; if the password is missing, the program asks for it',
-  },
-  {
-    name: 'password',
-    kind: 'string',
-    meaning: 'the password of the user; other users of the machine can see it in the process list',
-  },
-  { name: 'password-file', kind: 'string', meaning: 'the file with the password of the user' },
-  { name: 'discovery-srv', short: 'd', kind: 'string', meaning: 'the domain whose SRV records name the endpoints' },
-  { name: 'discovery-srv-name', kind: 'string', meaning: 'the suffix of the service in the SRV records' },
+  }),
+  flag('insecure-skip-tls-verify', 'bool', 'accepts any certificate of the servers, for tests'),
+  flag('cert', 'string', 'the file with the certificate of this client'),
+  flag('key', 'string', 'the file with the key of this client'),
+  flag('cacert', 'string', 'the file with the CA certificates that verify the servers'),
+  flag('auth-jwt-token', 'string', 'a token, used instead of a user and a password'),
+  flag('user', 'string', 'name[:password] of the user; if the password is missing, the program asks for it'),
+  flag('password', 'string', 'the password of the user; other users of the machine can see it in the process list'),
+  flag('password-file', 'string', 'the file with the password of the user'),
+  flag('discovery-srv', 'string', 'the domain whose SRV records name the endpoints', { short: 'd' }),
+  flag('discovery-srv-name', 'string', 'the suffix of the service in the SRV records'),
 ];

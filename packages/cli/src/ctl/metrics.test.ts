@@ -1,8 +1,7 @@
 import assert from 'node:assert/strict';
-import { once } from 'node:events';
 import { createServer } from 'node:http';
-import type { AddressInfo } from 'node:net';
 import { test } from 'node:test';
+import { listenOnLoopback } from '../testing/servers.ts';
 import { connectedMembers } from './metrics.ts';
 
 test('the metrics name the connected members, and other responses name none', async (t) => {
@@ -15,10 +14,8 @@ test('the metrics name the connected members, and other responses name none', as
   const server = createServer((_, response) =>
     bodies.length > 0 ? response.end(bodies.shift()) : response.write(metrics),
   );
-  t.after(() => server.close());
-  await once(server.listen(0, '127.0.0.1'), 'listening');
-  const read = (timeoutMs = 20_000) =>
-    connectedMembers(`127.0.0.1:${(server.address() as AddressInfo).port}`, undefined, timeoutMs);
+  const port = await listenOnLoopback(t, server);
+  const read = (timeoutMs = 20_000) => connectedMembers(`127.0.0.1:${port}`, undefined, timeoutMs);
   assert.deepEqual(await read(), new Set([0xan, 0xbn]));
   assert.equal(await read(), undefined, 'no metrics');
   assert.equal(await read(), undefined, 'too long');

@@ -4,15 +4,14 @@ import { type TestContext, test } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { programOnPath, skipWithout } from '@quorate/harness';
-import { startQuorate } from 'quorate';
+import { startInMemory } from '../testing/servers.ts';
 
 const launcher = fileURLToPath(new URL('../../bin/quorate', import.meta.url));
 const skip = process.platform !== 'linux';
 
 /** Runs a shell script with a new member, and with the command in `$QUORATE`. @returns what it prints */
 async function runScript(t: TestContext, script: string): Promise<string> {
-  const member = await startQuorate({ inMemory: true });
-  t.after(() => member.stop());
+  const member = await startInMemory(t);
   const env = { ...process.env, ETCDCTL_ENDPOINTS: member.clientUrls[0], QUORATE: launcher, SHELL: '/bin/sh' };
   return (await promisify(execFile)('sh', ['-c', script], { env })).stdout;
 }

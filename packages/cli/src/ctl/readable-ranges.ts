@@ -40,9 +40,7 @@ export function within(ranges: readonly KeyRange[], bounds: KeyRange): KeyRange[
     .filter(({ key, rangeEnd }) => isBefore(key, rangeEnd));
 }
 
-/**
- * etcd has no call that tells who the caller is. The name comes from the credentials, a JWT or the client certificate.
- */
+/** etcd has no call that names the caller. The name comes from the credentials, a JWT or the client certificate. */
 function userOf({ settings, flags }: Session): string | undefined {
   const { credentials } = settings.options;
   if (credentials !== undefined && 'user' in credentials) return credentials.user;

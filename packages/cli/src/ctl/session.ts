@@ -19,7 +19,6 @@ import { globalFlags } from './global-flags.ts';
 import { writeLog } from './log.ts';
 import { permissionHint } from './permission-hint.ts';
 
-/** Options of a call. */
 export interface SessionCallOptions {
   /** The default is that of the flag `--command-timeout`. */
   readonly timeoutMs?: number;
@@ -48,7 +47,6 @@ export class Session {
   private readonly clients: Client[] = [];
   private first: Client | undefined;
 
-  /** @param settings those of the endpoints and the user */
   constructor({ program, flags }: Invocation, settings: ConnectionSettings) {
     this.program = program;
     this.flags = flags;
@@ -179,12 +177,8 @@ const readMethods: ReadonlySet<string> = new Set(
 );
 
 /** Runs a command that talks to the cluster, and closes its connections. */
-export async function withSession(
-  invocation: Invocation,
-  run: (session: Session) => Promise<void>,
-  shared = globalFlags,
-): Promise<void> {
-  addEnvironment(invocation, shared);
+export async function withSession(invocation: Invocation, run: (session: Session) => Promise<void>): Promise<void> {
+  addEnvironment(invocation, globalFlags);
   const session = new Session(invocation, await connectionSettings(invocation));
   try {
     await run(session);

@@ -4,21 +4,19 @@ import { createHash } from 'node:crypto';
 import { once } from 'node:events';
 import { readdirSync, readFileSync } from 'node:fs';
 import { createServer, type ServerHttp2Stream } from 'node:http2';
-import type { AddressInfo } from 'node:net';
 import { dirname, join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { etcdserverpb } from '@quorate/api';
-import { scratchDir } from '@quorate/harness';
 import { runProgram } from '../command-line/testing/run-program.ts';
+import { listenOnLoopback } from '../testing/servers.ts';
 import { utl } from '../utl/testing/run-utl.ts';
-import { createSnapshot } from '../utl/testing/sample-store.ts';
+import { sampleSnapshot } from '../utl/testing/sample-store.ts';
 import { runCtl } from './main.ts';
 
 const ctl = (...args: string[]) => runProgram((program) => runCtl('etcdctl', args, program));
 
 async function sample() {
-  const file = join(scratchDir('utl'), 'a.db');
-  await createSnapshot(file);
+  const { snapshot: file } = await sampleSnapshot();
   const content = readFileSync(file);
   const assertUnchanged = () => {
     assert.deepEqual(readdirSync(dirname(file)), ['a.db']);
@@ -35,9 +33,7 @@ async function serve(t: TestContext, onSnapshot: Handler, onProbe: Handler = () 
     stream.on('error', () => {}).resume();
     (headers[':path']?.endsWith('/Snapshot') ? onSnapshot : onProbe)(stream);
   });
-  await once(server.listen(0, '127.0.0.1'), 'listening');
-  t.after(() => server.close());
-  return `--endpoints=127.0.0.1:${(server.address() as AddressInfo).port}`;
+  return `--endpoints=127.0.0.1:${await listenOnLoopback(t, server)}`;
 }
 
 /** Sends one message, which is empty without a blob. The stream ends unless bytes remain. */

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { closeSync, existsSync, openSync, readFileSync, readSync, writeFileSync } from 'node:fs';
-import { type AddressInfo, createServer } from 'node:net';
+import { createServer } from 'node:net';
 import { join } from 'node:path';
 import { Writable } from 'node:stream';
 import { after, test } from 'node:test';
@@ -11,6 +11,7 @@ import { connect } from '@quorate/client';
 import { scratchDir } from '@quorate/harness';
 import { startQuorate } from 'quorate';
 import { type ProgramOptions, runProgram } from '../command-line/testing/run-program.ts';
+import { listenOnLoopback } from '../testing/servers.ts';
 import { runCtl } from './main.ts';
 
 const member = await startQuorate({ inMemory: true });
@@ -129,11 +130,9 @@ test('an interrupted import tells exactly what it has written', { skip }, async 
 });
 
 test('an interrupted export leaves the earlier file and no partial one', { skip }, async (t) => {
-  const silent = createServer((socket) => socket.on('error', () => {}).resume()).listen(0, '127.0.0.1');
-  t.after(() => silent.close());
-  await once(silent, 'listening');
+  const silent = createServer((socket) => socket.on('error', () => {}).resume());
   writeFileSync(file, 'earlier');
-  const line = `ctl export -o FILE --endpoints=127.0.0.1:${(silent.address() as AddressInfo).port}`;
+  const line = `ctl export -o FILE --endpoints=127.0.0.1:${await listenOnLoopback(t, silent)}`;
   const child = spawn(process.execPath, [bundle, ...words(line)]);
   await once(silent, 'connection');
   assert.ok(existsSync(`${file}.part`));
@@ -163,14 +162,8 @@ test('a terminal shows only the changed lines of a long value', async () => {
 
 test('ls starts from the ranges that the roles of the user allow', async (t) => {
   await ctl('import', { input: 'app: {a: [1, 2], b: [1, 2], c: [1]}\nzz: 1' });
-  for (const line of [
-    'user add root:r',
-    'user grant-role root root',
-    'user add ann:a',
-    'role add web',
-    'user grant-role ann web',
-  ])
-    await ctl(line);
+  for (const line of ['user add root:r', 'user grant-role root root']) await ctl(line);
+  for (const line of ['user add ann:a', 'role add web', 'user grant-role ann web']) await ctl(line);
   for (const range of [
     'read app/a/ --prefix',
     'read app/a/0',

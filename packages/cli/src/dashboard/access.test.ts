@@ -11,9 +11,6 @@ test('only the own page may use the connection to the cluster', () => {
     assert.equal(refusal({ headers }), undefined, JSON.stringify(headers));
   }
   assert.match(refusal({ headers: { host: 'evil.example:2390' } }) ?? '', /is not this computer/);
-  assert.match(
-    refusal({ headers: { host: 'localhost:2390', origin: 'http://evil.example' } }) ?? '',
-    /other web pages/,
-  );
-  assert.match(refusal({ headers: { host: 'localhost:2390', origin: 'null' } }) ?? '', /other web pages/);
+  for (const origin of ['http://evil.example', 'null'])
+    assert.match(refusal({ headers: { host: 'localhost:2390', origin } }) ?? '', /other web pages/, origin);
 });

@@ -1,15 +1,11 @@
 import assert from 'node:assert/strict';
-import { createServer, type RequestListener, type Server } from 'node:http';
-import type { AddressInfo } from 'node:net';
+import { createServer, type RequestListener } from 'node:http';
 import { type TestContext, test } from 'node:test';
+import { listenOnLoopback } from '../testing/servers.ts';
 import { Forwarder, isForwarded } from './forwarder.ts';
 
 async function listen(t: TestContext, listener: RequestListener): Promise<URL> {
-  const server: Server = createServer(listener);
-  await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
-  t.after(() => server.closeAllConnections());
-  t.after(() => server.close());
-  return new URL(`http://127.0.0.1:${(server.address() as AddressInfo).port}`);
+  return new URL(`http://127.0.0.1:${await listenOnLoopback(t, createServer(listener))}`);
 }
 
 /** Returns a server that forwards to these endpoints. */
@@ -37,11 +33,8 @@ test('a request goes to the first endpoint that can be reached, and streams come
 });
 
 test('the page can choose the endpoint', async (t) => {
-  const answering =
-    (text: string): RequestListener =>
-    (_, response) =>
-      response.end(text);
-  const [first, second] = [await listen(t, answering('first')), await listen(t, answering('second'))];
+  const answering = (text: string) => listen(t, (_, response) => response.end(text));
+  const [first, second] = [await answering('first'), await answering('second')];
   const url = await front(t, first, second);
   const answer = async (path: string) => (await fetch(new URL(path, url))).text();
   assert.deepEqual(

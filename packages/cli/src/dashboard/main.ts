@@ -2,8 +2,15 @@ import { readFileSync } from 'node:fs';
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';
 import { endpointAddress, endpointProblem, printable } from '@quorate/text-formats';
 import { type Dashboard, dashboardRedirect, isDashboardPath, loadDashboard } from 'quorate/parts';
-import { type CommandTree, ExitError, exitCodes, type Invocation, type Program } from '../command-line/command.ts';
-import type { FlagValues } from '../command-line/flag.ts';
+import {
+  type CommandTree,
+  ExitError,
+  exactArguments,
+  exitCodes,
+  type Invocation,
+  type Program,
+} from '../command-line/command.ts';
+import { type FlagValues, flag } from '../command-line/flag.ts';
 import { listen } from '../command-line/listen.ts';
 import { runCommand } from '../command-line/run-command.ts';
 import { refusal } from './access.ts';
@@ -17,19 +24,14 @@ export const tree: CommandTree = {
     name: 'dashboard',
     summary: 'Serves the web dashboard for an etcd or Quorate cluster, until you stop the command',
     flags: [
-      { name: 'endpoints', kind: 'strings', default: '127.0.0.1:2379', meaning: 'the client addresses of the members' },
-      {
-        name: 'listen-addr',
-        kind: 'string',
-        default: '127.0.0.1:2390',
-        meaning: 'the address at which the page is served',
-      },
-      { name: 'cert', kind: 'string', meaning: 'the file with the client certificate for connections to the members' },
-      { name: 'key', kind: 'string', meaning: 'the file with the key of that client certificate' },
-      { name: 'cacert', kind: 'string', meaning: 'the file with the CA certificates that verify the members' },
-      { name: 'insecure-skip-tls-verify', kind: 'bool', meaning: 'accepts any certificate of the members, for tests' },
+      flag('endpoints', 'strings', 'the client addresses of the members', { default: '127.0.0.1:2379' }),
+      flag('listen-addr', 'string', 'the address at which the page is served', { default: '127.0.0.1:2390' }),
+      flag('cert', 'string', 'the file with the client certificate for connections to the members'),
+      flag('key', 'string', 'the file with the key of that client certificate'),
+      flag('cacert', 'string', 'the file with the CA certificates that verify the members'),
+      flag('insecure-skip-tls-verify', 'bool', 'accepts any certificate of the members, for tests'),
     ],
-    argumentProblem: (args) => (args.length === 0 ? undefined : `accepts 0 arg(s), received ${args.length}`),
+    argumentProblem: exactArguments(0),
     run: serve,
   },
 };

@@ -4,16 +4,10 @@ import type { DiscoveredServer } from '../discover-servers.ts';
 /** The gateway forwards connections to this server. */
 export type Endpoint = DiscoveredServer;
 
-/**
- * If some servers have a weight, one in this many connections goes to a server without one. RFC 2782 asks for a very
- * small chance.
- */
+/** If some servers have a weight, one in this many connections goes to a server without a weight (RFC 2782). */
 const unweightedOneIn = 100;
 
-/**
- * Chooses the server of each connection. It uses reachable servers with the best priority, by their weight, or in turn
- * if they have none.
- */
+/** Chooses among the reachable servers with the best priority: by weight, or in turn if they have no weights. */
 export class EndpointPicker {
   readonly endpoints: readonly Endpoint[];
   private readonly random: Random;

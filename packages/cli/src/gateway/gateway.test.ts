@@ -1,8 +1,11 @@
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
-import { type AddressInfo, connect, createServer, type Server } from 'node:net';
+import { connect, createServer, type Server } from 'node:net';
+import { text } from 'node:stream/consumers';
 import { type TestContext, test } from 'node:test';
 import { type LogFields, SeededRandom, silentLogger } from '@quorate/base';
+import { waitUntil } from '@quorate/harness';
+import { listenOnLoopback } from '../testing/servers.ts';
 import { type Endpoint, EndpointPicker } from './endpoint-picker.ts';
 import { findEndpoints, refuseSelfForwarding } from './endpoints.ts';
 import { type GatewayConfig, readGatewayFlags } from './gateway-flags.ts';
@@ -24,18 +27,16 @@ async function serve(t: TestContext, name: string, port = 0): Promise<{ server: 
     socket.write(`${name} `);
     socket.pipe(socket);
   });
-  server.listen(port, '127.0.0.1');
-  await once(server, 'listening');
-  t.after(() => server.close());
-  return { server, port: (server.address() as AddressInfo).port };
+  return { server, port: await listenOnLoopback(t, server, port) };
 }
 
-async function exchange(port: number, text: string): Promise<string> {
-  const socket = connect(port, '127.0.0.1');
-  socket.end(text);
-  const chunks: Buffer[] = [];
-  for await (const chunk of socket) chunks.push(chunk);
-  return Buffer.concat(chunks).toString();
+const exchange = (port: number, message: string): Promise<string> => text(connect(port, '127.0.0.1').end(message));
+
+/** Returns the port of a server that has stopped. */
+async function stoppedPort(t: TestContext): Promise<number> {
+  const { server, port } = await serve(t, 'gone');
+  await once(server.close(), 'close');
+  return port;
 }
 
 test('without weights the reachable servers with the best priority are used in turn', () => {
@@ -63,37 +64,25 @@ test('connections are distributed by weight, and servers without a weight get a 
 
 test('bytes are forwarded in both directions, and an unreachable server is skipped until it is back', async (t) => {
   const running = await serve(t, 'live');
-  const stopped = await serve(t, 'gone');
-  stopped.server.close();
-  await once(stopped.server, 'close');
+  const stopped = await stoppedPort(t);
   const lines: string[] = [];
-  let onLine = () => {};
-  const log = (message: string, fields?: LogFields) => {
-    lines.push(`${message} ${fields?.address}`);
-    onLine();
-  };
-  const picker = new EndpointPicker([at(stopped.port), at(running.port)], new SeededRandom(3));
+  const log = (message: string, fields?: LogFields) => lines.push(`${message} ${fields?.address}`);
+  const picker = new EndpointPicker([at(stopped), at(running.port)], new SeededRandom(3));
   const logger = { ...silentLogger, info: log, warn: log };
   const gateway = await startForwarder(logger, picker, { host: '127.0.0.1', port: 0, retryDelayMs: 20 });
   t.after(() => gateway.stop());
   assert.equal(await exchange(gateway.port, 'hello'), 'live hello');
-  assert.equal(lines[0], `deactivated endpoint 127.0.0.1:${stopped.port}`);
+  assert.equal(lines[0], `deactivated endpoint 127.0.0.1:${stopped}`);
   assert.equal(await exchange(gateway.port, 'again'), 'live again');
-  await serve(t, 'back', stopped.port);
-  while (!lines.includes(`activated 127.0.0.1:${stopped.port}`)) {
-    await new Promise<void>((resolve) => {
-      onLine = resolve;
-    });
-  }
+  await serve(t, 'back', stopped);
+  await waitUntil('the activation', 15_000, () => lines.includes(`activated 127.0.0.1:${stopped}`));
   const responses = [await exchange(gateway.port, 'x'), await exchange(gateway.port, 'x')];
   assert.deepEqual(responses.sort(), ['back x', 'live x']);
 });
 
 test('if no server is reachable, the client is disconnected', async (t) => {
-  const stopped = await serve(t, 'gone');
-  stopped.server.close();
-  await once(stopped.server, 'close');
-  const picker = new EndpointPicker([at(stopped.port)], new SeededRandom(4));
+  const stopped = await stoppedPort(t);
+  const picker = new EndpointPicker([at(stopped)], new SeededRandom(4));
   const gateway = await startForwarder(silentLogger, picker, { host: '127.0.0.1', port: 0, retryDelayMs: 60_000 });
   t.after(() => gateway.stop());
   const socket = connect(gateway.port, '127.0.0.1');

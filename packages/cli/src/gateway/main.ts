@@ -1,5 +1,6 @@
 import { NodeRandom } from '@quorate/base/node';
 import { createLogger } from '@quorate/telemetry/node';
+import type { Environment } from 'quorate/config';
 import { CommandUsageError } from '../command-flags.ts';
 import { describeError } from '../describe-error.ts';
 import { DiscoveryError } from '../discover-servers.ts';
@@ -8,8 +9,6 @@ import { EndpointPicker } from './endpoint-picker.ts';
 import { findEndpoints, GatewayError, refuseSelfForwarding, splitAddress } from './endpoints.ts';
 import { type GatewayConfig, readGatewayFlags } from './gateway-flags.ts';
 import { type Forwarder, startForwarder } from './tcp-forwarder.ts';
-
-type Environment = Readonly<Record<string, string | undefined>>;
 
 /** Runs `quorate gateway ...`, which forwards connections until a signal ends the process. */
 export async function gateway(args: readonly string[], environment: Environment): Promise<void> {

@@ -76,10 +76,7 @@ export async function startForwarder(
   };
 }
 
-/**
- * Forwards data in both directions, as fast as the receiver reads it. If one connection closes, the other one closes
- * too.
- */
+/** Forwards data in both directions with flow control. If one connection closes, the other connection closes too. */
 function pipeBothWays(a: Socket, b: Socket): void {
   for (const [from, to] of [
     [a, b],

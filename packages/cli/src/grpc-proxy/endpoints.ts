@@ -14,9 +14,7 @@ export async function findEndpoints(config: ProxyConfig, logger: Logger): Promis
   return found.length === 0 ? config.endpoints : found.map(({ host, port }) => `${host}:${port}`);
 }
 
-/**
- * Updates the endpoints from the member list at each `--endpoints-auto-sync-interval`. Returns undefined if that is 0.
- */
+/** Updates the endpoints from the member list at each interval. Returns undefined if the interval is 0. */
 export function syncEndpoints(
   clock: Clock,
   upstream: EndpointPool,

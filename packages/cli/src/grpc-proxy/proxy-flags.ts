@@ -1,8 +1,9 @@
 import { hostname } from 'node:os';
-import { endpointAddress, endpointProblem, parseDurationMs } from '@quorate/text-formats';
+import { endpointAddress, endpointProblem } from '@quorate/text-formats';
 import { noTls, type TlsSettings } from '@quorate/tls';
 import { readCommandLine, treeOf } from '../command-flags.ts';
-import type { Flag } from '../command-line/flag.ts';
+import { defaultOf, type Flag, type FlagValues, flag } from '../command-line/flag.ts';
+import type { DiscoveryOptions } from '../discover-servers.ts';
 
 interface ProxyFlag extends Flag {
   /** The reason why this flag must not be set. */
@@ -10,167 +11,70 @@ interface ProxyFlag extends Flag {
 }
 
 const flags: readonly ProxyFlag[] = [
-  { name: 'listen-addr', kind: 'string', default: '127.0.0.1:23790', meaning: 'Address to listen on, host:port' },
-  { name: 'endpoints', kind: 'strings', default: '127.0.0.1:2379', meaning: 'The servers behind the proxy' },
-  {
-    name: 'endpoints-auto-sync-interval',
-    kind: 'duration',
-    default: '0s',
-    meaning: 'How often the servers are looked up in the member list; 0 turns this off',
-  },
-  { name: 'discovery-srv', kind: 'string', default: '', meaning: 'Domain whose SRV records name the servers' },
-  {
-    name: 'discovery-srv-name',
-    kind: 'string',
-    default: '',
-    meaning: 'Suffix of the service names in the SRV records',
-  },
-  { name: 'insecure-discovery', kind: 'bool', default: 'false', meaning: 'Accepts SRV records of servers without TLS' },
-  {
-    name: 'metrics-addr',
-    kind: 'strings',
-    default: '',
-    meaning: 'Additional URLs that serve metrics and health checks',
-  },
-  {
-    name: 'advertise-client-url',
-    kind: 'string',
+  flag('listen-addr', 'string', 'Address to listen on, host:port', { default: '127.0.0.1:23790' }),
+  flag('endpoints', 'strings', 'The servers behind the proxy', { default: '127.0.0.1:2379' }),
+  flag(
+    'endpoints-auto-sync-interval',
+    'duration',
+    'How often the servers are looked up in the member list; 0 turns this off',
+  ),
+  flag('discovery-srv', 'string', 'Domain whose SRV records name the servers'),
+  flag('discovery-srv-name', 'string', 'Suffix of the service names in the SRV records'),
+  flag('insecure-discovery', 'bool', 'Accepts SRV records of servers without TLS'),
+  flag('metrics-addr', 'strings', 'Additional URLs that serve metrics and health checks'),
+  flag('advertise-client-url', 'string', 'Address at which clients reach the proxy, host:port', {
     default: '127.0.0.1:23790',
-    meaning: 'Address at which clients reach the proxy, host:port',
-  },
-  {
-    name: 'resolver-prefix',
-    kind: 'string',
-    default: '',
-    meaning: 'Key prefix under which the proxy registers its address',
-  },
-  {
-    name: 'resolver-ttl',
-    kind: 'int',
-    default: '0',
-    meaning: 'Seconds after which the registration of a stopped proxy expires',
-  },
-  { name: 'namespace', kind: 'string', default: '', meaning: 'Prefix that the proxy adds to all keys of its clients' },
-  {
-    name: 'data-dir',
-    kind: 'string',
-    default: 'default.proxy',
-    meaning: 'Directory for the certificate that --auto-tls generates',
-  },
-  { name: 'max-send-bytes', kind: 'int', default: '1572864', meaning: 'Largest request to the servers' },
-  { name: 'max-recv-bytes', kind: 'int', default: '2147483647', meaning: 'Largest response of the servers' },
-  {
-    name: 'max-concurrent-streams',
-    kind: 'uint32',
-    default: '4294967295',
-    meaning: 'Limit of streams for each client connection',
-  },
-  {
-    name: 'dial-keepalive-time',
-    kind: 'duration',
-    default: '0s',
-    meaning: 'Pings a server after this time without data from it; 0 sends no pings',
-  },
-  {
-    name: 'dial-keepalive-timeout',
-    kind: 'duration',
+  }),
+  flag('resolver-prefix', 'string', 'Key prefix under which the proxy registers its address'),
+  flag('resolver-ttl', 'int', 'Seconds after which the registration of a stopped proxy expires'),
+  flag('namespace', 'string', 'Prefix that the proxy adds to all keys of its clients'),
+  flag('data-dir', 'string', 'Directory for the certificate that --auto-tls generates', { default: 'default.proxy' }),
+  flag('max-send-bytes', 'int', 'Largest request to the servers', { default: '1572864' }),
+  flag('max-recv-bytes', 'int', 'Largest response of the servers', { default: '2147483647' }),
+  flag('max-concurrent-streams', 'uint32', 'Limit of streams for each client connection', { default: '4294967295' }),
+  flag('dial-keepalive-time', 'duration', 'Pings a server after this time without data from it; 0 sends no pings'),
+  flag('dial-keepalive-timeout', 'duration', 'How long the proxy waits for a server to answer a ping', {
     default: '20s',
-    meaning: 'How long the proxy waits for a server to answer a ping',
-  },
-  {
-    name: 'permit-without-stream',
-    kind: 'bool',
-    default: 'false',
-    meaning: 'Also pings servers while no call is active',
-  },
-  {
-    name: 'grpc-keepalive-min-time',
-    kind: 'duration',
-    default: '5s',
-    meaning: 'Disconnects clients that ping more often than this',
-  },
-  {
-    name: 'grpc-keepalive-interval',
-    kind: 'duration',
+  }),
+  flag('permit-without-stream', 'bool', 'Also pings servers while no call is active'),
+  flag('grpc-keepalive-min-time', 'duration', 'Disconnects clients that ping more often than this', { default: '5s' }),
+  flag('grpc-keepalive-interval', 'duration', 'Pings a client after this time without data from it', {
     default: '2h0m0s',
-    meaning: 'Pings a client after this time without data from it',
-  },
-  {
-    name: 'grpc-keepalive-timeout',
-    kind: 'duration',
+  }),
+  flag('grpc-keepalive-timeout', 'duration', 'How long the proxy waits for a client to answer a ping', {
     default: '20s',
-    meaning: 'How long the proxy waits for a client to answer a ping',
-  },
+  }),
+  flag(
+    'cert',
+    'string',
+    'Client certificate that the proxy sends to the servers; the certificate must have no common name',
+  ),
+  flag('key', 'string', 'Key of the certificate in --cert'),
+  flag('cacert', 'string', 'File with the CA certificates that verify the servers'),
+  flag('insecure-skip-tls-verify', 'bool', 'Accepts any certificate of the servers'),
+  flag('cert-file', 'string', 'Server certificate that the proxy sends to clients'),
+  flag('key-file', 'string', 'Key of the certificate in --cert-file'),
+  flag('trusted-ca-file', 'string', 'File with the CA certificates that verify the clients'),
+  flag('client-crl-file', 'string', 'Revoked certificates of clients'),
+  flag('auto-tls', 'bool', 'Generates a self-signed certificate for the clients'),
+  flag('self-signed-cert-validity', 'int', 'Years for which the certificate of --auto-tls is valid', { default: '1' }),
+  flag('listen-cipher-suites', 'strings', 'TLS 1.2 cipher suites for clients, named as in Go'),
+  flag('tls-min-version', 'string', 'Lowest TLS version for clients', { default: 'TLS1.2' }),
+  flag('tls-max-version', 'string', 'Highest TLS version for clients'),
+  flag('enable-pprof', 'bool', 'Serves profiles below /debug/pprof/'),
+  flag('debug', 'bool', 'Logs at the level debug'),
+  flag(
+    'experimental-serializable-ordering',
+    'bool',
+    'A read never returns an older revision than an earlier read, whichever server answers; reads do not use the cache',
+  ),
   {
-    name: 'cert',
-    kind: 'string',
-    default: '',
-    meaning: 'Client certificate that the proxy sends to the servers; the certificate must have no common name',
-  },
-  { name: 'key', kind: 'string', default: '', meaning: 'Key of the certificate in --cert' },
-  { name: 'cacert', kind: 'string', default: '', meaning: 'File with the CA certificates that verify the servers' },
-  {
-    name: 'insecure-skip-tls-verify',
-    kind: 'bool',
-    default: 'false',
-    meaning: 'Accepts any certificate of the servers',
-  },
-  { name: 'cert-file', kind: 'string', default: '', meaning: 'Server certificate that the proxy sends to clients' },
-  { name: 'key-file', kind: 'string', default: '', meaning: 'Key of the certificate in --cert-file' },
-  {
-    name: 'trusted-ca-file',
-    kind: 'string',
-    default: '',
-    meaning: 'File with the CA certificates that verify the clients',
-  },
-  { name: 'client-crl-file', kind: 'string', default: '', meaning: 'Revoked certificates of clients' },
-  {
-    name: 'auto-tls',
-    kind: 'bool',
-    default: 'false',
-    meaning: 'Generates a self-signed certificate for the clients',
-  },
-  {
-    name: 'self-signed-cert-validity',
-    kind: 'int',
-    default: '1',
-    meaning: 'Years for which the certificate of --auto-tls is valid',
-  },
-  {
-    name: 'listen-cipher-suites',
-    kind: 'strings',
-    default: '',
-    meaning: 'TLS 1.2 cipher suites for clients, named as in Go',
-  },
-  { name: 'tls-min-version', kind: 'string', default: 'TLS1.2', meaning: 'Lowest TLS version for clients' },
-  { name: 'tls-max-version', kind: 'string', default: '', meaning: 'Highest TLS version for clients' },
-  {
-    name: 'enable-pprof',
-    kind: 'bool',
-    default: 'false',
-    meaning: 'Serves profiles below /debug/pprof/',
-  },
-  { name: 'debug', kind: 'bool', default: 'false', meaning: 'Logs at the level debug' },
-  {
-    name: 'experimental-serializable-ordering',
-    kind: 'bool',
-    default: 'false',
-    meaning:
-      'A read never returns an older revision than an earlier read, whichever server answers; reads do not use the cache',
-  },
-  {
-    name: 'experimental-leasing-prefix',
-    kind: 'string',
-    default: '',
-    meaning: 'Key prefix of leases on keys',
+    ...flag('experimental-leasing-prefix', 'string', 'Key prefix of leases on keys'),
     refused:
       'etcd caches leased keys in the proxy, which is correct only if all writers use such a proxy. Quorate caches serializable reads without this flag',
   },
   {
-    name: 'experimental-enable-grpc-logging',
-    kind: 'bool',
-    default: 'false',
-    meaning: 'Logs every message',
+    ...flag('experimental-enable-grpc-logging', 'bool', 'Logs every message'),
     refused:
       'the flag would write keys, values and passwords to the log. To record who did what, start the members with --audit-log',
   },
@@ -183,15 +87,11 @@ export const tree = treeOf({
 });
 
 /** Times are in milliseconds. */
-export interface ProxyConfig {
+export interface ProxyConfig extends Omit<DiscoveryOptions, 'trustedCaFile'> {
   readonly listenAddress: string;
   readonly endpoints: readonly string[];
   /** It is true if an endpoint begins with `https`. */
   readonly isUpstreamSecure: boolean;
-  /** The SRV records of this domain have the servers. If it is empty, there is no discovery. */
-  readonly discoveryDomain: string;
-  readonly discoverySuffix: string;
-  readonly acceptsInsecure: boolean;
   /** 0 means never. */
   readonly syncIntervalMs: number;
   readonly metricsUrls: readonly string[];
@@ -235,82 +135,76 @@ export function readProxyFlags(args: readonly string[]): ProxyConfig | { readonl
   if ('text' in read) return read;
   const { values } = read;
   refuseUnsupported(values);
-  const text = (name: string) => values.get(name) ?? '';
-  const number = (name: string) => wholeNumber(name, text(name));
-  const duration = (name: string) => parseDurationMs(text(name)) as number;
-  const list = (name: string) =>
-    text(name)
-      .split(',')
-      .filter((item) => item !== '');
-  const bool = (name: string) => text(name) === 'true';
   const config: ProxyConfig = {
-    listenAddress: text('listen-addr'),
-    endpoints: list('endpoints').map((endpoint) => {
+    listenAddress: values.text('listen-addr'),
+    endpoints: itemsOf(values, 'endpoints').map((endpoint) => {
       const address = endpointAddress(endpoint);
       if (address === undefined) throw new ProxyUsageError(endpointProblem(endpoint));
       return address;
     }),
-    isUpstreamSecure: /(?:^|[,\s"'])https:/i.test(text('endpoints')),
-    discoveryDomain: text('discovery-srv'),
-    discoverySuffix: text('discovery-srv-name'),
-    acceptsInsecure: bool('insecure-discovery'),
-    syncIntervalMs: duration('endpoints-auto-sync-interval'),
-    metricsUrls: list('metrics-addr'),
+    isUpstreamSecure: /(?:^|[,\s"'])https:/i.test(values.text('endpoints')),
+    discoveryDomain: values.text('discovery-srv'),
+    discoverySuffix: values.text('discovery-srv-name'),
+    acceptsInsecure: values.isOn('insecure-discovery'),
+    syncIntervalMs: values.durationMs('endpoints-auto-sync-interval'),
+    metricsUrls: itemsOf(values, 'metrics-addr'),
     hostname: hostname(),
-    advertiseAddress: text('advertise-client-url'),
-    resolverPrefix: text('resolver-prefix'),
-    resolverTtlSeconds: number('resolver-ttl'),
-    namespace: text('namespace'),
-    requestBytesMax: number('max-send-bytes'),
-    responseBytesMax: number('max-recv-bytes'),
-    streamsMax: number('max-concurrent-streams'),
-    dialKeepaliveMs: duration('dial-keepalive-time'),
-    dialKeepaliveTimeoutMs: duration('dial-keepalive-timeout'),
-    dialWithoutStream: bool('permit-without-stream'),
-    keepaliveMinTimeMs: duration('grpc-keepalive-min-time'),
-    keepaliveIntervalMs: duration('grpc-keepalive-interval'),
-    keepaliveTimeoutMs: duration('grpc-keepalive-timeout'),
-    certFile: text('cert'),
-    keyFile: text('key'),
-    caFile: text('cacert'),
-    skipsVerification: bool('insecure-skip-tls-verify'),
-    clientTls: clientTlsOf(text, list, bool('auto-tls')),
-    dataDir: text('data-dir'),
-    selfSignedValidityYears: number('self-signed-cert-validity'),
-    servesProfiles: bool('enable-pprof'),
-    isOrdered: bool('experimental-serializable-ordering'),
-    isVerbose: bool('debug'),
+    advertiseAddress: values.text('advertise-client-url'),
+    resolverPrefix: values.text('resolver-prefix'),
+    resolverTtlSeconds: wholeNumber(values, 'resolver-ttl'),
+    namespace: values.text('namespace'),
+    requestBytesMax: wholeNumber(values, 'max-send-bytes'),
+    responseBytesMax: wholeNumber(values, 'max-recv-bytes'),
+    streamsMax: wholeNumber(values, 'max-concurrent-streams'),
+    dialKeepaliveMs: values.durationMs('dial-keepalive-time'),
+    dialKeepaliveTimeoutMs: values.durationMs('dial-keepalive-timeout'),
+    dialWithoutStream: values.isOn('permit-without-stream'),
+    keepaliveMinTimeMs: values.durationMs('grpc-keepalive-min-time'),
+    keepaliveIntervalMs: values.durationMs('grpc-keepalive-interval'),
+    keepaliveTimeoutMs: values.durationMs('grpc-keepalive-timeout'),
+    certFile: values.text('cert'),
+    keyFile: values.text('key'),
+    caFile: values.text('cacert'),
+    skipsVerification: values.isOn('insecure-skip-tls-verify'),
+    clientTls: clientTlsOf(values),
+    dataDir: values.text('data-dir'),
+    selfSignedValidityYears: wholeNumber(values, 'self-signed-cert-validity'),
+    servesProfiles: values.isOn('enable-pprof'),
+    isOrdered: values.isOn('experimental-serializable-ordering'),
+    isVerbose: values.isOn('debug'),
   };
   refuseInvalid(config);
   return config;
 }
 
-function refuseUnsupported(values: ReadonlyMap<string, string>): void {
-  for (const { name, default: value, refused } of flags) {
-    if (refused !== undefined && values.get(name) !== value) {
-      throw new ProxyUsageError(`--${name} is refused: ${refused}`);
+function refuseUnsupported(values: FlagValues): void {
+  for (const one of flags) {
+    if (one.refused !== undefined && values.shown(one.name) !== defaultOf(one)) {
+      throw new ProxyUsageError(`--${one.name} is refused: ${one.refused}`);
     }
   }
 }
 
-function wholeNumber(name: string, text: string): number {
-  const value = Number(text);
+const itemsOf = (values: FlagValues, name: string): string[] => values.list(name).filter((item) => item !== '');
+
+function wholeNumber(values: FlagValues, name: string): number {
+  const value = values.integer(name);
   if (value >= 0) return value;
-  throw new ProxyUsageError(`invalid ${name} ${text}: it must not be negative`);
+  throw new ProxyUsageError(`invalid ${name} ${value}: it must not be negative`);
 }
 
-function clientTlsOf(text: (name: string) => string, list: (name: string) => string[], autoTls: boolean): TlsSettings {
+function clientTlsOf(values: FlagValues): TlsSettings {
   return {
     ...noTls,
-    certFile: text('cert-file'),
-    keyFile: text('key-file'),
-    trustedCaFile: text('trusted-ca-file'),
-    crlFile: text('client-crl-file'),
+    certFile: values.text('cert-file'),
+    keyFile: values.text('key-file'),
+    trustedCaFile: values.text('trusted-ca-file'),
+    crlFile: values.text('client-crl-file'),
     skipClientSanVerification: true,
-    autoTls,
-    cipherSuites: list('listen-cipher-suites'),
-    minVersion: text('tls-min-version') as TlsSettings['minVersion'],
-    maxVersion: text('tls-max-version') as TlsSettings['maxVersion'],
+    autoTls: values.isOn('auto-tls'),
+    cipherSuites: itemsOf(values, 'listen-cipher-suites'),
+    minVersion: values.text('tls-min-version') as TlsSettings['minVersion'],
+    maxVersion: values.text('tls-max-version') as TlsSettings['maxVersion'],
   };
 }
 

@@ -116,10 +116,7 @@ async function recoverOrder(ordered: OrderedUpstream, logger: Logger): Promise<v
   }
 }
 
-/**
- * Returns the TLS options for connections to the servers. They use TLS if an endpoint begins with https, or if a file
- * for TLS is set.
- */
+/** Returns the TLS options for connections to the servers, if an endpoint begins with https or a TLS flag is set. */
 async function readDialTls(config: ProxyConfig): Promise<ConnectionOptions | undefined> {
   const { certFile, keyFile, caFile, skipsVerification, isUpstreamSecure } = config;
   if (certFile === '' && caFile === '' && !skipsVerification && !isUpstreamSecure) return undefined;

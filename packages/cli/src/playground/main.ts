@@ -3,7 +3,15 @@ import { createServer } from 'node:http';
 import { join } from 'node:path';
 import { printable } from '@quorate/text-formats';
 import { type PageFiles, readPageFiles, staticFilesOf } from 'quorate/parts';
-import { type CommandTree, ExitError, exitCodes, type Invocation, type Program } from '../command-line/command.ts';
+import {
+  type CommandTree,
+  ExitError,
+  exactArguments,
+  exitCodes,
+  type Invocation,
+  type Program,
+} from '../command-line/command.ts';
+import { flag } from '../command-line/flag.ts';
 import { listen } from '../command-line/listen.ts';
 import { runCommand } from '../command-line/run-command.ts';
 import { pageRequestOf } from '../dashboard/page-request.ts';
@@ -16,20 +24,14 @@ export const tree: CommandTree = {
     name: 'playground',
     summary: 'Serves a web page that shows how Raft works, until you stop the command',
     flags: [
-      {
-        name: 'listen-addr',
-        kind: 'string',
-        default: '127.0.0.1:2391',
-        meaning: 'the address at which the page is served',
-      },
-      {
-        name: 'out',
-        kind: 'string',
-        meaning:
-          'writes the files of the page into this folder instead of serving them; any web server can serve these files',
-      },
+      flag('listen-addr', 'string', 'the address at which the page is served', { default: '127.0.0.1:2391' }),
+      flag(
+        'out',
+        'string',
+        'writes the files of the page into this folder instead of serving them; any web server can serve these files',
+      ),
     ],
-    argumentProblem: (args) => (args.length === 0 ? undefined : `accepts 0 arg(s), received ${args.length}`),
+    argumentProblem: exactArguments(0),
     run,
   },
 };

@@ -1,68 +1,41 @@
-import type { Command, Invocation } from '../command-line/command.ts';
+import { type Command, exactArguments, type Invocation } from '../command-line/command.ts';
 import { completionCommand } from '../command-line/completion.ts';
-import type { Flag } from '../command-line/flag.ts';
+import { type Flag, flag } from '../command-line/flag.ts';
 import { helpCommand } from '../command-line/help-command.ts';
 import { formatFlag } from '../command-line/output.ts';
 
-const dataDirFlag: Flag = {
-  name: 'data-dir',
-  kind: 'string',
+const dataDirFlag = flag('data-dir', 'string', 'the data directory of a member that is not running', {
   isRequired: true,
-  meaning: 'the data directory of a member that is not running',
-};
+});
 
 /** Describe the member that a restore creates. */
 export const newMemberFlags: readonly Flag[] = [
-  { name: 'wal-dir', kind: 'string', meaning: 'the new directory for the log; by default in the data directory' },
-  { name: 'name', kind: 'string', default: 'default', meaning: 'the name of this member' },
-  {
-    name: 'initial-cluster',
-    kind: 'string',
+  flag('wal-dir', 'string', 'the new directory for the log; by default in the data directory'),
+  flag('name', 'string', 'the name of this member', { default: 'default' }),
+  flag('initial-cluster', 'string', 'all members of the new cluster, as NAME=PEER-URL,…', {
     default: 'default=http://localhost:2380',
-    meaning: 'all members of the new cluster, as NAME=PEER-URL,…',
-  },
-  {
-    name: 'initial-cluster-token',
-    kind: 'string',
+  }),
+  flag('initial-cluster-token', 'string', 'a text that makes the ids of the new cluster unique', {
     default: 'etcd-cluster',
-    meaning: 'a text that makes the ids of the new cluster unique',
-  },
-  {
-    name: 'initial-advertise-peer-urls',
-    kind: 'string',
+  }),
+  flag('initial-advertise-peer-urls', 'string', 'the peer URLs of this member, as in --initial-cluster', {
     default: 'http://localhost:2380',
-    meaning: 'the peer URLs of this member, as in --initial-cluster',
-  },
+  }),
 ];
 
 const restoreFlags: readonly Flag[] = [
-  {
-    name: 'data-dir',
-    kind: 'string',
-    meaning: 'the new data directory; by default NAME.etcd, where NAME is the name of the member',
-  },
+  flag('data-dir', 'string', 'the new data directory; by default NAME.etcd, where NAME is the name of the member'),
   ...newMemberFlags,
-  {
-    name: 'skip-hash-check',
-    kind: 'bool',
-    meaning: 'accept a file without a valid digest, such as a copy of the database of a member',
-  },
-  {
-    name: 'initial-memory-map-size',
-    kind: 'uint',
+  flag('skip-hash-check', 'bool', 'accept a file without a valid digest, such as a copy of the database of a member'),
+  flag('initial-memory-map-size', 'uint', 'accepted for compatibility; Quorate does not map the database into memory', {
     default: '10737418240',
-    meaning: 'accepted for compatibility; Quorate does not map the database into memory',
-  },
-  {
-    name: 'bump-revision',
-    kind: 'uint',
-    meaning: 'a number to add to the revision, so that clients never see the revision decrease',
-  },
-  {
-    name: 'mark-compacted',
-    kind: 'bool',
-    meaning: 'mark the new revision as compacted, so that old watches end; required with --bump-revision',
-  },
+  }),
+  flag('bump-revision', 'uint', 'a number to add to the revision, so that clients never see the revision decrease'),
+  flag(
+    'mark-compacted',
+    'bool',
+    'mark the new revision as compacted, so that old watches end; required with --bump-revision',
+  ),
 ];
 
 export const snapshotCommand: Command = {
@@ -94,21 +67,18 @@ const bucketChoices = [
   ...['key', 'lease', 'members', 'members_removed', 'meta'],
 ];
 
-const oneFile = (args: readonly string[]): string | undefined =>
-  args.length === 1 ? undefined : `accepts 1 arg(s), received ${args.length}`;
-
 /** The commands of `etcdutl`. */
 export const commands: Command = {
   name: 'etcdutl',
   summary: 'Examines, restores and changes the files of a member of etcd or Quorate.',
   sharedFlags: [
     formatFlag,
-    {
-      name: 'timeout',
-      kind: 'duration',
-      default: '10s',
-      meaning: 'how long to wait until no other process has the database file locked; 0 waits without a limit',
-    },
+    flag(
+      'timeout',
+      'duration',
+      'how long to wait until no other process has the database file locked; 0 waits without a limit',
+      { default: '10s' },
+    ),
   ],
   commands: [
     completionCommand(),
@@ -122,8 +92,8 @@ export const commands: Command = {
       name: 'hashkv',
       usage: '<filename>',
       summary: 'Prints the hash of the keys and their history in a database file',
-      flags: [{ name: 'rev', kind: 'int', meaning: 'the last revision to hash; by default the newest' }],
-      argumentProblem: oneFile,
+      flags: [flag('rev', 'int', 'the last revision to hash; by default the newest')],
+      argumentProblem: exactArguments(1),
       run: async (invocation) => (await import('./hashkv.ts')).hashkv(invocation),
     },
     helpCommand(),
@@ -135,17 +105,12 @@ export const commands: Command = {
 It changes nothing. Of a running member it can read only the log. Passwords are hidden.
 The output is text, or JSON with -w json: lists then have one object in each line.`,
       flags: [
-        { name: 'log', kind: 'bool', meaning: 'list the entries of the log: index, term, kind and request' },
-        { name: 'from', kind: 'uint', meaning: 'the index of the first entry to list' },
-        { name: 'to', kind: 'uint', meaning: 'the index of the last entry to list' },
-        {
-          name: 'bucket',
-          kind: 'string',
-          meaning: 'list the content of this bucket of the database',
-          choices: bucketChoices,
-        },
+        flag('log', 'bool', 'list the entries of the log: index, term, kind and request'),
+        flag('from', 'uint', 'the index of the first entry to list'),
+        flag('to', 'uint', 'the index of the last entry to list'),
+        flag('bucket', 'string', 'list the content of this bucket of the database', { choices: bucketChoices }),
       ],
-      argumentProblem: oneFile,
+      argumentProblem: exactArguments(1),
       run: async (invocation) => (await import('./inspect/inspect.ts')).inspect(invocation),
     },
     {
@@ -153,26 +118,15 @@ The output is text, or JSON with -w json: lists then have one object in each lin
       summary: 'Changes the format of the database of a stopped member, so that another release can read it',
       flags: [
         dataDirFlag,
-        {
-          name: 'target-version',
-          kind: 'string',
+        flag('target-version', 'string', 'the release that must read the database, as X.Y; 3.5 or higher', {
           isRequired: true,
-          meaning: 'the release that must read the database, as X.Y; 3.5 or higher',
-        },
-        {
-          name: 'force',
-          kind: 'bool',
-          meaning: 'set the version even if the migration fails; the target release may then fail to start',
-        },
+        }),
+        flag('force', 'bool', 'set the version even if the migration fails; the target release may then fail to start'),
       ],
       run: async (invocation) => (await import('./migrate.ts')).migrate(invocation),
     },
     snapshotCommand,
-    {
-      name: 'version',
-      summary: 'Prints the version of etcdutl',
-      run: printVersion,
-    },
+    { name: 'version', summary: 'Prints the version of etcdutl', run: printVersion },
   ],
 };
 

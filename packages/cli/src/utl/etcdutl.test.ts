@@ -3,25 +3,15 @@ import { spawnSync } from 'node:child_process';
 import { copyFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import {
-  commandOf,
-  launch,
-  prepareServer,
-  scratchDir,
-  serverProgram,
-  skipWithout,
-  toolProgram,
-} from '@quorate/harness';
+import { commandOf, launch, prepareServer, serverProgram, skipWithout, toolProgram } from '@quorate/harness';
 import { utl } from './testing/run-utl.ts';
-import { createSnapshot } from './testing/sample-store.ts';
+import { sampleSnapshot } from './testing/sample-store.ts';
 
 const etcdutl = toolProgram('etcdutl', '3.7');
 const skip = skipWithout(etcdutl, serverProgram('etcd37'));
 
 test('status and hashkv print the same as the real etcdutl', { skip }, async () => {
-  const directory = scratchDir('utl');
-  const snapshot = join(directory, 'a.db');
-  await createSnapshot(snapshot);
+  const { directory, snapshot } = await sampleSnapshot();
   for (const command of [['snapshot', 'status'], ['hashkv'], ['hashkv', '--rev=4'], ['hashkv', '--rev=1']]) {
     for (const format of ['simple', 'fields', 'json', 'table', 'protobuf', 'yaml']) {
       // The real hashkv changes its file.
@@ -35,9 +25,7 @@ test('status and hashkv print the same as the real etcdutl', { skip }, async () 
 });
 
 test('the real etcd starts on a restored directory', { skip, timeout: 30_000 }, async () => {
-  const directory = scratchDir('utl');
-  const [snapshot, dataDir] = [join(directory, 'a.db'), join(directory, 'data')];
-  await createSnapshot(snapshot);
+  const { snapshot, dataDir } = await sampleSnapshot();
   const options = await prepareServer('etcd37', { dataDir });
   const peer = `http://127.0.0.1:${options.peerPort}`;
   const identity = ['--name=node1', `--initial-cluster=node1=${peer}`, `--initial-advertise-peer-urls=${peer}`];

@@ -1,14 +1,11 @@
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
-import { join } from 'node:path';
 import { test } from 'node:test';
-import { scratchDir } from '@quorate/harness';
 import { utl } from './testing/run-utl.ts';
-import { createSnapshot } from './testing/sample-store.ts';
+import { sampleSnapshot } from './testing/sample-store.ts';
 
 test('the hash of the keys is the same as that of etcdutl, and the file does not change', async () => {
-  const file = join(scratchDir('utl'), 'a.db');
-  await createSnapshot(file);
+  const { snapshot: file } = await sampleSnapshot();
   const content = readFileSync(file);
   const hash = async (...flags: string[]) => {
     const { code, stdout, stderr } = await utl('hashkv', file, ...flags);

@@ -1,14 +1,9 @@
 import assert from 'node:assert/strict';
-import { join } from 'node:path';
 import { test } from 'node:test';
-import { scratchDir } from '@quorate/harness';
 import { utl } from './testing/run-utl.ts';
-import { createSnapshot } from './testing/sample-store.ts';
+import { sampleSnapshot } from './testing/sample-store.ts';
 
-/**
- * The steps of one directory, which begins with version 3.7: the flags, the exit code, and the last message with its
- * fields.
- */
+/** The steps of one directory, which begins with version 3.7. `last` is the last message with its fields. */
 const steps: readonly (readonly [flags: string, code: number, last: string])[] = [
   ['3.7', 0, 'storage version up-to-date {"storage-version": "3.7"}'],
   ['3.5', 0, 'updated storage version {"new-storage-version": "3.5.0"}'],
@@ -26,9 +21,7 @@ const steps: readonly (readonly [flags: string, code: number, last: string])[] =
 ];
 
 test('the version of a database changes step by step, or not at all', async () => {
-  const directory = scratchDir('utl');
-  const [snapshot, dataDir] = [join(directory, 'a.db'), join(directory, 'data')];
-  await createSnapshot(snapshot);
+  const { snapshot, dataDir } = await sampleSnapshot();
   assert.equal((await utl('snapshot', 'restore', snapshot, '--data-dir', dataDir)).code, 0);
   for (const [flags, code, last] of steps) {
     const outcome = await utl('migrate', '--data-dir', dataDir, '--target-version', ...flags.split(' '));

@@ -16,6 +16,7 @@ import {
 } from '@quorate/storage';
 import { ExitError, exitCodes, type Invocation } from '../command-line/command.ts';
 import { goQuote } from '../command-line/go-text.ts';
+import { badArguments } from '../ctl/arguments.ts';
 import { consoleLog } from './console-log.ts';
 import { changeDatabase, checkExists, lockTimeoutOf, openDatabase, openOrExit } from './database-file.ts';
 import { failureText, withExitCodes } from './failures.ts';
@@ -54,18 +55,15 @@ export async function migrate({ program, flags }: Invocation): Promise<void> {
 }
 
 function readTarget(text: string): string {
-  const refuse = (message: string): never => {
-    throw new ExitError(exitCodes.badArguments, message);
-  };
   const parts = text.split('.');
-  if (parts.length !== 2) refuse(`wrong target version format, expected "X.Y", got ${goQuote(text)}`);
+  if (parts.length !== 2) throw badArguments(`wrong target version format, expected "X.Y", got ${goQuote(text)}`);
   const bad = parts.find((part) => !/^[+-]?\d+$/.test(part));
   if (bad !== undefined) {
-    refuse(`failed to parse target version: strconv.ParseInt: parsing ${goQuote(bad)}: invalid syntax`);
+    throw badArguments(`failed to parse target version: strconv.ParseInt: parsing ${goQuote(bad)}: invalid syntax`);
   }
   const target = `${parts.map(Number).join('.')}.0`;
   if (compareVersions(target, oldestVersion) < 0) {
-    refuse(`target version "${withoutPatch(target)}" not supported. Minimal "3.5"`);
+    throw badArguments(`target version "${withoutPatch(target)}" not supported. Minimal "3.5"`);
   }
   return target;
 }

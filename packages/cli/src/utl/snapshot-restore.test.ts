@@ -2,16 +2,12 @@ import assert from 'node:assert/strict';
 import { existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { scratchDir } from '@quorate/harness';
 import { startQuorate } from 'quorate';
 import { utl, utlWith } from './testing/run-utl.ts';
-import { createSnapshot, createStore } from './testing/sample-store.ts';
+import { createStore, sampleSnapshot } from './testing/sample-store.ts';
 
 async function start() {
-  const directory = scratchDir('utl');
-  const snapshot = join(directory, 'snapshot.db');
-  await createSnapshot(snapshot);
-  const dataDir = join(directory, 'data');
+  const { directory, snapshot, dataDir } = await sampleSnapshot();
   return { directory, snapshot, dataDir, restore: (...flags: string[]) => restore(snapshot, dataDir, ...flags) };
 }
 
@@ -19,15 +15,11 @@ const restore = (snapshot: string, dataDir: string, ...flags: string[]) =>
   utl('snapshot', 'restore', snapshot, '--data-dir', dataDir, ...flags);
 
 /** Starts a member on the directory, and reads the key `a` and the revision. */
-async function readWithMember(dataDir: string): Promise<{ value: string; revision: string }> {
+async function readWithMember(dataDir: string) {
   const member = await startQuorate({ dataDir });
   try {
-    const response = await fetch(`${member.clientUrls[0]}/v3/kv/range`, {
-      method: 'POST',
-      body: JSON.stringify({ key: Buffer.from('a').toString('base64') }),
-    });
-    const { header, kvs } = (await response.json()) as { header: { revision: string }; kvs: { value: string }[] };
-    return { value: Buffer.from(kvs[0]?.value ?? '', 'base64').toString(), revision: header.revision };
+    const client = member.client();
+    return { value: (await client.get('a'))?.value, revision: (await client.maintenance.status()).revision };
   } finally {
     await member.stop();
   }
@@ -41,7 +33,7 @@ test('a member starts with the keys of a restored snapshot', async () => {
     stderr.split('\n').map((line) => line.split('\t')[3]),
     ['restoring snapshot', 'added member', 'restored snapshot', undefined],
   );
-  assert.deepEqual(await readWithMember(dataDir), { value: '3', revision: '5' });
+  assert.deepEqual(await readWithMember(dataDir), { value: '3', revision: 5 });
 });
 
 test('the revision of a restored snapshot can be raised, and older revisions are then compacted', async () => {
@@ -49,7 +41,7 @@ test('the revision of a restored snapshot can be raised, and older revisions are
   assert.equal((await restore('--bump-revision=100', '--mark-compacted')).code, 0);
   // No member has finished the compaction yet.
   assert.match((await utl('inspect', dataDir)).stdout, / 105, compacted at 105\n/);
-  assert.deepEqual(await readWithMember(dataDir), { value: '3', revision: '105' });
+  assert.deepEqual(await readWithMember(dataDir), { value: '3', revision: 105 });
 });
 
 test('the members of one restored cluster have the same cluster id and log', async () => {

@@ -3,6 +3,7 @@ import { NodeClock, NodeDisk, NodeRandom } from '@quorate/base/node';
 import { restoreSnapshot } from 'quorate/parts';
 import { ExitError, exitCodes, type Invocation } from '../command-line/command.ts';
 import { Progress } from '../command-line/progress.ts';
+import { onlyArgument } from '../ctl/arguments.ts';
 import { sha256 } from '../sha256.ts';
 import { consoleLog } from './console-log.ts';
 import { failureText, withExitCodes } from './failures.ts';
@@ -10,11 +11,9 @@ import { layoutOfFlags, newMemberOf } from './new-member-flags.ts';
 import { verifyRestored, wantsVerification } from './verify-restored.ts';
 
 /** Creates the data directory of a member of a new cluster with the content of a snapshot. */
-export async function snapshotRestore({ program, args, flags }: Invocation): Promise<void> {
-  const [source, ...others] = args;
-  if (source === undefined || others.length > 0) {
-    throw new ExitError(exitCodes.badArguments, 'snapshot restore requires exactly one argument');
-  }
+export async function snapshotRestore(invocation: Invocation): Promise<void> {
+  const { program, flags } = invocation;
+  const source = onlyArgument(invocation, 'snapshot restore requires exactly one argument');
   const bump = flags.integer('bump-revision');
   if (bump > 0 !== flags.isOn('mark-compacted')) {
     throw new ExitError(exitCodes.badArguments, '--mark-compacted required if --revision-bump > 0');

@@ -7,7 +7,7 @@ import { Database } from '@quorate/bbolt';
 import { scratchDir } from '@quorate/harness';
 import { KeySet } from './key-set.ts';
 import { utl } from './testing/run-utl.ts';
-import { createSnapshot, createStore } from './testing/sample-store.ts';
+import { createSnapshot, createStore, sampleSnapshot } from './testing/sample-store.ts';
 
 /** etcdutl 3.7.4 prints this for the same file. */
 const outputs = {
@@ -23,8 +23,7 @@ const outputs = {
 };
 
 test('the status of a snapshot is the same as that of etcdutl, in all formats', async () => {
-  const file = join(scratchDir('utl'), 'a.db');
-  await createSnapshot(file);
+  const { snapshot: file } = await sampleSnapshot();
   const content = readFileSync(file);
   for (const [format, stdout] of Object.entries(outputs)) {
     assert.deepEqual(await utl('snapshot', 'status', file, '-w', format), { code: 0, stdout, stderr: '' });

@@ -8,6 +8,7 @@ import { ExitError, exitCodes, type Invocation } from '../command-line/command.t
 import { goQuote } from '../command-line/go-text.ts';
 import { print, readFormat } from '../command-line/output.ts';
 import { Progress } from '../command-line/progress.ts';
+import { onlyArgument } from '../ctl/arguments.ts';
 import { CountingDisk } from './counting-disk.ts';
 import { checkExists, lockTimeoutOf } from './database-file.ts';
 import { withExitCodes } from './failures.ts';
@@ -15,7 +16,6 @@ import { KeySet } from './key-set.ts';
 import { storageVersion } from './storage-version.ts';
 import { openVerifiedSnapshot } from './verify-snapshot.ts';
 
-/** Describes a snapshot file. */
 interface SnapshotStatus {
   /** The CRC-32C over the name of each bucket and its keys and values. */
   readonly hash: number;
@@ -28,11 +28,9 @@ interface SnapshotStatus {
 }
 
 /** Checks a snapshot file and prints what it contains. */
-export async function snapshotStatus({ program, args, flags }: Invocation): Promise<void> {
-  const [path, ...others] = args;
-  if (path === undefined || others.length > 0) {
-    throw new ExitError(exitCodes.badArguments, 'snapshot status requires exactly one argument');
-  }
+export async function snapshotStatus(invocation: Invocation): Promise<void> {
+  const { program, flags } = invocation;
+  const path = onlyArgument(invocation, 'snapshot status requires exactly one argument');
   await checkExists(path);
   const format = readFormat(flags);
   const clock = new NodeClock();

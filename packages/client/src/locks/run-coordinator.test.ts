@@ -25,10 +25,7 @@ async function start(t: TestContext) {
 const leasesAre = (client: Client, count: number) =>
   waitUntil(`${count} leases`, waitMs, async () => (await client.leases.list()).length === count);
 
-/**
- * Connects through a proxy that drops all responses from the first request for `run` on, until `heal` resets the
- * connections.
- */
+/** Connects through a proxy that drops all responses from the first request for `run` until `heal` is called. */
 async function connectLossy(t: TestContext, endpoint: string) {
   let state: 'armed' | 'dropping' | 'healed' = 'armed';
   const resets: (() => void)[] = [];

@@ -37,12 +37,8 @@ test('TLS with a client certificate, from files that may change and from text', 
   const url = member.clientUrls[0] as string;
   const user = authority.issue({ commonName: 'user' });
   const tryWith = async (tls: TlsOptions, endpoint = url) => {
-    const client = connect(endpoint, { tls, timeoutMs: 3_000 });
-    try {
-      return (await client.put('a', '1')).revision > 0;
-    } finally {
-      await client.close();
-    }
+    await using client = connect(endpoint, { tls, timeoutMs: 3_000 });
+    return (await client.put('a', '1')).revision > 0;
   };
   assert.equal(await tryWith({ ca, ...user }), true);
   assert.equal(await tryWith({ ca: [authority.certificate], ...user }, url.replace('https://', '')), true);

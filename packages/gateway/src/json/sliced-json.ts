@@ -144,10 +144,7 @@ class JsonWriter {
   }
 }
 
-/**
- * Tells whether the messages of a field are written one by one. A small single message is written with the other
- * fields.
- */
+/** Tells whether the messages of a field are written one by one, and not together with the other fields. */
 function isWrittenSeparately(field: Field, bytes: number): boolean {
   return field.label === 'repeated' || (field.label === undefined && bytes > unslicedBytesMax);
 }

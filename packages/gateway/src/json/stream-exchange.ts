@@ -24,10 +24,7 @@ export function serveStream(call: GatewayCall, request: HttpRequest, response: H
   });
 }
 
-/**
- * Opens the call and sends its messages as the response. If the call fails at once, it sends the error and returns
- * undefined.
- */
+/** Opens the call and sends its messages or its error as the response. Returns undefined if it fails at once. */
 function openStream(call: GatewayCall, response: HttpResponse): LocalStream | undefined {
   const { method, client, slices, metadata, timeoutMs } = call;
   const lines = new ResponseLines(response);

@@ -20,10 +20,7 @@ function covers(range: { key: Uint8Array; rangeEnd: Uint8Array }, key: Uint8Arra
   return order <= 0 && ((rangeEnd.length === 1 && rangeEnd[0] === 0) || compareBytes(key, rangeEnd) < 0);
 }
 
-/**
- * Simulates a server for the tests of the proxy. It supports puts, ranges and watches with history, and counts
- * requests.
- */
+/** Simulates a server that supports puts, ranges and watches with history, and counts requests. */
 export class FakeEtcd {
   readonly server: GrpcServer;
   readonly clock = new NodeClock();

@@ -92,18 +92,6 @@ export class ClientWatcher implements Receiver {
 
   resume(): void {
     if (this.watch !== undefined) return;
-    this.startPrivate();
-  }
-
-  private advance(): void {
-    const { watch, session } = this;
-    if (watch !== undefined && watch.deliveredRevision >= this.fromRevision)
-      this.fromRevision = watch.deliveredRevision + 1;
-    if (session.isBlocked) session.pauseAll();
-    else this.joinIfCaughtUp();
-  }
-
-  private startPrivate(): void {
     const watch = this.session.openPrivate(this.parameters, this.fromRevision);
     this.watch = watch;
     watch.join(this);
@@ -112,6 +100,14 @@ export class ClientWatcher implements Receiver {
       if ('rejection' in created) this.onCancelled({ ...created.rejection, created: false });
       else this.joinIfCaughtUp();
     });
+  }
+
+  private advance(): void {
+    const { watch, session } = this;
+    if (watch !== undefined && watch.deliveredRevision >= this.fromRevision)
+      this.fromRevision = watch.deliveredRevision + 1;
+    if (session.isBlocked) session.pauseAll();
+    else this.joinIfCaughtUp();
   }
 
   /** Leaves a private watch for the shared one when both have delivered the same events. */

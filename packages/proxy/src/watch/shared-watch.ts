@@ -82,10 +82,6 @@ export class SharedWatch {
     else this.creationCallbacks.push(callback);
   }
 
-  get size(): number {
-    return this.receivers.size;
-  }
-
   join(receiver: Receiver): void {
     this.receivers.add(receiver);
   }
@@ -100,9 +96,7 @@ export class SharedWatch {
     if (this.receivers.size === 0 && this.creationCallbacks.length === 0) this.end();
   }
 
-  /**
-   * Calls `callback` when the servers confirm that they have sent all events up to a revision. This may never happen.
-   */
+  /** Calls `callback` if the servers ever confirm that they have sent all events up to a revision. */
   requestProgress(callback: (header: etcdserverpb.ResponseHeader) => void): void {
     this.progressCallbacks.push(callback);
     this.stream?.write(WatchRequest.encode(WatchRequest.create({ progressRequest: {} })));

@@ -11,10 +11,7 @@ type ResponseHeader = etcdserverpb.ResponseHeader;
 /** A session uses the shared watches, and reads the current revision. */
 export interface WatchSessionDeps {
   readonly pool: WatchPool;
-  /**
-   * Reads the response header of a server with the permissions of the caller. The header is undefined if the read
-   * fails.
-   */
+  /** Reads the response header of a server with the caller's permissions. It is undefined if the read fails. */
   readonly readHeader: (parameters: WatchParameters, onHeader: (header: ResponseHeader | undefined) => void) => void;
 }
 

@@ -64,8 +64,7 @@ export function formatGoFloat(value: number): string {
   if (Number.isNaN(value)) return 'NaN';
   if (!Number.isFinite(value)) return value > 0 ? '+Inf' : '-Inf';
   const magnitude = Math.abs(value);
-  if (magnitude !== 0 && (magnitude < 1e-4 || magnitude >= 1e21)) return goExponent(value);
-  return magnitude >= 1e6 ? goExponent(value) : String(value);
+  return magnitude !== 0 && (magnitude < 1e-4 || magnitude >= 1e6) ? goExponent(value) : String(value);
 }
 
 function goExponent(value: number): string {

@@ -24,10 +24,7 @@ const header = [
   '',
 ].join('\n');
 
-/**
- * Opens the journal of systemd. Node has no datagram sockets for paths, so the output uses the journal's stream
- * protocol.
- */
+/** Opens the journal of systemd with its stream protocol, because Node has no datagram sockets for paths. */
 export function openJournal(path = journalSocket): LogOutput {
   if (!existsSync(path)) {
     throw new Error(`can't find journal (dial unixgram ${etcdJournalSocket}: connect: no such file or directory)`);

@@ -71,9 +71,7 @@ export function createLogger(options: LoggerOptions, callerName?: string): Progr
   };
 }
 
-/**
- * Returns the position in the code that called `write` as `folder/file.ts:line`, and for errors the whole stack trace.
- */
+/** Returns the position of the call of `write` as `folder/file.ts:line`, and for errors the whole stack trace. */
 function callSite(write: unknown, level: LineLevel): { readonly caller: string; readonly stack?: string } {
   const isBad = level === 'error' || level === 'fatal';
   const holder: { stack?: string } = {};

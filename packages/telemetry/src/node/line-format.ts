@@ -22,9 +22,7 @@ export function formatLogTime(now: Date): string {
   return `${local}000${zone}`;
 }
 
-/**
- * Replaces values for JSON: a bigint (an id) becomes a lower-case hexadecimal string, and an error becomes its message.
- */
+/** Replaces values for JSON: a bigint (an id) becomes a hexadecimal string, and an error becomes its message. */
 export function jsonValue(_name: string, value: unknown): unknown {
   if (typeof value === 'bigint') return value.toString(16);
   return value instanceof Error ? value.message : value;

@@ -1,8 +1,9 @@
 import assert from 'node:assert/strict';
+import { once } from 'node:events';
 import { readdirSync, readFileSync } from 'node:fs';
 import { createServer, type Socket } from 'node:net';
 import { join } from 'node:path';
-import { test } from 'node:test';
+import { type TestContext, test } from 'node:test';
 import { gunzipSync } from 'node:zlib';
 import { scratchDir } from '@quorate/harness';
 import { openJournal } from './journal.ts';
@@ -85,54 +86,44 @@ test('rotated files that are too old are removed, and other files stay', async (
   other.close();
 });
 
-test('the journal receives the header, and then each line with its priority', async (t) => {
+/** Opens a journal whose server is the test. `socket` is the server's end of the connection, which is not read yet. */
+async function openTestJournal(t: TestContext) {
   const path = join(scratchDir('log'), 'stdout');
-  const chunks: Buffer[] = [];
-  const received = () => Buffer.concat(chunks).toString();
   const server = createServer();
-  await new Promise<void>((resolve) => server.listen(path, resolve));
+  await once(server.listen(path), 'listening');
   t.after(() => server.close());
-  const complete = new Promise<void>((resolve) => {
-    server.on('connection', (socket) =>
-      socket.on('data', (bytes) => {
-        chunks.push(bytes);
-        if (!received().includes('second')) return;
-        socket.destroy();
-        resolve();
-      }),
-    );
-  });
-  const journal = openJournal(path);
+  const socket = once(server, 'connection').then(([accepted]) => accepted as Socket);
+  return { path, socket, journal: openJournal(path) };
+}
+
+/** Reads until the text ends with `end`, and closes the socket. */
+async function readUntil(socket: Socket, end: string): Promise<string> {
+  let received = '';
+  for await (const bytes of socket) {
+    received += bytes;
+    if (received.endsWith(end)) break;
+  }
+  return received;
+}
+
+test('the journal receives the header, and then each line with its priority', async (t) => {
+  const { path, socket, journal } = await openTestJournal(t);
   journal.write('{"msg":"first"}\n', 'error');
   journal.write('second\n', 'debug');
   await journal.flush();
-  await complete;
-  assert.equal(received(), 'quorate\n\n6\n1\n0\n0\n0\n<3>{"msg":"first"}\n<7>second\n');
+  const received = await readUntil(await socket, 'second\n');
+  assert.equal(received, 'quorate\n\n6\n1\n0\n0\n0\n<3>{"msg":"first"}\n<7>second\n');
   assert.throws(() => openJournal(`${path}-not`), /^Error: can't find journal/);
 });
 
 test('lines for a journal that does not read are limited in memory, and the journal gets the number of dropped lines', async (t) => {
-  const path = join(scratchDir('log'), 'stdout');
-  const server = createServer();
-  await new Promise<void>((resolve) => server.listen(path, resolve));
-  t.after(() => server.close());
-  const accepted = new Promise<Socket>((resolve) => server.once('connection', (socket) => resolve(socket.pause())));
-  const journal = openJournal(path);
+  const { socket, journal } = await openTestJournal(t);
   const line = `${'x'.repeat(10_000)}\n`;
   for (let i = 0; i < 1000; i++) journal.write(line, 'info');
-  const socket = await accepted;
-  let received = '';
-  const complete = new Promise<void>((resolve) => {
-    socket.on('data', (bytes) => {
-      received += bytes;
-      if (received.endsWith('last\n')) resolve();
-    });
-  });
-  socket.resume();
+  const reading = readUntil(await socket, 'last\n');
   await journal.flush();
   journal.write('last\n', 'info');
-  await complete;
-  socket.destroy();
+  const received = await reading;
   const missing = Number(/<4>(\d+) lines are missing/.exec(received)?.[1]);
   const written = received.split('x\n').length - 1;
   assert.equal(written + missing, 1000);

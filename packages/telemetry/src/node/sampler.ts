@@ -1,7 +1,4 @@
-/**
- * The number of lines with the same text that are logged in each second. After them, only every hundredth line is
- * logged.
- */
+/** In each second, this many lines with the same text are logged. After them, only every hundredth line is logged. */
 const initialLines = 100;
 const thereafter = 100;
 const periodMs = 1_000;

@@ -5,10 +5,7 @@ import type { LineLevel } from './log-output.ts';
 const colors: Readonly<Record<LineLevel, number>> = { debug: 90, info: 34, warn: 33, error: 31, fatal: 31 };
 const dim = 2;
 
-/**
- * Formats a line for a person at a terminal: the time of day, the level, the message with its reason, then the other
- * fields.
- */
+/** Formats a line for a terminal: the time of day, the level, the message with its reason, and the other fields. */
 export function terminalLine(line: LogLine, hasColors: boolean): string {
   const paint = (code: number, text: string) => (hasColors ? `\x1b[${code}m${text}\x1b[0m` : text);
   const { level, now, message, fields } = line;

@@ -48,17 +48,11 @@ const signatureIds: Readonly<Record<Digest, string>> = {
   sha512: '1.2.840.10045.4.3.4',
 };
 
-/**
- * A certificate allows digitalSignature and keyEncipherment. An authority can also sign certificates and revocation
- * lists.
- */
+/** A certificate allows digitalSignature and keyEncipherment. An authority also allows keyCertSign and cRLSign. */
 const leafKeyUsage = { byte: 0xa0, unusedBits: 5 };
 const authorityKeyUsage = { byte: 0xa6, unusedBits: 1 };
 
-/**
- * Creates an X.509 certificate (RFC 5280 section 4.1).
- * @returns PEM
- */
+/** Returns an X.509 certificate (RFC 5280 section 4.1) in PEM. */
 export function writeCertificate(fields: CertificateFields, issuer: Issuer): string {
   const body = sequence(
     der(0xa0, integer(Buffer.of(2))),
@@ -73,10 +67,7 @@ export function writeCertificate(fields: CertificateFields, issuer: Issuer): str
   return pem('CERTIFICATE', signed(body, issuer));
 }
 
-/**
- * Creates a certificate revocation list (RFC 5280 section 5.1).
- * @returns DER
- */
+/** Returns a certificate revocation list (RFC 5280 section 5.1) in DER. */
 export function writeRevocationList(serialNumbers: readonly Uint8Array[], issuer: Issuer, thisUpdate: Date): Buffer {
   const entries = serialNumbers.map((serial) => sequence(integer(serial), time(thisUpdate)));
   const body = sequence(

@@ -3,10 +3,7 @@ import { getCiphers } from 'node:tls';
 /** The suites of TLS 1.3, which are always enabled, as in Go. */
 const tls13Suites = ['TLS_AES_128_GCM_SHA256', 'TLS_AES_256_GCM_SHA384', 'TLS_CHACHA20_POLY1305_SHA256'] as const;
 
-/**
- * The names that `--cipher-suites` accepts for TLS 1.2 (Go's names, which include insecure suites), with OpenSSL's
- * names.
- */
+/** Maps Go's names, which `--cipher-suites` accepts for TLS 1.2, to OpenSSL's names. Some suites are insecure. */
 const tls12Suites: Readonly<Record<string, string>> = {
   TLS_RSA_WITH_RC4_128_SHA: 'RC4-SHA',
   TLS_RSA_WITH_3DES_EDE_CBC_SHA: 'DES-CBC3-SHA',

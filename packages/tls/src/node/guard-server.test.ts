@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { readFileSync, rmSync } from 'node:fs';
 import { type AddressInfo, connect as connectPlain } from 'node:net';
+import { basename } from 'node:path';
 import { after, afterEach, describe, test } from 'node:test';
 import { type ConnectionOptions, connect, createServer, type TLSSocket } from 'node:tls';
 import { type LogFields, type Logger, silentLogger } from '@quorate/base';
@@ -52,13 +53,8 @@ interface TestServer {
 /** Starts a server that sends `hello` to each client. */
 async function serve(settings: Partial<TlsSettings>, endpoint: 'client' | 'peer' = 'client'): Promise<TestServer> {
   const logger = new RecordingLogger();
-  const material = await TlsMaterial.open(
-    logger,
-    tlsSettings({ ...own, skipClientSanVerification: true, ...settings }),
-    {
-      dials: false,
-    },
-  );
+  const all = tlsSettings({ ...own, skipClientSanVerification: true, ...settings });
+  const material = await TlsMaterial.open(logger, all, { dials: false });
   const accepted: TLSSocket[] = [];
   const server = createServer(material.serverOptions, (socket) => {
     accepted.push(socket);
@@ -196,8 +192,8 @@ describe('a TLS server', () => {
 
 describe('a TLS server whose files change', () => {
   function replace(pair: PairFiles, by: { readonly cert: string; readonly key: string }): void {
-    files.write(by.cert, pair.certFile.slice(files.path.length + 1));
-    files.write(by.key, pair.keyFile.slice(files.path.length + 1));
+    files.write(by.cert, basename(pair.certFile));
+    files.write(by.key, basename(pair.keyFile));
   }
 
   const subjectSeen = async (served: TestServer) =>
@@ -242,11 +238,11 @@ describe('a TLS server whose files change', () => {
     const resumed = await connectTo(served, client, { session });
     assert.equal(resumed.socket.isSessionReused(), true);
     const other = new Authority('other');
-    files.write(other.certificate, bundle.slice(files.path.length + 1));
+    files.write(other.certificate, basename(bundle));
     assert.equal(await isServed(served, client), false);
     assert.equal(await isServed(served, client, { session }), false);
     assert.equal(await isServed(served, other.issueFiles(files)), true);
-    files.write('cut short', bundle.slice(files.path.length + 1));
+    files.write('cut short', basename(bundle));
     assert.equal(await isServed(served, other.issueFiles(files)), true);
   });
 
@@ -256,14 +252,14 @@ describe('a TLS server whose files change', () => {
     const crlFile = files.write(authority.revoke(Buffer.of(7)));
     const served = await serve({ trustedCaFile: ca, crlFile });
     const session = await (await connectTo(served, revoked)).session;
-    files.write(authority.revoke(Buffer.of(7), serialNumber), crlFile.slice(files.path.length + 1));
+    files.write(authority.revoke(Buffer.of(7), serialNumber), basename(crlFile));
     assert.equal(await isServed(served, revoked), false);
     assert.equal(await isServed(served, revoked, { session }), false);
     assert.equal(await isServed(served, client), true);
     const text = 'transport: certificate serial 0fa0 revoked';
     assert.deepEqual(served.logger.rejections, [text, text]);
     // An invalid list does not replace the previous one.
-    files.write('no list', crlFile.slice(files.path.length + 1));
+    files.write('no list', basename(crlFile));
     assert.equal(await isServed(served, revoked), false);
     assert.equal(await isServed(served, client), true);
   });

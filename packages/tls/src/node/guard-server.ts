@@ -27,9 +27,7 @@ export interface GuardOptions {
 
 const limits = { activeMax: 16, stallMs: 50, pendingMax: 1024, timeoutMs: handshakeTimeoutMs + 1_000 };
 const pauseMs = 2;
-/**
- * A member on Node.js resets the connection when it rejects the server's certificate. Other members send this alert.
- */
+/** A member on Node.js resets the connection if it rejects the server's certificate. Others send this alert. */
 const rejectedByPeer = { code: 'ERR_SSL_SSLV3_ALERT_BAD_CERTIFICATE' };
 const ticketKeyBytes = 48;
 

@@ -2,14 +2,11 @@ import assert from 'node:assert/strict';
 import type { Socket } from 'node:net';
 import { Duplex } from 'node:stream';
 import { test } from 'node:test';
+import { setImmediate as turn } from 'node:timers/promises';
 import { HandshakeQueue } from './handshake-queue.ts';
 
 function socket(): Socket {
   return new Duplex({ read() {}, write: (_, __, done) => done() }) as unknown as Socket;
-}
-
-function turn(): Promise<void> {
-  return new Promise((resolve) => setImmediate(resolve));
 }
 
 function make(limits: { readonly activeMax: number; readonly pendingMax: number }) {
@@ -22,7 +19,7 @@ function make(limits: { readonly activeMax: number; readonly pendingMax: number 
       prepare: async () => void prepared++,
       start: (one) => started.push(one),
       onRejected: (one) => rejected.push(one),
-      pause: turn,
+      pause: () => turn(),
       nowMs: () => time.nowMs,
     },
     { ...limits, stallMs: 5, timeoutMs: 10 },

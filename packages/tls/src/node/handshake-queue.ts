@@ -1,10 +1,7 @@
 import type { Socket } from 'node:net';
 
 export interface HandshakeLimits {
-  /**
-   * The number of handshakes that run at the same time. Each may take about two milliseconds in one turn of the event
-   * loop.
-   */
+  /** This many handshakes run at the same time. Each may block the event loop for about two milliseconds. */
   readonly activeMax: number;
   /**
    * A handshake that has waited for its client for this time does not count as active any more. Otherwise slow clients
@@ -28,10 +25,7 @@ export interface HandshakeQueueDeps {
   readonly nowMs: () => number;
 }
 
-/**
- * Starts only a few TLS handshakes at the same time, so that a thousand clients that reconnect at once do not block the
- * event loop.
- */
+/** Starts only a few TLS handshakes at a time, so that a thousand reconnecting clients do not block the event loop. */
 export class HandshakeQueue {
   private readonly deps: HandshakeQueueDeps;
   private readonly limits: HandshakeLimits;

@@ -26,10 +26,7 @@ export class CertificateFolder {
   readonly path = mkdtempSync(join(tmpdir(), 'quorate-tls-'));
   private fileCount = 0;
 
-  /**
-   * Writes text or bytes to a file, which gets a new name unless there is one.
-   * @returns the path of the file
-   */
+  /** Writes a file, by default with a new name, and returns its path. */
   write(content: string | Uint8Array, name = `${++this.fileCount}.pem`): string {
     const path = join(this.path, name);
     writeFileSync(path, content);

@@ -23,10 +23,7 @@ export function withLifetime(credentials: Credentials, remainingMs: number): Iss
   return { credentials, refreshAfterMs: lifetimeMs * 0.5, expiresAfterMs: lifetimeMs * 0.95 };
 }
 
-/**
- * Renews credentials in the background, so that a slow or failing source delays no request while the old ones are
- * valid.
- */
+/** Renews credentials in the background, so that a slow or failing source delays no request before they expire. */
 export class CredentialsCache {
   private readonly deps: {
     readonly source: CredentialsSource;

@@ -53,10 +53,7 @@ interface Exchange {
   writtenBytes: number;
 }
 
-/**
- * Sends requests over connections that it keeps open. It does not use `fetch()`, which copies bodies and needs much
- * more memory.
- */
+/** Sends requests over persistent connections. `fetch()` would copy the bodies and need much more memory. */
 export class HttpClient {
   private readonly plain = new http.Agent({ keepAlive: true, timeout: idleTimeoutMs });
   private readonly secure: TlsAgent;

@@ -41,10 +41,7 @@ const targetCodes = [
 
 type ResponseHead = Pick<HttpResponse, 'status' | 'headers'>;
 
-/**
- * Converts an error response of S3 or STS. Its body may repeat the credentials, so only the code and the message are
- * used.
- */
+/** Converts an error response of S3 or STS. Its body may repeat credentials, so only code and message are used. */
 export function responseError(
   response: ResponseHead,
   xml: string,

@@ -35,10 +35,7 @@ const parameters = new Map<string, Parameter>([
   ],
 ]);
 
-/**
- * Converts the query of a target to the headers of server-side encryption. No message repeats a value, which might be a
- * secret.
- */
+/** Converts the query of a target to the headers of server-side encryption. Errors omit values, which may be secret. */
 export function parseEncryption(query: URLSearchParams): Record<string, string> {
   const headers: Record<string, string> = {};
   for (const [name, value] of query) {

@@ -1,10 +1,7 @@
 export interface S3Limits {
   /** Limits each silence of the server. */
   readonly timeoutMs: number;
-  /**
-   * A proxy may hold bytes that it forwards slowly. A request waits one more timeout for this many bytes that it has
-   * sent.
-   */
+  /** A request waits one more timeout for this many sent bytes, because a proxy may forward them slowly. */
   readonly bytesPerTimeout: number;
   /** Replaces `timeoutMs` while the store opens and asks whether this machine is an instance of EC2. */
   readonly probeTimeoutMs: number;
@@ -14,9 +11,7 @@ export interface S3Limits {
   /** Applies to reads and multipart uploads. */
   readonly patientAttemptsMax: number;
   readonly firstDelayMs: number;
-  /**
-   * All parts but the last have this size, as R2 demands. An upload holds two parts in memory, and has at most 10,000.
-   */
+  /** All parts but the last have this size, as R2 demands. An upload has up to 10,000, and holds two in memory. */
   readonly partBytes: number;
   readonly concurrentRemovesMax: number;
 }

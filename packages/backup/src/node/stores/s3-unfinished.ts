@@ -14,10 +14,7 @@ interface Upload {
   readonly initiatedMs: number;
 }
 
-/**
- * Aborts the multipart uploads that killed programs have left. Their parts cost money, but no listing of files shows
- * them.
- */
+/** Aborts the multipart uploads that killed programs have left. Their parts cost money, but no listing shows them. */
 export async function abortUnfinished(client: S3Client, isOurs: (name: string) => boolean): Promise<void> {
   for (const upload of await listUploads(client)) {
     if (!isOurs(upload.name)) continue;

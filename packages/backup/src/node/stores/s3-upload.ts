@@ -6,10 +6,7 @@ import { escapeXml, textOf } from './xml.ts';
 /** S3 accepts no more parts than this. */
 export const partsMax = 10_000;
 
-/**
- * Returns the headers of a request that creates a file. S3 rejects those of the encryption on the later requests of an
- * upload.
- */
+/** Returns the headers of a request that creates a file. S3 rejects encryption headers later in an upload. */
 function creationHeaders({ encryptionHeaders }: S3Client): Record<string, string> {
   return { 'content-type': 'application/octet-stream', ...encryptionHeaders };
 }

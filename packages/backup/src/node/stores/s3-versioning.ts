@@ -75,9 +75,7 @@ function neededRule(prefix: string): object {
   };
 }
 
-/**
- * Several rules may share the work. None has to abort uploads, because the job also does that, and warns if it cannot.
- */
+/** Several rules may share the work. None has to abort uploads, because the job does that or warns. */
 function freesSpace(xml: string, prefix: string): boolean {
   const rules = elementsOf(xml, 'Rule').filter(
     (rule) =>

@@ -32,10 +32,7 @@ export function detailsOf(error: unknown): FailureDetails {
   return (error instanceof CodedError ? (error as StoreError).data : undefined) ?? {};
 }
 
-/**
- * Puts `context` before the message. The result has no cause, because a foreign error may refer to a request with its
- * credentials.
- */
+/** Puts `context` before the message. The result has no cause, because a foreign error may contain credentials. */
 export function withContext(context: string, error: unknown): StoreError {
   const code = error instanceof CodedError ? (error as StoreError).code : 'backup/store';
   return new CodedError(code, `${context}: ${messageOf(error)}`, { data: detailsOf(error) });

@@ -1,34 +1,24 @@
-import type { Command, Invocation } from '../../command-line/command.ts';
-import type { Flag } from '../../command-line/flag.ts';
+import { type Command, lazyModule } from '../../command-line/command.ts';
+import { type Flag, flag } from '../../command-line/flag.ts';
 
 const group = 'Authentication commands';
 
-type Run = (invocation: Invocation) => Promise<void>;
-const auth =
-  (name: 'enable' | 'disable' | 'status'): Run =>
-  async (invocation) =>
-    (await import('../run/auth.ts'))[name](invocation);
-const users =
-  (name: 'add' | 'remove' | 'get' | 'list' | 'changePassword' | 'grantRole' | 'revokeRole'): Run =>
-  async (invocation) =>
-    (await import('../run/users.ts'))[name](invocation);
-const roles =
-  (name: 'add' | 'remove' | 'get' | 'list' | 'grantPermission' | 'revokePermission'): Run =>
-  async (invocation) =>
-    (await import('../run/roles.ts'))[name](invocation);
+const auth = lazyModule(() => import('../run/auth.ts'));
+const users = lazyModule(() => import('../run/users.ts'));
+const roles = lazyModule(() => import('../run/roles.ts'));
 
 const passwordFlags: readonly Flag[] = [
-  {
-    name: 'interactive',
-    kind: 'bool',
-    default: 'true',
-    meaning: 'asks for the password; --interactive=false reads the password from stdin without a prompt',
-  },
-  { name: 'new-password-file', kind: 'string', meaning: 'the file with the new password' },
+  flag(
+    'interactive',
+    'bool',
+    'asks for the password; --interactive=false reads the password from stdin without a prompt',
+    { default: 'true' },
+  ),
+  flag('new-password-file', 'string', 'the file with the new password'),
 ];
 const rangeFlags: readonly Flag[] = [
-  { name: 'prefix', kind: 'bool', meaning: 'applies to all keys that begin with the key' },
-  { name: 'from-key', kind: 'bool', meaning: 'applies to the key and all keys after it, in the order of their bytes' },
+  flag('prefix', 'bool', 'applies to all keys that begin with the key'),
+  flag('from-key', 'bool', 'applies to the key and all keys after it, in the order of their bytes'),
 ];
 
 /** The commands for users, roles and their permissions. */
@@ -54,12 +44,12 @@ export const accessCommands: readonly Command[] = [
         summary: 'Adds a user',
         flags: [
           ...passwordFlags,
-          {
-            name: 'new-user-password',
-            kind: 'string',
-            meaning: 'the password; other users of the machine can see it in the process list',
-          },
-          { name: 'no-password', kind: 'bool', meaning: 'the user can only log in with a client certificate' },
+          flag(
+            'new-user-password',
+            'string',
+            'the password; other users of the machine can see it in the process list',
+          ),
+          flag('no-password', 'bool', 'the user can only log in with a client certificate'),
         ],
         run: users('add'),
       },
@@ -68,7 +58,7 @@ export const accessCommands: readonly Command[] = [
         name: 'get',
         usage: '<user name> [options]',
         summary: 'Prints the roles of a user',
-        flags: [{ name: 'detail', kind: 'bool', meaning: 'also prints the permissions of the roles' }],
+        flags: [flag('detail', 'bool', 'also prints the permissions of the roles')],
         run: users('get'),
       },
       { name: 'list', summary: 'Prints all users', run: users('list') },

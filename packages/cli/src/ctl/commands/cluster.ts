@@ -1,34 +1,16 @@
-import type { Command, Invocation } from '../../command-line/command.ts';
-import type { Flag } from '../../command-line/flag.ts';
+import { type Command, lazyModule, type Run } from '../../command-line/command.ts';
+import { flag } from '../../command-line/flag.ts';
 import { snapshotCommand } from '../../utl/commands.ts';
+import { consistencyFlag } from './key-flags.ts';
 
 const group = 'Cluster maintenance commands';
 
-const cluster: Flag = {
-  name: 'cluster',
-  kind: 'bool',
-  meaning: 'uses the client addresses of all members instead of --endpoints',
-};
-const peerUrls: Flag = {
-  name: 'peer-urls',
-  kind: 'string',
-  meaning: 'the peer URLs of the member, with commas between them',
-};
+const cluster = flag('cluster', 'bool', 'uses the client addresses of all members instead of --endpoints');
+const peerUrls = flag('peer-urls', 'string', 'the peer URLs of the member, with commas between them');
 
-/** These functions of a module are commands, and the module is loaded only for them. */
-type Run = (invocation: Invocation) => Promise<void>;
-const members =
-  (name: 'add' | 'remove' | 'update' | 'list' | 'promote'): Run =>
-  async (invocation) =>
-    (await import('../run/members.ts'))[name](invocation);
-const endpoints =
-  (name: 'health' | 'status' | 'hashkv'): Run =>
-  async (invocation) =>
-    (await import('../run/endpoints.ts'))[name](invocation);
-const maintenance =
-  (name: 'alarmList' | 'alarmDisarm' | 'defrag' | 'moveLeader'): Run =>
-  async (invocation) =>
-    (await import('../run/maintenance.ts'))[name](invocation);
+const members = lazyModule(() => import('../run/members.ts'));
+const endpoints = lazyModule(() => import('../run/endpoints.ts'));
+const maintenance = lazyModule(() => import('../run/maintenance.ts'));
 const downgrade =
   (action: 'validate' | 'enable' | 'cancel'): Run =>
   async (invocation) =>
@@ -51,11 +33,7 @@ export const clusterCommands: readonly Command[] = [
         summary: 'Adds a member to the cluster',
         flags: [
           peerUrls,
-          {
-            name: 'learner',
-            kind: 'bool',
-            meaning: 'adds the member as a learner, which receives all data but does not vote',
-          },
+          flag('learner', 'bool', 'adds the member as a learner, which receives all data but does not vote'),
         ],
         run: members('add'),
       },
@@ -70,16 +48,7 @@ export const clusterCommands: readonly Command[] = [
       {
         name: 'list',
         summary: 'Prints all members',
-        flags: [
-          {
-            name: 'consistency',
-            kind: 'string',
-            default: 'l',
-            choices: ['l', 's'],
-            meaning:
-              'the value l (linearizable) reads the current state; s (serializable) may read an older state of the member',
-          },
-        ],
+        flags: [consistencyFlag],
         run: members('list'),
       },
       {
@@ -105,7 +74,7 @@ export const clusterCommands: readonly Command[] = [
       {
         name: 'hashkv',
         summary: 'Prints the hash of all keys, which must be the same on all members',
-        flags: [{ name: 'rev', kind: 'int', meaning: 'hashes the keys up to this revision' }],
+        flags: [flag('rev', 'int', 'hashes the keys up to this revision')],
         run: endpoints('hashkv'),
       },
     ],
@@ -125,11 +94,7 @@ export const clusterCommands: readonly Command[] = [
     group,
     flags: [
       cluster,
-      {
-        name: 'data-dir',
-        kind: 'string',
-        meaning: 'defragments this data directory of a stopped member instead of the endpoints',
-      },
+      flag('data-dir', 'string', 'defragments this data directory of a stopped member instead of the endpoints'),
     ],
     run: (invocation) =>
       (invocation.flags.text('data-dir') === '' ? maintenance('defrag') : offline('defrag'))(invocation),

@@ -1,33 +1,20 @@
-import type { Command, Invocation } from '../../command-line/command.ts';
-import type { Flag } from '../../command-line/flag.ts';
+import { type Command, lazyModule } from '../../command-line/command.ts';
+import { flag } from '../../command-line/flag.ts';
 import { exportFlags } from './export-flags.ts';
 import { destinationFlags } from './tools.ts';
 
 const group = 'Commands that only Quorate has';
 
-const dryRun: Flag = {
-  name: 'dry-run',
-  kind: 'bool',
-  meaning: 'prints what the command would write, and writes nothing',
-};
-const revision: Flag = { name: 'rev', kind: 'int', meaning: 'reads the keys as they were at this revision' };
-const separator: Flag = {
-  name: 'separator',
-  kind: 'string',
-  default: '/',
-  meaning: 'the text that separates the parts of a key',
-};
-const destination: Flag = {
-  name: 'dest-endpoints',
-  kind: 'string',
-  meaning: 'the client addresses of the destination, if the destination is another cluster',
-};
+const dryRun = flag('dry-run', 'bool', 'prints what the command would write, and writes nothing');
+const revision = flag('rev', 'int', 'reads the keys as they were at this revision');
+const separator = flag('separator', 'string', 'the text that separates the parts of a key', { default: '/' });
+const destination = flag(
+  'dest-endpoints',
+  'string',
+  'the client addresses of the destination, if the destination is another cluster',
+);
 
-type Run = (invocation: Invocation) => Promise<void>;
-const compare =
-  (name: 'copy' | 'diff'): Run =>
-  async (invocation) =>
-    (await import('../run/compare.ts'))[name](invocation);
+const compare = lazyModule(() => import('../run/compare.ts'));
 
 /** Commands without a counterpart in etcdctl. */
 export const extraCommands: readonly Command[] = [
@@ -41,10 +28,7 @@ and versions. It changes nothing. The exit code is 0 without a problem, 6 with w
 After a lost majority it names the member to recover from. For members that do not serve clients it needs their data directories, or files
 with the output of "quorate utl inspect -w json" for them.`,
     group,
-    flags: [
-      { name: 'quick', kind: 'bool', meaning: 'omits the checks that read the database: hashes and largest prefixes' },
-      separator,
-    ],
+    flags: [flag('quick', 'bool', 'omits the checks that read the database: hashes and largest prefixes'), separator],
     run: async (invocation) => (await import('../doctor/main.ts')).doctor(invocation),
   },
   {
@@ -52,7 +36,7 @@ with the output of "quorate utl inspect -w json" for them.`,
     usage: '[prefix]',
     summary: 'Prints keys as a tree, with the number of keys below each prefix',
     group,
-    flags: [separator, { name: 'depth', kind: 'int', default: '2', meaning: 'the number of tree levels to print' }],
+    flags: [separator, flag('depth', 'int', 'the number of tree levels to print', { default: '2' })],
     run: async (invocation) => (await import('../run/ls.ts')).ls(invocation),
   },
   {
@@ -67,10 +51,7 @@ with the output of "quorate utl inspect -w json" for them.`,
     usage: '[prefix]',
     summary: 'Prints the prefixes with the most changes',
     group,
-    flags: [
-      separator,
-      { name: 'seconds', kind: 'int', default: '2', meaning: 'the time for which changes are counted' },
-    ],
+    flags: [separator, flag('seconds', 'int', 'the time for which changes are counted', { default: '2' })],
     run: async (invocation) => (await import('../run/top.ts')).top(invocation),
   },
   {
@@ -88,19 +69,18 @@ with the output of "quorate utl inspect -w json" for them.`,
     group,
     flags: [
       dryRun,
-      { name: 'prefix', kind: 'string', meaning: 'a prefix to add to each key, for example config/' },
-      {
-        name: 'original-leases',
-        kind: 'bool',
-        meaning:
-          'attaches keys to the leases that the file names, if these leases still exist; use it only for a file from this cluster',
-      },
-      {
-        name: 'kind',
-        kind: 'string',
-        choices: ['export', 'etcdctl', 'consul', 'tree', 'env'],
-        meaning: 'the kind of the file: export, etcdctl, consul, tree or env; by default detected from the content',
-      },
+      flag('prefix', 'string', 'a prefix to add to each key, for example config/'),
+      flag(
+        'original-leases',
+        'bool',
+        'attaches keys to the leases that the file names, if these leases still exist; use it only for a file from this cluster',
+      ),
+      flag(
+        'kind',
+        'string',
+        'the kind of the file: export, etcdctl, consul, tree or env; by default detected from the content',
+        { choices: ['export', 'etcdctl', 'consul', 'tree', 'env'] },
+      ),
     ],
     run: async (invocation) => (await import('../run/transfer.ts')).importKeys(invocation),
   },
@@ -111,11 +91,7 @@ with the output of "quorate utl inspect -w json" for them.`,
     group,
     flags: [
       dryRun,
-      {
-        name: 'leases',
-        kind: 'bool',
-        meaning: 'attaches the copies to new leases with the TTL of the original leases',
-      },
+      flag('leases', 'bool', 'attaches the copies to new leases with the TTL of the original leases'),
       revision,
       destination,
       ...destinationFlags,
@@ -132,7 +108,7 @@ another cluster. The exit code is 1 if a value or an expiry differs, and 2 or mo
     group,
     flags: [
       revision,
-      { name: 'dest-rev', kind: 'int', meaning: 'the revision at which the destination keys are read' },
+      flag('dest-rev', 'int', 'the revision at which the destination keys are read'),
       destination,
       ...destinationFlags,
     ],

@@ -1,27 +1,19 @@
 // `txn` and the interactive mode of `watch` also read these flags from their input.
-import type { Flag } from '../../command-line/flag.ts';
+import { type Flag, flag } from '../../command-line/flag.ts';
 
-export const flag = (name: string, kind: Flag['kind'], meaning: string, more: Partial<Flag> = {}): Flag => ({
-  name,
-  kind,
-  meaning,
-  ...more,
-});
+export const consistencyFlag = flag(
+  'consistency',
+  'string',
+  'the value l (linearizable) reads the current state; s (serializable) may read an older state of the member',
+  { default: 'l', choices: ['l', 's'] },
+);
 
 const fromKey = flag('from-key', 'bool', 'selects the key and all keys after it, in the order of their bytes');
 
 const prevKv = flag('prev-kv', 'bool', 'also prints the keys and values as they were before');
 
 export const getFlags: readonly Flag[] = [
-  flag(
-    'consistency',
-    'string',
-    'the value l (linearizable) reads the current state; s (serializable) may read an older state of the member',
-    {
-      default: 'l',
-      choices: ['l', 's'],
-    },
-  ),
+  consistencyFlag,
   flag('order', 'string', 'the order of the keys: ASCEND or DESCEND', { choices: ['ASCEND', 'DESCEND'] }),
   flag('sort-by', 'string', 'the field to sort by: CREATE, KEY, MODIFY, VALUE or VERSION', {
     choices: ['CREATE', 'KEY', 'MODIFY', 'VALUE', 'VERSION'],

@@ -1,15 +1,12 @@
-import type { Command, Invocation } from '../../command-line/command.ts';
-import { delFlags, flag, getFlags, putFlags, watchFlags } from './key-flags.ts';
+import { type Command, lazyModule } from '../../command-line/command.ts';
+import { flag } from '../../command-line/flag.ts';
+import { delFlags, getFlags, putFlags, watchFlags } from './key-flags.ts';
 
 const group = 'Key-value commands';
 
-/** Runs a function of a module that is loaded only then. */
-const keys =
-  (name: 'get' | 'put' | 'del' | 'compaction') =>
-  async (invocation: Invocation): Promise<void> =>
-    (await import('../run/keys.ts'))[name](invocation);
+const keys = lazyModule(() => import('../run/keys.ts'));
+const lease = lazyModule(() => import('../run/leases.ts'));
 
-/** The commands for keys. */
 export const keyCommands: readonly Command[] = [
   {
     name: 'get',
@@ -106,7 +103,3 @@ It finds the change in the variables ETCD_WATCH_REVISION, ETCD_WATCH_EVENT_TYPE,
     ],
   },
 ];
-
-function lease(name: 'grant' | 'revoke' | 'timeToLive' | 'list' | 'keepAlive') {
-  return async (invocation: Invocation): Promise<void> => (await import('../run/leases.ts'))[name](invocation);
-}

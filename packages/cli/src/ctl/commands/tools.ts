@@ -1,53 +1,40 @@
-import type { Command, Invocation } from '../../command-line/command.ts';
+import { type Command, lazyModule } from '../../command-line/command.ts';
 import { completionCommand } from '../../command-line/completion.ts';
-import type { Flag } from '../../command-line/flag.ts';
+import { type Flag, flag } from '../../command-line/flag.ts';
 import { helpCommand } from '../../command-line/help-command.ts';
 
 const concurrency = 'Concurrency commands';
 const utility = 'Utility commands';
 
-type Run = (invocation: Invocation) => Promise<void>;
-const ownership =
-  (name: 'lock' | 'elect'): Run =>
-  async (invocation) =>
-    (await import('../run/ownership.ts'))[name](invocation);
-const check =
-  (name: 'perf' | 'datascale'): Run =>
-  async (invocation) =>
-    (await import('../run/check.ts'))[name](invocation);
+const ownership = lazyModule(() => import('../run/ownership.ts'));
+const check = lazyModule(() => import('../run/check.ts'));
 
 const checkFlags = (prefix: string): readonly Flag[] => [
-  {
-    name: 'load',
-    kind: 'string',
+  flag('load', 'string', 'the size of the load: s(mall), m(edium), l(arge) or xl (xLarge)', {
     default: 's',
     choices: ['small', 'medium', 'large', 'xLarge'],
-    meaning: 'the size of the load: s(mall), m(edium), l(arge) or xl (xLarge)',
-  },
-  {
-    name: 'prefix',
-    kind: 'string',
+  }),
+  flag('prefix', 'string', 'the prefix of the keys that the check writes; no existing key may have this prefix', {
     default: prefix,
-    meaning: 'the prefix of the keys that the check writes; no existing key may have this prefix',
-  },
-  { name: 'auto-compact', kind: 'bool', meaning: 'removes the history of the keys afterwards' },
-  { name: 'auto-defrag', kind: 'bool', meaning: 'defragments the endpoints afterwards' },
+  }),
+  flag('auto-compact', 'bool', 'removes the history of the keys afterwards'),
+  flag('auto-defrag', 'bool', 'defragments the endpoints afterwards'),
 ];
 
 /** How to connect to a second cluster. */
 export const destinationFlags: readonly Flag[] = [
-  { name: 'dest-cert', kind: 'string', meaning: 'the file with the client certificate for the destination' },
-  { name: 'dest-key', kind: 'string', meaning: 'the file with the client key for the destination' },
-  { name: 'dest-cacert', kind: 'string', meaning: 'the file with the CA certificates that verify the destination' },
-  {
-    name: 'dest-insecure-transport',
-    kind: 'bool',
-    default: 'true',
-    meaning: 'connects to the destination without TLS, unless its address begins with https',
-  },
-  { name: 'dest-user', kind: 'string', meaning: 'name[:password] of the user at the destination' },
-  { name: 'dest-password', kind: 'string', meaning: 'the password at the destination' },
-  { name: 'dest-password-file', kind: 'string', meaning: 'the file with the password at the destination' },
+  flag('dest-cert', 'string', 'the file with the client certificate for the destination'),
+  flag('dest-key', 'string', 'the file with the client key for the destination'),
+  flag('dest-cacert', 'string', 'the file with the CA certificates that verify the destination'),
+  flag(
+    'dest-insecure-transport',
+    'bool',
+    'connects to the destination without TLS, unless its address begins with https',
+    { default: 'true' },
+  ),
+  flag('dest-user', 'string', 'name[:password] of the user at the destination'),
+  flag('dest-password', 'string', 'the password at the destination'),
+  flag('dest-password-file', 'string', 'the file with the password at the destination'),
 ];
 
 /** The commands for locks and elections, and the tools. */
@@ -60,12 +47,9 @@ export const toolCommands: readonly Command[] = [
 and a number that grows with each holder in ETCD_LOCK_REV. The exit code is that of the command.`,
     group: concurrency,
     flags: [
-      {
-        name: 'ttl',
-        kind: 'int',
+      flag('ttl', 'int', 'the seconds after which the lock is released if this client stops responding', {
         default: '10',
-        meaning: 'the seconds after which the lock is released if this client stops responding',
-      },
+      }),
     ],
     run: ownership('lock'),
   },
@@ -74,9 +58,7 @@ and a number that grows with each holder in ETCD_LOCK_REV. The exit code is that
     usage: '<election-name> [proposal]',
     summary: 'Takes part in an election, or observes the election',
     group: concurrency,
-    flags: [
-      { name: 'listen', short: 'l', kind: 'bool', meaning: 'prints each new leader, without becoming a candidate' },
-    ],
+    flags: [flag('listen', 'bool', 'prints each new leader, without becoming a candidate', { short: 'l' })],
     run: ownership('elect'),
   },
   {
@@ -85,20 +67,13 @@ and a number that grows with each holder in ETCD_LOCK_REV. The exit code is that
     summary: 'Copies keys to another cluster, and then keeps copying their changes',
     group: utility,
     flags: [
-      { name: 'prefix', kind: 'string', meaning: 'copies the keys that begin with this text' },
-      { name: 'rev', kind: 'int', meaning: 'copies only changes, from this revision on' },
-      {
-        name: 'max-txn-ops',
-        kind: 'uint',
+      flag('prefix', 'string', 'copies the keys that begin with this text'),
+      flag('rev', 'int', 'copies only changes, from this revision on'),
+      flag('max-txn-ops', 'uint', 'the largest number of operations in a transaction that the destination accepts', {
         default: '128',
-        meaning: 'the largest number of operations in a transaction that the destination accepts',
-      },
-      {
-        name: 'dest-prefix',
-        kind: 'string',
-        meaning: 'replaces the prefix of the keys with this text at the destination',
-      },
-      { name: 'no-dest-prefix', kind: 'bool', meaning: 'removes the prefix of the keys' },
+      }),
+      flag('dest-prefix', 'string', 'replaces the prefix of the keys with this text at the destination'),
+      flag('no-dest-prefix', 'bool', 'removes the prefix of the keys'),
       ...destinationFlags,
     ],
     run: async (invocation) => (await import('../run/make-mirror.ts')).makeMirror(invocation),

@@ -8,7 +8,6 @@ import { headerFields } from './response.ts';
 
 const { HashKVResponse, StatusResponse } = etcdserverpb;
 
-/** The health of an endpoint. */
 export interface EndpointHealth {
   readonly endpoint: string;
   readonly isHealthy: boolean;

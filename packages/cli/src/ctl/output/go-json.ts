@@ -25,7 +25,7 @@ export function messageJson(type: AnyMessageCodec, message: object): RawJson {
   return new RawJson(goJson(members));
 }
 
-function isZero(value: unknown): boolean {
+export function isZero(value: unknown): boolean {
   if (value === undefined || value === 0 || value === 0n || value === false || value === '') return true;
   return (Array.isArray(value) || value instanceof Uint8Array) && value.length === 0;
 }

@@ -88,7 +88,7 @@ function deleteFields(out: ByteText, response: DeleteRangeResponse, style: KeySt
 }
 
 export function transactionRendering(response: TxnResponse, style: KeyStyle): Rendering {
-  return responseRendering(TxnResponse, response, {
+  return {
     simple: (out) => {
       out.line(response.succeeded ? 'SUCCESS' : 'FAILURE');
       for (const { responseRange, responsePut, responseDeleteRange } of response.responses) {
@@ -107,27 +107,23 @@ export function transactionRendering(response: TxnResponse, style: KeyStyle): Re
         else if (responseDeleteRange !== undefined) deleteFields(out, responseDeleteRange, style);
       }
     },
-    ...transactionJson(response),
-  });
+    json: () => transactionJson(response),
+    protobuf: () => TxnResponse.encode(response),
+  };
 }
 
 /** Go has a type of its own for the results, so that they stand one level deeper. */
-function transactionJson(response: TxnResponse): object {
-  const { header, succeeded, responses } = response;
+function transactionJson({ header, succeeded, responses }: TxnResponse): string {
   const results = responses.map((one) => ({ Response: messageJson(etcdserverpb.ResponseOp, one) }));
-  return {
-    json: () =>
-      goJson({
-        header: header && messageJson(ResponseHeader, header),
-        succeeded: succeeded || undefined,
-        responses: results.length === 0 ? undefined : results,
-      }),
-  };
+  return goJson({
+    header: header && messageJson(ResponseHeader, header),
+    succeeded: succeeded || undefined,
+    responses: results.length === 0 ? undefined : results,
+  });
 }
 
 const typeName = (type: number): string => (type === mvccpb.EventType.DELETE ? 'DELETE' : 'PUT');
 
-/** Renders the events of a watch. */
 export function watchRendering(response: WatchResponse, style: KeyStyle): Rendering {
   return {
     simple: (out) => {

@@ -24,16 +24,3 @@ export function headerFields(out: ByteText, { header }: Response, isHex: boolean
   if (header !== undefined && header.revision > 0) out.line(`"Revision" : ${header.revision}`);
   out.line(`"RaftTerm" : ${header?.raftTerm ?? 0}`);
 }
-
-/** Renders a response that has nothing but its header, and a sentence for a person. */
-export function headerRendering<Message extends Response>(
-  type: MessageCodec<Message>,
-  message: Message,
-  sentence: string,
-  isHex: boolean,
-): Rendering {
-  return responseRendering(type, message, {
-    simple: (out) => out.line(sentence),
-    fields: (out) => headerFields(out, message, isHex),
-  });
-}

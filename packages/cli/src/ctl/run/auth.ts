@@ -1,10 +1,32 @@
-import { services } from '@quorate/api';
+import { type Method, services } from '@quorate/api';
 import type { Invocation } from '../../command-line/command.ts';
 import { badArguments } from '../arguments.ts';
-import { responseRendering } from '../output/response.ts';
+import { noTimeoutMs } from '../connection-settings.ts';
+import { headerFields, type Response, responseRendering } from '../output/response.ts';
 import { withSession } from '../session.ts';
 
 const { AuthEnable, AuthDisable, AuthStatus, RoleAdd, UserGrantRole } = services.Auth.methods;
+
+/** etcdctl lets the commands for users and roles run as long as they need. */
+export const patient = { timeoutMs: noTimeoutMs };
+
+/** Changes a user or a role. The response has only a header, so a person gets `sentence`. */
+export function changeAccess<Request extends object, Message extends Response>(
+  invocation: Invocation,
+  method: Method<Request, Message>,
+  request: NoInfer<Request>,
+  sentence: string,
+): Promise<void> {
+  return withSession(invocation, async (session) => {
+    const response = await session.call(method, request, patient);
+    session.print(
+      responseRendering(method.response, response, {
+        simple: (out) => out.line(sentence),
+        fields: (out) => headerFields(out, response, session.isHex),
+      }),
+    );
+  });
+}
 
 function rejectArguments({ args }: Invocation, command: string): void {
   if (args.length > 0) throw badArguments(`auth ${command} command does not accept any arguments`);

@@ -33,10 +33,7 @@ export async function chosenEndpoints(session: Session): Promise<readonly string
 export const elapsed = (startMs: number): string =>
   formatDuration(Math.round((performance.now() - startMs) * 1e6) / 1e6);
 
-/**
- * Runs a call in which a member reads its whole database. A person sees the size and the time meanwhile, and the rate
- * afterwards.
- */
+/** Runs a call that reads a whole database. A person sees the size and the time, and afterwards the rate. */
 export async function withDatabaseProgress<Result>(
   session: Session,
   client: Client,

@@ -4,7 +4,7 @@ import { textField } from '@quorate/transfer';
 import { exitCodes, type Invocation, SilentExit } from '../../command-line/command.ts';
 import { goQuote, hexId } from '../../command-line/go-text.ts';
 import { jsonLine } from '../../command-line/output.ts';
-import { badArguments } from '../arguments.ts';
+import { onlyArgument } from '../arguments.ts';
 import { changedLines } from '../output/changed-lines.ts';
 import { type Session, withSession } from '../session.ts';
 
@@ -13,8 +13,7 @@ const progressRequestMs = 50;
 
 /** Prints all revisions of a key that the cluster still has. */
 export async function history(invocation: Invocation): Promise<void> {
-  const [key] = invocation.args;
-  if (key === undefined || invocation.args.length > 1) throw badArguments('history takes one key');
+  const key = onlyArgument(invocation, 'history takes one key');
   await withSession(invocation, async (session) => {
     const { kvs, header } = await session.call(Range, Range.request.create({ key: Buffer.from(key), keysOnly: true }));
     const printer = new HistoryPrinter(session, key, kvs[0]?.modRevision ?? header?.revision ?? 0, kvs.length > 0);

@@ -1,6 +1,6 @@
 import { etcdserverpb, services } from '@quorate/api';
 import { ExitError, exitCodes, type Invocation } from '../../command-line/command.ts';
-import { badArguments, parseInteger } from '../arguments.ts';
+import { badArguments, onlyArgument, parseInteger } from '../arguments.ts';
 import { deleteRendering, putRendering, rangeRendering } from '../output/key-values.ts';
 import { type Session, withSession } from '../session.ts';
 import { deleteRequest, putRequest, rangeRequest } from './key-requests.ts';
@@ -56,9 +56,8 @@ export async function del(invocation: Invocation): Promise<void> {
 }
 
 export function compaction(invocation: Invocation): Promise<void> {
-  const { args, flags, program } = invocation;
-  const [text] = args;
-  if (text === undefined || args.length > 1) throw badArguments('compaction command needs 1 argument');
+  const { flags, program } = invocation;
+  const text = onlyArgument(invocation, 'compaction command needs 1 argument');
   const revision = parseInteger(text, 10, 'int');
   if (typeof revision === 'string') throw new ExitError(exitCodes.failure, revision);
   return withSession(invocation, async (session) => {

@@ -1,7 +1,7 @@
 import { services } from '@quorate/api';
 import { exitCodes, type Invocation } from '../../command-line/command.ts';
 import { hexId } from '../../command-line/go-text.ts';
-import { badArguments, leaseId, parseInteger } from '../arguments.ts';
+import { badArguments, leaseId, onlyArgument, parseInteger } from '../arguments.ts';
 import { noTimeoutMs } from '../connection-settings.ts';
 import {
   grantRendering,
@@ -17,15 +17,8 @@ const { LeaseGrant, LeaseRevoke, LeaseKeepAlive, LeaseTimeToLive, LeaseLeases } 
 /** etcdctl lets these commands run as long as they need, and ends with another code. */
 const patient = { timeoutMs: noTimeoutMs, exitCode: exitCodes.badConnection };
 
-function idArgument({ args }: Invocation, problem: string): bigint {
-  const [id] = args;
-  if (id === undefined || args.length > 1) throw badArguments(problem);
-  return leaseId(id);
-}
-
 export async function grant(invocation: Invocation): Promise<void> {
-  const [text] = invocation.args;
-  if (text === undefined || invocation.args.length > 1) throw badArguments('lease grant command needs TTL argument');
+  const text = onlyArgument(invocation, 'lease grant command needs TTL argument');
   const ttl = parseInteger(text, 10, 'int');
   if (typeof ttl === 'string') throw badArguments(`bad TTL (${ttl})`);
   await withSession(invocation, async (session) => {
@@ -36,7 +29,7 @@ export async function grant(invocation: Invocation): Promise<void> {
 }
 
 export async function revoke(invocation: Invocation): Promise<void> {
-  const id = idArgument(invocation, 'lease revoke command needs 1 argument');
+  const id = leaseId(onlyArgument(invocation, 'lease revoke command needs 1 argument'));
   await withSession(invocation, async (session) => {
     const describe = (problem: string) => `failed to revoke lease (${problem})`;
     const response = await session.call(LeaseRevoke, { id }, { describe });
@@ -45,7 +38,7 @@ export async function revoke(invocation: Invocation): Promise<void> {
 }
 
 export async function timeToLive(invocation: Invocation): Promise<void> {
-  const id = idArgument(invocation, 'lease timetolive command needs lease ID as argument');
+  const id = leaseId(onlyArgument(invocation, 'lease timetolive command needs lease ID as argument'));
   const hasKeys = invocation.flags.isOn('keys');
   await withSession(invocation, async (session) => {
     const response = await session.call(LeaseTimeToLive, { id, keys: hasKeys }, patient);
@@ -63,7 +56,7 @@ const retryMs = 500;
 
 /** Renews a lease until it is lost, each time after a third of its seconds. */
 export async function keepAlive(invocation: Invocation): Promise<void> {
-  const id = idArgument(invocation, 'lease keep-alive command needs lease ID as argument');
+  const id = leaseId(onlyArgument(invocation, 'lease keep-alive command needs lease ID as argument'));
   const isOnce = invocation.flags.isOn('once');
   await withSession(invocation, async (session) => {
     let expiresMs = 0;

@@ -1,6 +1,6 @@
 import { etcdserverpb, services } from '@quorate/api';
 import { exitCodes, type Invocation, SilentExit } from '../../command-line/command.ts';
-import { badArguments, parseInteger } from '../arguments.ts';
+import { badArguments, onlyArgument, parseInteger } from '../arguments.ts';
 import { describeFailure } from '../call-failure.ts';
 import { headerFields, responseRendering } from '../output/response.ts';
 import { type Session, withSession } from '../session.ts';
@@ -19,7 +19,6 @@ export async function alarmList(invocation: Invocation): Promise<void> {
   });
 }
 
-/** Ends all alarms. */
 export async function alarmDisarm(invocation: Invocation): Promise<void> {
   if (invocation.args.length > 0) throw badArguments('alarm disarm command accepts no arguments');
   await withSession(invocation, async (session) => {
@@ -73,8 +72,7 @@ export async function defrag(invocation: Invocation): Promise<void> {
 }
 
 export async function moveLeader(invocation: Invocation): Promise<void> {
-  const [text] = invocation.args;
-  if (text === undefined || invocation.args.length > 1) throw badArguments('move-leader command needs 1 argument');
+  const text = onlyArgument(invocation, 'move-leader command needs 1 argument');
   const targetId = parseInteger(text, 16, 'uint');
   if (typeof targetId === 'string') throw badArguments(targetId);
   await withSession(invocation, async (session) => {

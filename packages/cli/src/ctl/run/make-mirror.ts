@@ -2,7 +2,7 @@ import { etcdserverpb, services } from '@quorate/api';
 import { bytes, type Client, type KeyEvent } from '@quorate/client';
 import { ExitError, exitCodes, type Invocation } from '../../command-line/command.ts';
 import { keyCount, Progress } from '../../command-line/progress.ts';
-import { badArguments } from '../arguments.ts';
+import { badArguments, onlyArgument } from '../arguments.ts';
 import { connectDestination } from '../destination.ts';
 import { type Session, withSession } from '../session.ts';
 
@@ -14,9 +14,8 @@ const progressMs = 250;
 
 /** Copies the keys of one cluster to another one, and then all changes. It ends only with an error. */
 export async function makeMirror(invocation: Invocation): Promise<void> {
-  const { args, flags, program } = invocation;
-  const [destination] = args;
-  if (destination === undefined || args.length > 1) throw badArguments('make-mirror takes one destination argument');
+  const { flags, program } = invocation;
+  const destination = onlyArgument(invocation, 'make-mirror takes one destination argument');
   if (flags.isOn('no-dest-prefix') && flags.text('dest-prefix') !== '') {
     throw badArguments('`--dest-prefix` and `--no-dest-prefix` cannot be set at the same time, choose one');
   }

@@ -2,7 +2,7 @@ import { services } from '@quorate/api';
 import { parseMemberUrls } from '@quorate/text-formats';
 import { ExitError, exitCodes, type Invocation } from '../../command-line/command.ts';
 import { goQuote } from '../../command-line/go-text.ts';
-import { badArguments, parseInteger } from '../arguments.ts';
+import { badArguments, onlyArgument, parseInteger } from '../arguments.ts';
 import { memberListRendering, membersRendering } from '../output/members.ts';
 import { withSession } from '../session.ts';
 import { isSerializable } from './key-requests.ts';
@@ -12,9 +12,8 @@ const { MemberAdd, MemberRemove, MemberUpdate, MemberList, MemberPromote } = ser
 /** Go pads ids in sentences with blanks. */
 const padded = (id: bigint | undefined): string => (id ?? 0n).toString(16).padStart(16);
 
-function memberId({ args }: Invocation): bigint {
-  const [text] = args;
-  if (text === undefined || args.length > 1) throw badArguments('member ID is not provided');
+function memberId(invocation: Invocation): bigint {
+  const text = onlyArgument(invocation, 'member ID is not provided');
   const id = parseInteger(text, 16, 'uint');
   if (typeof id === 'string') throw badArguments(`bad member ID arg (${id}), expecting ID in Hex`);
   return id;

@@ -23,16 +23,11 @@ function endingSignal(): AbortSignal {
 
 const aborted = (signal: AbortSignal): Promise<unknown> => (signal.aborted ? Promise.resolve() : once(signal, 'abort'));
 
-/** Prints the owner's key. @returns the revision of the response, which is larger than that of any earlier owner */
-async function readOwner(session: Session, { key }: Lock): Promise<number | undefined> {
-  const response = await session.call(Range, Range.request.create({ key: Buffer.from(key) }));
-  if (response.kvs.length === 0) return undefined;
-  return response.header?.revision;
-}
+const readKey = (session: Session, key: string) => session.call(Range, Range.request.create({ key: Buffer.from(key) }));
 
 /** Keeps the ownership until a signal or its loss. */
 async function hold(session: Session, owned: Lock, end: AbortSignal, lostText: string): Promise<void> {
-  const response = await session.call(Range, Range.request.create({ key: Buffer.from(owned.key) }));
+  const response = await readKey(session, owned.key);
   if (response.kvs.length === 0) throw new ExitError(exitCodes.failure, 'lock lost on init');
   session.print(rangeRendering(response, session));
   await Promise.race([
@@ -59,13 +54,14 @@ export async function lock(invocation: Invocation): Promise<void> {
 
 async function runWithLock(session: Session, owned: Lock, [name = '', ...args]: readonly string[]): Promise<void> {
   const { env, stderr } = session.program;
-  const revision = await readOwner(session, owned);
-  if (revision === undefined) throw new ExitError(exitCodes.failure, 'lock lost on init');
+  const { kvs, header } = await readKey(session, owned.key);
+  if (kvs.length === 0 || header === undefined) throw new ExitError(exitCodes.failure, 'lock lost on init');
   let hasEnded = false;
   owned.signal.addEventListener('abort', () => {
     if (!hasEnded) stderr.write('Warning: the lock is lost, and the command still runs\n');
   });
-  const variables = { ETCD_LOCK_KEY: owned.key, ETCD_LOCK_REV: String(revision) };
+  // The revision of the response is larger than that of any earlier owner.
+  const variables = { ETCD_LOCK_KEY: owned.key, ETCD_LOCK_REV: String(header.revision) };
   try {
     const child = spawn(name, args, { env: { ...variables, ...env }, stdio: ['ignore', 'inherit', 'inherit'] });
     const [code, signal] = (await once(child, 'close')) as [number | null, NodeJS.Signals | null];
@@ -126,7 +122,7 @@ async function observe(session: Session, name: string, end: AbortSignal): Promis
   const report = async (): Promise<void> => {
     for await (const leader of leaders) {
       if (leader === undefined) continue;
-      const response = await session.call(Range, Range.request.create({ key: Buffer.from(leader.key) }));
+      const response = await readKey(session, leader.key);
       if (response.kvs.length > 0) session.print(rangeRendering(response, session));
     }
     throw new ExitError(exitCodes.failure, 'elect: observer lost');

@@ -2,43 +2,30 @@ import { authpb, type etcdserverpb, prefixRangeEnd, services } from '@quorate/ap
 import type { Invocation } from '../../command-line/command.ts';
 import { goQuote } from '../../command-line/go-text.ts';
 import type { ByteText, Rendering } from '../../command-line/output.ts';
-import { badArguments } from '../arguments.ts';
-import { noTimeoutMs } from '../connection-settings.ts';
-import { headerFields, headerRendering, responseRendering } from '../output/response.ts';
+import { badArguments, onlyArgument } from '../arguments.ts';
+import { headerFields, responseRendering } from '../output/response.ts';
 import { withSession } from '../session.ts';
+import { changeAccess, patient } from './auth.ts';
 
 const { RoleAdd, RoleDelete, RoleGet, RoleList, RoleGrantPermission, RoleRevokePermission } = services.Auth.methods;
 const { PermissionType } = authpb;
 type Permission = authpb.Permission;
 
-/** etcdctl lets the commands for roles run as long as they need. */
-const patient = { timeoutMs: noTimeoutMs };
-
-function oneArgument({ args }: Invocation, command: string): string {
-  const [name] = args;
-  if (name === undefined || args.length > 1)
-    throw badArguments(`role ${command} command requires role name as its argument`);
-  return name;
-}
+const roleName = (invocation: Invocation, command: string): string =>
+  onlyArgument(invocation, `role ${command} command requires role name as its argument`);
 
 export async function add(invocation: Invocation): Promise<void> {
-  const name = oneArgument(invocation, 'add');
-  await withSession(invocation, async (session) => {
-    const response = await session.call(RoleAdd, { name }, patient);
-    session.print(headerRendering(RoleAdd.response, response, `Role ${name} created`, session.isHex));
-  });
+  const name = roleName(invocation, 'add');
+  await changeAccess(invocation, RoleAdd, { name }, `Role ${name} created`);
 }
 
 export async function remove(invocation: Invocation): Promise<void> {
-  const role = oneArgument(invocation, 'delete');
-  await withSession(invocation, async (session) => {
-    const response = await session.call(RoleDelete, { role }, patient);
-    session.print(headerRendering(RoleDelete.response, response, `Role ${role} deleted`, session.isHex));
-  });
+  const role = roleName(invocation, 'delete');
+  await changeAccess(invocation, RoleDelete, { role }, `Role ${role} deleted`);
 }
 
 export async function get(invocation: Invocation): Promise<void> {
-  const role = oneArgument(invocation, 'get');
+  const role = roleName(invocation, 'get');
   await withSession(invocation, async (session) => {
     session.print(roleRendering(role, await session.call(RoleGet, { role }, patient), session.isHex));
   });
@@ -132,10 +119,7 @@ export async function grantPermission(invocation: Invocation): Promise<void> {
   const permType = (PermissionType as Readonly<Record<string, number>>)[type.toUpperCase()];
   if (permType === undefined) throw badArguments(`invalid permission type: ${type}`);
   const perm = authpb.Permission.create({ permType, ...permissionRange(invocation, keys) });
-  await withSession(invocation, async (session) => {
-    const response = await session.call(RoleGrantPermission, { name, perm }, patient);
-    session.print(headerRendering(RoleGrantPermission.response, response, `Role ${name} updated`, session.isHex));
-  });
+  await changeAccess(invocation, RoleGrantPermission, { name, perm }, `Role ${name} updated`);
 }
 
 export async function revokePermission(invocation: Invocation): Promise<void> {
@@ -145,11 +129,8 @@ export async function revokePermission(invocation: Invocation): Promise<void> {
     throw badArguments('role revoke-permission command requires role name and key [endkey] as its argument');
   }
   const { key, rangeEnd } = permissionRange(invocation, keys);
-  await withSession(invocation, async (session) => {
-    const response = await session.call(RoleRevokePermission, { role, key, rangeEnd }, patient);
-    const end = isOpenEnd(rangeEnd) ? '<open ended>' : `${rangeEnd.toString()})`;
-    const what = rangeEnd.length === 0 ? `key ${first}` : `range [${first}, ${end}`;
-    const sentence = `Permission of ${what} is revoked from role ${role}`;
-    session.print(headerRendering(RoleRevokePermission.response, response, sentence, session.isHex));
-  });
+  const end = isOpenEnd(rangeEnd) ? '<open ended>' : `${rangeEnd.toString()})`;
+  const what = rangeEnd.length === 0 ? `key ${first}` : `range [${first}, ${end}`;
+  const sentence = `Permission of ${what} is revoked from role ${role}`;
+  await changeAccess(invocation, RoleRevokePermission, { role, key, rangeEnd }, sentence);
 }

@@ -8,20 +8,16 @@ import { ExitError, exitCodes, type Invocation } from '../../command-line/comman
 import { Progress } from '../../command-line/progress.ts';
 import { cleanUpOnSignal } from '../../end-on-signals.ts';
 import { openVerifiedSnapshot } from '../../utl/verify-snapshot.ts';
-import { badArguments } from '../arguments.ts';
+import { onlyArgument } from '../arguments.ts';
 import { Keepalive } from '../keepalive.ts';
 import { writeLog } from '../log.ts';
 import { type Session, withSession } from '../session.ts';
 import { elapsed } from './endpoints.ts';
 
-/**
- * Writes the database of one member to a file. The file has its name only when it is complete, verified and on the
- * disk.
- */
+/** Saves the database of one member. The file gets its name only when it is complete, verified and synced. */
 export async function save(invocation: Invocation): Promise<void> {
-  const { args, program } = invocation;
-  const [path] = args;
-  if (path === undefined || args.length > 1) throw badArguments('snapshot save expects one argument <filename>');
+  const { program } = invocation;
+  const path = onlyArgument(invocation, 'snapshot save expects one argument <filename>');
   await withSession(invocation, async (session) => {
     const { endpoints } = session;
     if (endpoints.length !== 1) {

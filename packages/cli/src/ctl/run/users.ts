@@ -1,24 +1,17 @@
 import { services } from '@quorate/api';
 import type { Invocation, Program } from '../../command-line/command.ts';
-import { badArguments } from '../arguments.ts';
-import { noTimeoutMs } from '../connection-settings.ts';
-import { headerRendering, responseRendering } from '../output/response.ts';
+import { badArguments, onlyArgument } from '../arguments.ts';
+import { responseRendering } from '../output/response.ts';
 import { askPassword, passwordFromFile } from '../password.ts';
 import { withSession } from '../session.ts';
+import { changeAccess, patient } from './auth.ts';
 import { roleRendering } from './roles.ts';
 
 const { UserAdd, UserDelete, UserGet, UserList, UserChangePassword, UserGrantRole, UserRevokeRole, RoleGet } =
   services.Auth.methods;
 
-/** etcdctl lets the commands for users run as long as they need. */
-const patient = { timeoutMs: noTimeoutMs };
-
-function oneArgument({ args }: Invocation, command: string): string {
-  const [name] = args;
-  if (name === undefined || args.length > 1)
-    throw badArguments(`user ${command} command requires user name as its argument`);
-  return name;
-}
+const userName = (invocation: Invocation, command: string): string =>
+  onlyArgument(invocation, `user ${command} command requires user name as its argument`);
 
 /** Asks twice, so that a typing error is noticed. */
 async function newPassword({ program, flags }: Invocation, name: string): Promise<string> {
@@ -45,7 +38,7 @@ async function firstWord({ stdin }: Program): Promise<string> {
 
 export async function add(invocation: Invocation): Promise<void> {
   const { flags } = invocation;
-  const argument = oneArgument(invocation, 'add');
+  const argument = userName(invocation, 'add');
   const noPassword = flags.isOn('no-password');
   const [, before = '', after] = /^([^:]*):(.*)$/s.exec(argument) ?? [];
   let [name, password] = [argument, flags.text('new-user-password')];
@@ -57,23 +50,17 @@ export async function add(invocation: Invocation): Promise<void> {
       if (name === '') throw badArguments('empty user name is not allowed');
     }
   }
-  await withSession(invocation, async (session) => {
-    const request = UserAdd.request.create({ name, password: noPassword ? '' : password, options: { noPassword } });
-    const response = await session.call(UserAdd, request, patient);
-    session.print(headerRendering(UserAdd.response, response, `User ${name} created`, session.isHex));
-  });
+  const request = UserAdd.request.create({ name, password: noPassword ? '' : password, options: { noPassword } });
+  await changeAccess(invocation, UserAdd, request, `User ${name} created`);
 }
 
 export async function remove(invocation: Invocation): Promise<void> {
-  const name = oneArgument(invocation, 'delete');
-  await withSession(invocation, async (session) => {
-    const response = await session.call(UserDelete, { name }, patient);
-    session.print(headerRendering(UserDelete.response, response, `User ${name} deleted`, session.isHex));
-  });
+  const name = userName(invocation, 'delete');
+  await changeAccess(invocation, UserDelete, { name }, `User ${name} deleted`);
 }
 
 export async function get(invocation: Invocation): Promise<void> {
-  const name = oneArgument(invocation, 'get');
+  const name = userName(invocation, 'get');
   await withSession(invocation, async (session) => {
     const response = await session.call(UserGet, { name }, patient);
     if (!invocation.flags.isOn('detail')) {
@@ -99,13 +86,10 @@ export async function list(invocation: Invocation): Promise<void> {
 }
 
 export async function changePassword(invocation: Invocation): Promise<void> {
-  const name = oneArgument(invocation, 'passwd');
+  const name = userName(invocation, 'passwd');
   const password = await newPassword(invocation, name);
-  await withSession(invocation, async (session) => {
-    const request = UserChangePassword.request.create({ name, password });
-    const response = await session.call(UserChangePassword, request, patient);
-    session.print(headerRendering(UserChangePassword.response, response, 'Password updated', session.isHex));
-  });
+  const request = UserChangePassword.request.create({ name, password });
+  await changeAccess(invocation, UserChangePassword, request, 'Password updated');
 }
 
 function userAndRole({ args }: Invocation, problem: string): { readonly user: string; readonly role: string } {
@@ -116,18 +100,12 @@ function userAndRole({ args }: Invocation, problem: string): { readonly user: st
 
 export async function grantRole(invocation: Invocation): Promise<void> {
   const request = userAndRole(invocation, 'user grant command requires user name and role name as its argument');
-  await withSession(invocation, async (session) => {
-    const response = await session.call(UserGrantRole, request, patient);
-    const sentence = `Role ${request.role} is granted to user ${request.user}`;
-    session.print(headerRendering(UserGrantRole.response, response, sentence, session.isHex));
-  });
+  const sentence = `Role ${request.role} is granted to user ${request.user}`;
+  await changeAccess(invocation, UserGrantRole, request, sentence);
 }
 
 export async function revokeRole(invocation: Invocation): Promise<void> {
   const { user, role } = userAndRole(invocation, 'user revoke-role requires user name and role name as its argument');
-  await withSession(invocation, async (session) => {
-    const response = await session.call(UserRevokeRole, { name: user, role }, patient);
-    const sentence = `Role ${role} is revoked from user ${user}`;
-    session.print(headerRendering(UserRevokeRole.response, response, sentence, session.isHex));
-  });
+  const sentence = `Role ${role} is revoked from user ${user}`;
+  await changeAccess(invocation, UserRevokeRole, { name: user, role }, sentence);
 }

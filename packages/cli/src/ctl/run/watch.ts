@@ -181,9 +181,7 @@ function encodeEvent({ type, key, keyBytes, revision, current, previous }: KeyEv
   return Event.create({ type: type === 'delete' ? EventType.DELETE : EventType.PUT, kv, prevKv });
 }
 
-/**
- * The interactive mode: each line of the input creates a watch, or asks for a progress notice. It ends with an error.
- */
+/** Runs the interactive mode until an error. Each input line creates a watch or asks for a progress notice. */
 async function readWatches(session: Session, environment: readonly string[]): Promise<void> {
   const lines = new InputLines(session.program.stdin);
   try {

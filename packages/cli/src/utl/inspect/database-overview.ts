@@ -5,7 +5,6 @@ import { decodeMember, type MemberInfo } from '@quorate/state-machine';
 import { BucketId, bucketNameBytes, CommittedReader, isRevisionKey, MetaKey } from '@quorate/storage';
 import { storageVersion } from '../storage-version.ts';
 
-/** What a database of etcd contains. */
 export interface DatabaseOverview {
   readonly sizeBytes: number;
   readonly storageVersion: string;

@@ -1,6 +1,7 @@
 import { type AnyMessageCodec, type Field, type JsonOutput, toJson } from '@quorate/api';
 import { equalBytes, utf8FromBytes } from '@quorate/base';
 import { goQuote } from '../../command-line/go-text.ts';
+import { isZero } from '../../ctl/output/go-json.ts';
 
 /** A decoded value: a text for people, and a value for programs. */
 export interface Shown {
@@ -31,15 +32,10 @@ export function describeMessage(codec: AnyMessageCodec, message: object): string
   const values = message as Readonly<Record<string, unknown>>;
   const parts = codec.fields.flatMap((field) => {
     const value = values[field.key];
-    if (isEmpty(value)) return [];
+    if (isZero(value)) return [];
     return [`${field.name}=${secretFields.has(field.name) ? hidden : describeField(field, value)}`];
   });
   return parts.join(' ');
-}
-
-function isEmpty(value: unknown): boolean {
-  if (value instanceof Uint8Array || Array.isArray(value)) return value.length === 0;
-  return value === undefined || value === 0 || value === 0n || value === false || value === '';
 }
 
 function describeField(field: Field, value: unknown): string {

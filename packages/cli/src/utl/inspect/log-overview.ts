@@ -9,7 +9,6 @@ import {
 } from '@quorate/storage';
 import { failureText, isOperational } from '../failures.ts';
 
-/** What a log contains. */
 export interface LogOverview {
   readonly segments: number;
   /** Undefined if the log has no metadata, which is a fault. */

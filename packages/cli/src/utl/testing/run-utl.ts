@@ -1,12 +1,9 @@
 import { type Outcome, runProgram } from '../../command-line/testing/run-program.ts';
 import { runUtl } from '../main.ts';
 
-/** Runs `etcdutl` with these arguments in this process. */
-export function utl(...args: readonly string[]): Promise<Outcome> {
-  return runProgram((program) => runUtl('etcdutl', args, program));
-}
-
-/** Does the same with these environment variables. */
+/** Runs `etcdutl` in this process, with these environment variables. */
 export function utlWith(env: Readonly<Record<string, string>>, ...args: readonly string[]): Promise<Outcome> {
   return runProgram((program) => runUtl('etcdutl', args, program), { env });
 }
+
+export const utl = (...args: readonly string[]): Promise<Outcome> => utlWith({}, ...args);

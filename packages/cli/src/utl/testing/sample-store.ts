@@ -1,8 +1,10 @@
 import { createHash } from 'node:crypto';
 import { readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { authpb } from '@quorate/api';
 import { latin1ToBytes, utf8ToBytes } from '@quorate/base';
 import { NodeClock, NodeDisk } from '@quorate/base/node';
+import { scratchDir } from '@quorate/harness';
 import { KeyValueEncoder } from '@quorate/state-machine';
 import { type Backend, BucketId, encodeRevisionKey, MetaKey, openBackend } from '@quorate/storage';
 
@@ -51,4 +53,12 @@ export async function createSnapshot(path: string): Promise<void> {
   await createStore(path);
   const database = readFileSync(path);
   writeFileSync(path, Buffer.concat([database, createHash('sha256').update(database).digest()]));
+}
+
+/** Creates a snapshot in a new directory. `dataDir` does not exist yet. */
+export async function sampleSnapshot() {
+  const directory = scratchDir('utl');
+  const [snapshot, dataDir] = [join(directory, 'a.db'), join(directory, 'data')];
+  await createSnapshot(snapshot);
+  return { directory, snapshot, dataDir };
 }
