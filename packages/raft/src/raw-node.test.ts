@@ -30,6 +30,13 @@ import { LocalCluster } from './testing/local-cluster.ts';
 const base = { electionTick: 10, heartbeatTick: 1, maxInflightMsgs: 256, random: () => 0 };
 const code = (error: RaftError | undefined) => error?.code;
 
+/** Creates a storage with a snapshot of these voters at index 1 and term 1. */
+function storageOf(voters: bigint[]): MemoryStorage {
+  const storage = new MemoryStorage();
+  storage.applySnapshot({ data: bytesOf(''), metadata: { confState: createConfState({ voters }), index: 1, term: 1 } });
+  return storage;
+}
+
 test('inspect() shows an entry as unstable until its Ready is done', () => {
   const cluster = new LocalCluster(3);
   const { raw } = cluster.elect(1n);
@@ -114,15 +121,7 @@ test('a bootstrapped single node commits each proposal once and in order', () =>
 });
 
 test('entries that were applied before a restart are not returned again', () => {
-  const storage = new MemoryStorage();
-  storage.applySnapshot({
-    data: bytesOf(''),
-    metadata: {
-      confState: { voters: [1n], learners: [], votersOutgoing: [], learnersNext: [], autoLeave: false },
-      index: 1,
-      term: 1,
-    },
-  });
+  const storage = storageOf([1n]);
   storage.append([2, 3, 4].map((index) => ({ term: 1, index, type: EntryType.Normal, data: bytesOf(String(index)) })));
   storage.setHardState({ term: 1, vote: 1n, commit: 4 });
   const raw = new RawNode({ ...base, id: 1n, storage, applied: 3 });
@@ -275,15 +274,7 @@ test('a transfer moves the leadership to its target, and proposals are dropped m
 });
 
 test('a stored entry of an older term does not make its replacement count as stored', () => {
-  const storage = new MemoryStorage();
-  storage.applySnapshot({
-    data: bytesOf(''),
-    metadata: {
-      confState: { voters: [1n, 2n, 3n], learners: [], votersOutgoing: [], learnersNext: [], autoLeave: false },
-      index: 1,
-      term: 1,
-    },
-  });
+  const storage = storageOf([1n, 2n, 3n]);
   const raw = new RawNode({ ...base, id: 1n, storage, asyncStorageWrites: true });
   const append = (from: bigint, term: number, entryTerm: number) => {
     const entries = [{ term: entryTerm, index: 2, type: EntryType.Normal, data: bytesOf('x') }];
@@ -408,11 +399,7 @@ test('a configuration change that is stored but not applied delays a second chan
 });
 
 test('only a leader restores a commit index that the application knows', () => {
-  const storage = new MemoryStorage();
-  storage.applySnapshot({
-    data: new Uint8Array(0),
-    metadata: { index: 1, term: 1, confState: createConfState({ voters: [1n, 2n] }) },
-  });
+  const storage = storageOf([1n, 2n]);
   storage.setHardState({ term: 1, vote: 0n, commit: 1 });
   storage.append([createEntry(1, 2, EntryType.Normal, bytesOf('a'))]);
   const node = new RawNode({ ...base, id: 1n, storage });

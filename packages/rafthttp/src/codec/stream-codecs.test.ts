@@ -7,6 +7,8 @@ import { MessageStreamDecoder, messageBytesMax, messageStreamEncoder } from './m
 import { MsgAppDecoder, MsgAppEncoder } from './msgapp-codec.ts';
 import type { StreamDecoder } from './stream-codec.ts';
 
+const badMessage = { code: 'peer/bad-message' };
+
 function bytes(hex: string): Uint8Array {
   return Uint8Array.from(Buffer.from(hex.replaceAll(' ', ''), 'hex'));
 }
@@ -103,10 +105,10 @@ describe('msgappv2 has the format of etcd (docs/spec/peer-protocol.md#append-str
       `02 ${(messageBytesMax + 1).toString(16).padStart(16, '0')}`,
       '01 0020000000000000',
     ]) {
-      assert.throws(() => decodeAll(new MsgAppDecoder(1n, 2n), [bytes(hex)]), { code: 'peer/bad-message' }, hex);
+      assert.throws(() => decodeAll(new MsgAppDecoder(1n, 2n), [bytes(hex)]), badMessage, hex);
     }
     const brokenEntry = bytes('01 0000000000000001 0000000000000002 0809 0000000000000000');
-    assert.throws(() => decodeAll(new MsgAppDecoder(1n, 2n), [brokenEntry]), { code: 'peer/bad-message' });
+    assert.throws(() => decodeAll(new MsgAppDecoder(1n, 2n), [brokenEntry]), badMessage);
   });
 
   test('encoder and decoder agree on random streams that are split at random', () => {
@@ -167,12 +169,8 @@ describe('the stream of all messages has the format of etcd (docs/spec/peer-prot
   });
 
   test('a message above 512 MiB and an invalid message are errors', () => {
-    assert.throws(() => decodeAll(new MessageStreamDecoder(), [bytes('0000000020000001')]), {
-      code: 'peer/bad-message',
-    });
+    assert.throws(() => decodeAll(new MessageStreamDecoder(), [bytes('0000000020000001')]), badMessage);
     assert.deepEqual(decodeAll(new MessageStreamDecoder(), [bytes('0000000020000000')]), []);
-    assert.throws(() => decodeAll(new MessageStreamDecoder(), [bytes('0000000000000001ff')]), {
-      code: 'peer/bad-message',
-    });
+    assert.throws(() => decodeAll(new MessageStreamDecoder(), [bytes('0000000000000001ff')]), badMessage);
   });
 });

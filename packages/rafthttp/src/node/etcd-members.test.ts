@@ -166,14 +166,15 @@ function putKey(entry: Entry): string {
   }
 }
 
-/** Runs a test with a pair of members. The error of a failure includes the last log lines of etcd. */
+/** Runs a test with a pair in which etcd leads. The error of a failure includes the last log lines of etcd. */
 async function withPair(
   version: ClientVersion,
+  options: PairOptions,
   run: (pair: MixedPair) => Promise<void>,
-  options: PairOptions = {},
 ): Promise<void> {
   const pair = await MixedPair.start(version, options);
   try {
+    await pair.electsEtcd();
     await run(pair);
   } catch (error) {
     throw new Error(`${(error as Error).message}\n${pair.etcd.logTail(25)}`, { cause: error });
@@ -186,9 +187,8 @@ for (const version of ['3.4', '3.7'] as const) {
   const skip = skipWithout(serverProgram(referenceOf(version)));
   describe(`our transport with a real etcd ${version}`, { skip, timeout: 120_000 }, () => {
     test('sends entries in both directions while either member leads', async () => {
-      await withPair(version, async (pair) => {
+      await withPair(version, {}, async (pair) => {
         const { member } = pair;
-        await pair.electsEtcd();
         for (let i = 0; i < 20; i++) await pair.etcd.put(`etcd-leads-${i}`, 'x'.repeat(i * 100));
         await waitUntil('all of its puts are applied here', waitMs, () => pair.appliedKeys().length === 20);
         pair.proposePut('forwarded-by-us', 'y');
@@ -210,8 +210,7 @@ for (const version of ['3.4', '3.7'] as const) {
     });
 
     test("keeps an idle stream open for longer than etcd's read timeout of 5 s", async () => {
-      await withPair(version, async (pair) => {
-        await pair.electsEtcd();
+      await withPair(version, {}, async (pair) => {
         const startMs = clock.nowMs();
         await waitUntil('6 s are over', waitMs, () => clock.nowMs() - startMs > 6_000);
         await pair.etcd.put('k', 'v');
@@ -227,36 +226,25 @@ for (const version of ['3.4', '3.7'] as const) {
         upload: (request, body) => dialer.upload(request, body),
         openStream: () => ({ cancel() {} }),
       });
-      await withPair(
-        version,
-        async (pair) => {
-          await pair.electsEtcd();
-          await pair.etcd.put('k', 'v');
-          await waitUntil('the put is applied here', waitMs, () => pair.appliedKeys().includes('k'));
-        },
-        { dialerOf: withoutStreams },
-      );
+      await withPair(version, { dialerOf: withoutStreams }, async (pair) => {
+        await pair.etcd.put('k', 'v');
+        await waitUntil('the put is applied here', waitMs, () => pair.appliedKeys().includes('k'));
+      });
     });
 
     test('works over TLS, with a certificate for each member', async () => {
-      await withPair(
-        version,
-        async (pair) => {
-          await pair.electsEtcd();
-          await pair.etcd.put('etcd-leads', 'x');
-          await waitUntil('the put is applied here', waitMs, () => pair.appliedKeys().includes('etcd-leads'));
-          await pair.takesLeadership();
-          await pair.etcd.put('we-lead', 'y');
-          assert.equal(await pair.get('we-lead'), 'y');
-          assert.ok(!pair.logged('rejected connection'));
-        },
-        { certificates: await makeCertificates() },
-      );
+      await withPair(version, { certificates: await makeCertificates() }, async (pair) => {
+        await pair.etcd.put('etcd-leads', 'x');
+        await waitUntil('the put is applied here', waitMs, () => pair.appliedKeys().includes('etcd-leads'));
+        await pair.takesLeadership();
+        await pair.etcd.put('we-lead', 'y');
+        assert.equal(await pair.get('we-lead'), 'y');
+        assert.ok(!pair.logged('rejected connection'));
+      });
     });
 
     test('serves and sends the other requests between members', async () => {
-      await withPair(version, async (pair) => {
-        await pair.electsEtcd();
+      await withPair(version, {}, async (pair) => {
         await pair.etcd.put('foo', 'bar');
         const client = makePeerClient({ clock, dialer: new NodePeerDialer({ dialTimeoutMs: 1000 }) });
         const { id, peerUrls } = pair.member.members().find((member) => member.id === pair.etcdId) ?? assert.fail();

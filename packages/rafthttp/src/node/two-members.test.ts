@@ -4,10 +4,10 @@ import { once } from 'node:events';
 import { type AddressInfo, connect, createServer, type Server, type Socket } from 'node:net';
 import { basename, join } from 'node:path';
 import { after, afterEach, describe, test } from 'node:test';
-import { CodedError, noMetrics, SeededRandom, silentLogger, utf8ToBytes } from '@quorate/base';
+import { CodedError, delay, noMetrics, SeededRandom, silentLogger, utf8ToBytes } from '@quorate/base';
 import { NodeClock } from '@quorate/base/node';
 import { scratchDir, waitUntil } from '@quorate/harness';
-import { createEntry, createMessage, type Message, MessageType } from '@quorate/raft';
+import { createConfState, createEntry, createMessage, type Message, MessageType } from '@quorate/raft';
 import type { TlsSettings } from '@quorate/tls';
 import { selfSignedFiles, TlsMaterial } from '@quorate/tls/node';
 import { Authority, CertificateFolder, tlsSettings } from '@quorate/tls/testing';
@@ -22,6 +22,7 @@ import { listenPeers, type PeerListener } from './peer-listener.ts';
 const clock = new NodeClock();
 const a = 0xan;
 const b = 0xbn;
+const fromAToB = { from: a, to: b, term: 2 };
 const closers: (() => Promise<void> | void)[] = [];
 const folder = scratchDir('peers');
 
@@ -88,21 +89,12 @@ async function connected(ends: readonly TestMember[]): Promise<void> {
 }
 
 function vote(index: number): Message {
-  return createMessage({ type: MessageType.MsgVote, from: a, to: b, term: 2, index });
+  return createMessage({ type: MessageType.MsgVote, ...fromAToB, index });
 }
 
 function append(index: number, size = 100): Message {
   const entries = [createEntry(2, index + 1, 0, new Uint8Array(size).fill(index))];
-  return createMessage({
-    type: MessageType.MsgApp,
-    from: a,
-    to: b,
-    term: 2,
-    logTerm: 2,
-    index,
-    entries,
-    commit: index,
-  });
+  return createMessage({ type: MessageType.MsgApp, ...fromAToB, logTerm: 2, index, entries, commit: index });
 }
 
 /** Sends the message until it arrives, since the streams may not be open yet. */
@@ -147,8 +139,7 @@ class Relay {
       this.cut();
       this.server.close();
     });
-    const address = this.server.address();
-    return typeof address === 'object' && address !== null ? `http://127.0.0.1:${address.port}` : '';
+    return `http://127.0.0.1:${(this.server.address() as AddressInfo).port}`;
   }
 
   cut(): void {
@@ -259,14 +250,16 @@ describe('over loopback', { timeout: 60_000 }, () => {
 
 describe('snapshots over loopback', { timeout: 120_000 }, () => {
   const mebibyte = 1024 * 1024;
-  const confState = { voters: [a, b], learners: [], votersOutgoing: [], learnersNext: [], autoLeave: false };
-  const message = createMessage({
-    type: MessageType.MsgSnap,
-    from: a,
-    to: b,
-    term: 2,
-    snapshot: { data: utf8ToBytes('{}'), metadata: { confState, index: 7, term: 2 } },
-  });
+  const metadata = { confState: createConfState({ voters: [a, b] }), index: 7, term: 2 };
+  const snapshot = { data: utf8ToBytes('{}'), metadata };
+  const message = createMessage({ type: MessageType.MsgSnap, ...fromAToB, snapshot });
+
+  /** Sends the snapshot, and returns the reports that raft gets about it. */
+  async function sendSnapshot({ transport, source }: TestMember): Promise<string[]> {
+    transport.send([message]);
+    await waitUntil('the transfer has ended', 20_000, () => source.snapshotReports.length > 0);
+    return source.snapshotReports;
+  }
 
   test('50 MiB are sent at the speed of the receiver, with limited memory', async () => {
     const ends = await pair();
@@ -295,13 +288,10 @@ describe('snapshots over loopback', { timeout: 120_000 }, () => {
         hashes[1].update(chunk);
         receivedBytes += chunk.length;
         aheadMax = Math.max(aheadMax, producedBytes - receivedBytes);
-        if (receivedBytes % (8 * mebibyte) < chunk.length)
-          await new Promise<void>((resolve) => clock.setTimer(1, resolve));
+        if (receivedBytes % (8 * mebibyte) < chunk.length) await delay(clock, 1);
       }
     };
-    ends[0].transport.send([message]);
-    await waitUntil('the snapshot is sent', 20_000, () => ends[0].source.snapshotReports.length > 0);
-    assert.deepEqual(ends[0].source.snapshotReports, ['11 finished']);
+    assert.deepEqual(await sendSnapshot(ends[0]), ['11 finished']);
     assert.equal(receivedBytes, 50 * mebibyte);
     assert.equal(hashes[0].digest('hex'), hashes[1].digest('hex'));
     assert.ok(aheadMax < 10 * mebibyte, `the sender was ${(aheadMax / mebibyte).toFixed(1)} MiB ahead`);
@@ -325,9 +315,7 @@ describe('snapshots over loopback', { timeout: 120_000 }, () => {
         throw error;
       }
     };
-    ends[0].transport.send([message]);
-    await waitUntil('it has failed', 20_000, () => ends[0].source.snapshotReports.length > 0);
-    assert.deepEqual(ends[0].source.snapshotReports, ['11 failed']);
+    assert.deepEqual(await sendSnapshot(ends[0]), ['11 failed']);
     assert.equal(failure, 'i/o timeout');
   });
 
@@ -338,12 +326,10 @@ describe('snapshots over loopback', { timeout: 120_000 }, () => {
       let pauses = 0;
       for await (const chunk of database) {
         assert.ok(chunk.length > 0);
-        if (pauses++ < 2) await new Promise<void>((resolve) => clock.setTimer(150, resolve));
+        if (pauses++ < 2) await delay(clock, 150);
       }
     };
-    ends[0].transport.send([message]);
-    await waitUntil('it is over', 20_000, () => ends[0].source.snapshotReports.length > 0);
-    assert.deepEqual(ends[0].source.snapshotReports, ['11 finished']);
+    assert.deepEqual(await sendSnapshot(ends[0]), ['11 finished']);
   });
 
   test('a receiver that fails in the middle stops the sender', async () => {
@@ -360,9 +346,7 @@ describe('snapshots over loopback', { timeout: 120_000 }, () => {
         if (++chunks === 3) throw new CodedError('disk/full', 'no space left');
       }
     };
-    ends[0].transport.send([message]);
-    await waitUntil('it has failed', 20_000, () => ends[0].source.snapshotReports.length > 0);
-    assert.deepEqual(ends[0].source.snapshotReports, ['11 failed']);
+    assert.deepEqual(await sendSnapshot(ends[0]), ['11 failed']);
     assert.equal(outgoing.closes, 1);
   });
 });
@@ -376,6 +360,14 @@ describe('over TLS', { timeout: 60_000 }, () => {
   const good = authority.issueFiles(files, { commonName: 'good', hosts: ['127.0.0.1', 'peer.example'] });
   const open = (settings: Partial<TlsSettings>) =>
     TlsMaterial.open(silentLogger, tlsSettings({ ...good, trustedCaFile: ca, ...settings }), { dials: true });
+
+  /** Starts a member. Returns the function that requests its version as a client with this material. */
+  async function startWithClient(tls: TlsMaterial) {
+    const member = await startMember(new RecordingSource(b, 1n), { url, tls: await open({}) });
+    const dialer = new NodePeerDialer({ dialTimeoutMs: 2000, tls });
+    closers.push(() => dialer.close());
+    return () => dialer.request({ method: 'GET', url: member.url, path: '/version', headers: {} }).reply;
+  }
 
   async function failToSend(ends: [TestMember, TestMember]): Promise<void> {
     for (const { transport } of ends) transport.send([vote(1)]);
@@ -398,13 +390,9 @@ describe('over TLS', { timeout: 60_000 }, () => {
   });
 
   test('a client without a certificate is rejected', async () => {
-    const two = await startMember(new RecordingSource(b, 1n), { url, tls: await open({}) });
     const bare = await TlsMaterial.open(silentLogger, tlsSettings({ trustedCaFile: ca }), { dials: true });
-    const dialer = new NodePeerDialer({ dialTimeoutMs: 2000, tls: bare });
-    closers.push(() => dialer.close());
-    await assert.rejects(dialer.request({ method: 'GET', url: two.url, path: '/version', headers: {} }).reply, {
-      code: 'peer/unreachable',
-    });
+    const sendRequest = await startWithClient(bare);
+    await assert.rejects(sendRequest(), { code: 'peer/unreachable' });
   });
 
   test('a client with a certificate for another address is rejected, unless the check is disabled', async () => {
@@ -447,12 +435,9 @@ describe('over TLS', { timeout: 60_000 }, () => {
   });
 
   test('outgoing connections also use renewed files', async () => {
-    const two = await startMember(new RecordingSource(b, 1n), { url, tls: await open({}) });
     const pair = new Authority('other').issueFiles(files);
     const tls = await open(pair);
-    const dialer = new NodePeerDialer({ dialTimeoutMs: 2000, tls });
-    closers.push(() => dialer.close());
-    const sendRequest = () => dialer.request({ method: 'GET', url: two.url, path: '/version', headers: {} }).reply;
+    const sendRequest = await startWithClient(tls);
     await assert.rejects(sendRequest(), { code: 'peer/unreachable' });
     const { cert, key } = authority.issue();
     files.write(cert, basename(pair.certFile));

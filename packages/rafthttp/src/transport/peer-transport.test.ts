@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { afterEach, beforeEach, describe, test } from 'node:test';
-import { type LogFields, type Logger, silentLogger } from '@quorate/base';
+import { silentLogger } from '@quorate/base';
 import { ManualClock } from '@quorate/base/testing';
 import { createEntry, createMessage, type Message, type MessageInit, MessageType } from '@quorate/raft';
 import { MetricsRegistry } from '@quorate/telemetry';
@@ -35,18 +35,6 @@ function snapshot(): Message {
   });
 }
 
-class Lines implements Logger {
-  readonly lines: string[] = [];
-  readonly debug = (): void => {};
-  readonly info = (text: string): void => void this.lines.push(text);
-  readonly warn = (text: string, _fields?: LogFields): void => void this.lines.push(text);
-  readonly error = (text: string): void => void this.lines.push(text);
-
-  count(text: string): number {
-    return this.lines.filter((line) => line === text).length;
-  }
-}
-
 interface Node {
   readonly source: RecordingSource;
   readonly transport: ListeningPeerTransport;
@@ -55,14 +43,18 @@ interface Node {
 
 let clock: ManualClock;
 let network: FakeNetwork;
-let log: Lines;
+/** The log of member a. */
+let lines: string[];
 let nodes: Node[];
 
-function node(id: bigint, url: string, limits: Partial<PeerLimits> = {}, serverVersion = '3.7.1'): Node {
+const log = (text: string) => void lines.push(text);
+const timesLogged = (text: string) => lines.filter((line) => line === text).length;
+
+function node(id: bigint, url: string, limits: Partial<PeerLimits> = {}): Node {
   const source = new RecordingSource(id, clusterId);
   const metrics = new MetricsRegistry();
-  const logger = id === a ? log : silentLogger;
-  const options = { serverVersion, peerUrls: [url], limits };
+  const logger = id === a ? { debug() {}, info: log, warn: log, error: log } : silentLogger;
+  const options = { serverVersion: '3.7.1', peerUrls: [url], limits };
   const transport = makePeerTransport({ clock, logger, metrics, dialer: network }, options, source);
   network.handlers.set(url, transport.handler);
   const made = { source, transport, metrics };
@@ -88,6 +80,20 @@ function streamTo(kind: 'msgapp' | 'message'): FakeStream {
   return stream;
 }
 
+/** Sends the messages, and waits until the network is idle. */
+async function send(from: Node, messages: Message[]): Promise<void> {
+  from.transport.send(messages);
+  await clock.settleAsync();
+}
+
+/** Opens another append stream at a with the headers of b, and ignores its data. */
+async function openStreamAsB(): Promise<void> {
+  const path = '/raft/stream/msgapp/b';
+  const headers = network.requests.find((each) => each.path === path)?.headers ?? {};
+  network.openStream({ method: 'GET', url: urlA, path, headers }, { answered() {}, data() {}, ended() {} });
+  await clock.settleAsync();
+}
+
 function value(of: Node, metric: string): string | undefined {
   return new RegExp(`^${metric.replace(/[{}]/g, '\\$&')} (.*)$`, 'm').exec(of.metrics.expose())?.[1];
 }
@@ -95,7 +101,7 @@ function value(of: Node, metric: string): string | undefined {
 beforeEach(() => {
   clock = new ManualClock();
   network = new FakeNetwork(clock);
-  log = new Lines();
+  lines = [];
   nodes = [];
 });
 
@@ -108,20 +114,17 @@ describe('the channel of a message', () => {
   test('is the msgapp stream for appends, the message stream for all others, and a POST without streams', async () => {
     const [one, two] = await connected();
     const posts = network.count('/raft');
-    one.transport.send([append(4), message(MessageType.MsgHeartbeat, { commit: 3 })]);
-    await clock.settleAsync();
+    await send(one, [append(4), message(MessageType.MsgHeartbeat, { commit: 3 })]);
     assert.deepEqual(two.source.messages, [append(4), message(MessageType.MsgHeartbeat, { commit: 3 })]);
     assert.ok(streamTo('msgapp').written > 10 && streamTo('message').written > 10);
     assert.equal(network.count('/raft'), posts);
 
     network.hangs = (request) => request.path.startsWith('/raft/stream/');
     streamTo('msgapp').cut();
-    one.transport.send([append(5)]);
-    await clock.settleAsync();
+    await send(one, [append(5)]);
     assert.deepEqual(two.source.messages.at(-1), append(5), 'an append goes on the other stream');
     streamTo('message').cut();
-    one.transport.send([append(6)]);
-    await clock.settleAsync();
+    await send(one, [append(6)]);
     assert.deepEqual(two.source.messages.at(-1), append(6));
     assert.equal(network.count('/raft'), posts + 1);
   });
@@ -130,8 +133,7 @@ describe('the channel of a message', () => {
     const [one, two] = await connected();
     one.source.removed.add(b);
     one.transport.send([append(1), message(MessageType.MsgApp, { to: 0n }), message(MessageType.MsgApp, { to: a })]);
-    one.transport.send([message(MessageType.MsgApp, { to: unknownId })]);
-    await clock.settleAsync();
+    await send(one, [message(MessageType.MsgApp, { to: unknownId })]);
     assert.deepEqual(two.source.messages, []);
     assert.deepEqual(one.source.unreachable, []);
   });
@@ -141,8 +143,7 @@ describe('the channel of a message', () => {
     const acks = [1, 2, 3].map((index) => message(MessageType.MsgAppResp, { index }));
     const heartbeat = message(MessageType.MsgHeartbeatResp);
     const other = message(MessageType.MsgAppResp, { to: unknownId, index: 9 });
-    one.transport.send([acks[0] as Message, heartbeat, acks[1] as Message, acks[2] as Message, other]);
-    await clock.settleAsync();
+    await send(one, [acks[0] as Message, heartbeat, acks[1] as Message, acks[2] as Message, other]);
     assert.deepEqual(two.source.messages, [heartbeat, acks[2]]);
   });
 
@@ -224,8 +225,7 @@ describe('streams', () => {
     await clock.advanceAsync(2_000);
     assert.equal(network.count('/raft/stream/message/b'), opened + 1);
     assert.ok(!old.isOpen);
-    one.transport.send([message(MessageType.MsgHeartbeat)]);
-    await clock.settleAsync();
+    await send(one, [message(MessageType.MsgHeartbeat)]);
     assert.equal(two.source.messages.length, 1);
   });
 
@@ -234,12 +234,9 @@ describe('streams', () => {
     const old = streamTo('msgapp');
     one.transport.send([append(1)]);
     // b has restarted: it opens a stream before a notices the end of the old one.
-    const events = { answered() {}, data() {}, ended() {} };
-    const headers = network.requests.find((each) => each.path === '/raft/stream/msgapp/b')?.headers ?? {};
-    network.openStream({ method: 'GET', url: urlA, path: '/raft/stream/msgapp/b', headers }, events);
-    await clock.settleAsync();
+    await openStreamAsB();
     assert.ok(!old.isOpen);
-    assert.equal(log.count('closed TCP streaming connection with remote peer'), 1);
+    assert.equal(timesLogged('closed TCP streaming connection with remote peer'), 1);
     assert.equal(two.source.messages.length, 1);
   });
 
@@ -280,10 +277,9 @@ describe('a peer that does not keep up', () => {
     const [one, two] = await connected({ streamBufferBytes: 100 });
     streamTo('msgapp').isStuck = true;
     const burst = Array.from({ length: 5000 }, (_, i) => append(i));
-    one.transport.send(burst);
-    await clock.settleAsync();
+    await send(one, burst);
     assert.deepEqual(one.source.unreachable, [b]);
-    assert.equal(log.count('dropped internal Raft message since sending buffer is full'), 1);
+    assert.equal(timesLogged('dropped internal Raft message since sending buffer is full'), 1);
     const dropped = Number(value(one, 'etcd_network_peer_sent_failures_total{To="b"}'));
     assert.ok(dropped > 890 && dropped < 905, `${dropped} dropped`);
     streamTo('msgapp').isStuck = false;
@@ -320,8 +316,7 @@ describe('a peer that does not keep up', () => {
     streamTo('msgapp').flush();
     await clock.settleAsync();
     assert.deepEqual(two.source.messages, [probe, append(3), probe]);
-    one.transport.send([probe]);
-    await clock.settleAsync();
+    await send(one, [probe]);
     assert.equal(two.source.messages.length, 4);
   });
 
@@ -331,10 +326,7 @@ describe('a peer that does not keep up', () => {
     two.transport.removePeer(a);
     one.transport.setPeer(b, [urlB]);
     await clock.advanceAsync(10);
-    const events = { answered() {}, data() {}, ended() {} };
-    const headers = network.requests.find((each) => each.path === '/raft/stream/msgapp/b')?.headers ?? {};
-    network.openStream({ method: 'GET', url: urlA, path: '/raft/stream/msgapp/b', headers }, events);
-    await clock.settleAsync();
+    await openStreamAsB();
     const stream = streamTo('msgapp');
     stream.isStuck = true;
     one.source.unreachable.length = 0;
@@ -362,8 +354,7 @@ describe('POSTs', () => {
     network.hangs = (request) => request.path.startsWith('/raft/stream/');
     one.transport.setPeer(b, [urlB]);
     const votes = Array.from({ length: 70 }, (_, i) => message(MessageType.MsgVote, { index: i }));
-    one.transport.send(votes);
-    await clock.settleAsync();
+    await send(one, votes);
     assert.deepEqual(one.source.unreachable, [b]);
     assert.equal(two.source.messages.length, 68);
     assert.ok(one.transport.activeSince(b) !== undefined, 'a successful POST makes the peer active');
@@ -377,11 +368,9 @@ describe('POSTs', () => {
     const [one, two] = [node(a, urlA), node(b, urlB)];
     network.hangs = (request) => request.path.startsWith('/raft/stream/');
     one.transport.setPeer(b, ['http://a-first:1', urlB]);
-    one.transport.send([message(MessageType.MsgVote)]);
-    await clock.settleAsync();
+    await send(one, [message(MessageType.MsgVote)]);
     assert.deepEqual(one.source.unreachable, [b]);
-    one.transport.send([message(MessageType.MsgVote)]);
-    await clock.settleAsync();
+    await send(one, [message(MessageType.MsgVote)]);
     assert.equal(two.source.messages.length, 1);
     assert.equal(value(one, 'etcd_network_peer_sent_failures_total{To="b"}'), '1');
   });
@@ -397,8 +386,7 @@ describe('POSTs', () => {
       network.hangs = (request) => request.path.startsWith('/raft/stream/');
       network.respondWith = () => ({ kind: 'whole', status, headers: {}, body: `${text}\n` });
       one.transport.setPeer(b, [urlB]);
-      one.transport.send([message(MessageType.MsgVote), message(MessageType.MsgVote)]);
-      await clock.settleAsync();
+      await send(one, [message(MessageType.MsgVote), message(MessageType.MsgVote)]);
       assert.equal(one.source.removalReports, removals);
       assert.deepEqual(one.source.unreachable, [b]);
     });
@@ -410,8 +398,7 @@ describe('snapshots', () => {
     const [one, two] = await connected();
     const outgoing = countedSnapshot(snapshot(), [new Uint8Array(1000), new Uint8Array(2000)]);
     one.source.snapshotOf = async () => outgoing;
-    one.transport.send([snapshot()]);
-    await clock.settleAsync();
+    await send(one, [snapshot()]);
     assert.deepEqual(one.source.snapshotReports, ['11 finished']);
     assert.equal(two.source.databaseBytes, 3000);
     assert.equal(outgoing.closes, 1);
@@ -422,14 +409,12 @@ describe('snapshots', () => {
 
   test('a snapshot that is rejected or cannot be opened has failed', async () => {
     const [one, two] = await connected();
-    one.transport.send([snapshot()]);
-    await clock.settleAsync();
+    await send(one, [snapshot()]);
     assert.deepEqual(one.source.snapshotReports, ['11 failed']);
     assert.deepEqual(one.source.unreachable, [b]);
     one.source.snapshotOf = async (of) => countedSnapshot(of, [new Uint8Array(10)]);
     two.source.onSnapshot = () => Promise.reject(new Error('no space'));
-    one.transport.send([snapshot()]);
-    await clock.settleAsync();
+    await send(one, [snapshot()]);
     assert.deepEqual(one.source.snapshotReports, ['11 failed', '11 failed']);
     assert.equal(value(one, 'etcd_network_snapshot_send_failures{To="b"}'), '2');
     assert.equal(value(two, 'etcd_network_snapshot_receive_failures{From="a"}'), '1');
@@ -438,8 +423,7 @@ describe('snapshots', () => {
   test('a snapshot for a member that is not a peer has failed', async () => {
     const one = node(a, urlA);
     one.transport.addRemote(b, [urlB]);
-    one.transport.send([snapshot()]);
-    await clock.settleAsync();
+    await send(one, [snapshot()]);
     assert.deepEqual(one.source.snapshotReports, ['11 failed']);
     assert.equal(network.requests.length, 0);
   });
@@ -448,10 +432,8 @@ describe('snapshots', () => {
     const [one] = await connected();
     one.source.snapshotOf = async (of) => countedSnapshot(of, [new Uint8Array(10)]);
     network.hangs = (request) => request.path === '/raft/snapshot';
-    one.transport.send([snapshot()]);
-    await clock.settleAsync();
-    one.transport.send([snapshot()]);
-    await clock.settleAsync();
+    await send(one, [snapshot()]);
+    await send(one, [snapshot()]);
     assert.deepEqual(one.source.snapshotReports, ['11 failed']);
     one.transport.removePeer(b);
     await clock.settleAsync();
@@ -475,10 +457,10 @@ describe('the connection state of a peer', () => {
     assert.equal(one.transport.activeSince(b), undefined);
     assert.equal(value(one, 'etcd_network_active_peers{Local="a",Remote="b"}'), '0');
     assert.equal(value(one, 'etcd_network_disconnected_peers_total{Local="a",Remote="b"}'), '1');
-    assert.equal(log.count('peer became inactive (message send to peer failed)'), 1, 'no flood');
+    assert.equal(timesLogged('peer became inactive (message send to peer failed)'), 1, 'no flood');
     network.down.clear();
     await clock.advanceAsync(200);
-    assert.equal(log.count('peer became active'), 2);
+    assert.equal(timesLogged('peer became active'), 2);
     assert.ok((one.transport.activeSince(b) ?? 0) > since);
   });
 
@@ -509,8 +491,7 @@ describe('the connection state of a peer', () => {
     const one = node(a, urlA);
     one.transport.setPeer(b, ['nonsense']);
     one.transport.addRemote(b, ['http://x:1/path']);
-    one.transport.send([append(1)]);
-    await clock.settleAsync();
+    await send(one, [append(1)]);
     assert.equal(network.requests.length, 0);
   });
 });
@@ -530,8 +511,7 @@ describe('removed and unknown members', () => {
     one.transport.setPeer(b, [urlB]);
     await clock.settleAsync();
     const response = createMessage({ type: MessageType.MsgAppResp, from: b, to: a, term: 2, index: 1 });
-    two.transport.send([response]);
-    await clock.settleAsync();
+    await send(two, [response]);
     assert.deepEqual(one.source.messages, [response]);
     assert.equal(network.count('/raft/stream/msgapp/b'), 0, 'b opens no streams to it');
   });
@@ -556,8 +536,7 @@ describe('removed and unknown members', () => {
     );
     network.requests.length = 0;
     for (const to of [0xcn, 0xdn, 0xen, 0xfn])
-      two.transport.send([createMessage({ type: MessageType.MsgVote, from: b, to })]);
-    await clock.settleAsync();
+      await send(two, [createMessage({ type: MessageType.MsgVote, from: b, to })]);
     assert.deepEqual(
       network.requests.map((request) => request.url),
       ['http://d:1', 'http://e:1'],
@@ -572,9 +551,9 @@ describe('probes', () => {
     await clock.advanceAsync(8_100);
     assert.equal(network.requests.filter((each) => each.path === '/raft/probing' && each.url === urlB).length, 4);
     assert.equal(value(one, 'etcd_network_peer_round_trip_time_seconds_count{To="b"}'), '2');
-    assert.equal(log.count('prober detected unhealthy status'), 0);
+    assert.equal(timesLogged('prober detected unhealthy status'), 0);
     network.down.add(urlB);
     await clock.advanceAsync(33_000);
-    assert.ok(log.count('prober detected unhealthy status') >= 2);
+    assert.ok(timesLogged('prober detected unhealthy status') >= 2);
   });
 });

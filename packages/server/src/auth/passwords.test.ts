@@ -79,7 +79,7 @@ class DeferredHashing implements PasswordHashing {
   }
 }
 
-test('a verified password is not hashed again unless the user, the password or the hash differs', async () => {
+function startDeferred() {
   const deferred = new DeferredHashing();
   const passwords = new Passwords(deferred);
   const verify = async (user: string, password: string, hash: string) => {
@@ -87,6 +87,11 @@ test('a verified password is not hashed again unless the user, the password or t
     await deferred.finish();
     return result;
   };
+  return { deferred, passwords, verify };
+}
+
+test('a verified password is not hashed again unless the user, the password or the hash differs', async () => {
+  const { deferred, verify } = startDeferred();
   assert.equal(await verify('a', 'p', 'hash of p'), true);
   assert.equal(await verify('a', 'p', 'hash of p'), true);
   assert.equal(deferred.compared, 1);
@@ -98,25 +103,17 @@ test('a verified password is not hashed again unless the user, the password or t
 });
 
 test('the cache of verified passwords is limited', async () => {
-  const deferred = new DeferredHashing();
-  const passwords = new Passwords(deferred);
-  for (let i = 0; i <= 1_000; i++) {
-    const result = passwords.verify(`u${i}`, 'p', 'hash of p');
-    await deferred.finish();
-    await result;
-  }
+  const { deferred, passwords, verify } = startDeferred();
+  for (let i = 0; i <= 1_000; i++) await verify(`u${i}`, 'p', 'hash of p');
   const before = deferred.compared;
   await passwords.verify('u1000', 'p', 'hash of p');
   assert.equal(deferred.compared, before);
-  const result = passwords.verify('u0', 'p', 'hash of p');
-  await deferred.finish();
-  await result;
+  await verify('u0', 'p', 'hash of p');
   assert.equal(deferred.compared, before + 1);
 });
 
 test('at most two hashes are in progress at a time, and the number of waiting ones is limited', async () => {
-  const deferred = new DeferredHashing();
-  const passwords = new Passwords(deferred);
+  const { deferred, passwords } = startDeferred();
   const results = Array.from({ length: 1_002 }, (_, i) => passwords.verify(`u${i}`, 'p', 'hash of p'));
   assert.equal(deferred.pending.length, 2);
   assert.equal(await passwords.verify('late', 'p', 'hash of p'), 'ErrGRPCRequestTooManyRequests');

@@ -110,16 +110,17 @@ for (const [method, pair] of Object.entries(pairs)) {
   });
 }
 
+function sign(header: object, payload: object, digest = 'sha256', secret = 'a secret of some length'): string {
+  const content = [header, payload].map((part) => Buffer.from(JSON.stringify(part)).toString('base64url')).join('.');
+  return `${content}.${createHmac(digest, secret).update(content).digest('base64url')}`;
+}
+
 test('a JWT with a shared secret is valid only with the configured algorithm and complete claims', () => {
   const secret = file('secret', 'a secret of some length');
   const tokens = make(`jwt,priv-key=${secret},sign-method=HS256`);
   const token = issueTo(tokens, 'alice');
   assert.ok(tokens.identify(token, 7));
   const claims = { username: 'root', revision: 7 };
-  const sign = (header: object, payload: object, digest = 'sha256') => {
-    const content = [header, payload].map((part) => Buffer.from(JSON.stringify(part)).toString('base64url')).join('.');
-    return `${content}.${createHmac(digest, 'a secret of some length').update(content).digest('base64url')}`;
-  };
   assert.deepEqual(tokens.identify(sign({ alg: 'HS256' }, claims), 7), { username: 'root', authRevision: 7 });
   const bad = [
     sign({ alg: 'HS512' }, claims, 'sha512'),
@@ -143,11 +144,8 @@ test('a JWT with a shared secret is valid only with the configured algorithm and
 test('a public key is not accepted as a shared secret', () => {
   const { pub, priv } = writePair('confused', rsa);
   const tokens = make(`jwt,pub-key=${pub},priv-key=${priv},sign-method=RS256`);
-  const content = [{ alg: 'HS256' }, { username: 'root', revision: 7 }]
-    .map((part) => Buffer.from(JSON.stringify(part)).toString('base64url'))
-    .join('.');
   const pem = rsa.publicKey.export({ type: 'spki', format: 'pem' }).toString();
-  const forged = `${content}.${createHmac('sha256', pem).update(content).digest('base64url')}`;
+  const forged = sign({ alg: 'HS256' }, { username: 'root', revision: 7 }, 'sha256', pem);
   assert.equal(tokens.identify(forged, 7), undefined);
 });
 

@@ -50,25 +50,17 @@ test('a flag has one dash or two, its value follows after = or as the next word,
 });
 
 test('invalid flags are rejected with the message and exit code of etcd', () => {
-  assert.deepEqual(
-    refusal(() => config('--nonsense')),
-    { text: 'flag provided but not defined: -nonsense', exitCode: 2 },
-  );
-  assert.deepEqual(
-    refusal(() => config('--ca-file=x')),
-    { text: 'flag provided but not defined: -ca-file', exitCode: 2 },
-  );
-  assert.deepEqual(
-    refusal(() => config('--snapshot-count=x')),
-    {
-      text: 'invalid value "x" for flag -snapshot-count: parse error',
-      exitCode: 2,
-    },
-  );
-  assert.deepEqual(
-    refusal(() => config('word')),
-    { text: '"word" is not a valid flag', exitCode: 1 },
-  );
+  for (const [argument, text, exitCode] of [
+    ['--nonsense', 'flag provided but not defined: -nonsense', 2],
+    ['--ca-file=x', 'flag provided but not defined: -ca-file', 2],
+    ['--snapshot-count=x', 'invalid value "x" for flag -snapshot-count: parse error', 2],
+    ['word', '"word" is not a valid flag', 1],
+  ] as const) {
+    assert.deepEqual(
+      refusal(() => config(argument)),
+      { text, exitCode },
+    );
+  }
   assert.match(refusal(() => config('--election-timeout=400')).text, /should be at least as 5 times as/);
   assert.match(
     refusal(() => config('--listen-client-urls=http://127.0.0.1:1')).text,

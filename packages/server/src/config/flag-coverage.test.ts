@@ -39,11 +39,8 @@ test('each flag has an effect, is rejected with a reason, or has a reason for ha
 
 test('an unsupported flag is rejected only if it is on', () => {
   for (const [name, reason] of unsupportedFlags) {
-    const expected = `--${name} is not supported: ${reason}`;
-    assert.throws(
-      () => makeConfig(parseArguments([`--${name}`])),
-      (error: Error) => error.message === expected,
-    );
+    const message = `--${name} is not supported: ${reason}`;
+    assert.throws(() => makeConfig(parseArguments([`--${name}`])), { message });
     makeConfig(parseArguments([`--${name}=false`]));
   }
 });

@@ -45,6 +45,12 @@ function depsWith(failures = 0): UrlMatcherDeps & { lookups: number; readonly cl
 
 const config = (...args: string[]) => makeConfig(parseArguments(args));
 
+/** Returns the flags of a member that advertises port 1 of `host`, and that the initial cluster lists as 10.0.0.1. */
+const advertising = (host: string) => [
+  `--initial-advertise-peer-urls=http://${host}:1`,
+  '--initial-cluster=default=http://10.0.0.1:1',
+];
+
 async function refusal(deps: UrlMatcherDeps, ...args: string[]): Promise<string> {
   try {
     await verifyNewCluster(deps, config(...args));
@@ -85,15 +91,10 @@ test('a new cluster must contain this member with exactly the URLs that it adver
 
 test('URLs match if their host names have the same IP address, and a failed lookup is repeated', async () => {
   const deps = depsWith(3);
-  const args = ['--initial-advertise-peer-urls=http://a.example:1', '--initial-cluster=default=http://10.0.0.1:1'];
-  await verifyNewCluster(deps, config(...args));
+  await verifyNewCluster(deps, config(...advertising('a.example')));
   assert.deepEqual([deps.lookups, deps.clock.nowMs()], [4, 3_000]);
   assert.match(
-    await refusal(
-      deps,
-      '--initial-advertise-peer-urls=http://b.example:1',
-      '--initial-cluster=default=http://10.0.0.1:1',
-    ),
+    await refusal(deps, ...advertising('b.example')),
     /missing from .* \(resolved urls: "http:\/\/10\.0\.0\.2:1" != "http:\/\/10\.0\.0\.1:1"\)$/,
   );
 });
@@ -119,11 +120,7 @@ test('an IP address matches in all its spellings', async () => {
 test('lookups fail after 30 seconds', async () => {
   const deps = depsWith();
   assert.match(
-    await refusal(
-      deps,
-      '--initial-advertise-peer-urls=http://c.example:1',
-      '--initial-cluster=default=http://10.0.0.1:1',
-    ),
+    await refusal(deps, ...advertising('c.example')),
     /\(failed to resolve "http:\/\/c\.example:1" \(lookup c\.example: no such host\)\)$/,
   );
   assert.deepEqual([deps.lookups, deps.clock.nowMs()], [31, 30_000]);

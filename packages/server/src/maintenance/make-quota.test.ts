@@ -25,11 +25,7 @@ for (const [configured, bytes, gauge, lines] of quotas) {
     const quota = makeQuota({ ...setup, metrics }, () => 0, configured);
     assert.equal(quota.bytes, bytes);
     assert.deepEqual(setup.lines, lines);
-    const line = metrics
-      .expose()
-      .split('\n')
-      .find((text) => text.startsWith('etcd_server_quota_backend_bytes '));
-    assert.equal(Number(line?.split(' ')[1]), gauge);
+    assert.equal(Number(/^etcd_server_quota_backend_bytes (.*)$/m.exec(metrics.expose())?.[1]), gauge);
   });
 }
 

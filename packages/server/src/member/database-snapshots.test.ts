@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { MemoryDisk, noMetrics, SeededRandom, silentLogger } from '@quorate/base';
 import { NodeClock } from '@quorate/base/node';
-import { type ConfState, createConfState, EntryType, type Progress } from '@quorate/raft';
+import { type ConfState, createConfState, createEntry, EntryType, type Progress } from '@quorate/raft';
 import { PackedStorage, Snapshotter } from '@quorate/replica/core';
 import { Cluster } from '@quorate/state-machine';
 import { openBackend, SnapshotStore, Wal } from '@quorate/storage';
@@ -10,6 +10,8 @@ import { DatabaseSnapshots, type DatabaseSnapshotsDeps, type DatabaseSnapshotsOp
 
 const mebibyte = 1024 * 1024;
 const options = { snapshotCount: 10_000, snapshotCatchUpEntries: 5_000, walsMax: 5, snapshotsMax: 5 };
+const single = createConfState({ voters: [1n] });
+const three = createConfState({ voters: [1n, 2n, 3n] });
 
 async function makeSnapshotter(entries: number, raftApplied = entries, limits: Partial<DatabaseSnapshotsOptions> = {}) {
   const disk = new MemoryDisk();
@@ -24,12 +26,7 @@ async function makeSnapshotter(entries: number, raftApplied = entries, limits: P
     new Uint8Array(0),
   );
   const raftStorage = new PackedStorage();
-  const all = Array.from({ length: entries }, (_, i) => ({
-    index: i + 1,
-    term: 1,
-    type: EntryType.Normal,
-    data: new Uint8Array(1),
-  }));
+  const all = Array.from({ length: entries }, (_, i) => createEntry(1, i + 1, EntryType.Normal, new Uint8Array(1)));
   raftStorage.append(all);
   const snapshots = new SnapshotStore(deps, '/snap');
   const cluster = new Cluster({ backend });
@@ -57,7 +54,6 @@ function apply(snapshotter: Snapshotter, appliedIndex: number, configuration: Co
 
 test('entries that raft does not know to be applied stay in the log', async () => {
   const { snapshotter, raftStorage, stop } = await makeSnapshotter(8_000, 1_500);
-  const three = createConfState({ voters: [1n, 2n, 3n] });
   apply(snapshotter, 8_000, three, 8_000);
   assert.equal(raftStorage.firstIndex(), 1_501);
   await stop();
@@ -65,7 +61,6 @@ test('entries that raft does not know to be applied stay in the log', async () =
 
 test('the log in memory is compacted by entries and by bytes, and a single member keeps few entries', async () => {
   const { snapshotter, raftStorage, stop } = await makeSnapshotter(8_000);
-  const single = createConfState({ voters: [1n] });
   apply(snapshotter, 500, single, mebibyte);
   assert.equal(raftStorage.firstIndex(), 1);
   apply(snapshotter, 600, single, 65 * mebibyte);
@@ -82,7 +77,6 @@ test('the log in memory is compacted by entries and by bytes, and a single membe
 test('each snapshot on disk compacts the log in memory to the entries that followers may need', async () => {
   const limits = { snapshotCount: 10, snapshotCatchUpEntries: 5 };
   const { snapshotter, raftStorage, stop } = await makeSnapshotter(30, 30, limits);
-  const three = createConfState({ voters: [1n, 2n, 3n] });
   apply(snapshotter, 10, three, 10);
   assert.equal(raftStorage.firstIndex(), 1);
   apply(snapshotter, 11, three, 11);
@@ -92,7 +86,6 @@ test('each snapshot on disk compacts the log in memory to the entries that follo
 
 test('a few large entries cause a snapshot, and the next one follows only after the same number of bytes', async () => {
   const { snapshotter, snapshots, stop } = await makeSnapshotter(400);
-  const single = createConfState({ voters: [1n] });
   apply(snapshotter, 100, single, 255 * mebibyte);
   apply(snapshotter, 200, single, 256 * mebibyte);
   apply(snapshotter, 300, single, 257 * mebibyte);
@@ -102,7 +95,6 @@ test('a few large entries cause a snapshot, and the next one follows only after 
 
 test('force() causes one snapshot, after the next batch of entries', async () => {
   const { snapshotter, snapshots, stop } = await makeSnapshotter(10);
-  const single = createConfState({ voters: [1n] });
   snapshotter.force();
   apply(snapshotter, 3, single, 0);
   apply(snapshotter, 4, single, 0);
@@ -113,7 +105,6 @@ test('force() causes one snapshot, after the next batch of entries', async () =>
 
 test('no snapshot is made while a restart replays entries that the database already has', async () => {
   const { snapshotter, snapshots, backend, stop } = await makeSnapshotter(10);
-  const single = createConfState({ voters: [1n] });
   backend.setConsistentIndex(5, 1);
   snapshotter.force();
   apply(snapshotter, 4, single, 0);
@@ -150,7 +141,6 @@ test('with the autopilot, the log in memory does not grow much beyond the size o
   const firstIndexes = [];
   for (const limits of [{}, { autopilot }]) {
     const { snapshotter, raftStorage, stop } = await makeSnapshotter(300, 300, limits);
-    const three = createConfState({ voters: [1n, 2n, 3n] });
     for (const step of [1, 2, 3]) apply(snapshotter, 100 * step, three, 64 * step * mebibyte);
     firstIndexes.push(raftStorage.firstIndex());
     await stop();

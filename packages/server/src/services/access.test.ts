@@ -13,12 +13,8 @@ import { Access } from './access.ts';
 const clock = new NodeClock();
 const outcome: ProposalOutcome = { applied() {}, failed() {} };
 
-interface SetUpOptions {
-  readonly clientCertAuth?: boolean;
-}
-
 /** Creates the access checks of a member with the users root and alice. */
-function setUp({ clientCertAuth = false }: SetUpOptions = {}) {
+function setUp({ clientCertAuth = false } = {}) {
   const tokens = new SimpleTokens({ clock, random: new SeededRandom(1) }, 60_000);
   const auth = new AuthStore({ backend: createMemoryBackend({ clock }), leases: { keysOf: () => [] }, tokens });
   let appliedIndex = 0;

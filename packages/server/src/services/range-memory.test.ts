@@ -1,12 +1,11 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { etcdserverpb, services } from '@quorate/api';
-import { nextBelow, SeededRandom, silentLogger, utf8FromBytes, utf8ToBytes } from '@quorate/base';
-import { NodeClock, NodeRandom } from '@quorate/base/node';
-import { createGrpcClient } from '@quorate/transport/node';
+import { nextBelow, SeededRandom, utf8FromBytes, utf8ToBytes } from '@quorate/base';
 import { startQuorate } from '../start/start-quorate.ts';
+import { call, clientOf } from '../testing/member-client.ts';
 
-const { PutRequest, RangeRequest, RangeResponse } = etcdserverpb;
+const { RangeRequest } = etcdserverpb;
 const { Put, Range } = services.KV.methods;
 
 const keyCount = 400;
@@ -16,17 +15,12 @@ const textOf = (i: number) => keyOf(i).repeat(50 + (i % 7) * 400);
 test('concurrent long responses, some of them cancelled, keep their content while memory is used again', async (t) => {
   const member = await startQuorate({ inMemory: true });
   t.after(() => member.stop());
-  const address = (member.clientUrls[0] as string).replace('http://', '');
-  const deps = { clock: new NodeClock(), logger: silentLogger, random: new NodeRandom() };
-  const clients = [0, 1, 2].map(() => createGrpcClient(deps, { address }));
+  const clients = [clientOf(member), clientOf(member), clientOf(member)] as const;
   t.after(() => {
     for (const client of clients) client.close();
   });
-  const puts = Array.from({ length: keyCount }, (_, i) => {
-    const request = PutRequest.create({ key: utf8ToBytes(keyOf(i)), value: utf8ToBytes(textOf(i)) });
-    return clients[0]?.unary(Put.path, PutRequest.encode(request));
-  });
-  await Promise.all(puts);
+  const put = (i: number) => call(clients[0], Put, { key: utf8ToBytes(keyOf(i)), value: utf8ToBytes(textOf(i)) });
+  await Promise.all(Array.from({ length: keyCount }, (_, i) => put(i)));
 
   const random = new SeededRandom(1);
   let compared = 0;
@@ -38,11 +32,11 @@ test('concurrent long responses, some of them cancelled, keep their content whil
       const stream = client.stream(Range.path);
       stream.write(RangeRequest.encode(request));
       stream.end();
-      await client.unary(Range.path, RangeRequest.encode(RangeRequest.create({ key: utf8ToBytes(keyOf(from)) })));
+      await call(client, Range, { key: utf8ToBytes(keyOf(from)) });
       stream.cancel();
       return;
     }
-    const { kvs } = RangeResponse.decode(await client.unary(Range.path, RangeRequest.encode(request)));
+    const { kvs } = await call(client, Range, request);
     assert.equal(kvs.length, to - from);
     for (const [i, { key, value }] of kvs.entries()) {
       assert.equal(utf8FromBytes(key), keyOf(from + i));

@@ -1,29 +1,17 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { etcdserverpb, services } from '@quorate/api';
-import { silentLogger, utf8FromBytes, utf8ToBytes } from '@quorate/base';
-import { NodeClock, NodeRandom } from '@quorate/base/node';
-import { createGrpcClient } from '@quorate/transport/node';
-import { startQuorate } from '../start/start-quorate.ts';
+import { utf8FromBytes, utf8ToBytes } from '@quorate/base';
+import { call, startWithClient } from '../testing/member-client.ts';
 
-const { PutRequest, RangeRequest, RangeStreamResponse } = etcdserverpb;
+const { RangeRequest, RangeStreamResponse, SortTarget } = etcdserverpb;
 const { Put, RangeStream } = services.KV.methods;
-const { SortTarget } = etcdserverpb;
 
 test('a range stream with a sort target and no sort order is sorted as a whole, in ascending order', async (t) => {
-  const member = await startQuorate({ inMemory: true });
-  t.after(() => member.stop());
-  const address = (member.clientUrls[0] as string).replace('http://', '');
-  const client = createGrpcClient(
-    { clock: new NodeClock(), logger: silentLogger, random: new NodeRandom() },
-    { address },
-  );
-  t.after(() => client.close());
+  const { client } = await startWithClient(t);
   const count = 50;
   const name = (i: number) => utf8ToBytes(String(i).padStart(3, '0'));
-  for (let i = 0; i < count; i++) {
-    await client.unary(Put.path, PutRequest.encode(PutRequest.create({ key: name(i), value: name((i * 7) % count) })));
-  }
+  for (let i = 0; i < count; i++) await call(client, Put, { key: name(i), value: name((i * 7) % count) });
   const read = (limit: number) =>
     new Promise<{ values: string[]; count: number; more: boolean }>((resolve, reject) => {
       const stream = client.stream(RangeStream.path);

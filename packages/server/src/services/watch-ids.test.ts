@@ -1,19 +1,14 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { AnyIdWatchRequest, AnyIdWatchResponse, etcdserverpb, services } from '@quorate/api';
-import { silentLogger, utf8ToBytes } from '@quorate/base';
-import { NodeClock, NodeRandom } from '@quorate/base/node';
-import { createGrpcClient } from '@quorate/transport/node';
+import { utf8ToBytes } from '@quorate/base';
 import { startQuorate } from '../start/start-quorate.ts';
+import { startWithClient } from '../testing/member-client.ts';
 
 const largeIds = [2n ** 53n, 2n ** 53n + 1n, 2n ** 63n - 1n, -(2n ** 63n), -(2n ** 53n)];
 
 test('gRPC clients may choose any watch id of 64 bits', async (t) => {
-  const member = await startQuorate({ inMemory: true });
-  t.after(() => member.stop());
-  const deps = { clock: new NodeClock(), logger: silentLogger, random: new NodeRandom() };
-  const client = createGrpcClient(deps, { address: new URL(member.clientUrls[0] as string).host });
-  t.after(() => client.close());
+  const { client } = await startWithClient(t);
   const stream = client.stream(services.Watch.methods.Watch.path);
   const responses: string[] = [];
   const received = new Promise<void>((resolve, reject) => {

@@ -1,10 +1,9 @@
 import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
-import { type AnyMethod, authpb, etcdserverpb, type MessageCodec, services } from '@quorate/api';
-import { silentLogger, utf8ToBytes } from '@quorate/base';
-import { NodeClock, NodeRandom } from '@quorate/base/node';
+import { type AnyMethod, authpb, etcdserverpb, type Method, services } from '@quorate/api';
+import { utf8ToBytes } from '@quorate/base';
 import { type GrpcClient, GrpcStatusError } from '@quorate/transport';
-import { createGrpcClient } from '@quorate/transport/node';
+import { call, clientOf } from '../testing/member-client.ts';
 import type { RunningMember } from './start-member.ts';
 import { startQuorate } from './start-quorate.ts';
 
@@ -12,18 +11,11 @@ const bytes = utf8ToBytes;
 const { Auth, KV, Lease, Cluster, Maintenance } = services;
 const { READ, READWRITE } = authpb.PermissionType;
 
-interface Method<Q, A> {
-  readonly path: string;
-  readonly request: MessageCodec<Q>;
-  readonly response: MessageCodec<A>;
-}
-
 class TestClient {
   private readonly client: GrpcClient;
 
-  constructor(url: string) {
-    const deps = { clock: new NodeClock(), logger: silentLogger, random: new NodeRandom() };
-    this.client = createGrpcClient(deps, { address: url.replace('http://', '') });
+  constructor(member: RunningMember) {
+    this.client = clientOf(member);
   }
 
   close(): void {
@@ -34,9 +26,8 @@ class TestClient {
     return this.callWith(method, request, token === undefined ? [] : [['token', token]]);
   }
 
-  async callWith<Q, A>(method: Method<Q, A>, request: Partial<Q>, metadata: [string, string][]): Promise<A> {
-    const message = method.request.encode(method.request.create(request));
-    return method.response.decode(await this.client.unary(method.path, message, { metadata }));
+  callWith<Q, A>(method: Method<Q, A>, request: Partial<Q>, metadata: [string, string][]): Promise<A> {
+    return call(this.client, method, request, metadata);
   }
 
   /** Returns the first message of a stream, or the message of its status if there is none. */
@@ -74,9 +65,9 @@ class TestClient {
 }
 
 /** Returns the message of the error, or `ok` if the call succeeds. */
-async function textOf(call: Promise<unknown>): Promise<string> {
+async function textOf(response: Promise<unknown>): Promise<string> {
   try {
-    await call;
+    await response;
     return 'ok';
   } catch (error) {
     if (error instanceof GrpcStatusError) return error.details;
@@ -118,7 +109,7 @@ describe('a member in memory with authentication', { timeout: 60_000 }, () => {
 
   before(async () => {
     member = await startQuorate({ inMemory: true, flags: { 'bcrypt-cost': '4' } });
-    client = new TestClient(member.clientUrls[0] as string);
+    client = new TestClient(member);
     await setUp(client);
     alice = await client.authenticate('alice');
     root = await client.authenticate('root');

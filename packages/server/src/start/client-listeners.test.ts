@@ -2,15 +2,12 @@ import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { connect } from 'node:net';
 import { test } from 'node:test';
-import { etcdserverpb, services } from '@quorate/api';
-import { silentLogger, utf8ToBytes } from '@quorate/base';
-import { NodeClock, NodeRandom } from '@quorate/base/node';
+import { services } from '@quorate/api';
+import { utf8ToBytes } from '@quorate/base';
 import { freePorts } from '@quorate/harness';
 import { Authority, CertificateFolder } from '@quorate/tls/testing';
-import { createGrpcClient } from '@quorate/transport/node';
+import { call, clientOf } from '../testing/member-client.ts';
 import { startQuorate } from './start-quorate.ts';
-
-const { PutRequest } = etcdserverpb;
 
 test('one port serves http and https, and a URL that is listed twice counts once', async (t) => {
   const files = new CertificateFolder();
@@ -31,11 +28,10 @@ test('one port serves http and https, and a URL that is listed twice counts once
   });
   t.after(() => member.stop());
   assert.deepEqual(member.clientUrls, [plain, secure]);
-  const deps = { clock: new NodeClock(), random: new NodeRandom(), logger: silentLogger };
   for (const settings of [{}, { tls: { ca: authority.certificate } }]) {
-    const grpc = createGrpcClient(deps, { address: `127.0.0.1:${client}`, ...settings });
+    const grpc = clientOf(member, settings);
     t.after(() => grpc.close());
-    await grpc.unary(services.KV.methods.Put.path, PutRequest.encode(PutRequest.create({ key: utf8ToBytes('k') })));
+    await call(grpc, services.KV.methods.Put, { key: utf8ToBytes('k') });
   }
   for (const url of [plain, ...twice(metrics)]) {
     const response = await fetch(`${url}/health`, { headers: { connection: 'close' } });

@@ -167,26 +167,22 @@ test('metrics over TLS need the certificate for clients, even if no client URL u
 });
 
 test('TLS versions are checked before the member starts', () => {
-  const refused = (...args: string[]) => {
-    try {
-      makeConfig(parseArguments(args));
-    } catch (error) {
-      return (error as Error).message;
-    }
-    return 'was accepted';
-  };
   const unknown = (version: string) => `unexpected TLS version "${version}" (must be one of: TLS1.2, TLS1.3)`;
-  assert.equal(refused('--tls-min-version=TLS1.1'), unknown('TLS1.1'));
-  assert.equal(refused('--tls-max-version=1.3'), unknown('1.3'));
-  assert.equal(
-    refused('--tls-min-version=TLS1.3', '--tls-max-version=TLS1.2'),
-    'min version (TLS1.3) is greater than max version (TLS1.2)',
-  );
-  assert.equal(
-    refused('--tls-min-version=TLS1.3', '--cipher-suites=nonsense'),
-    'cipher suites cannot be configured when only TLS1.3 is enabled',
-  );
-  assert.equal(refused('--tls-min-version=', '--tls-max-version='), 'was accepted');
+  for (const [args, message] of [
+    [['--tls-min-version=TLS1.1'], unknown('TLS1.1')],
+    [['--tls-max-version=1.3'], unknown('1.3')],
+    [
+      ['--tls-min-version=TLS1.3', '--tls-max-version=TLS1.2'],
+      'min version (TLS1.3) is greater than max version (TLS1.2)',
+    ],
+    [
+      ['--tls-min-version=TLS1.3', '--cipher-suites=nonsense'],
+      'cipher suites cannot be configured when only TLS1.3 is enabled',
+    ],
+  ] as const) {
+    assert.throws(() => makeConfig(parseArguments(args)), { message });
+  }
+  makeConfig(parseArguments(['--tls-min-version=', '--tls-max-version=']));
 });
 
 test('certificates have no effect on plain URLs, which a warning reports', async () => {

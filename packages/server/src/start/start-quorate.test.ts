@@ -1,88 +1,63 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { etcdserverpb, type MessageCodec, services } from '@quorate/api';
-import { silentLogger, utf8FromBytes, utf8ToBytes } from '@quorate/base';
-import { NodeClock, NodeRandom } from '@quorate/base/node';
+import { etcdserverpb, services } from '@quorate/api';
+import { utf8FromBytes, utf8ToBytes } from '@quorate/base';
 import { scratchDir } from '@quorate/harness';
 import { Authority, CertificateFolder } from '@quorate/tls/testing';
-import type { GrpcClient } from '@quorate/transport';
-import { createGrpcClient } from '@quorate/transport/node';
+import { call, clientOf, startWithClient } from '../testing/member-client.ts';
 import { startQuorate } from './start-quorate.ts';
 
 const { PutRequest, RangeRequest, RequestOp, WatchRequest, WatchCreateRequest } = etcdserverpb;
 const KV = services.KV.methods;
 
-function clientOf(url: string): GrpcClient {
-  const deps = { clock: new NodeClock(), logger: silentLogger, random: new NodeRandom() };
-  return createGrpcClient(deps, { address: url.replace('http://', '') });
-}
-
-interface Method<Q, A> {
-  readonly path: string;
-  readonly request: MessageCodec<Q>;
-  readonly response: MessageCodec<A>;
-}
-
-async function call<Q, A>(client: GrpcClient, method: Method<Q, A>, request: Partial<Q>): Promise<A> {
-  return method.response.decode(await client.unary(method.path, method.request.encode(method.request.create(request))));
-}
-
 const bytes = utf8ToBytes;
 const text = utf8FromBytes;
+const watchRequest = (init: Partial<etcdserverpb.WatchCreateRequest>) =>
+  WatchRequest.encode(WatchRequest.create({ createRequest: WatchCreateRequest.create(init) }));
 
-test('an embedded member in memory serves reads, writes, transactions, watches and leases', async () => {
-  const member = await startQuorate({ inMemory: true });
-  const client = clientOf(member.clientUrls[0] as string);
-  try {
-    assert.equal((await call(client, KV.Range, { key: bytes('a') })).header?.revision, 1);
-    const watch = client.stream(services.Watch.methods.Watch.path);
-    const seen: string[] = [];
-    const twoEvents = new Promise<void>((resolve) => {
-      watch.onMessage((message) => {
-        for (const event of etcdserverpb.WatchResponse.decode(message).events) {
-          seen.push(`${event.type} ${text(event.kv?.key ?? bytes(''))} ${event.kv?.modRevision}`);
-        }
-        if (seen.length === 2) resolve();
-      });
+test('an embedded member in memory serves reads, writes, transactions, watches and leases', async (t) => {
+  const { client } = await startWithClient(t);
+  assert.equal((await call(client, KV.Range, { key: bytes('a') })).header?.revision, 1);
+  const watch = client.stream(services.Watch.methods.Watch.path);
+  const seen: string[] = [];
+  const twoEvents = new Promise<void>((resolve) => {
+    watch.onMessage((message) => {
+      for (const event of etcdserverpb.WatchResponse.decode(message).events) {
+        seen.push(`${event.type} ${text(event.kv?.key ?? bytes(''))} ${event.kv?.modRevision}`);
+      }
+      if (seen.length === 2) resolve();
     });
-    watch.onEnd(() => {});
-    watch.write(
-      WatchRequest.encode(
-        WatchRequest.create({ createRequest: WatchCreateRequest.create({ key: bytes('a'), startRevision: 1 }) }),
-      ),
-    );
+  });
+  watch.onEnd(() => {});
+  watch.write(watchRequest({ key: bytes('a'), startRevision: 1 }));
 
-    const put = await call(client, KV.Put, { key: bytes('a'), value: bytes('1') });
-    assert.equal(put.header?.revision, 2);
-    const overwritten = await call(client, KV.Put, { key: bytes('a'), value: bytes('2'), prevKv: true });
-    assert.equal(text(overwritten.prevKv?.value ?? bytes('')), '1');
-    await twoEvents;
-    assert.deepEqual(seen, ['0 a 2', '0 a 3']);
+  const put = await call(client, KV.Put, { key: bytes('a'), value: bytes('1') });
+  assert.equal(put.header?.revision, 2);
+  const overwritten = await call(client, KV.Put, { key: bytes('a'), value: bytes('2'), prevKv: true });
+  assert.equal(text(overwritten.prevKv?.value ?? bytes('')), '1');
+  await twoEvents;
+  assert.deepEqual(seen, ['0 a 2', '0 a 3']);
 
-    const txn = await call(client, KV.Txn, {
-      success: [
-        RequestOp.create({ requestPut: PutRequest.create({ key: bytes('b'), value: bytes('3') }) }),
-        RequestOp.create({ requestRange: RangeRequest.create({ key: bytes('a'), rangeEnd: bytes('z') }) }),
-      ],
-    });
-    assert.equal(txn.succeeded, true);
-    assert.equal(txn.responses[1]?.responseRange?.count, 2);
-    const old = await call(client, KV.Range, { key: bytes('a'), revision: 2 });
-    assert.equal(text(old.kvs[0]?.value ?? bytes('')), '1');
-    assert.equal((await call(client, KV.DeleteRange, { key: bytes('\0'), rangeEnd: bytes('\0') })).deleted, 2);
+  const txn = await call(client, KV.Txn, {
+    success: [
+      RequestOp.create({ requestPut: PutRequest.create({ key: bytes('b'), value: bytes('3') }) }),
+      RequestOp.create({ requestRange: RangeRequest.create({ key: bytes('a'), rangeEnd: bytes('z') }) }),
+    ],
+  });
+  assert.equal(txn.succeeded, true);
+  assert.equal(txn.responses[1]?.responseRange?.count, 2);
+  const old = await call(client, KV.Range, { key: bytes('a'), revision: 2 });
+  assert.equal(text(old.kvs[0]?.value ?? bytes('')), '1');
+  assert.equal((await call(client, KV.DeleteRange, { key: bytes('\0'), rangeEnd: bytes('\0') })).deleted, 2);
 
-    const lease = await call(client, services.Lease.methods.LeaseGrant, { ttl: 60 });
-    await call(client, KV.Put, { key: bytes('leased'), lease: lease.id });
-    await call(client, services.Lease.methods.LeaseRevoke, { id: lease.id });
-    assert.equal((await call(client, KV.Range, { key: bytes('leased') })).count, 0);
-    await assert.rejects(call(client, KV.Put, { key: bytes('') }), {
-      code: 3,
-      details: 'etcdserver: key is not provided',
-    });
-  } finally {
-    client.close();
-    await member.stop();
-  }
+  const lease = await call(client, services.Lease.methods.LeaseGrant, { ttl: 60 });
+  await call(client, KV.Put, { key: bytes('leased'), lease: lease.id });
+  await call(client, services.Lease.methods.LeaseRevoke, { id: lease.id });
+  assert.equal((await call(client, KV.Range, { key: bytes('leased') })).count, 0);
+  await assert.rejects(call(client, KV.Put, { key: bytes('') }), {
+    code: 3,
+    details: 'etcdserver: key is not provided',
+  });
 });
 
 test('acknowledged writes survive restarts with snapshots in between', async () => {
@@ -90,7 +65,7 @@ test('acknowledged writes survive restarts with snapshots in between', async () 
   const flags = { 'snapshot-count': '50', 'snapshot-catchup-entries': '10' };
   for (let run = 0; run < 3; run++) {
     const member = await startQuorate({ dataDir, flags });
-    const client = clientOf(member.clientUrls[0] as string);
+    const client = clientOf(member);
     const before = await call(client, KV.Range, { key: bytes('k'), rangeEnd: bytes('l'), countOnly: true });
     assert.equal(before.count, run * 100);
     await Promise.all(
@@ -107,30 +82,23 @@ test('acknowledged writes survive restarts with snapshots in between', async () 
 });
 
 test('HTTP requests are served on the same port', async () => {
-  const member = await startQuorate({ inMemory: true });
-  try {
-    const url = member.clientUrls[0] as string;
-    assert.deepEqual(await (await fetch(`${url}/health`)).json(), { health: 'true', reason: '' });
-    assert.equal(((await (await fetch(`${url}/version`)).json()) as { etcdserver: string }).etcdserver, '3.7.4');
-    assert.match(await (await fetch(`${url}/metrics`)).text(), /^etcd_server_has_leader 1$/m);
-    assert.equal((await fetch(`${url}/nothing`)).status, 404);
-  } finally {
-    await member.stop();
-  }
+  await using member = await startQuorate({ inMemory: true });
+  const url = member.clientUrls[0] as string;
+  assert.deepEqual(await (await fetch(`${url}/health`)).json(), { health: 'true', reason: '' });
+  assert.equal(((await (await fetch(`${url}/version`)).json()) as { etcdserver: string }).etcdserver, '3.7.4');
+  assert.match(await (await fetch(`${url}/metrics`)).text(), /^etcd_server_has_leader 1$/m);
+  assert.equal((await fetch(`${url}/nothing`)).status, 404);
 });
 
 test('open watches of keys and of health do not delay a stop, and a second stop succeeds', {
   timeout: 5_000,
 }, async () => {
   const member = await startQuorate({ inMemory: true });
-  const client = clientOf(member.clientUrls[0] as string);
+  const client = clientOf(member);
   const ends: Promise<number>[] = [];
   for (const [path, request] of [
     [services.Health.methods.Watch.path, bytes('')],
-    [
-      services.Watch.methods.Watch.path,
-      WatchRequest.encode(WatchRequest.create({ createRequest: WatchCreateRequest.create({ key: bytes('a') }) })),
-    ],
+    [services.Watch.methods.Watch.path, watchRequest({ key: bytes('a') })],
   ] as const) {
     const stream = client.stream(path);
     const received = new Promise<void>((resolve) => stream.onMessage(() => resolve()));
@@ -144,16 +112,12 @@ test('open watches of keys and of health do not delay a stop, and a second stop 
 });
 
 test('a start that cannot bind its second address releases the first one', async () => {
-  const running = await startQuorate({ inMemory: true });
+  await using running = await startQuorate({ inMemory: true });
   const free = await startQuorate({ inMemory: true });
   const [freeUrl, usedUrl] = [free.clientUrls[0] as string, running.clientUrls[0] as string];
   await free.stop();
-  try {
-    await assert.rejects(startQuorate({ inMemory: true, clientUrls: [freeUrl, usedUrl] }), { code: 'EADDRINUSE' });
-    await (await startQuorate({ inMemory: true, clientUrls: [freeUrl] })).stop();
-  } finally {
-    await running.stop();
-  }
+  await assert.rejects(startQuorate({ inMemory: true, clientUrls: [freeUrl, usedUrl] }), { code: 'EADDRINUSE' });
+  await (await startQuorate({ inMemory: true, clientUrls: [freeUrl] })).stop();
 });
 
 test('an unknown flag and an invalid value are rejected with an error code', async () => {
@@ -161,47 +125,32 @@ test('an unknown flag and an invalid value are rejected with an error code', asy
   await assert.rejects(startQuorate({ inMemory: true, flags: { 'snapshot-count': 'x' } }), { code: 'embed/flag' });
 });
 
-test('two members cannot use the same data directory', async () => {
+test('two members cannot use the same data directory', async (t) => {
   const dataDir = scratchDir('embed');
   const member = await startQuorate({ dataDir });
-  try {
-    await assert.rejects(startQuorate({ dataDir }), { code: 'datadir/locked' });
-  } finally {
-    await member.stop();
-  }
+  t.after(() => member.stop());
+  await assert.rejects(startQuorate({ dataDir }), { code: 'datadir/locked' });
 });
 
-test('an embedded member over TLS accepts only clients with a certificate', async () => {
+test('an embedded member over TLS accepts only clients with a certificate', async (t) => {
   const files = new CertificateFolder();
+  t.after(() => files.remove());
   const authority = new Authority();
   const trustedCaFile = files.write(authority.certificate);
   const server = authority.issueFiles(files);
   const user = authority.issue({ commonName: 'user' });
-  const member = await startQuorate({
+  await using member = await startQuorate({
     inMemory: true,
     clientUrls: ['https://127.0.0.1:0'],
     clientTls: { ...server, trustedCaFile, clientCertAuth: true },
   });
-  const url = member.clientUrls[0] as string;
-  const tlsClient = (tls: object) => {
-    const deps = { clock: new NodeClock(), logger: silentLogger, random: new NodeRandom() };
-    return createGrpcClient(deps, { address: url.replace('https://', ''), tls });
-  };
-  const clients = [
-    tlsClient({ ca: authority.certificate, ...user }),
-    tlsClient({ ca: authority.certificate }),
-  ] as const;
-  const [known, unknown] = clients;
-  try {
-    assert.match(url, /^https:/);
-    assert.equal((await call(known, KV.Put, { key: bytes('a'), value: bytes('1') })).header?.revision, 2);
-    await assert.rejects(call(unknown, KV.Range, { key: bytes('a') }));
-    assert.equal((await call(known, KV.Range, { key: bytes('a') })).kvs.length, 1);
-  } finally {
-    for (const client of clients) client.close();
-    await member.stop();
-    files.remove();
-  }
+  const known = clientOf(member, { tls: { ca: authority.certificate, ...user } });
+  const unknown = clientOf(member, { tls: { ca: authority.certificate } });
+  for (const client of [known, unknown]) t.after(() => client.close());
+  assert.match(member.clientUrls[0] as string, /^https:/);
+  assert.equal((await call(known, KV.Put, { key: bytes('a'), value: bytes('1') })).header?.revision, 2);
+  await assert.rejects(call(unknown, KV.Range, { key: bytes('a') }));
+  assert.equal((await call(known, KV.Range, { key: bytes('a') })).kvs.length, 1);
 });
 
 test('a member over TLS without a certificate does not start', async () => {

@@ -1,16 +1,14 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { etcdserverpb, services } from '@quorate/api';
-import { MemoryDisk, silentLogger, utf8ToBytes } from '@quorate/base';
-import { NodeClock, NodeRandom } from '@quorate/base/node';
+import { MemoryDisk, utf8ToBytes } from '@quorate/base';
 import { freePorts } from '@quorate/harness';
 import type { GrpcClient } from '@quorate/transport';
-import { createGrpcClient } from '@quorate/transport/node';
+import { call, clientOf } from '../testing/member-client.ts';
 import type { RunningMember } from './start-member.ts';
 import { startQuorate } from './start-quorate.ts';
 
 const { PutRequest, WatchCreateRequest, WatchRequest } = etcdserverpb;
-const deps = { clock: new NodeClock(), logger: silentLogger, random: new NodeRandom() };
 const key = utf8ToBytes('k');
 
 async function startThree(): Promise<RunningMember[]> {
@@ -57,9 +55,7 @@ test('a leader that stops under load ends no watch and fails no write of another
   timeout: 60_000,
 }, async (t) => {
   const members = await startThree();
-  const clients = members.map(({ clientUrls }) =>
-    createGrpcClient(deps, { address: (clientUrls[0] as string).replace('http://', '') }),
-  );
+  const clients = members.map((member) => clientOf(member));
   t.after(async () => {
     for (const client of clients) client.close();
     await Promise.all(members.map((member) => member.stop()));
@@ -106,9 +102,8 @@ test('a stop that is not graceful closes connections at once, and the data is st
 }, async () => {
   const disk = new MemoryDisk();
   const member = await startQuorate({ disk });
-  const client = createGrpcClient(deps, { address: (member.clientUrls[0] as string).replace('http://', '') });
-  const put = PutRequest.encode(PutRequest.create({ key, value: key }));
-  await client.unary(services.KV.methods.Put.path, put);
+  const client = clientOf(member);
+  await call(client, services.KV.methods.Put, { key, value: key });
   const open = watch(client);
   await open.created;
   const startMs = performance.now();
@@ -117,14 +112,10 @@ test('a stop that is not graceful closes connections at once, and the data is st
   assert.ok(tookMs < 500, `${tookMs} ms`);
   await open.ended;
   client.close();
-  const again = await startQuorate({ disk });
-  try {
-    const response = await fetch(`${again.clientUrls[0]}/v3/kv/range`, {
-      method: 'POST',
-      body: JSON.stringify({ key: btoa('k') }),
-    });
-    assert.equal(((await response.json()) as { count: string }).count, '1');
-  } finally {
-    await again.stop();
-  }
+  await using again = await startQuorate({ disk });
+  const response = await fetch(`${again.clientUrls[0]}/v3/kv/range`, {
+    method: 'POST',
+    body: JSON.stringify({ key: btoa('k') }),
+  });
+  assert.equal(((await response.json()) as { count: string }).count, '1');
 });

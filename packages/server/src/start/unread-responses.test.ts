@@ -1,11 +1,9 @@
 import assert from 'node:assert/strict';
 import { type ClientHttp2Stream, connect } from 'node:http2';
-import { type TestContext, test } from 'node:test';
+import { test } from 'node:test';
 import { etcdserverpb, services } from '@quorate/api';
-import { silentLogger, utf8ToBytes } from '@quorate/base';
-import { NodeClock, NodeRandom } from '@quorate/base/node';
-import { createGrpcClient } from '@quorate/transport/node';
-import { startQuorate } from './start-quorate.ts';
+import { utf8ToBytes } from '@quorate/base';
+import { call, startWithClient } from '../testing/member-client.ts';
 
 const { PutRequest, RangeRequest, RequestOp, TxnRequest } = etcdserverpb;
 const methods = services.KV.methods;
@@ -36,27 +34,12 @@ const requests: Readonly<Record<string, [string, Uint8Array]>> = {
   ],
 };
 
-/** Starts a member with {@link values} keys of {@link valueBytes}. */
-async function start(t: TestContext) {
-  const member = await startQuorate({ inMemory: true });
-  const address = (member.clientUrls[0] as string).replace('http://', '');
-  const deps = { clock: new NodeClock(), logger: silentLogger, random: new NodeRandom() };
-  const client = createGrpcClient(deps, { address });
-  t.after(async () => {
-    client.close();
-    await member.stop();
-  });
-  for (let i = 0; i < values; i++) {
-    const request = PutRequest.create({ key: utf8ToBytes(`k${i}`), value: new Uint8Array(valueBytes).fill(0x78) });
-    await client.unary(methods.Put.path, PutRequest.encode(request));
-  }
-  return { address, client };
-}
-
 test('a client that does not read its responses gets them only as it reads, and does not delay others', async (t) => {
-  const { address, client } = await start(t);
+  const { member, client } = await startWithClient(t);
+  const value = new Uint8Array(valueBytes).fill(0x78);
+  for (let i = 0; i < values; i++) await call(client, methods.Put, { key: utf8ToBytes(`k${i}`), value });
   for (const [name, [path, request]] of Object.entries(requests)) {
-    const session = connect(`http://${address}`);
+    const session = connect(member.clientUrls[0] as string);
     let responseCount = 0;
     const streams: ClientHttp2Stream[] = [];
     for (let i = 0; i < requestCount; i++) {
@@ -68,7 +51,7 @@ test('a client that does not read its responses gets them only as it reads, and 
       streams.push(stream);
     }
     // During so many calls of another client the server could send all responses.
-    for (let i = 0; i < 50 || responseCount === 0; i++) await client.unary(methods.Put.path, PutRequest.encode(put));
+    for (let i = 0; i < 50 || responseCount === 0; i++) await call(client, methods.Put, put);
     assert.ok(responseCount <= responsesMax, `${name}: ${responseCount} responses`);
     const lengths = await Promise.all(
       streams.map(async (stream) => {

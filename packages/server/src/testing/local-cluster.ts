@@ -1,19 +1,18 @@
-import { createHash } from 'node:crypto';
+import assert from 'node:assert/strict';
+import type { TestContext } from 'node:test';
 import { etcdserverpb } from '@quorate/api';
-import { MemoryDisk, SeededRandom, silentLogger, utf8FromBytes, utf8ToBytes } from '@quorate/base';
+import { MemoryDisk, nextTurn, SeededRandom, utf8FromBytes, utf8ToBytes } from '@quorate/base';
 import { NodeClock } from '@quorate/base/node';
 import { type Message, MessageType } from '@quorate/raft';
 import { noPeers } from '@quorate/replica/core';
-import { MetricsRegistry } from '@quorate/telemetry';
 import { makeConfig } from '../config/config.ts';
 import { parseArguments } from '../config/parse.ts';
 import { Member } from '../member/member.ts';
-import { noNames } from '../membership/bootstrap/testing/peers.ts';
 import type { PeerNetwork } from '../replica/peer-network.ts';
 import { noPeerClient } from '../replica/peer-network.ts';
 import { RequestField } from '../replica/proposals.ts';
 import { etcdVersion } from '../version.ts';
-import { authDeps } from './plain-passwords.ts';
+import { memberDeps } from './member-deps.ts';
 
 const clock = new NodeClock();
 
@@ -83,6 +82,11 @@ export class LocalCluster {
     return this.members.find((member) => member.isLeader() && !this.disconnected.has(member.memberId));
   }
 
+  /** Returns a member that does not lead, with its disk. */
+  follower(): LocalMember {
+    return this.locals.find(({ member }) => !member.isLeader()) ?? assert.fail('the cluster has no follower');
+  }
+
   private urlOf(place: number): string {
     return `http://localhost:${12_000 + place}`;
   }
@@ -104,12 +108,7 @@ export class LocalCluster {
     const random = new SeededRandom(this.names.indexOf(name) + 1);
     return Member.open(
       {
-        clock,
-        disk,
-        random,
-        ...authDeps({ clock, random }),
-        logger: silentLogger,
-        metrics: new MetricsRegistry(),
+        ...memberDeps(disk, random),
         connect: (source) => this.networkOf(source.memberId),
         peerClient: {
           ...noPeerClient,
@@ -119,9 +118,6 @@ export class LocalCluster {
             return { clusterId: first.clusterId, members: first.cluster.members };
           },
         },
-        resolver: noNames,
-        sha1: (bytes) => createHash('sha1').update(bytes).digest(),
-        sha256: () => ({ update() {}, finish: () => new Uint8Array(32) }),
         onFatal: (error) => this.errors.push(error),
       },
       config,
@@ -166,6 +162,23 @@ export class LocalCluster {
   }
 }
 
+/** With these flags, a follower needs a snapshot after it has missed a few hundred entries. */
+export const frequentSnapshots = ['--snapshot-count=100', '--snapshot-catchup-entries=20'];
+
+/** Starts a cluster that stops when the test ends. */
+export async function startCluster(t: TestContext, names: readonly string[], flags: readonly string[] = []) {
+  const cluster = new LocalCluster(names, flags);
+  t.after(() => cluster.stop());
+  await cluster.start();
+  return { cluster, leader: cluster.leader() as Member };
+}
+
+/** Writes the keys `k0` to `k99` in each round. The value is the number of the round. */
+export async function putRounds(member: Member, rounds: number): Promise<void> {
+  for (let i = 0; i < rounds; i++)
+    await Promise.all(Array.from({ length: 100 }, (_, k) => put(member, `k${k}`, `${i}`)));
+}
+
 /** Writes a key. Resolves with the revision. */
 export function put(member: Member, key: string, value: string): Promise<number> {
   const request = etcdserverpb.PutRequest.create({ key: utf8ToBytes(key), value: utf8ToBytes(value) });
@@ -186,10 +199,7 @@ export async function read(member: Member, key: string): Promise<string | undefi
   return utf8FromBytes(etcdserverpb.RangeResponse.decode(encoded).kvs[0]?.value ?? new Uint8Array(0));
 }
 
-/**
- * Waits until the condition is true and checks it in each turn of the event loop. The timeout of the test ends it
- * otherwise.
- */
+/** Checks the condition in each turn of the event loop until it is true or the test times out. */
 export async function until(condition: () => boolean): Promise<void> {
-  while (!condition()) await new Promise<void>((resolve) => clock.defer(resolve));
+  while (!condition()) await nextTurn(clock);
 }

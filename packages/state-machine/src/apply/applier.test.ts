@@ -107,15 +107,8 @@ test('requests of the v2 store change the membership', async () => {
   send({ path: '/0/version', val: '3.4.0' });
   const other = send({ path: '/0/other', val: '1' });
   assert.equal(other.kind, 'done');
-  machine.applyBytes(
-    InternalRaftRequest.encode(
-      InternalRaftRequest.create({
-        id: 3n,
-        clusterVersionSet: membershippb.ClusterVersionSetRequest.create({ ver: '3.6.0' }),
-      }),
-    ),
-    3n,
-  );
+  const clusterVersionSet = membershippb.ClusterVersionSetRequest.create({ ver: '3.6.0' });
+  machine.applyBytes(InternalRaftRequest.encode(InternalRaftRequest.create({ id: 3n, clusterVersionSet })), 3n);
   assert.deepEqual(machine.membership, [
     'attributes 8211f1d0f64f3269 n1 http://a:1,http://b:2',
     'version 3.4.0',

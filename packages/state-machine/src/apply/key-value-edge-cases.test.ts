@@ -7,7 +7,9 @@ import { NodeClock } from '@quorate/base/node';
 import { compare, deleteOp, putOp, rangeOp, TestMachine, txnOp } from './testing/test-machine.ts';
 
 const clock = new NodeClock();
-const { CompareResult, CompareTarget, SortOrder, SortTarget, AlarmAction, AlarmType } = etcdserverpb;
+const { SortOrder, SortTarget, AlarmAction, AlarmType } = etcdserverpb;
+const { EQUAL, GREATER, LESS, NOT_EQUAL } = etcdserverpb.CompareResult;
+const { CREATE, LEASE, MOD, VALUE, VERSION } = etcdserverpb.CompareTarget;
 const bytes = latin1ToBytes;
 const all = { key: bytes('\0'), rangeEnd: bytes('\0') };
 
@@ -198,54 +200,25 @@ for (const [name, request, expected] of checkRows) {
   });
 }
 
+const compareAll = (init: Partial<etcdserverpb.Compare>) => compare('a', { rangeEnd: bytes('z'), ...init });
 const compareRows: [string, etcdserverpb.Compare, boolean][] = [
-  ...[CompareResult.EQUAL, CompareResult.GREATER, CompareResult.LESS, CompareResult.NOT_EQUAL].map(
-    (result): [string, etcdserverpb.Compare, boolean] => [
-      `the value of a missing key with operator ${result}`,
-      compare('x', { target: CompareTarget.VALUE, result, value: bytes('') }),
-      false,
-    ],
-  ),
-  ['the create revision 0 of a missing key', compare('x', { target: CompareTarget.CREATE, createRevision: 0 }), true],
-  [
-    'a range with one key that does not match',
-    compare('a', { rangeEnd: bytes('z'), target: CompareTarget.MOD, result: CompareResult.LESS, modRevision: 4 }),
+  ...[EQUAL, GREATER, LESS, NOT_EQUAL].map((result): [string, etcdserverpb.Compare, boolean] => [
+    `the value of a missing key with operator ${result}`,
+    compare('x', { target: VALUE, result, value: bytes('') }),
     false,
-  ],
-  [
-    'a range whose keys all match',
-    compare('a', { rangeEnd: bytes('z'), target: CompareTarget.MOD, result: CompareResult.LESS, modRevision: 5 }),
-    true,
-  ],
-  [
-    'a lease above 0 for keys without a lease',
-    compare('a', { rangeEnd: bytes('z'), target: CompareTarget.LEASE, result: CompareResult.GREATER, lease: 0n }),
-    false,
-  ],
-  [
-    'lease 0 for keys without a lease',
-    compare('a', { rangeEnd: bytes('z'), target: CompareTarget.LEASE, lease: 0n }),
-    true,
-  ],
-  ['an equal value', compare('a', { target: CompareTarget.VALUE, value: bytes('3') }), true],
-  [
-    'a greater value',
-    compare('a', { target: CompareTarget.VALUE, result: CompareResult.GREATER, value: bytes('29') }),
-    true,
-  ],
-  [
-    'a field of another target, which counts as 0,',
-    compare('a', { target: CompareTarget.VERSION, modRevision: 1 }),
-    false,
-  ],
-  ['an unknown operator', compare('x', { target: CompareTarget.MOD, result: 9, modRevision: 7 }), true],
+  ]),
+  ['the create revision 0 of a missing key', compare('x', { target: CREATE, createRevision: 0 }), true],
+  ['a range with one key that does not match', compareAll({ target: MOD, result: LESS, modRevision: 4 }), false],
+  ['a range whose keys all match', compareAll({ target: MOD, result: LESS, modRevision: 5 }), true],
+  ['a lease above 0 for keys without a lease', compareAll({ target: LEASE, result: GREATER, lease: 0n }), false],
+  ['lease 0 for keys without a lease', compareAll({ target: LEASE, lease: 0n }), true],
+  ['an equal value', compare('a', { target: VALUE, value: bytes('3') }), true],
+  ['a greater value', compare('a', { target: VALUE, result: GREATER, value: bytes('29') }), true],
+  ['a field of another target, which counts as 0,', compare('a', { target: VERSION, modRevision: 1 }), false],
+  ['an unknown operator', compare('x', { target: MOD, result: 9, modRevision: 7 }), true],
   ['an unknown target', compare('a', { target: 9 }), true],
-  ['an unknown target and NOT_EQUAL', compare('a', { target: 9, result: CompareResult.NOT_EQUAL }), false],
-  [
-    'another version and NOT_EQUAL',
-    compare('a', { target: CompareTarget.VERSION, result: CompareResult.NOT_EQUAL, version: 2 }),
-    true,
-  ],
+  ['an unknown target and NOT_EQUAL', compare('a', { target: 9, result: NOT_EQUAL }), false],
+  ['another version and NOT_EQUAL', compare('a', { target: VERSION, result: NOT_EQUAL, version: 2 }), true],
 ];
 
 for (const [name, condition, expected] of compareRows) {
@@ -264,7 +237,7 @@ test('an empty transaction succeeds and keeps the revision', async () => {
 
 test('a nested compare reads the state before the transaction', async () => {
   const machine = await openWithKeys();
-  const condition = compare('a', { target: CompareTarget.VALUE, value: bytes('new') });
+  const condition = compare('a', { target: VALUE, value: bytes('new') });
   const result = machine.txn({
     success: [putOp('a', 'new'), txnOp({ compare: [condition], failure: [putOp('n', 'old')] })],
   });

@@ -7,7 +7,7 @@ import { openBackend } from '@quorate/storage';
 import { hashKeys } from '../mvcc/hash.ts';
 import { readTxn } from '../mvcc/txn.ts';
 import { makeHeaderWriter } from '../watch/response-header.ts';
-import { type DecodedEvent, TestOutput } from '../watch/testing/watch-response.ts';
+import { createRequest, type DecodedEvent, TestOutput } from '../watch/testing/watch-response.ts';
 import { WatchHub } from '../watch/watch-hub.ts';
 import { compare, deleteOp, putOp, rangeOp, TestMachine, txnOp } from './testing/test-machine.ts';
 import type { AppliedRequest, CommittedEntry } from './types.ts';
@@ -151,16 +151,8 @@ class Pair {
     const startRevision = this.below(2) === 0 ? 0 : 1 + this.below(currentRevision + 1);
     const output = new TestOutput();
     this.outputs.push({ output, from: startRevision === 0 ? currentRevision + 1 : startRevision, events: [] });
-    this.hub.openStream(output).create({
-      key: latin1ToBytes('k'),
-      rangeEnd: latin1ToBytes('l'),
-      startRevision,
-      prevKv: this.below(2) === 0,
-      progressNotify: false,
-      filters: [],
-      watchId: 0,
-      fragment: false,
-    });
+    const prevKv = this.below(2) === 0;
+    this.hub.openStream(output).create(createRequest({ key: 'k', rangeEnd: 'l', startRevision, prevKv }));
   }
 
   private async compareReads(): Promise<void> {

@@ -6,17 +6,16 @@ import { createMemoryBackend } from '@quorate/storage';
 import { type LeaseCheckpoint, LeaseExpiry, renewError } from './lease-expiry.ts';
 import { Lessor } from './lessor.ts';
 
-interface Setup {
-  /** Tells whether a proposed revocation is applied at once. */
-  revokes?: boolean;
-  checkpoints?: boolean;
-}
-
-function start({ revokes = true, checkpoints = false }: Setup = {}) {
+/** `revokes` tells whether a proposed revocation is applied at once. */
+function start({ revokes = true, checkpoints = false } = {}) {
   const clock = new ManualClock();
   const lessor = new Lessor({ backend: createMemoryBackend({ clock }) }, { ttlSecondsMin: 2 });
   const proposed: { atMs: number; ids: readonly bigint[] }[] = [];
   const saved: LeaseCheckpoint[] = [];
+  const checkpoint = async (list: readonly LeaseCheckpoint[]) => {
+    for (const each of list) lessor.checkpoint(each.id, each.remainingTtl);
+    saved.push(...list);
+  };
   const expiry = new LeaseExpiry({
     clock,
     lessor,
@@ -24,14 +23,7 @@ function start({ revokes = true, checkpoints = false }: Setup = {}) {
       proposed.push({ atMs: clock.nowMs(), ids });
       if (revokes) for (const id of ids) lessor.revoke(id);
     },
-    ...(checkpoints
-      ? {
-          checkpoint: async (list: readonly LeaseCheckpoint[]) => {
-            for (const each of list) lessor.checkpoint(each.id, each.remainingTtl);
-            saved.push(...list);
-          },
-        }
-      : {}),
+    ...(checkpoints ? { checkpoint } : {}),
   });
   return { clock, lessor, expiry, proposed, saved };
 }

@@ -19,21 +19,10 @@ function add(added: MemberInfo): MembershipChange {
   return { type, nodeId: added.id, context: encodeMember(added) };
 }
 
-const promote = (id: bigint): MembershipChange => ({
-  type: ConfChangeKind.addNode,
-  nodeId: id,
-  context: encodePromotion(id),
-});
-const remove = (id: bigint): MembershipChange => ({
-  type: ConfChangeKind.removeNode,
-  nodeId: id,
-  context: new Uint8Array(0),
-});
-const update = (id: bigint, peerUrls: string[]): MembershipChange => ({
-  type: ConfChangeKind.updateNode,
-  nodeId: id,
-  context: encodeMember(member(id, peerUrls)),
-});
+const { addNode, removeNode, updateNode } = ConfChangeKind;
+const promote = (id: bigint) => ({ type: addNode, nodeId: id, context: encodePromotion(id) });
+const remove = (id: bigint) => ({ type: removeNode, nodeId: id, context: new Uint8Array(0) });
+const update = (id: bigint, urls: string[]) => ({ ...add(member(id, urls)), type: updateNode });
 
 /** Members 1 and `big` are voters, member 3 is a learner, and member 9 was removed. */
 function start() {
@@ -59,24 +48,20 @@ function stored(backend: ReturnType<typeof start>['backend'], bucket: 4 | 7 | 8)
   return pairs;
 }
 
-const refusals: { name: string; change: MembershipChange; code: string }[] = [
-  { name: 'adding a removed id', change: add(member(9n, ['http://x:1'])), code: 'id-removed' },
-  { name: 'adding a present id', change: add(member(1n, ['http://x:1'])), code: 'id-exists' },
-  { name: 'adding a used peer URL', change: add(member(4n, ['http://x:1', 'http://a:2'])), code: 'peer-url-exists' },
-  {
-    name: 'adding a second learner',
-    change: add(member(4n, ['http://x:1'], { isLearner: true })),
-    code: 'too-many-learners',
-  },
-  { name: 'promoting an unknown member', change: promote(4n), code: 'id-not-found' },
-  { name: 'promoting a voter', change: promote(1n), code: 'not-learner' },
-  { name: 'promoting a removed member', change: promote(9n), code: 'id-removed' },
-  { name: 'removing an unknown member', change: remove(4n), code: 'id-not-found' },
-  { name: 'removing a member twice', change: remove(9n), code: 'id-removed' },
-  { name: 'updating an unknown member', change: update(4n, ['http://x:1']), code: 'id-not-found' },
-  { name: 'updating to the URL of another', change: update(1n, ['http://b:1']), code: 'peer-url-exists' },
+const refusals: [name: string, change: MembershipChange, code: string][] = [
+  ['adding a removed id', add(member(9n, ['http://x:1'])), 'id-removed'],
+  ['adding a present id', add(member(1n, ['http://x:1'])), 'id-exists'],
+  ['adding a used peer URL', add(member(4n, ['http://x:1', 'http://a:2'])), 'peer-url-exists'],
+  ['adding a second learner', add(member(4n, ['http://x:1'], { isLearner: true })), 'too-many-learners'],
+  ['promoting an unknown member', promote(4n), 'id-not-found'],
+  ['promoting a voter', promote(1n), 'not-learner'],
+  ['promoting a removed member', promote(9n), 'id-removed'],
+  ['removing an unknown member', remove(4n), 'id-not-found'],
+  ['removing a member twice', remove(9n), 'id-removed'],
+  ['updating an unknown member', update(4n, ['http://x:1']), 'id-not-found'],
+  ['updating to the URL of another', update(1n, ['http://b:1']), 'peer-url-exists'],
 ];
-for (const { name, change, code } of refusals) {
+for (const [name, change, code] of refusals) {
   test(`${name} is rejected: ${code}`, () => {
     const { backend, cluster } = start();
     const before = [cluster.state, stored(backend, BucketId.members)];

@@ -31,10 +31,9 @@ class CountingClock implements Clock {
   }
 }
 
-async function fill(clock: Clock, pinMsMax: number): Promise<MvccStore> {
+function open(clock: Clock, pinMsMax: number): Promise<MvccStore> {
   const backend = createMemoryBackend({ clock });
-  const store = await openStore({ backend, clock, random: new SeededRandom(1), logger: silentLogger }, { pinMsMax });
-  return store;
+  return openStore({ backend, clock, random: new SeededRandom(1), logger: silentLogger }, { pinMsMax });
 }
 
 function put(store: MvccStore, key: string): void {
@@ -46,9 +45,18 @@ function put(store: MvccStore, key: string): void {
 
 const all = etcdserverpb.RangeRequest.create({ key: Uint8Array.of(0), rangeEnd: Uint8Array.of(0) });
 
+/** Opens a store with 100 keys, and a reader of all keys. */
+async function openReader(pinMsMax: number, limit = 0) {
+  const store = await open(new NodeClock(), pinMsMax);
+  for (let i = 0; i < 100; i++) put(store, `key ${i}`);
+  const reader = store.openRange({ ...all, limit });
+  assert.ok(typeof reader !== 'string');
+  return { store, reader };
+}
+
 test('a key with very many revisions is compacted in slices', async () => {
   const clock = new CountingClock();
-  const store = await fill(clock, 1000);
+  const store = await open(clock, 1000);
   for (let i = 0; i < 200_000; i++) put(store, 'hot');
   clock.turns = 0;
   await store.compact(150_000).physical;
@@ -63,10 +71,7 @@ test('a key with very many revisions is compacted in slices', async () => {
 });
 
 test('a compaction waits for a reader below it, and the reader sees its whole revision', async () => {
-  const store = await fill(new NodeClock(), 60_000);
-  for (let i = 0; i < 100; i++) put(store, `key ${i}`);
-  const reader = store.openRange(all);
-  assert.ok(typeof reader !== 'string');
+  const { store, reader } = await openReader(60_000);
   assert.equal(reader.step(10), false);
   for (let i = 0; i < 100; i++) put(store, `key ${i}`);
   const { physical } = store.compact(store.currentRevision);
@@ -77,10 +82,7 @@ test('a compaction waits for a reader below it, and the reader sees its whole re
 });
 
 test('a slow reader fails, so that it cannot delay the compaction forever', async () => {
-  const store = await fill(new NodeClock(), 1);
-  for (let i = 0; i < 100; i++) put(store, `key ${i}`);
-  const reader = store.openRange(all);
-  assert.ok(typeof reader !== 'string');
+  const { store, reader } = await openReader(1);
   reader.step(10);
   put(store, 'key 50');
   await store.compact(store.currentRevision).physical;
@@ -89,10 +91,7 @@ test('a slow reader fails, so that it cannot delay the compaction forever', asyn
 });
 
 test('a closed reader does not delay the compaction', async () => {
-  const store = await fill(new NodeClock(), 60_000);
-  for (let i = 0; i < 100; i++) put(store, `key ${i}`);
-  const reader = store.openRange(all);
-  assert.ok(typeof reader !== 'string');
+  const { store, reader } = await openReader(60_000);
   reader.step(10);
   reader.close();
   put(store, 'key 50');
@@ -119,11 +118,8 @@ test('a restart resumes a compaction that the end of the process interrupted', a
 });
 
 test('a range read in parts is equal to the whole range', async () => {
-  const store = await fill(new NodeClock(), 1000);
-  for (let i = 0; i < 100; i++) put(store, `key ${i}`);
   for (const limit of [0, 30, 100, 200]) {
-    const reader = store.openRange({ ...all, limit });
-    assert.ok(typeof reader !== 'string');
+    const { reader } = await openReader(1000, limit);
     let pieces = 0;
     let received = 0;
     while (!reader.isDone) {

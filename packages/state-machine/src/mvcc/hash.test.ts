@@ -19,6 +19,11 @@ const observed: readonly [number, number, number][] = [
   [10, 8, 3_623_023_534],
 ];
 
+async function compact(machine: TestMachine, revision: number): Promise<void> {
+  machine.compact(revision);
+  await machine.store.whenCompacted();
+}
+
 test('the hashes are equal to those of etcd', async () => {
   const machine = await TestMachine.open(new NodeClock());
   machine.put('a', '1');
@@ -31,10 +36,7 @@ test('the hashes are equal to those of etcd', async () => {
   machine.put('b', '');
   machine.put('a', '6');
   for (const [revision, compacted, hash] of observed) {
-    if (compacted > machine.store.compactRevision) {
-      machine.compact(compacted);
-      await machine.store.whenCompacted();
-    }
+    if (compacted > machine.store.compactRevision) await compact(machine, compacted);
     const expected = { hash, compactRevision: compacted, hashRevision: revision, currentRevision: 10 };
     assert.deepEqual(await hashKeys(machine.store, revision), expected);
   }
@@ -58,13 +60,11 @@ test('a compaction stores the hash of its revision together with the previous co
   const put = () => machine.put(`key ${store.currentRevision % 3}`, 'value');
   for (let i = 0; i < 10; i++) put();
   const before = await hashKeys(store, 5);
-  machine.compact(5);
-  await store.whenCompacted();
+  await compact(machine, 5);
   assert.deepEqual(await hashKeys(store, 5), before);
   assert.equal(typeof before === 'object' && before.compactRevision, -1);
   const between = await hashKeys(store, 8);
-  machine.compact(8);
-  await store.whenCompacted();
+  await compact(machine, 8);
   assert.deepEqual(await hashKeys(store, 8), between);
   // The hash of an older compaction is still there, although its revision can no longer be read.
   assert.deepEqual(await hashKeys(store, 5), before);
@@ -82,8 +82,7 @@ test('a compaction that follows an unfinished one stores no hash', async () => {
   for (let i = 0; i < 10; i++) machine.put('key', 'value');
   const before = await hashKeys(store, 5);
   machine.compact(5);
-  machine.compact(7);
-  await store.whenCompacted();
+  await compact(machine, 7);
   assert.deepEqual(await hashKeys(store, 5), before);
   const second = await hashKeys(store, 7);
   assert.equal(typeof second === 'object' && second.compactRevision, 7);
@@ -94,12 +93,10 @@ test('when a delete at the revision leaves no keys, members with and without the
   const { store } = machine;
   machine.put('a', '1');
   machine.put('b', '2');
-  machine.compact(3);
-  await store.whenCompacted();
+  await compact(machine, 3);
   machine.txn({ success: [deleteOp('a'), deleteOp('b')] });
   const before = await hashKeys(store, 0);
-  machine.compact(store.currentRevision);
-  await store.whenCompacted();
+  await compact(machine, store.currentRevision);
   const after = await hashKeys(store, store.currentRevision);
   assert.ok(typeof before === 'object' && typeof after === 'object');
   assert.notEqual(before.hash, after.hash);
@@ -110,10 +107,7 @@ test('the store keeps the ten newest hashes', async () => {
   const machine = await TestMachine.open(new NodeClock());
   const { store } = machine;
   for (let i = 0; i < 30; i++) machine.put('key', 'value');
-  for (let revision = 2; revision <= 13; revision++) {
-    machine.compact(revision);
-    await store.whenCompacted();
-  }
+  for (let revision = 2; revision <= 13; revision++) await compact(machine, revision);
   assert.equal(await hashKeys(store, 3), 'ErrGRPCCompacted');
   for (let revision = 4; revision <= 13; revision++) {
     const { compactRevision } = (await hashKeys(store, revision)) as { compactRevision: number };

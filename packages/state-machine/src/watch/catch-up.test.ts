@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { concatBytes, latin1ToBytes, SeededRandom } from '@quorate/base';
+import { concatBytes, SeededRandom } from '@quorate/base';
 import { ManualClock } from '@quorate/base/testing';
 import { makeHeaderWriter } from './response-header.ts';
 import { NaiveStore } from './testing/naive-store.ts';
-import { decodeResponse, nameOf } from './testing/watch-response.ts';
+import { createRequest, decodeResponse, nameOf } from './testing/watch-response.ts';
 import { WatchHub } from './watch-hub.ts';
 
 const batchBytesMax = 30_000;
@@ -35,25 +35,14 @@ function catchUp(store: NaiveStore, options: { prevKv?: boolean; hasCapacity?: (
       drained = callback;
     },
   });
-  stream.create({
-    key: latin1ToBytes('\0'),
-    rangeEnd: latin1ToBytes('\0'),
-    startRevision: 2,
-    progressNotify: false,
-    filters: [],
-    prevKv: options.prevKv ?? false,
-    watchId: 0,
-    fragment: false,
-  });
+  stream.create(createRequest({ key: '\0', rangeEnd: '\0', startRevision: 2, prevKv: options.prevKv ?? false }));
   clock.settle();
   return { responses, bodies, drain: () => drained(), settle: () => clock.settle() };
 }
 
 function storeWith(...sizes: readonly number[]): NaiveStore {
   const store = new NaiveStore();
-  sizes.forEach((size, i) => {
-    store.put(`k${i}`, 'x'.repeat(size));
-  });
+  for (const [i, size] of sizes.entries()) store.put(`k${i}`, 'x'.repeat(size));
   return store;
 }
 

@@ -1,13 +1,20 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { concatBytes, latin1ToBytes, SeededRandom } from '@quorate/base';
+import { concatBytes, SeededRandom } from '@quorate/base';
 import { ManualClock } from '@quorate/base/testing';
 import { makeHeaderWriter } from './response-header.ts';
 import { NaiveStore } from './testing/naive-store.ts';
-import { type DecodedResponse, decodeResponse, nameOf, TestOutput } from './testing/watch-response.ts';
+import {
+  type CreateFields,
+  createRequest,
+  type DecodedResponse,
+  decodeResponse,
+  nameOf,
+  TestOutput,
+} from './testing/watch-response.ts';
 import { WatchHub } from './watch-hub.ts';
 import type { WatchHubOptions } from './watch-hub-options.ts';
-import type { StreamOptions, WatchCreate } from './watch-stream.ts';
+import type { StreamOptions } from './watch-stream.ts';
 
 interface Setup {
   options?: WatchHubOptions;
@@ -26,22 +33,6 @@ function start({ options = {}, stream: streamOptions = {}, capacity }: Setup = {
   const output = new TestOutput(capacity);
   const stream = hub.openStream(output, streamOptions);
   return { store, clock, hub, output, stream };
-}
-
-type CreateFields = Partial<Omit<WatchCreate, 'key' | 'rangeEnd'>> & { key?: string; rangeEnd?: string };
-
-function createRequest({ key = 'foo', rangeEnd = '', ...rest }: CreateFields = {}): WatchCreate {
-  return {
-    startRevision: 0,
-    progressNotify: false,
-    filters: [],
-    prevKv: false,
-    watchId: 0,
-    fragment: false,
-    ...rest,
-    key: latin1ToBytes(key),
-    rangeEnd: latin1ToBytes(rangeEnd),
-  };
 }
 
 /**
@@ -63,31 +54,22 @@ function summarize(response: DecodedResponse): string {
 
 const received = (output: TestOutput) => output.read().map(summarize);
 
+const countEvents = (output: TestOutput) => output.read().reduce((sum, each) => sum + each.events.length, 0);
+
 const compactedText = 'etcdserver: mvcc: required revision has been compacted';
 
-const creates: { name: string; request: CreateFields; response: string }[] = [
-  { name: 'on an empty store', request: {}, response: '0@1 created' },
-  {
-    name: 'from a negative revision',
-    request: { startRevision: -1 },
-    response: `-1@1 created canceled "${compactedText}"`,
-  },
-  {
-    name: 'of [a, a)',
-    request: { key: 'a', rangeEnd: 'a' },
-    response: '-1@1 created canceled "mvcc: watcher range is empty"',
-  },
-  {
-    name: 'of [b, a)',
-    request: { key: 'b', rangeEnd: 'a' },
-    response: '-1@1 created canceled "mvcc: watcher range is empty"',
-  },
-  { name: 'of foo to the end', request: { rangeEnd: '\0' }, response: '0@1 created' },
-  { name: 'of everything', request: { key: '\0', rangeEnd: '\0' }, response: '0@1 created' },
-  { name: 'with an empty key', request: { key: '' }, response: '0@1 created' },
-  { name: 'with an own id', request: { watchId: 77 }, response: '77@1 created' },
+const emptyRange = '-1@1 created canceled "mvcc: watcher range is empty"';
+const creates: [name: string, request: CreateFields, response: string][] = [
+  ['on an empty store', {}, '0@1 created'],
+  ['from a negative revision', { startRevision: -1 }, `-1@1 created canceled "${compactedText}"`],
+  ['of [a, a)', { key: 'a', rangeEnd: 'a' }, emptyRange],
+  ['of [b, a)', { key: 'b', rangeEnd: 'a' }, emptyRange],
+  ['of foo to the end', { rangeEnd: '\0' }, '0@1 created'],
+  ['of everything', { key: '\0', rangeEnd: '\0' }, '0@1 created'],
+  ['with an empty key', { key: '' }, '0@1 created'],
+  ['with an own id', { watchId: 77 }, '77@1 created'],
 ];
-for (const { name, request, response } of creates) {
+for (const [name, request, response] of creates) {
   test(`a create request ${name} gets the response: ${response}`, () => {
     const { output, stream } = start();
     stream.create(createRequest(request));
@@ -441,10 +423,7 @@ test('a long catch-up does not delay a short one', () => {
   clock.turn();
   assert.deepEqual(received(output), ['0@5001 created', '1@5001 created', '1@5001 foo@4999 foo@5000 foo@5001']);
   clock.settle();
-  assert.equal(
-    output.read().reduce((sum, each) => sum + each.events.length, 0),
-    5000,
-  );
+  assert.equal(countEvents(output), 5000);
 });
 
 test('watchers that need the same history share one scan of it', () => {
@@ -465,10 +444,7 @@ test('watchers that need the same history share one scan of it', () => {
   clock.settle();
   assert.ok(visits <= 510, `${visits} visits`);
   outputs.forEach((output, i) => {
-    assert.equal(
-      output.read().reduce((sum, each) => sum + each.events.length, 0),
-      500 - i,
-    );
+    assert.equal(countEvents(output), 500 - i);
   });
 });
 
@@ -481,7 +457,7 @@ test('a slice of catch-up ends when its time is over', () => {
   let total = 0;
   while (clock.hasDeferred) {
     clock.turn();
-    const events = output.read().reduce((sum, each) => sum + each.events.length, 0);
+    const events = countEvents(output);
     most = Math.max(most, events);
     total += events;
   }
@@ -522,9 +498,7 @@ for (const [name, startRevision] of [
     const { store, clock, hub } = start();
     const bodies = new Set<Uint8Array>();
     const responses: DecodedResponse[] = [];
-    const write = () => {
-      store.put('foo', 'x'.repeat(20_000));
-    };
+    const write = () => store.put('foo', 'x'.repeat(20_000));
     if (startRevision !== 0) write();
     const requests: CreateFields[] = [{}, { rangeEnd: 'fop' }, { rangeEnd: 'g' }, { prevKv: true }, { fragment: true }];
     for (const each of requests) {

@@ -11,6 +11,7 @@ import { createMemoryBackend, loadMemoryBackend } from './memory-backend.ts';
 const clock = new NodeClock();
 const rounds = Number(process.env.QUORATE_ROUNDS ?? 1);
 const path = '/db';
+const isFailed = (error: unknown) => hasCode(error, 'backend/failed');
 
 function open(disk: Disk, options: Partial<BackendOptions> = {}): Promise<Backend> {
   return openBackend({ disk, clock }, path, { onFatal: () => {}, cacheBytesMax: 256 * 1024, ...options });
@@ -36,6 +37,14 @@ function contentOf(reader: BackendReader): string[] {
       return true;
     });
   }
+  return found;
+}
+
+/** Opens the database again, and returns what it contains. */
+async function stored(disk: Disk): Promise<{ index: number; content: string[] }> {
+  const backend = await open(disk);
+  const found = { index: backend.consistentIndex, content: contentOf(backend) };
+  await backend.close();
   return found;
 }
 
@@ -184,9 +193,7 @@ async function assertSameImage(both: BackendAndModel): Promise<void> {
   snapshot.close();
   await file.close();
   assert.equal(position, snapshot.sizeBytes);
-  const opened = await open(disk);
-  assert.deepEqual(contentOf(opened), contentOf(both.model));
-  await opened.close();
+  assert.deepEqual((await stored(disk)).content, contentOf(both.model));
   const loaded = await loadMemoryBackend({ clock }, disk, path);
   assert.deepEqual(contentOf(loaded), contentOf(both.model));
   assert.equal(loaded.consistentIndex, both.model.consistentIndex);
@@ -250,10 +257,7 @@ test('a commit stores the consistent index that was set when its batch was close
   // The machine loses later entries, so the stored index must not include them.
   disk.stop();
   disk.crash(new SeededRandom(1), 'synced');
-  const again = await open(disk);
-  assert.equal(again.consistentIndex, 10);
-  assert.deepEqual(contentOf(again), ['2/0=61']);
-  await again.close();
+  assert.deepEqual(await stored(disk), { index: 10, content: ['2/0=61'] });
 });
 
 test('a commit waits for the batch that is already being written', async () => {
@@ -266,9 +270,7 @@ test('a commit waits for the batch that is already being written', async () => {
   await backend.commit();
   disk.stop();
   disk.crash(new SeededRandom(1), 'synced');
-  const again = await open(disk);
-  assert.deepEqual(contentOf(again), ['2/0=61', '2/1=62']);
-  await again.close();
+  assert.deepEqual((await stored(disk)).content, ['2/0=61', '2/1=62']);
 });
 
 test('opening a database makes durable what a killed process wrote without a sync', async () => {
@@ -285,10 +287,7 @@ test('opening a database makes durable what a killed process wrote without a syn
   assert.equal(second.consistentIndex, 10);
   disk.stop();
   disk.crash(new SeededRandom(1), 'synced');
-  const third = await open(disk);
-  assert.equal(third.consistentIndex, 10);
-  assert.deepEqual(contentOf(third), ['2/0=61']);
-  await third.close();
+  assert.deepEqual(await stored(disk), { index: 10, content: ['2/0=61'] });
 });
 
 test('a failed commit makes the backend unusable and calls onFatal once', async () => {
@@ -299,7 +298,6 @@ test('a failed commit makes the backend unusable and calls onFatal once', async 
   await backend.commit();
   disk.onOperation = (operation) => (operation === 'datasync' ? 'fail' : undefined);
   backend.putRevision(3, 0, false, bytes('lost'));
-  const isFailed = (error: unknown) => hasCode(error, 'backend/failed');
   await assert.rejects(backend.commit(), isFailed);
   await assert.rejects(backend.commit(), isFailed);
   await assert.rejects(backend.snapshot(), isFailed);
@@ -372,10 +370,7 @@ test('an abandoned batch does not become durable, neither by a waiting commit no
   await assert.rejects(backend.commit());
   assert.throws(() => backend.putRevision(3, 1, false, bytes('more')));
   await backend.close();
-  const again = await open(disk);
-  assert.deepEqual(contentOf(again), [`2/0=${Buffer.from('whole').toString('hex')}`]);
-  assert.equal(again.consistentIndex, 5);
-  await again.close();
+  assert.deepEqual(await stored(disk), { index: 5, content: [`2/0=${Buffer.from('whole').toString('hex')}`] });
 });
 
 test('two concurrent defragmentations lose no commit', async () => {
@@ -396,9 +391,7 @@ test('two concurrent defragmentations lose no commit', async () => {
   await Promise.all(both);
   assert.deepEqual(contentOf(backend), written);
   await backend.close();
-  const again = await open(disk);
-  assert.deepEqual(contentOf(again), written);
-  await again.close();
+  assert.deepEqual((await stored(disk)).content, written);
 });
 
 test('a retired database does not take its file name back', async () => {
@@ -419,9 +412,7 @@ test('a retired database does not take its file name back', async () => {
   await assert.rejects(backend.defragment(), (error) => hasCode(error, 'backend/closed'));
   backend.abandon();
   await backend.close();
-  const again = await open(disk);
-  assert.deepEqual(contentOf(again), ['7/0=6e6577']);
-  await again.close();
+  assert.deepEqual((await stored(disk)).content, ['7/0=6e6577']);
 });
 
 test('a part of an entry is not committed, neither by a waiting call nor by close', async () => {
@@ -455,15 +446,12 @@ test('a part of an entry is not committed, neither by a waiting call nor by clos
       assert.equal(consistentIndex, 11);
       (await view).close();
     } else {
-      const isFailed = (error: unknown) => hasCode(error, 'backend/failed');
       await Promise.all([assert.rejects(snapshot, isFailed), assert.rejects(view, isFailed), backend.close()]);
     }
     await waiting;
     await backend.close();
-    const again = await open(disk);
-    assert.equal(again.consistentIndex, isWhole ? 11 : 10);
-    assert.equal(contentOf(again).length, isWhole ? 11 : 1);
-    await again.close();
+    const { index, content } = await stored(disk);
+    assert.deepEqual([index, content.length], isWhole ? [11, 11] : [10, 1]);
   }
 });
 
@@ -490,7 +478,7 @@ test('close releases the file after a batch has met a damaged page', async () =>
   const at = Buffer.from(await disk.readFile(path)).lastIndexOf('needle');
   await file.write([new Uint8Array(4096).fill(0xff)], at - (at % 4096));
   for (let main = 2; main < 200; main++) backend.deleteRevision(main, 0, false);
-  await assert.rejects(backend.commit(), (error) => hasCode(error, 'backend/failed'));
+  await assert.rejects(backend.commit(), isFailed);
   await backend.close();
   assert.equal(await file.tryLock('exclusive'), true);
 });

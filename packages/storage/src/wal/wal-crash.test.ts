@@ -57,6 +57,14 @@ function stopAt(disk: MemoryDisk, n: number): void {
   disk.onOperation = (operation) => (changing.has(operation) && ++count === n ? 'crash' : undefined);
 }
 
+async function crash(disk: MemoryDisk, random: Random, mode: CrashMode): Promise<void> {
+  disk.onOperation = undefined;
+  // Background work that is still running fails on the stopped machine.
+  disk.stop();
+  await new Promise(setImmediate);
+  disk.crash(random, mode);
+}
+
 function entryOf(index: number, term: number, random: Random): Entry {
   const size = nextBelow(random, 8) === 0 ? nextBelow(random, 5000) : nextBelow(random, 300);
   const data = new Uint8Array(size);
@@ -121,11 +129,7 @@ async function crashRun(seed: number, n: number, mode: CrashMode): Promise<boole
       assert.ok(hasCode(error, 'io/stopped') || hasCode(error, 'wal/failed'), where);
       stopped = true;
     }
-    disk.onOperation = undefined;
-    // Background work that is still running fails on the stopped machine.
-    disk.stop();
-    await new Promise(setImmediate);
-    disk.crash(random, mode);
+    await crash(disk, random, mode);
     if (!(await walExists(deps, directory))) {
       assert.equal(written.acknowledged, 0, where);
       Object.assign(written, { log: [], versions: [''] });
@@ -196,10 +200,7 @@ async function snapshotRun(seed: number, n: number, mode: CrashMode): Promise<bo
       return true;
     },
   );
-  disk.onOperation = undefined;
-  disk.stop();
-  await new Promise(setImmediate);
-  disk.crash(random, mode);
+  await crash(disk, random, mode);
   if (!(await walExists(deps, directory))) {
     assert.equal(acknowledged.last, 0, where);
     return stopped;
@@ -215,9 +216,7 @@ async function snapshotRun(seed: number, n: number, mode: CrashMode): Promise<bo
     where,
   );
   // A member treats everything that it read as durable, including what a killed process had not synced.
-  disk.stop();
-  await new Promise(setImmediate);
-  disk.crash(random, 'synced');
+  await crash(disk, random, 'synced');
   const again = await Wal.open(deps, options, newest);
   assert.deepEqual(textOf(again.content.entries), textOf(content.entries), `${where}: lost what was read before`);
   await again.wal.close();

@@ -24,16 +24,18 @@ const metadata = encodeWalMetadata({ nodeId: 0xc437c30fb21fc940n, clusterId: 0x1
 /** These are the options of the server, except for the size of segments. */
 const options: WalOptions = { directory, segmentBytes: 8192, sharesEntryData: true };
 
-function depsOf(disk: Disk): WalDeps {
-  return { disk, clock: new NodeClock(), logger: silentLogger, metrics: noMetrics };
-}
-
-async function newDisk(): Promise<MemoryDisk> {
-  const disk = new MemoryDisk();
+async function newDisk(disk = new MemoryDisk()): Promise<{ disk: MemoryDisk; deps: WalDeps }> {
   await disk.makeDirectory('/member');
   await disk.syncDirectory('/');
-  return disk;
+  return { disk, deps: { disk, clock: new NodeClock(), logger: silentLogger, metrics: noMetrics } };
 }
+
+async function newWal(ownOptions: Partial<WalOptions> = {}) {
+  const { disk, deps } = await newDisk();
+  return { disk, deps, wal: await Wal.create(deps, { ...options, ...ownOptions }, metadata) };
+}
+
+const withCode = (code: string) => (error: unknown) => hasCode(error, code);
 
 function entry(index: number, term = 1, size = 20): Entry {
   return { term, index, type: 0, data: new Uint8Array(size).fill(index) };
@@ -55,11 +57,16 @@ async function overwrite(disk: Disk, path: string, position: number, bytes: Uint
   await file.close();
 }
 
+async function truncate(disk: Disk, path: string, size: number): Promise<void> {
+  const file = await disk.open(path, { write: true });
+  await file.truncate(size);
+  await file.close();
+}
+
 const first = `${directory}/0000000000000000-0000000000000000.wal`;
 
 test('a new log has the bytes that etcd 3.4.23 writes', async () => {
-  const disk = await newDisk();
-  const wal = await Wal.create(depsOf(disk), { ...options, segmentBytes: 64_000_000 }, metadata);
+  const { disk, deps, wal } = await newWal({ segmentBytes: 64_000_000 });
   const bytes = await disk.readFile(first);
   assert.equal(bytes.length, 64_000_000);
   assert.equal(
@@ -72,14 +79,12 @@ test('a new log has the bytes that etcd 3.4.23 writes', async () => {
     ].join(''),
   );
   assert.deepEqual(await disk.list('/member'), ['wal']);
-  assert.equal(await walExists(depsOf(disk), directory), true);
+  assert.equal(await walExists(deps, directory), true);
   await wal.close();
 });
 
 test('reading a log returns the synced entries and the last hard state', async () => {
-  const disk = await newDisk();
-  const deps = depsOf(disk);
-  const wal = await Wal.create(deps, options, metadata);
+  const { deps, wal } = await newWal();
   wal.append({ term: 1, vote: 2n ** 63n + 5n, commit: 0 }, range(1, 4));
   await wal.sync();
   wal.append({ term: 3, vote: 0n, commit: 2 }, range(3, 6, 3, 0));
@@ -101,9 +106,7 @@ test('reading a log returns the synced entries and the last hard state', async (
 });
 
 test('a new segment has its name and its first records, and a finished one is cut after its last record', async () => {
-  const disk = await newDisk();
-  const deps = depsOf(disk);
-  const wal = await Wal.create(deps, options, metadata);
+  const { disk, deps, wal } = await newWal();
   let next = 1;
   while (wal.segments.length < 4) {
     wal.append({ term: 2, vote: 7n, commit: next - 1 }, range(next, next + 5, 2, 500));
@@ -123,10 +126,7 @@ test('a new segment has its name and its first records, and a finished one is cu
   assert.ok(finished.length > 8192 && finished.length % 8 === 0);
   const second = await disk.readFile(`${directory}/0000000000000001-0000000000000015.wal`);
   assert.equal(hexFromBytes(second.subarray(8, 11)), '080410');
-  assert.deepEqual(
-    (await Wal.open(deps, options).catch((error: { code: string }) => error.code)) as unknown,
-    'wal/locked',
-  );
+  await assert.rejects(Wal.open(deps, options), { code: 'wal/locked' });
   await wal.close();
   assert.deepEqual(
     (await disk.list(directory)).filter((name) => name.endsWith('.tmp')),
@@ -141,9 +141,7 @@ test('a new segment has its name and its first records, and a finished one is cu
 });
 
 test('one append may exceed the segment size by far, and one sync may begin several segments', async () => {
-  const disk = await newDisk();
-  const deps = depsOf(disk);
-  const wal = await Wal.create(deps, options, metadata);
+  const { deps, wal } = await newWal();
   wal.append({ term: 1, vote: 1n, commit: 0 }, range(1, 100, 1, 700));
   for (let i = 100; i < 200; i += 20) wal.append({ term: 1, vote: 1n, commit: i }, range(i, i + 20, 1, 700));
   await wal.sync();
@@ -167,8 +165,7 @@ test('entries appended during a sync are written by the next one, and each calle
         : undefined,
   });
   let isBlocked = false;
-  await disk.makeDirectory('/member');
-  const deps = depsOf(disk);
+  const { deps } = await newDisk(disk);
   const wal = await Wal.create(deps, options, metadata);
   isBlocked = true;
   const done: number[] = [];
@@ -194,9 +191,7 @@ test('entries appended during a sync are written by the next one, and each calle
 });
 
 test('the log is read from a snapshot record, and rejects a snapshot with another term or without a record', async () => {
-  const disk = await newDisk();
-  const deps = depsOf(disk);
-  const wal = await Wal.create(deps, options, metadata);
+  const { deps, wal } = await newWal();
   const confState = {
     voters: [1n, 2n ** 64n - 1n],
     learners: [3n],
@@ -211,9 +206,9 @@ test('the log is read from a snapshot record, and rejects a snapshot with anothe
   await wal.sync();
   await wal.close();
   assert.deepEqual(plain((await readWal(deps, directory, { index: 5, term: 1 })).entries), plain(range(6, 40, 1, 700)));
-  await assert.rejects(readWal(deps, directory, { index: 5, term: 2 }), (e) => hasCode(e, 'wal/snapshot-mismatch'));
-  await assert.rejects(readWal(deps, directory, { index: 6, term: 1 }), (e) => hasCode(e, 'wal/snapshot-not-found'));
-  await assert.rejects(Wal.open(deps, options, { index: 5, term: 2 }), (e) => hasCode(e, 'wal/snapshot-mismatch'));
+  await assert.rejects(readWal(deps, directory, { index: 5, term: 2 }), withCode('wal/snapshot-mismatch'));
+  await assert.rejects(readWal(deps, directory, { index: 6, term: 1 }), withCode('wal/snapshot-not-found'));
+  await assert.rejects(Wal.open(deps, options, { index: 5, term: 2 }), withCode('wal/snapshot-mismatch'));
   const { wal: lenient } = await Wal.open(deps, options, { index: 6, term: 1 });
   await lenient.close();
   assert.deepEqual(await validSnapshotEntries(deps, directory), [
@@ -225,9 +220,8 @@ test('the log is read from a snapshot record, and rejects a snapshot with anothe
 
 for (const how of ['an entry at the index of the snapshot', 'an entry before it', 'a snapshot from the leader']) {
   test(`entries after a snapshot do not return when they were replaced by ${how}`, async () => {
-    const deps = depsOf(await newDisk());
+    const { deps, wal } = await newWal();
     const snapshot = { index: 5, term: how === 'an entry before it' ? 2 : 4 };
-    const wal = await Wal.create(deps, options, metadata);
     wal.append({ term: 3, vote: 1n, commit: 3 }, [...range(1, 4), ...range(4, 9, 3)]);
     if (how !== 'a snapshot from the leader')
       wal.append(undefined, range(snapshot.term === 2 ? 4 : 5, 6, snapshot.term));
@@ -243,9 +237,7 @@ for (const how of ['an entry at the index of the snapshot', 'an entry before it'
 }
 
 test('the next sync makes the commit index durable that covers a received snapshot, but no other commit index', async () => {
-  const disk = await newDisk();
-  const deps = depsOf(disk);
-  const wal = await Wal.create(deps, options, metadata);
+  const { deps, wal } = await newWal();
   wal.append({ term: 2, vote: 1n, commit: 3 }, range(1, 6));
   await wal.sync();
   await wal.saveSnapshot({ index: 50, term: 2 });
@@ -262,9 +254,7 @@ test('the next sync makes the commit index durable that covers a received snapsh
 });
 
 test('release() and purge() keep the segment with the index and all later ones', async () => {
-  const disk = await newDisk();
-  const deps = depsOf(disk);
-  const wal = await Wal.create(deps, options, metadata);
+  const { disk, deps, wal } = await newWal();
   for (let i = 1; i < 200; i += 5) {
     wal.append({ term: 1, vote: 1n, commit: i }, range(i, i + 5, 1, 500));
     await wal.sync();
@@ -281,13 +271,11 @@ test('release() and purge() keep the segment with the index and all later ones',
   assert.deepEqual(await wal.purge(1), names.slice(4, -1));
   await wal.close();
   assert.deepEqual(await disk.list(directory), names.slice(-1));
-  await assert.rejects(readWal(deps, directory, zeroSnapshot), (e) => hasCode(e, 'wal/not-found'));
+  await assert.rejects(readWal(deps, directory, zeroSnapshot), withCode('wal/not-found'));
 });
 
 test('purge() stops at a segment that cannot be removed, so that the log has no gap', async () => {
-  const disk = await newDisk();
-  const deps = depsOf(disk);
-  const wal = await Wal.create(deps, options, metadata);
+  const { disk, deps, wal } = await newWal();
   for (let i = 1; i < 60; i++) wal.append({ term: 1, vote: 1n, commit: i }, [entry(i, 1, 1000)]);
   await wal.sync();
   await wal.release(59);
@@ -302,9 +290,7 @@ test('purge() stops at a segment that cannot be removed, so that the log has no 
 });
 
 test('purge() keeps a segment that another process has locked, and all later ones', async () => {
-  const disk = await newDisk();
-  const deps = depsOf(disk);
-  const wal = await Wal.create(deps, options, metadata);
+  const { disk, wal } = await newWal();
   wal.append(undefined, range(1, 20, 1, 1000));
   for (let i = 20; i < 60; i++) wal.append(undefined, [entry(i, 1, 1000)]);
   await wal.sync();
@@ -319,9 +305,7 @@ test('purge() keeps a segment that another process has locked, and all later one
 
 test('after a failed write or sync every call fails with the same error', async () => {
   for (const kind of ['write', 'datasync'] as const) {
-    const disk = await newDisk();
-    const deps = depsOf(disk);
-    const wal = await Wal.create(deps, options, metadata);
+    const { disk, wal } = await newWal();
     disk.onOperation = (operation) => (operation === kind ? 'fail' : undefined);
     wal.append(undefined, [entry(1)]);
     const failed = wal.sync();
@@ -341,22 +325,14 @@ test('after a failed write or sync every call fails with the same error', async 
       (error) => error === reason,
     );
     await wal.close();
-    assert.throws(
-      () => wal.append(undefined, [entry(3)]),
-      (error) => hasCode(error, 'wal/closed'),
-    );
+    assert.throws(() => wal.append(undefined, [entry(3)]), withCode('wal/closed'));
   }
 });
 
 test('an entry that is too large for a protobuf message is rejected with its whole batch', async () => {
-  const disk = await newDisk();
-  const deps = depsOf(disk);
-  const wal = await Wal.create(deps, options, metadata);
+  const { deps, wal } = await newWal();
   const huge = { ...entry(2), data: { length: 2 ** 31 } as Uint8Array };
-  assert.throws(
-    () => wal.append({ term: 9, vote: 0n, commit: 0 }, [entry(1), huge]),
-    (error) => hasCode(error, 'wal/record-too-large'),
-  );
+  assert.throws(() => wal.append({ term: 9, vote: 0n, commit: 0 }, [entry(1), huge]), withCode('wal/record-too-large'));
   wal.append(undefined, [entry(1)]);
   await wal.sync();
   await wal.close();
@@ -366,8 +342,7 @@ test('an entry that is too large for a protobuf message is rejected with its who
 });
 
 test('entries larger than a segment are read again, together with their neighbours', async () => {
-  const deps = depsOf(await newDisk());
-  const wal = await Wal.create(deps, options, metadata);
+  const { deps, wal } = await newWal();
   const sizes = [20, 10 * 1024 * 1024, 20, 24 * 1024 * 1024, 20];
   const entries = sizes.map((size, i) => entry(i + 1, 1, size));
   wal.append(undefined, entries.slice(0, 3));
@@ -386,8 +361,7 @@ test('entries larger than a segment are read again, together with their neighbou
 });
 
 test('opening a log clears bytes after the end, cuts off a torn record and rejects other damage', async () => {
-  const disk = await newDisk();
-  const deps = depsOf(disk);
+  const { disk, deps } = await newDisk();
   const write = async (): Promise<number> => {
     await disk.removeAll(directory);
     const wal = await Wal.create(deps, { ...options, segmentBytes: 64 * 1024 }, metadata);
@@ -424,9 +398,7 @@ test('opening a log clears bytes after the end, cuts off a torn record and rejec
 
   // The length of the last record exceeds the end of the file.
   end = await write();
-  const file = await disk.open(first, { write: true });
-  await file.truncate(end - 100);
-  await file.close();
+  await truncate(disk, first, end - 100);
   assert.equal(await open(), 9);
   await write();
   await overwrite(disk, first, 3000, Uint8Array.of(0xff));
@@ -434,15 +406,13 @@ test('opening a log clears bytes after the end, cuts off a torn record and rejec
     assert.match((error as Error).message, /^walpb: crc mismatch: expected: [0-9a-f]+ computed: [0-9a-f]+: in file/);
     return hasCode(error, 'wal/crc-mismatch');
   });
-  await assert.rejects(validSnapshotEntries(deps, directory), (error) => hasCode(error, 'wal/crc-mismatch'));
+  await assert.rejects(validSnapshotEntries(deps, directory), withCode('wal/crc-mismatch'));
   assert.equal(await repairWal(deps, directory), false);
 });
 
 test('an open log contains only zeros after its last record', async () => {
   for (const preallocation of ['zeros', 'sparse'] as const) {
-    const disk = await newDisk();
-    const deps = depsOf(disk);
-    const wal = await Wal.create(deps, { ...options, preallocation }, metadata);
+    const { disk, deps, wal } = await newWal({ preallocation });
     wal.append({ term: 1, vote: 1n, commit: 1 }, range(1, 4));
     await wal.close();
     const bytes = await disk.readFile(first);
@@ -459,8 +429,7 @@ test('an open log contains only zeros after its last record', async () => {
 });
 
 test('a truncated last segment counts as torn, and a truncated earlier one as damaged', async () => {
-  const disk = await newDisk();
-  const deps = depsOf(disk);
+  const { disk, deps } = await newDisk();
   const make = async (): Promise<string[]> => {
     await disk.removeAll(directory);
     const wal = await Wal.create(deps, options, metadata);
@@ -472,27 +441,20 @@ test('a truncated last segment counts as torn, and a truncated earlier one as da
     return disk.list(directory);
   };
   const names = await make();
-  const cutFile = async (name: string): Promise<void> => {
-    const file = await disk.open(`${directory}/${name}`, { write: true });
-    await file.truncate(3000);
-    await file.close();
-  };
-  await cutFile(names.at(-1) as string);
+  await truncate(disk, `${directory}/${names.at(-1)}`, 3000);
   const { wal, content } = await Wal.open(deps, options);
   assert.ok(content.entries.length > 40 && content.entries.length < 50);
   await wal.close();
   await make();
-  await cutFile(names[1] as string);
-  await assert.rejects(Wal.open(deps, options), (error) => hasCode(error, 'wal/unexpected-eof'));
+  await truncate(disk, `${directory}/${names[1]}`, 3000);
+  await assert.rejects(Wal.open(deps, options), withCode('wal/unexpected-eof'));
   await make();
   await disk.remove(`${directory}/${names[1]}`);
-  await assert.rejects(Wal.open(deps, options), (error) => hasCode(error, 'wal/not-found'));
+  await assert.rejects(Wal.open(deps, options), withCode('wal/not-found'));
 });
 
 test('a gap between entries is rejected when they are appended and when they are read', async () => {
-  const disk = await newDisk();
-  const deps = depsOf(disk);
-  const wal = await Wal.create(deps, options, metadata);
+  const { deps, wal } = await newWal();
   wal.append(undefined, range(1, 4));
   assert.throws(() => wal.append(undefined, [entry(5)]), /gap/);
   assert.throws(() => wal.append(undefined, [entry(4), entry(6)]), /not consecutive/);
@@ -500,7 +462,7 @@ test('a gap between entries is rejected when they are appended and when they are
   wal.append(undefined, [entry(10)]);
   await wal.sync();
   await wal.close();
-  await assert.rejects(readWal(deps, directory, zeroSnapshot), (error) => hasCode(error, 'wal/slice-out-of-range'));
+  await assert.rejects(readWal(deps, directory, zeroSnapshot), withCode('wal/slice-out-of-range'));
   assert.equal((await readWal(deps, directory, { index: 9, term: 1 })).entries.length, 1);
 });
 
@@ -509,8 +471,7 @@ test('after random appends and restarts the log contains the same entries as a p
   for (let seed = 0; seed < rounds; seed++) {
     const random = new SeededRandom(seed);
     const draw = (bound: number): number => random.nextUint32() % bound;
-    const disk = await newDisk();
-    const deps = depsOf(disk);
+    const { deps } = await newDisk();
     const preallocation = draw(2) === 0 ? 'zeros' : 'sparse';
     const own: WalOptions = {
       directory,

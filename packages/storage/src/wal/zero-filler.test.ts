@@ -1,20 +1,13 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { type DiskFile, type DiskOperation, hasCode, MemoryDisk } from '@quorate/base';
+import { type DiskOperation, hasCode, MemoryDisk } from '@quorate/base';
 import { ZeroFiller } from './zero-filler.ts';
 
 const pieceBytes = 128 * 1024;
 const create = { write: true, create: true } as const;
 
-interface BlockedFile {
-  readonly disk: MemoryDisk;
-  readonly file: DiskFile;
-  /** Completes the oldest waiting operation. */
-  release(): Promise<void>;
-}
-
 /** Returns a file whose writes and syncs complete only on `release()`. */
-async function blockedFile(): Promise<BlockedFile> {
+async function blockedFile() {
   const waiting: (() => void)[] = [];
   const blocked = new Set<DiskOperation>(['write', 'datasync']);
   const disk = new MemoryDisk({
@@ -23,15 +16,12 @@ async function blockedFile(): Promise<BlockedFile> {
   return {
     disk,
     file: await disk.open('/segment', create),
+    /** Completes the oldest waiting operation. */
     async release() {
       waiting.shift()?.();
       await new Promise(setImmediate);
     },
   };
-}
-
-function fail(error: unknown): void {
-  throw error;
 }
 
 /** Reserves `count` writes of `bytes` from `start` on, as the log does. @returns the position after them */
@@ -45,7 +35,7 @@ function reserveWrites(filler: ZeroFiller, start: number, count: number, bytes: 
 
 test('the log waits only for a zero write that covers its own position', async () => {
   const { disk, file, release } = await blockedFile();
-  const filler = new ZeroFiller(file, 4 * pieceBytes, fail);
+  const filler = new ZeroFiller(file, 4 * pieceBytes, assert.ifError);
   const position = reserveWrites(filler, 0, 20, 1024);
   let hasWaited = false;
   const waiting = filler.reserve(position, position + 5000)?.then(() => {
@@ -63,7 +53,7 @@ test('the filler stays ahead of short writes, and within the segment', async () 
   const disk = new MemoryDisk();
   const file = await disk.open('/segment', create);
   const size = 3 * pieceBytes;
-  const filler = new ZeroFiller(file, size, fail);
+  const filler = new ZeroFiller(file, size, assert.ifError);
   for (let at = 0; at < size; at += 1024) {
     if (at > 16 * 1024) assert.ok(file.size() >= at + 1024 && file.size() <= at + 2 * pieceBytes, `at ${at}`);
     await file.write([new Uint8Array(1024).fill(1)], at);
@@ -76,7 +66,7 @@ test('the filler stays ahead of short writes, and within the segment', async () 
 
 test('a log with long writes among its short ones gets no zeros', async () => {
   const disk = new MemoryDisk();
-  const filler = new ZeroFiller(await disk.open('/segment', create), 100 * pieceBytes, fail);
+  const filler = new ZeroFiller(await disk.open('/segment', create), 100 * pieceBytes, assert.ifError);
   for (let at = 0; at < 10 * pieceBytes; ) at = reserveWrites(filler, reserveWrites(filler, at, 15, 100), 1, 10_000);
   await filler.stop();
   assert.equal(disk.operations('write'), 0);

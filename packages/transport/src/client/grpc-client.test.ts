@@ -26,6 +26,8 @@ class ClientHarness {
   attempts = 0;
   /** What the observer was told. */
   readonly changes: string[] = [];
+  /** The results of the calls: `code message` or `ok length`. */
+  readonly results: string[] = [];
   private seenPreface = new Set<CapturedStream>();
 
   constructor(options: Partial<GrpcClientSettings> = {}) {
@@ -57,7 +59,8 @@ class ClientHarness {
     return this.streams.at(-1) as CapturedStream;
   }
 
-  frames(stream: CapturedStream = this.last): RawFrame[] {
+  frames(): RawFrame[] {
+    const stream = this.last;
     this.clock.settle();
     let output = stream.takeOutput();
     if (!this.seenPreface.has(stream) && output.length >= prefaceBytes) {
@@ -68,8 +71,8 @@ class ClientHarness {
   }
 
   /** Returns the ids of the requests that the client has sent. */
-  requests(stream?: CapturedStream): number[] {
-    return this.frames(stream)
+  requests(): number[] {
+    return this.frames()
       .filter((one) => one.type === FrameType.headers)
       .map((one) => one.streamId);
   }
@@ -84,45 +87,47 @@ class ClientHarness {
     );
   }
 
-  /** Makes a unary call, which adds `code message` or `ok length` to `results`. */
-  call(results: string[], options: Parameters<GrpcClient['unaryCallback']>[2] = {}): void {
+  call(options: Parameters<GrpcClient['unaryCallback']>[2] = {}): void {
     this.client.unaryCallback('/t.T/Echo', new Uint8Array(3), options, (code, text, response) => {
-      results.push(response === null ? `${code} ${text}` : `ok ${response.length}`);
+      this.results.push(response === null ? `${code} ${text}` : `ok ${response.length}`);
     });
     this.clock.settle();
   }
 }
 
+/** Returns a client that has made one call and has received the SETTINGS of the server. */
+function startCall(options: Partial<GrpcClientSettings> = {}): ClientHarness {
+  const harness = new ClientHarness(options);
+  harness.call();
+  harness.last.feed(settings);
+  return harness;
+}
+
 test('calls wait for the SETTINGS of the server and respect its limit of streams', () => {
   const harness = new ClientHarness();
-  const results: string[] = [];
-  for (let i = 0; i < 4; i++) harness.call(results);
+  for (let i = 0; i < 4; i++) harness.call();
   assert.deepEqual(harness.requests(), []);
   harness.last.feed(frame(FrameType.settings, 0, 0, concatBytes([new Uint8Array([0, 3]), word(2)])));
   assert.deepEqual(harness.requests(), [1, 3]);
   harness.respond(1, new Uint8Array(9));
-  assert.deepEqual(results, ['ok 9']);
+  assert.deepEqual(harness.results, ['ok 9']);
   assert.deepEqual(harness.requests(), [5]);
 });
 
 test('a refused call is sent again a few times, then fails', () => {
-  const harness = new ClientHarness();
-  const results: string[] = [];
-  harness.call(results);
-  harness.last.feed(settings);
+  const harness = startCall();
   for (let id = 1; id <= 7; id += 2) {
     assert.deepEqual(harness.requests(), [id]);
     harness.last.feed(frame(FrameType.rstStream, 0, id, word(Http2Code.refusedStream)));
   }
   assert.deepEqual(harness.requests(), []);
-  assert.match(results[0] ?? '', /^14 /);
+  assert.match(harness.results[0] ?? '', /^14 /);
 });
 
 test('after a GOAWAY, unprocessed calls move to a new connection and the others finish on the old one', () => {
   const harness = new ClientHarness();
-  const results: string[] = [];
-  harness.call(results);
-  harness.call(results);
+  harness.call();
+  harness.call();
   harness.last.feed(settings);
   assert.deepEqual(harness.requests(), [1, 3]);
   const old = harness.last;
@@ -132,58 +137,48 @@ test('after a GOAWAY, unprocessed calls move to a new connection and the others 
   harness.last.feed(settings);
   assert.deepEqual(harness.requests(), [1]);
   harness.respond(1, new Uint8Array(7));
-  old.feed(
-    frame(
-      FrameType.headers,
-      FrameFlag.endHeaders | FrameFlag.endStream,
-      1,
-      headerBlock([
-        [':status', '200'],
-        ['grpc-status', '5'],
-      ]),
-    ),
-  );
+  const notFound = headerBlock([
+    [':status', '200'],
+    ['grpc-status', '5'],
+  ]);
+  old.feed(frame(FrameType.headers, FrameFlag.endHeaders | FrameFlag.endStream, 1, notFound));
   harness.clock.settle();
-  assert.deepEqual(results, ['ok 7', '5 ']);
+  assert.deepEqual(harness.results, ['ok 7', '5 ']);
   assert.ok(old.closed);
 });
 
 test('calls fail at once during the backoff, and calls with waitForReady wait for a connection', () => {
   const harness = new ClientHarness({ backoffMinMs: 100, backoffMaxMs: 1000 });
   harness.connectError = 'connect ECONNREFUSED';
-  const results: string[] = [];
-  harness.call(results);
-  assert.deepEqual(results, ['14 connection error: connect ECONNREFUSED']);
-  harness.call(results);
+  harness.call();
+  assert.deepEqual(harness.results, ['14 connection error: connect ECONNREFUSED']);
+  harness.call();
   assert.equal(harness.attempts, 1);
-  assert.equal(results.length, 2);
-  const waiting: string[] = [];
-  harness.call(waiting, { waitForReady: true });
+  assert.equal(harness.results.length, 2);
+  harness.call({ waitForReady: true });
   harness.clock.advance(5000);
   assert.ok(harness.attempts >= 6 && harness.attempts <= 15, `${harness.attempts}`);
   harness.connectError = null;
   harness.clock.advance(1300);
   harness.last.feed(settings);
   harness.respond(harness.requests()[0] ?? 0);
-  assert.deepEqual(waiting, ['ok 0']);
+  assert.deepEqual(harness.results.slice(2), ['ok 0']);
 });
 
 test('a deadline includes the wait for a connection', () => {
   const harness = new ClientHarness();
-  const results: string[] = [];
-  harness.call(results, { timeoutMs: 50 });
+  harness.call({ timeoutMs: 50 });
   harness.clock.advance(51);
-  assert.deepEqual(results, ['4 context deadline exceeded']);
+  assert.deepEqual(harness.results, ['4 context deadline exceeded']);
   harness.last.feed(settings);
   assert.deepEqual(harness.requests(), []);
 });
 
 test('a call fails if too many calls wait for a connection', () => {
   const harness = new ClientHarness({ waitingCallsMax: 3 });
-  const results: string[] = [];
-  for (let i = 0; i < 5; i++) harness.call(results);
-  assert.equal(results.length, 2);
-  assert.match(results[0] ?? '', /^8 /);
+  for (let i = 0; i < 5; i++) harness.call();
+  assert.equal(harness.results.length, 2);
+  assert.match(harness.results[0] ?? '', /^8 /);
 });
 
 test('a call fails if its response violates the protocol', () => {
@@ -217,48 +212,37 @@ test('a call fails if its response violates the protocol', () => {
     ['broken HPACK', [frame(FrameType.headers, 4, 1, new Uint8Array([0x80]))], /^14 bad header block/],
   ];
   for (const [name, frames, expected] of cases) {
-    const harness = new ClientHarness();
-    const results: string[] = [];
-    harness.call(results);
-    harness.last.feed(settings);
+    const harness = startCall();
     assert.deepEqual(harness.requests(), [1]);
     for (const bytes of frames) harness.last.feed(bytes);
-    assert.equal(results.length, 1, name);
-    assert.match(results[0] ?? '', expected, name);
+    assert.equal(harness.results.length, 1, name);
+    assert.match(harness.results[0] ?? '', expected, name);
   }
 });
 
 test('keepalive closes the connection to a server that does not respond', () => {
-  const harness = new ClientHarness({ keepaliveMs: 2000, keepaliveTimeoutMs: 6000 });
-  const results: string[] = [];
-  harness.call(results);
-  harness.last.feed(settings);
+  const harness = startCall({ keepaliveMs: 2000, keepaliveTimeoutMs: 6000 });
   assert.deepEqual(harness.requests(), [1]);
   harness.clock.advance(3100);
   assert.ok(harness.frames().some((one) => one.type === FrameType.ping));
   harness.clock.advance(7000);
-  assert.deepEqual(results, ['14 keepalive ping not answered']);
+  assert.deepEqual(harness.results, ['14 keepalive ping not answered']);
   assert.ok(harness.last.destroyed);
 });
 
 test('close fails active and later calls', () => {
-  const harness = new ClientHarness();
-  const results: string[] = [];
-  harness.call(results);
-  harness.last.feed(settings);
-  harness.call(results);
+  const harness = startCall();
+  harness.call();
   harness.client.close();
-  harness.call(results);
-  assert.deepEqual(results, Array(3).fill('1 the client was closed'));
+  harness.call();
+  assert.deepEqual(harness.results, Array(3).fill('1 the client was closed'));
   harness.clock.advance(2000);
   assert.ok(harness.last.destroyed);
   assert.equal(harness.clock.timerCount, 0);
 });
 
 test('a closed client has no timers when the server has closed its end, too', () => {
-  const harness = new ClientHarness();
-  harness.call([]);
-  harness.last.feed(settings);
+  const harness = startCall();
   harness.client.close();
   assert.equal(harness.clock.timerCount, 1);
   harness.last.close();
@@ -266,17 +250,14 @@ test('a closed client has no timers when the server has closed its end, too', ()
 });
 
 test('the client accepts a server that pings, resets completed streams and sends much metadata', () => {
-  const harness = new ClientHarness({ limits: { unknownFramesMax: 50, windowUpdatesMax: 50, prioritiesMax: 50 } });
-  const results: string[] = [];
-  harness.call(results);
-  harness.last.feed(settings);
+  const harness = startCall({ limits: { unknownFramesMax: 50, windowUpdatesMax: 50, prioritiesMax: 50 } });
   harness.frames();
   const trailers = headerBlock([
     ['grpc-status', '0'],
     ['x-large', 'v'.repeat(100_000)],
   ]);
   for (let id = 1; id < 4000; id += 2) {
-    if (id > 1) harness.call(results);
+    if (id > 1) harness.call();
     harness.last.feed(
       concatBytes([
         frame(FrameType.ping, 0, 0, new Uint8Array(8)),
@@ -287,9 +268,9 @@ test('the client accepts a server that pings, resets completed streams and sends
         frame(FrameType.rstStream, 0, id, word(Http2Code.noError)),
       ]),
     );
-    assert.equal(results.length, (id + 1) / 2);
+    assert.equal(harness.results.length, (id + 1) / 2);
   }
-  assert.deepEqual([...new Set(results)], ['ok 1']);
+  assert.deepEqual([...new Set(harness.results)], ['ok 1']);
   assert.equal(harness.streams.length, 1);
 });
 
@@ -307,7 +288,7 @@ test('the observer learns when the connection can be used and when it is lost', 
   harness.last.feed(settings);
   harness.last.feed(settings);
   assert.deepEqual(harness.changes.splice(0), ['ready']);
-  harness.call([]);
+  harness.call();
   assert.equal(harness.client.activeCalls, 1);
   harness.last.feed(frame(FrameType.goaway, 0, 0, concatBytes([word(1), word(0)])));
   harness.clock.settle();

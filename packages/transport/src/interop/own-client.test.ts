@@ -9,12 +9,15 @@ import { GrpcStatus } from '../grpc/status.ts';
 
 const clock = new NodeClock();
 
+const connect = (settings: Parameters<typeof createGrpcClient>[1]) =>
+  createGrpcClient({ clock, logger: silentLogger, random: new SeededRandom(1) }, settings);
+
 interface Running {
   readonly address: string;
   stop(): Promise<void>;
 }
 
-async function startOurServer(): Promise<Running> {
+async function startOurServer(port = 0): Promise<Running> {
   const server: GrpcServer = createGrpcServer({ clock, logger: silentLogger }, { gunzip });
   server.registerUnary('/test.Echo/Echo', (call, message) => call.reply(message, 0, message.length));
   server.registerUnary('/test.Echo/Fail', (call) => call.fail(GrpcStatus.failedPrecondition, 'nö: 100%'));
@@ -33,7 +36,7 @@ async function startOurServer(): Promise<Running> {
       call.fail(GrpcStatus.outOfRange, 'no more');
     });
   });
-  const listener = await listen(server, { host: '127.0.0.1' });
+  const listener = await listen(server, { host: '127.0.0.1', port });
   return {
     address: `127.0.0.1:${listener.port}`,
     async stop() {
@@ -104,10 +107,7 @@ for (const [name, start] of [
 
     before(async () => {
       running = await start();
-      client = createGrpcClient(
-        { clock, logger: silentLogger, random: new SeededRandom(1) },
-        { address: running.address },
-      );
+      client = connect({ address: running.address });
     });
 
     after(async () => {
@@ -221,10 +221,7 @@ for (const [name, start] of [
 
 test('our client reconnects after the server has restarted', async () => {
   const first = await startOurServer();
-  const client = createGrpcClient(
-    { clock, logger: silentLogger, random: new SeededRandom(1) },
-    { address: first.address, backoffMinMs: 5, backoffMaxMs: 20 },
-  );
+  const client = connect({ address: first.address, backoffMinMs: 5, backoffMaxMs: 20 });
   const port = Number(first.address.split(':')[1]);
   assert.equal((await client.unary('/test.Echo/Echo', new Uint8Array(2))).length, 2);
   const pending = client.unary('/test.Echo/Never', new Uint8Array(2));
@@ -234,14 +231,11 @@ test('our client reconnects after the server has restarted', async () => {
   await lost;
   await assert.rejects(client.unary('/test.Echo/Echo', new Uint8Array(2)), { code: 14 });
   const waiting = client.unary('/test.Echo/Echo', new Uint8Array(7), { waitForReady: true });
-  const server = createGrpcServer({ clock, logger: silentLogger });
-  server.registerUnary('/test.Echo/Echo', (call, message) => call.reply(message, 0, message.length));
-  const listener = await listen(server, { host: '127.0.0.1', port });
+  const second = await startOurServer(port);
   assert.equal((await waiting).length, 7);
   client.close();
   await assert.rejects(client.unary('/test.Echo/Echo', new Uint8Array(2)), { code: 1 });
-  server.close();
-  await listener.close();
+  await second.stop();
 });
 
 test('a draining server finishes active calls and refuses new ones', async () => {
@@ -255,10 +249,7 @@ test('a draining server finishes active calls and refuses new ones', async () =>
     });
   });
   const listener = await listen(server, { host: '127.0.0.1' });
-  const client = createGrpcClient(
-    { clock, logger: silentLogger, random: new SeededRandom(1) },
-    { address: `127.0.0.1:${listener.port}` },
-  );
+  const client = connect({ address: `127.0.0.1:${listener.port}` });
   const response = client.unary('/test.Echo/Wait', Buffer.from('held'));
   await arrived;
   await listener.close();
@@ -273,7 +264,7 @@ test('a draining server finishes active calls and refuses new ones', async () =>
 
 test('an invalid port is a connection error', async () => {
   for (const address of ['127.0.0.1:x', '127.0.0.1:99999']) {
-    const client = createGrpcClient({ clock, logger: silentLogger, random: new SeededRandom(1) }, { address });
+    const client = connect({ address });
     await assert.rejects(client.unary('/test.Echo/Echo', new Uint8Array(0)), /connection error/);
     client.close();
   }

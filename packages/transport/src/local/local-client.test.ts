@@ -4,31 +4,25 @@ import { type Metrics, noMetrics, silentLogger } from '@quorate/base';
 import { ManualClock } from '@quorate/base/testing';
 import { GrpcStatus, GrpcStatusError } from '../grpc/status.ts';
 import type { StreamCall, UnaryCall } from '../server/calls.ts';
-import { createGrpcServer, type GrpcServer } from '../server/grpc-server.ts';
+import { createGrpcServer } from '../server/grpc-server.ts';
 import type { GrpcServerSettings, UnaryStats } from '../server/server-options.ts';
 import { Cancellation } from './cancellation.ts';
 import type { LocalStream } from './local-stream-call.ts';
 
 const bytes = (...values: number[]) => Uint8Array.from(values);
 
-interface Fixture {
-  readonly clock: ManualClock;
-  readonly server: GrpcServer;
-  /** The pending calls of `/t.T/Hold`, and the calls of `/t.T/Stream`. */
-  readonly pending: UnaryCall[];
-  readonly streams: StreamCall[];
-}
-
-function start(settings: GrpcServerSettings = {}, metrics: Metrics = noMetrics): Fixture {
+/** Starts a server. `pending` has the calls of `/t.T/Hold`, and `streams` has those of `/t.T/Stream`. */
+function start(settings: GrpcServerSettings = {}, metrics: Metrics = noMetrics) {
   const clock = new ManualClock();
   const server = createGrpcServer({ clock, logger: silentLogger, metrics }, settings);
-  const fixture: Fixture = { clock, server, pending: [], streams: [] };
+  const pending: UnaryCall[] = [];
+  const streams: StreamCall[] = [];
   server.registerUnary('/t.T/Echo', (call, message) => call.reply(message, 0, message.length));
   server.registerUnary('/t.T/Chunks', (call) => call.replyChunks([bytes(1, 2), bytes(3)]));
   server.registerUnary('/t.T/Fail', (call) => call.fail(GrpcStatus.failedPrecondition, call.metadata.get('why') ?? ''));
-  server.registerUnary('/t.T/Hold', (call) => void fixture.pending.push(call));
-  server.registerStream('/t.T/Stream', (call) => void fixture.streams.push(call));
-  return fixture;
+  server.registerUnary('/t.T/Hold', (call) => void pending.push(call));
+  server.registerStream('/t.T/Stream', (call) => void streams.push(call));
+  return { clock, server, pending, streams };
 }
 
 /** Runs deferred callbacks and reactions of promises. */
@@ -200,17 +194,11 @@ describe('streams', () => {
     assert.equal(received.end, null);
     stream.resume();
     clock.settle();
-    assert.deepEqual(
-      [received.messages, received.end, call.queuedBytes],
-      [
-        [
-          [1, 2, 3],
-          [4, 5],
-        ],
-        '14 gone',
-        0,
-      ],
-    );
+    assert.deepEqual(received.messages, [
+      [1, 2, 3],
+      [4, 5],
+    ]);
+    assert.deepEqual([received.end, call.queuedBytes], ['14 gone', 0]);
   });
 
   test('a paused handler stops the caller', () => {

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { type AddressInfo, connect, type Socket } from 'node:net';
+import { text } from 'node:stream/consumers';
 import { after, before, describe, test } from 'node:test';
 import { createHttpServer, type HttpServer } from './create-http-server.ts';
 
@@ -35,15 +36,10 @@ describe('an HTTP/1 server', () => {
   }
 
   /** Returns everything that the server sends until it closes the connection. */
-  async function exchange(request: string): Promise<string> {
+  function exchange(request: string): Promise<string> {
     const socket = open();
-    let response = '';
-    socket.on('data', (text) => {
-      response += text;
-    });
     socket.write(request, 'latin1');
-    await once(socket, 'close');
-    return response;
+    return text(socket);
   }
 
   const statuses = (response: string) => [...response.matchAll(/HTTP\/1\.1 (\d+)/g)].map(([, status]) => status).join();
@@ -97,9 +93,9 @@ describe('an HTTP/1 server', () => {
     const used = async () => {
       const socket = open();
       socket.write('GET /a HTTP/1.1\r\nHost: h\r\n\r\n');
-      const [text] = await once(socket, 'data');
+      const [response] = await once(socket, 'data');
       // Node announces its timeout here if it has one.
-      assert.doesNotMatch(text, /Keep-Alive: timeout/);
+      assert.doesNotMatch(response, /Keep-Alive: timeout/);
       return socket;
     };
     const [first, second] = [await used(), await used()];

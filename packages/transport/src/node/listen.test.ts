@@ -1,11 +1,13 @@
 import assert from 'node:assert/strict';
 import { execFile, execFileSync } from 'node:child_process';
+import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
-import { createServer, request as httpRequest } from 'node:http';
+import { type ClientRequest, createServer, request as httpRequest } from 'node:http';
 import * as http2 from 'node:http2';
 import { request as httpsRequest } from 'node:https';
 import { connect as connectSocket } from 'node:net';
 import { join } from 'node:path';
+import { buffer, text } from 'node:stream/consumers';
 import { after, before, describe, test } from 'node:test';
 import { connect as connectTls } from 'node:tls';
 import { promisify } from 'node:util';
@@ -38,8 +40,8 @@ const onHttpRequest: HttpFallback = (request, response) => {
     length += chunk.length;
   });
   request.onEnd(() => {
-    const text = `h2 ${request.method} ${request.path} ${length}`;
-    response.send(request.path === '/health' ? 200 : 404, [['content-type', 'text/plain']], Buffer.from(text));
+    const body = `h2 ${request.method} ${request.path} ${length}`;
+    response.send(request.path === '/health' ? 200 : 404, [['content-type', 'text/plain']], Buffer.from(body));
   });
 };
 
@@ -49,6 +51,11 @@ const httpServer = createServer((request, response) => {
 
 function client(settings: Parameters<typeof createGrpcClient>[1]) {
   return createGrpcClient({ clock, logger: silentLogger, random: new SeededRandom(1) }, settings);
+}
+
+async function bodyOf(request: ClientRequest): Promise<string> {
+  const [response] = await once(request, 'response');
+  return text(response);
 }
 
 describe('a plain-text port', () => {
@@ -65,66 +72,33 @@ describe('a plain-text port', () => {
   });
 
   test('passes HTTP/1.1 to the HTTP server', async () => {
-    const body = await new Promise<string>((resolve, reject) => {
-      const request = httpRequest(
-        { host: '127.0.0.1', port: listener.port, path: '/version', method: 'PUT', agent: false },
-        (response) => {
-          let text = '';
-          response.setEncoding('latin1').on('data', (chunk) => {
-            text += chunk;
-          });
-          response.on('end', () => resolve(text));
-        },
-      );
-      request.on('error', reject);
-      request.end('hello');
+    const request = httpRequest({
+      host: '127.0.0.1',
+      port: listener.port,
+      path: '/version',
+      method: 'PUT',
+      agent: false,
     });
-    assert.equal(body, 'h1 PUT /version');
+    assert.equal(await bodyOf(request.end('hello')), 'h1 PUT /version');
   });
 
   test('recognizes HTTP/1.1 that arrives byte by byte and starts like the HTTP/2 preface', async () => {
-    const text = await new Promise<string>((resolve, reject) => {
-      const socket = connectSocket(listener.port, '127.0.0.1');
-      socket.setNoDelay(true);
-      let seen = '';
-      socket.on('data', (chunk) => {
-        seen += chunk.toString('latin1');
-      });
-      socket.on('error', reject);
-      socket.on('close', () => resolve(seen));
-      const bytes = Buffer.from('PROPFIND / HTTP/1.1\r\nHost: x\r\nConnection: close\r\n\r\n');
-      let position = 0;
-      const next = () => {
-        if (position === bytes.length) return;
-        socket.write(bytes.subarray(position, position + 1), () => setImmediate(next));
-        position++;
-      };
-      next();
-    });
-    assert.match(text, /200 OK[\s\S]*h1 PROPFIND \//);
+    const socket = connectSocket(listener.port, '127.0.0.1').setNoDelay(true);
+    const response = text(socket);
+    for (const character of 'PROPFIND / HTTP/1.1\r\nHost: x\r\nConnection: close\r\n\r\n') {
+      await new Promise((resolve) => socket.write(character, () => setImmediate(resolve)));
+    }
+    assert.match(await response, /200 OK[\s\S]*h1 PROPFIND \//);
   });
 
   test('serves gRPC and other requests of node:http2', async () => {
     const session = http2.connect(`http://127.0.0.1:${listener.port}`);
-    const exchange = (headers: http2.OutgoingHttpHeaders, body: Uint8Array) =>
-      new Promise<{ headers: http2.IncomingHttpHeaders; trailers: http2.IncomingHttpHeaders; body: Buffer }>(
-        (resolve, reject) => {
-          const stream = session.request(headers);
-          const chunks: Buffer[] = [];
-          let responseHeaders: http2.IncomingHttpHeaders = {};
-          let trailers: http2.IncomingHttpHeaders = {};
-          stream.on('response', (value) => {
-            responseHeaders = value;
-          });
-          stream.on('trailers', (value) => {
-            trailers = value;
-          });
-          stream.on('data', (chunk: Buffer) => chunks.push(chunk));
-          stream.on('error', reject);
-          stream.on('end', () => resolve({ headers: responseHeaders, trailers, body: Buffer.concat(chunks) }));
-          stream.end(body);
-        },
-      );
+    const exchange = async (requestHeaders: http2.OutgoingHttpHeaders, requestBody: Uint8Array) => {
+      const stream = session.request(requestHeaders).end(requestBody);
+      const trailers = once(stream, 'trailers');
+      const [[headers], body] = await Promise.all([once(stream, 'response'), buffer(stream)]);
+      return { headers, trailers, body };
+    };
     for (let i = 0; i < 3; i++) {
       const response = await exchange(
         { ':method': 'POST', ':path': '/t.T/Echo', 'content-type': 'application/grpc', te: 'trailers' },
@@ -132,7 +106,7 @@ describe('a plain-text port', () => {
       );
       assert.equal(response.headers[':status'], 200);
       assert.equal(response.body.toString('hex'), '00000000024142');
-      assert.equal(response.trailers['grpc-status'], '0');
+      assert.equal((await response.trailers)[0]['grpc-status'], '0');
     }
     const plain = await exchange({ ':method': 'POST', ':path': '/health' }, Buffer.alloc(100_000));
     assert.equal(plain.body.toString(), 'h2 POST /health 100000');
@@ -240,29 +214,10 @@ describe('one TLS port', { skip: noOpenssl }, () => {
   });
 
   test('serves HTTP/1.1 with and without ALPN', async () => {
-    const body = await new Promise<string>((resolve, reject) => {
-      const request = httpsRequest(
-        { host: '127.0.0.1', port: listener.port, path: '/x', ca: cert, agent: false },
-        (response) => {
-          response.setEncoding('latin1').on('data', (chunk) => resolve(String(chunk)));
-        },
-      );
-      request.on('error', reject);
-      request.end();
-    });
-    assert.equal(body, 'h1 GET /x');
-    const raw = await new Promise<string>((resolve, reject) => {
-      const socket = connectTls({ host: '127.0.0.1', port: listener.port, ca: cert }, () =>
-        socket.write('GET /y HTTP/1.1\r\nHost: x\r\nConnection: close\r\n\r\n'),
-      );
-      let seen = '';
-      socket.on('data', (chunk) => {
-        seen += chunk.toString('latin1');
-      });
-      socket.on('error', reject);
-      socket.on('close', () => resolve(seen));
-    });
-    assert.match(raw, /h1 GET \/y/);
+    const target = { host: '127.0.0.1', port: listener.port, ca: cert };
+    assert.equal(await bodyOf(httpsRequest({ ...target, path: '/x', agent: false }).end()), 'h1 GET /x');
+    const socket = connectTls(target, () => socket.write('GET /y HTTP/1.1\r\nHost: x\r\nConnection: close\r\n\r\n'));
+    assert.match(await text(socket), /h1 GET \/y/);
   });
 
   test('negotiates h2 with curl', { skip: noCurl }, async () => {

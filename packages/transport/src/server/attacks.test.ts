@@ -9,21 +9,15 @@ import {
   headerBlock,
   message,
   noPayload,
+  openCall,
   unaryRequest,
   word,
 } from '../testing/raw-frames.ts';
-import { ServerHarness } from '../testing/server-harness.ts';
-import type { StreamCall, UnaryCall } from './calls.ts';
+import { ServerHarness, startWatches } from '../testing/server-harness.ts';
 import type { GrpcServerSettings } from './server-options.ts';
 
 const enhanceYourCalm = Http2Code.enhanceYourCalm;
-
-function start(settings: GrpcServerSettings = {}, peerSettings: readonly number[] = []): ServerHarness {
-  const harness = new ServerHarness(settings);
-  harness.server.registerUnary('/t.T/Echo', (call, bytes) => call.reply(bytes, 0, bytes.length));
-  harness.server.registerUnary('/t.T/Hold', () => {});
-  return harness.connect(true, peerSettings);
-}
+const ping = frame(FrameType.ping, 0, 0, new Uint8Array(8));
 
 /**
  * Feeds `bytes(i)` until the connection closes. Returns the number of repetitions before that, or -1 if it stays open.
@@ -34,8 +28,7 @@ function floodUntilClosed(harness: ServerHarness, countMax: number, bytes: (i: n
     harness.clock.settle();
     if (harness.stream.closed) return i;
   }
-  harness.clock.settle();
-  return harness.stream.closed ? countMax : -1;
+  return -1;
 }
 
 function expectEnhanceYourCalm(harness: ServerHarness, what: string): void {
@@ -47,7 +40,7 @@ function expectEnhanceYourCalm(harness: ServerHarness, what: string): void {
 
 describe('the server ends a connection with ENHANCE_YOUR_CALM', () => {
   test('after too many rapid resets', () => {
-    const harness = start({ limits: { resetsMax: 200 } });
+    const harness = ServerHarness.start({ limits: { resetsMax: 200 } });
     const count = floodUntilClosed(harness, 1000, (i) =>
       concatBytes([unaryRequest(i * 2 + 1, '/t.T/Hold'), frame(FrameType.rstStream, 0, i * 2 + 1, word(8))]),
     );
@@ -56,7 +49,7 @@ describe('the server ends a connection with ENHANCE_YOUR_CALM', () => {
   });
 
   test('but not if as many resets take more time', () => {
-    const harness = start({ limits: { resetsMax: 200, floodWindowMs: 1000 } });
+    const harness = ServerHarness.start({ limits: { resetsMax: 200, floodWindowMs: 1000 } });
     for (let i = 0; i < 1000; i++) {
       const id = i * 2 + 1;
       harness.feed(concatBytes([unaryRequest(id, '/t.T/Hold'), frame(FrameType.rstStream, 0, id, word(8))]));
@@ -66,47 +59,55 @@ describe('the server ends a connection with ENHANCE_YOUR_CALM', () => {
   });
 
   test('after too many stream errors', () => {
-    const harness = start({ limits: { streamErrorsMax: 100 } });
+    const harness = ServerHarness.start({ limits: { streamErrorsMax: 100 } });
     const block = headerBlock([[':method', 'POST']]);
     floodUntilClosed(harness, 500, (i) => frame(FrameType.headers, FrameFlag.endHeaders, i * 2 + 1, block));
     expectEnhanceYourCalm(harness, 'stream errors');
   });
 
-  test('after too many SETTINGS frames', () => {
-    const harness = start({ limits: { settingsMax: 100 } });
-    floodUntilClosed(harness, 500, () => frame(FrameType.settings, 0, 0));
-    expectEnhanceYourCalm(harness, 'SETTINGS');
-  });
-
-  test('after too many PING frames', () => {
-    const harness = start({ keepalive: { minTimeMs: 0 }, limits: { pingsMax: 500 } });
-    floodUntilClosed(harness, 2000, () => frame(FrameType.ping, 0, 0, new Uint8Array(8)));
-    expectEnhanceYourCalm(harness, 'PING');
-  });
+  const floods: [name: string, settings: GrpcServerSettings, countMax: number, bytes: Uint8Array, reason: string][] = [
+    ['SETTINGS frames', { limits: { settingsMax: 100 } }, 500, frame(FrameType.settings, 0, 0), 'SETTINGS'],
+    ['PING frames', { keepalive: { minTimeMs: 0 }, limits: { pingsMax: 500 } }, 2000, ping, 'PING'],
+    [
+      'PRIORITY frames',
+      { limits: { prioritiesMax: 500 } },
+      2000,
+      frame(FrameType.priority, 0, 3, new Uint8Array(5)),
+      'PRIORITY',
+    ],
+    [
+      'WINDOW_UPDATE frames',
+      { limits: { windowUpdatesMax: 500 } },
+      2000,
+      frame(FrameType.windowUpdate, 0, 0, word(1)),
+      'WINDOW_UPDATE',
+    ],
+    [
+      'frames of unknown types',
+      { limits: { unknownFramesMax: 100 } },
+      500,
+      frame(0xbb, 0, 0, new Uint8Array(3)),
+      'unknown',
+    ],
+  ];
+  for (const [name, settings, countMax, bytes, reason] of floods) {
+    test(`after too many ${name}`, () => {
+      const harness = ServerHarness.start(settings);
+      floodUntilClosed(harness, countMax, () => bytes);
+      expectEnhanceYourCalm(harness, reason);
+    });
+  }
 
   test('but not after a PING for each response, as grpc-go sends it', () => {
-    const harness = start({ limits: { pingsMax: 100 } });
-    const ping = frame(FrameType.ping, 0, 0, new Uint8Array(8));
+    const harness = ServerHarness.start({ limits: { pingsMax: 100 } });
     const count = floodUntilClosed(harness, 3000, (i) => concatBytes([unaryRequest(i * 2 + 1, '/t.T/Echo'), ping]));
     assert.equal(count, -1);
     floodUntilClosed(harness, 10_000, () => ping);
     expectEnhanceYourCalm(harness, 'ping');
   });
 
-  test('after too many PRIORITY frames', () => {
-    const harness = start({ limits: { prioritiesMax: 500 } });
-    floodUntilClosed(harness, 2000, () => frame(FrameType.priority, 0, 3, new Uint8Array(5)));
-    expectEnhanceYourCalm(harness, 'PRIORITY');
-  });
-
-  test('after too many WINDOW_UPDATE frames', () => {
-    const harness = start({ limits: { windowUpdatesMax: 500 } });
-    floodUntilClosed(harness, 2000, () => frame(FrameType.windowUpdate, 0, 0, word(1)));
-    expectEnhanceYourCalm(harness, 'WINDOW_UPDATE');
-  });
-
   test('but not after a WINDOW_UPDATE for each response', () => {
-    const harness = start({ limits: { windowUpdatesMax: 50 } });
+    const harness = ServerHarness.start({ limits: { windowUpdatesMax: 50 } });
     for (let i = 0; i < 500; i++) {
       harness.feed(unaryRequest(i * 2 + 1, '/t.T/Echo'));
       harness.feed(frame(FrameType.windowUpdate, 0, 0, word(5)));
@@ -116,20 +117,14 @@ describe('the server ends a connection with ENHANCE_YOUR_CALM', () => {
   });
 
   test('after too many empty DATA frames', () => {
-    const harness = start({ limits: { emptyDataMax: 100 } });
-    harness.feed(frame(FrameType.headers, FrameFlag.endHeaders, 1, grpcHeaders('/t.T/Echo')));
+    const harness = ServerHarness.start({ limits: { emptyDataMax: 100 } });
+    harness.feed(openCall(1, '/t.T/Echo'));
     floodUntilClosed(harness, 500, () => frame(FrameType.data, 0, 1));
     expectEnhanceYourCalm(harness, 'empty DATA');
   });
 
-  test('after too many frames of unknown types', () => {
-    const harness = start({ limits: { unknownFramesMax: 100 } });
-    floodUntilClosed(harness, 500, () => frame(0xbb, 0, 0, new Uint8Array(3)));
-    expectEnhanceYourCalm(harness, 'unknown');
-  });
-
   test('after too many CONTINUATION frames', () => {
-    const harness = start();
+    const harness = ServerHarness.start();
     harness.feed(frame(FrameType.headers, 0, 1, grpcHeaders('/t.T/Echo')));
     const count = floodUntilClosed(harness, 100, () => frame(FrameType.continuation, 0, 1));
     assert.ok(count >= 31 && count <= 33, `${count}`);
@@ -137,20 +132,17 @@ describe('the server ends a connection with ENHANCE_YOUR_CALM', () => {
   });
 
   test('after a header block above the limit', () => {
-    const harness = start({ limits: { headerBlockBytesMax: 64 * 1024 } });
+    const harness = ServerHarness.start({ limits: { headerBlockBytesMax: 64 * 1024 } });
     harness.feed(frame(FrameType.headers, 0, 1, new Uint8Array(16_384).fill(0x82)));
     floodUntilClosed(harness, 10, () => frame(FrameType.continuation, 0, 1, new Uint8Array(16_384).fill(0x82)));
     expectEnhanceYourCalm(harness, 'header block');
   });
 
   test('after too many incomplete messages', () => {
-    const harness = start({ limits: { unfinishedBytesMax: 20_000 } });
+    const harness = ServerHarness.start({ limits: { unfinishedBytesMax: 20_000 } });
     const incomplete = message(new Uint8Array(100_000)).subarray(0, 1000);
     floodUntilClosed(harness, 100, (i) =>
-      concatBytes([
-        frame(FrameType.headers, FrameFlag.endHeaders, i * 2 + 1, grpcHeaders('/t.T/Echo')),
-        frame(FrameType.data, 0, i * 2 + 1, incomplete),
-      ]),
+      concatBytes([openCall(i * 2 + 1, '/t.T/Echo'), frame(FrameType.data, 0, i * 2 + 1, incomplete)]),
     );
     expectEnhanceYourCalm(harness, 'unfinished');
   });
@@ -162,7 +154,7 @@ test('too many messages to paused streams end the connection with ENHANCE_YOUR_C
   harness.connect();
   const count = floodUntilClosed(harness, 100, (i) =>
     concatBytes([
-      frame(FrameType.headers, FrameFlag.endHeaders, i * 2 + 1, grpcHeaders('/t.T/Stream')),
+      openCall(i * 2 + 1, '/t.T/Stream'),
       frame(FrameType.data, 0, i * 2 + 1, message(new Uint8Array(9995))),
     ]),
   );
@@ -171,10 +163,8 @@ test('too many messages to paused streams end the connection with ENHANCE_YOUR_C
 });
 
 describe('keepalive enforcement', () => {
-  const ping = frame(FrameType.ping, 0, 0, new Uint8Array(8));
-
   test('the third early ping of an idle client ends the connection with too_many_pings', () => {
-    const harness = start();
+    const harness = ServerHarness.start();
     harness.feed(ping);
     for (let strike = 1; strike <= 2; strike++) {
       harness.clock.advance(60_000);
@@ -188,7 +178,7 @@ describe('keepalive enforcement', () => {
   });
 
   test('with permitWithoutStream only pings that are too close together count', () => {
-    const harness = start({ keepalive: { permitWithoutStream: true } });
+    const harness = ServerHarness.start({ keepalive: { permitWithoutStream: true } });
     for (let i = 0; i < 20; i++) {
       harness.feed(ping);
       harness.clock.advance(5000);
@@ -199,7 +189,7 @@ describe('keepalive enforcement', () => {
   });
 
   test('a ping that is read late does not make the next one early', () => {
-    const harness = start({ keepalive: { permitWithoutStream: true } });
+    const harness = ServerHarness.start({ keepalive: { permitWithoutStream: true } });
     for (let i = 0; i < 20; i++) {
       const lateMs = i % 2 === 0 ? 0 : 1500;
       harness.clock.advance(lateMs);
@@ -210,7 +200,7 @@ describe('keepalive enforcement', () => {
   });
 
   test('a response resets the strikes', () => {
-    const harness = start();
+    const harness = ServerHarness.start();
     for (let i = 0; i < 20; i++) {
       harness.feed(ping);
       harness.feed(unaryRequest(i * 2 + 1, '/t.T/Echo'));
@@ -220,11 +210,11 @@ describe('keepalive enforcement', () => {
   });
 
   test('the server pings a silent client and closes its connection', () => {
-    const harness = start({ keepalive: { intervalMs: 10_000, timeoutMs: 2000 } });
+    const harness = ServerHarness.start({ keepalive: { intervalMs: 10_000, timeoutMs: 2000 } });
     harness.clock.advance(9000);
     assert.equal(harness.frames().length, 0);
     harness.clock.advance(2100);
-    const pings = harness.frames().filter((one) => one.type === FrameType.ping);
+    const pings = harness.framesOf(FrameType.ping);
     assert.equal(pings.length, 1);
     harness.feed(frame(FrameType.ping, FrameFlag.ack, 0, pings[0]?.payload));
     harness.clock.advance(9000);
@@ -236,7 +226,7 @@ describe('keepalive enforcement', () => {
 
 describe('limits of size', () => {
   test('headers that decode to more than the limit get status 431, and the HPACK table stays valid', () => {
-    const harness = start({ limits: { headerListBytesMax: 64 * 1024 } });
+    const harness = ServerHarness.start({ limits: { headerListBytesMax: 64 * 1024 } });
     const value = 'v'.repeat(3000);
     // The field is added to the table once, and is then referenced two hundred times.
     const adding = headerBlock([['x-big', value]]);
@@ -249,63 +239,57 @@ describe('limits of size', () => {
   });
 
   test('a table size update above our setting is a compression error', () => {
-    const harness = start();
+    const harness = ServerHarness.start();
     const block = concatBytes([new Uint8Array([0x3f, 0xe2, 0x1f]), grpcHeaders('/t.T/Echo')]);
     harness.feed(frame(FrameType.headers, FrameFlag.endHeaders, 1, block));
     assert.equal(harness.goaway()?.code, Http2Code.compressionError);
   });
 
   test('a frame above the limit is a frame size error', () => {
-    const harness = start();
+    const harness = ServerHarness.start();
     harness.feed(frame(FrameType.data, 0, 1, new Uint8Array(16_385)));
     assert.equal(harness.goaway()?.code, Http2Code.frameSizeError);
   });
 
   test('a stream above the limit is refused, and the others continue', () => {
-    const calls: UnaryCall[] = [];
-    const harness = new ServerHarness({ limits: { streamsMax: 2 } });
-    harness.server.registerUnary('/t.T/Hold', (call) => calls.push(call));
-    harness.connect();
+    const harness = ServerHarness.start({ limits: { streamsMax: 2 } });
     for (const id of [1, 3, 5]) harness.feed(unaryRequest(id, '/t.T/Hold'));
     const refused = harness.frames();
     assert.deepEqual(
       refused.map((one) => [one.type, one.streamId, one.payload[3]]),
       [[FrameType.rstStream, 5, Http2Code.refusedStream]],
     );
-    for (const call of calls) call.reply(noPayload, 0, 0);
+    for (const call of harness.pending) call.reply(noPayload, 0, 0);
     harness.feed(unaryRequest(7, '/t.T/Hold'));
     harness.clock.settle();
-    assert.equal(calls.length, 3);
+    assert.equal(harness.pending.length, 3);
   });
 
   test('a call with large metadata is refused until other calls with large metadata end', () => {
-    const harness = new ServerHarness({ limits: { unfinishedBytesMax: 75_000 } });
-    let opened = 0;
-    harness.server.registerStream('/t.T/Watch', () => opened++);
-    harness.connect();
+    const harness = ServerHarness.start({ limits: { unfinishedBytesMax: 75_000 } });
     const block = grpcHeaders('/t.T/Watch', [['x-large', '~'.repeat(10_000)]]);
     const open = (id: number) => harness.feed(frame(FrameType.headers, FrameFlag.endHeaders, id, block));
     for (const id of [1, 3, 5]) open(id);
     const [refused] = harness.frames();
-    assert.deepEqual([refused?.streamId, refused?.payload[3], opened], [5, Http2Code.refusedStream, 2]);
+    assert.deepEqual([refused?.streamId, refused?.payload[3], harness.watches.length], [5, Http2Code.refusedStream, 2]);
     harness.feed(frame(FrameType.rstStream, 0, 1, word(8)));
     open(7);
-    assert.equal(opened, 3);
+    assert.equal(harness.watches.length, 3);
   });
 
   test('a stream that exceeds its window is reset with a flow control error', () => {
     const harness = new ServerHarness({ limits: { streamWindowBytes: 65_535, connectionWindowBytes: 65_535 } });
     harness.server.registerStream('/t.T/Stream', (call) => call.pause());
     harness.connect();
-    harness.feed(frame(FrameType.headers, FrameFlag.endHeaders, 1, grpcHeaders('/t.T/Stream')));
+    harness.feed(openCall(1, '/t.T/Stream'));
     for (let i = 0; i < 5; i++) harness.feed(frame(FrameType.data, 0, 1, new Uint8Array(13_108)));
     const reset = harness.frames().find((one) => one.type === FrameType.rstStream);
     assert.equal(reset?.payload[3], Http2Code.flowControlError);
   });
 
   test('a unary call with two request messages fails', () => {
-    const harness = start();
-    harness.feed(frame(FrameType.headers, FrameFlag.endHeaders, 1, grpcHeaders('/t.T/Echo')));
+    const harness = ServerHarness.start();
+    harness.feed(openCall(1, '/t.T/Echo'));
     const two = concatBytes([message(new Uint8Array(3)), message(new Uint8Array(3))]);
     harness.feed(frame(FrameType.data, FrameFlag.endStream, 1, two));
     assert.equal(harness.headers()[0]?.['grpc-status'], '13');
@@ -335,10 +319,10 @@ describe('peers that stall', () => {
   });
 
   test('a malformed PRIORITY resets its stream, or ends the connection if the stream is idle', () => {
-    const harness = start();
-    harness.feed(frame(FrameType.headers, FrameFlag.endHeaders, 1, grpcHeaders('/t.T/Echo')));
+    const harness = ServerHarness.start();
+    harness.feed(openCall(1, '/t.T/Echo'));
     harness.feed(frame(FrameType.priority, 0, 1, new Uint8Array(4)));
-    const resets = harness.frames().filter(({ type }) => type === FrameType.rstStream);
+    const resets = harness.framesOf(FrameType.rstStream);
     assert.deepEqual(
       resets.map(({ streamId }) => streamId),
       [1],
@@ -355,7 +339,7 @@ describe('peers that stall', () => {
   });
 
   test('the server stops reading from a client that does not read, and finally closes its connection', () => {
-    const harness = start({ limits: { outputBytesMax: 10_000 } });
+    const harness = ServerHarness.start({ limits: { outputBytesMax: 10_000 } });
     harness.stream.drains = false;
     let id = 1;
     for (; !harness.stream.readingPaused && id < 2000; id += 2) {
@@ -380,29 +364,29 @@ describe('peers that stall', () => {
       full = true;
     });
     harness.connect(true, [4, 0]);
-    harness.feed(frame(FrameType.headers, FrameFlag.endHeaders, 1, grpcHeaders('/t.T/Watch')));
+    harness.feed(openCall(1, '/t.T/Watch'));
     assert.ok(full);
     harness.clock.advance(300_000);
     assert.ok(!harness.stream.closed);
   });
 
   test('a unary request that never ends fails with status 4', () => {
-    const harness = start();
-    harness.feed(frame(FrameType.headers, FrameFlag.endHeaders, 1, grpcHeaders('/t.T/Echo')));
+    const harness = ServerHarness.start();
+    harness.feed(openCall(1, '/t.T/Echo'));
     harness.feed(frame(FrameType.data, 0, 1, message(new Uint8Array(10)).subarray(0, 7)));
     harness.clock.advance(160_000);
     assert.equal(harness.headers()[0]?.['grpc-status'], '4');
   });
 
   test('an idle connection is drained after idleMs', () => {
-    const harness = start({ limits: { idleMs: 30_000 } });
+    const harness = ServerHarness.start({ limits: { idleMs: 30_000 } });
     harness.clock.advance(33_000);
     assert.ok(harness.stream.closed);
     assert.equal(harness.server.connectionCount, 0);
   });
 
   test('a closing connection is destroyed after lingerMs', () => {
-    const harness = start();
+    const harness = ServerHarness.start();
     harness.feed(frame(FrameType.data, 0, 0));
     harness.clock.settle();
     assert.ok(harness.stream.ended && !harness.stream.destroyed);
@@ -413,11 +397,7 @@ describe('peers that stall', () => {
 });
 
 test('a write that starts after a long silence does not count as stalled', () => {
-  const harness = new ServerHarness();
-  const calls: StreamCall[] = [];
-  harness.server.registerStream('/t.T/Watch', (call) => calls.push(call));
-  harness.connect();
-  harness.feed(frame(FrameType.headers, FrameFlag.endHeaders, 1, grpcHeaders('/t.T/Watch')));
+  const [harness, calls] = startWatches(1);
   harness.clock.advance(600_000);
   harness.stream.drains = false;
   calls[0]?.write(new Uint8Array(10));

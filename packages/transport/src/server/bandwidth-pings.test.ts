@@ -8,9 +8,7 @@ import { ServerHarness } from '../testing/server-harness.ts';
 const bandwidthPing: Uint8Array = Uint8Array.of(2, 4, 16, 16, 9, 14, 7, 7);
 
 function connect() {
-  const harness = new ServerHarness();
-  harness.server.registerUnary('/t.T/Echo', (call, bytes) => call.reply(bytes, 0, bytes.length));
-  harness.connect();
+  const harness = ServerHarness.start();
   let streamId = -1;
   /** Returns the payloads of the acknowledgements since the last call. */
   const acknowledged = () =>

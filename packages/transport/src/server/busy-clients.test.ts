@@ -3,7 +3,16 @@ import { describe, test } from 'node:test';
 import { concatBytes, emptyBytes, nextBelow, SeededRandom } from '@quorate/base';
 import { GrpcStatus } from '../grpc/status.ts';
 import { FrameFlag, FrameType, Http2Code } from '../http2/constants.ts';
-import { frame, grpcHeaders, headerBlock, headerFrames, message, unaryRequest, word } from '../testing/raw-frames.ts';
+import {
+  frame,
+  grpcHeaders,
+  headerFrames,
+  httpHeaders,
+  message,
+  openCall,
+  unaryRequest,
+  word,
+} from '../testing/raw-frames.ts';
 import { ServerHarness } from '../testing/server-harness.ts';
 import { WindowedClient } from '../testing/windowed-client.ts';
 import type { StreamCall, UnaryCall } from './calls.ts';
@@ -21,6 +30,9 @@ function completedCalls(client: Pick<WindowedClient, 'received'>): number {
   assert.deepEqual(bad, []);
   return client.received.filter((one) => one.type === FrameType.headers && (one.flags & end) === end).length;
 }
+
+const openPut = (client: WindowedClient, id: number) =>
+  client.open(id, grpcHeaders('/t.T/Put'), message(new Uint8Array(50_000)));
 
 describe('long requests that arrive all at once', () => {
   const limits = { receivedBytesMax: 400_000, unfinishedBytesMax: 800_000, connectionWindowBytes: 65_535 };
@@ -48,7 +60,7 @@ describe('long requests that arrive all at once', () => {
       call.reply(emptyBytes, 0, 0);
     });
     const client = new WindowedClient(harness);
-    for (let i = 0; i < 200; i++) client.open(2 * i + 1, grpcHeaders('/t.T/Put'), message(new Uint8Array(50_000)));
+    for (let i = 0; i < 200; i++) openPut(client, 2 * i + 1);
     client.run();
     assert.deepEqual([served, client.unsent, completedCalls(client)], [200, 0, 200]);
     assert.equal(client.windowChanges, 2);
@@ -62,7 +74,7 @@ describe('long requests that arrive all at once', () => {
     const pending: UnaryCall[] = [];
     harness.server.registerUnary('/t.T/Put', (call) => pending.push(call));
     const client = new WindowedClient(harness);
-    for (let i = 0; i < 100; i++) client.open(2 * i + 1, grpcHeaders('/t.T/Put'), message(new Uint8Array(50_000)));
+    for (let i = 0; i < 100; i++) openPut(client, 2 * i + 1);
     client.run();
     assert.ok(pending.length >= 4 && pending.length <= 8, `${pending.length} of 50,000 bytes each`);
     for (const call of pending) {
@@ -75,9 +87,7 @@ describe('long requests that arrive all at once', () => {
   test('arrive through a proxy whose buffer is filled by waiting ones', () => {
     const { harness, client, served } = connectThroughProxy();
     const sendPuts = (from: number) => {
-      for (let i = from; i < from + 11; i++) {
-        client.open(2 * i + 1, grpcHeaders('/t.T/Put'), message(new Uint8Array(50_000)));
-      }
+      for (let i = from; i < from + 11; i++) openPut(client, 2 * i + 1);
       client.run();
     };
     sendPuts(0);
@@ -91,7 +101,7 @@ describe('long requests that arrive all at once', () => {
 
   test('are refused if nothing arrives and there is no capacity', () => {
     const { harness, client, served } = connectThroughProxy();
-    for (let i = 0; i < 100; i++) client.open(2 * i + 1, grpcHeaders('/t.T/Put'), message(new Uint8Array(50_000)));
+    for (let i = 0; i < 100; i++) openPut(client, 2 * i + 1);
     client.run();
     for (let i = 0; i < 15; i++) {
       harness.clock.advance(1000);
@@ -114,7 +124,7 @@ describe('long requests that arrive all at once', () => {
     /** Sends the first 600 bytes of a request and returns the rest. */
     const start = (id: number, bytes: number) => {
       const body = message(new Uint8Array(bytes));
-      harness.feed(frame(FrameType.headers, FrameFlag.endHeaders, id, grpcHeaders('/t.T/Put')));
+      harness.feed(openCall(id, '/t.T/Put'));
       harness.feed(frame(FrameType.data, 0, id, body.subarray(0, 600)));
       return body.subarray(600);
     };
@@ -135,7 +145,7 @@ describe('long requests that arrive all at once', () => {
     const pending: UnaryCall[] = [];
     harness.server.registerUnary('/t.T/Put', (call) => pending.push(call));
     const client = new WindowedClient(harness);
-    for (let i = 0; i < 100; i++) client.open(2 * i + 1, grpcHeaders('/t.T/Put'), message(new Uint8Array(50_000)));
+    for (let i = 0; i < 100; i++) openPut(client, 2 * i + 1);
     for (let i = 0; i < 30; i++) {
       client.run();
       harness.clock.advance(1000);
@@ -191,7 +201,7 @@ describe('long requests that arrive all at once', () => {
         if (nextBelow(random, 5) > 0) continue;
         // The client sends only one frame of the request before it resets the stream.
         id += 2;
-        client.open(id, grpcHeaders('/t.T/Put'), message(new Uint8Array(50_000)));
+        openPut(client, id);
         client.sendRound();
         client.reset(id);
       }
@@ -238,11 +248,10 @@ describe('a busy client may often', () => {
     return harness;
   }
   const reset = (id: number) => frame(FrameType.rstStream, 0, id, word(8));
-  const openWatch = (id: number) => frame(FrameType.headers, FrameFlag.endHeaders, id, grpcHeaders('/t.T/Watch'));
 
   test('create and cancel watches', () => {
     feedRepeatedly((id, harness) => {
-      harness.feed(openWatch(id));
+      harness.feed(openCall(id, '/t.T/Watch'));
       harness.clock.advance(1);
       return reset(id);
     });
@@ -282,9 +291,8 @@ describe('a busy client may often', () => {
   test('continue to send after a call has failed early', () => {
     const harness = new ServerHarness({ limits });
     harness.connect();
-    const open = (id: number) => frame(FrameType.headers, FrameFlag.endHeaders, id, grpcHeaders('/t.T/None'));
     const ids = Array.from({ length: count }, (_, i) => 2 * i + 1);
-    harness.feed(concatBytes(ids.map(open)));
+    harness.feed(concatBytes(ids.map((id) => openCall(id, '/t.T/None'))));
     harness.feed(
       concatBytes(ids.map((id) => frame(FrameType.data, FrameFlag.endStream, id, message(new Uint8Array(9))))),
     );
@@ -348,7 +356,7 @@ describe('a busy client may often', () => {
     const body = message(new Uint8Array(1000));
     const ids = Array.from({ length: 20 }, (_, i) => 2 * i + 1);
     for (const id of ids) {
-      harness.feed(frame(FrameType.headers, FrameFlag.endHeaders, id, grpcHeaders('/t.T/Put')));
+      harness.feed(openCall(id, '/t.T/Put'));
       harness.feed(frame(FrameType.data, 0, id, body.subarray(0, 500)));
     }
     for (const id of ids) {
@@ -385,7 +393,7 @@ describe('the cost of each frame does not grow with the buffered data', () => {
         call.pause();
       });
     });
-    harness.connect().feed(frame(FrameType.headers, FrameFlag.endHeaders, 1, grpcHeaders('/t.T/Watch')));
+    harness.connect().feed(openCall(1, '/t.T/Watch'));
     const spentMs = cpuMsOf(() => {
       for (const part of parts) harness.feed(part);
       while (received < count) calls[0]?.resume();
@@ -404,12 +412,7 @@ describe('the cost of each frame does not grow with the buffered data', () => {
         received += chunk.length;
       });
     });
-    const block = headerBlock([
-      [':method', 'POST'],
-      [':scheme', 'http'],
-      [':path', '/'],
-      [':authority', 'test'],
-    ]);
+    const block = httpHeaders('POST', '/', [[':authority', 'test']]);
     harness.feed(frame(FrameType.headers, FrameFlag.endHeaders, 1, block));
     const spentMs = cpuMsOf(() => {
       for (const part of parts) harness.feed(part);

@@ -4,7 +4,7 @@ import { concatBytes, emptyBytes } from '@quorate/base';
 import type { Compress } from '../grpc/compression.ts';
 import { GrpcStatus } from '../grpc/status.ts';
 import { FrameFlag, FrameType } from '../http2/constants.ts';
-import { frame, grpcHeaders, message, word } from '../testing/raw-frames.ts';
+import { frame, grpcHeaders, message, openCall, word } from '../testing/raw-frames.ts';
 import { ServerHarness } from '../testing/server-harness.ts';
 import type { StreamCall } from './calls.ts';
 
@@ -28,9 +28,7 @@ function start(): { harness: ServerHarness; slow: (() => void)[]; calls: StreamC
     call.reply(bytes, 0, bytes.length);
     call.fail(GrpcStatus.unknown, 'an answer is an answer');
   });
-  harness.server.registerStream('/t.T/Stream', (call) => {
-    calls.push(call);
-  });
+  harness.server.registerStream('/t.T/Stream', (call) => calls.push(call));
   harness.connect();
   return { harness, slow, calls };
 }
@@ -42,7 +40,7 @@ function sendRequest(harness: ServerHarness, id: number, bytes: Uint8Array, head
 
 /** Returns the bodies of all streams, one after the other. */
 function bodies(harness: ServerHarness): string {
-  const data = harness.frames().filter((one) => one.type === FrameType.data);
+  const data = harness.framesOf(FrameType.data);
   return Buffer.concat(data.map((one) => one.payload)).toString('hex');
 }
 
@@ -111,7 +109,7 @@ describe('a client that compresses its requests', () => {
 
 test('a client that does not compress its requests gets uncompressed responses', () => {
   const { harness } = start();
-  harness.feed(frame(FrameType.headers, FrameFlag.endHeaders, 1, grpcHeaders('/t.T/Echo')));
+  harness.feed(openCall(1, '/t.T/Echo'));
   harness.feed(frame(FrameType.data, FrameFlag.endStream, 1, message(Uint8Array.of(1))));
   assert.equal(bodies(harness), '000000000101');
 });

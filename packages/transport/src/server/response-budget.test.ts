@@ -3,8 +3,8 @@ import { describe, test } from 'node:test';
 import { concatBytes } from '@quorate/base';
 import { GrpcStatus } from '../grpc/status.ts';
 import { FrameFlag, FrameType, Http2Code } from '../http2/constants.ts';
-import { frame, grpcHeaders, headerBlock, message, unaryRequest, word } from '../testing/raw-frames.ts';
-import { ServerHarness } from '../testing/server-harness.ts';
+import { frame, grpcHeaders, httpHeaders, message, openCall, unaryRequest, word } from '../testing/raw-frames.ts';
+import { ServerHarness, startWatches } from '../testing/server-harness.ts';
 import type { StreamCall, UnaryCall } from './calls.ts';
 import type { GrpcServerSettings } from './server-options.ts';
 
@@ -14,141 +14,130 @@ const endOfBlockAndStream = FrameFlag.endHeaders | FrameFlag.endStream;
 const responseBytes = 1000;
 const answerBytesMax = 5000;
 
-interface Fixture {
-  readonly harness: ServerHarness;
-  /** The ids of the calls in the order in which the handler responded. */
-  readonly served: string[];
-  /** The calls of `/t.T/Hold`, to which the test responds. */
-  readonly pending: UnaryCall[];
-}
-
-/** Starts a client whose windows are closed, and a server whose handlers respond with {@link responseBytes}. */
-function start(settings: GrpcServerSettings = {}, window = 0): Fixture {
-  const harness = new ServerHarness({ ...settings, limits: { answerBytesMax, ...settings.limits } });
+/**
+ * Starts a client whose windows are closed, and a server whose `/t.T/Get` responds with {@link responseBytes}. `served`
+ * has the ids of these calls in the order of the responses.
+ */
+function start(limits: GrpcServerSettings['limits'] = {}) {
+  const harness = ServerHarness.start({ limits: { answerBytesMax, ...limits } }, [initialWindow, 0]);
   const served: string[] = [];
-  const pending: UnaryCall[] = [];
   harness.server.registerUnary('/t.T/Get', (call, bytes) => {
     served.push(String(bytes[0]));
     call.reply(new Uint8Array(responseBytes), 0, responseBytes);
   });
-  harness.server.registerUnary('/t.T/Hold', (call) => pending.push(call));
-  harness.connect(true, [initialWindow, window]);
-  return { harness, served, pending };
+  return { harness, served };
 }
 
-function sendRequests(fixture: Fixture, count: number, path = '/t.T/Get'): void {
-  for (let i = 0; i < count; i++) fixture.harness.feed(unaryRequest(2 * i + 1, path, new Uint8Array([i])));
-  fixture.harness.clock.settle();
+function sendRequests(harness: ServerHarness, count: number, path = '/t.T/Get'): void {
+  for (let i = 0; i < count; i++) harness.feed(unaryRequest(2 * i + 1, path, new Uint8Array([i])));
+  harness.clock.settle();
 }
 
 const windowFor = (streamId: number, bytes: number): Uint8Array =>
   frame(FrameType.windowUpdate, 0, streamId, word(bytes));
 
-function resets(fixture: Fixture): (readonly [number, number | undefined])[] {
-  const frames = fixture.harness.frames().filter((one) => one.type === FrameType.rstStream);
-  return frames.map((one) => [one.streamId, one.payload[3]] as const);
+function resets(harness: ServerHarness): (readonly [number, number | undefined])[] {
+  return harness.framesOf(FrameType.rstStream).map((one) => [one.streamId, one.payload[3]] as const);
 }
 
 describe('unread responses', () => {
   test('above the limit delay further requests, which are served in order when the client reads', () => {
-    const fixture = start();
-    sendRequests(fixture, 20);
-    assert.equal(fixture.served.length, 5, 'five responses of 1,005 bytes exceed the limit');
-    fixture.harness.feed(windowFor(1, 100_000));
-    fixture.harness.clock.settle();
-    assert.deepEqual(fixture.served, ['0', '1', '2', '3', '4', '5']);
-    for (let i = 1; i < 20; i++) fixture.harness.feed(windowFor(2 * i + 1, 100_000));
-    const frames = fixture.harness.frames();
+    const { harness, served } = start();
+    sendRequests(harness, 20);
+    assert.equal(served.length, 5, 'five responses of 1,005 bytes exceed the limit');
+    harness.feed(windowFor(1, 100_000));
+    harness.clock.settle();
+    assert.deepEqual(served, ['0', '1', '2', '3', '4', '5']);
+    for (let i = 1; i < 20; i++) harness.feed(windowFor(2 * i + 1, 100_000));
+    const frames = harness.frames();
     assert.deepEqual(
-      fixture.served,
+      served,
       Array.from({ length: 20 }, (_, i) => String(i)),
     );
     const ends = frames.filter((one) => one.type === FrameType.headers && (one.flags & FrameFlag.endStream) !== 0);
     assert.equal(ends.length, 20, 'all calls have ended');
-    assert.deepEqual(resets(fixture), []);
+    assert.deepEqual(resets(harness), []);
   });
 
   test('do not delay pings, settings, resets and stream calls', () => {
-    const fixture = start();
-    let watches = 0;
-    fixture.harness.server.registerStream('/t.T/Watch', () => watches++);
-    sendRequests(fixture, 20);
-    fixture.harness.frames();
-    fixture.harness.feed(frame(FrameType.ping, 0, 0, new Uint8Array(8)));
-    fixture.harness.feed(frame(FrameType.settings, 0, 0));
-    fixture.harness.feed(frame(FrameType.headers, FrameFlag.endHeaders, 101, grpcHeaders('/t.T/Watch')));
-    const responses = fixture.harness.frames().map((one) => [one.type, one.flags]);
+    const { harness, served } = start();
+    sendRequests(harness, 20);
+    harness.frames();
+    harness.feed(frame(FrameType.ping, 0, 0, new Uint8Array(8)));
+    harness.feed(frame(FrameType.settings, 0, 0));
+    harness.feed(openCall(101, '/t.T/Watch'));
+    const responses = harness.frames().map((one) => [one.type, one.flags]);
     assert.deepEqual(responses, [
       [FrameType.ping, FrameFlag.ack],
       [FrameType.settings, FrameFlag.ack],
     ]);
-    assert.equal(watches, 1);
+    assert.equal(harness.watches.length, 1);
     // A cancelled response frees capacity, and a cancelled request is never served.
-    fixture.harness.feed(frame(FrameType.rstStream, 0, 11, word(8)));
-    fixture.harness.feed(frame(FrameType.rstStream, 0, 1, word(8)));
-    fixture.harness.clock.settle();
-    assert.deepEqual(fixture.served.slice(5), ['6']);
+    harness.feed(frame(FrameType.rstStream, 0, 11, word(8)));
+    harness.feed(frame(FrameType.rstStream, 0, 1, word(8)));
+    harness.clock.settle();
+    assert.deepEqual(served.slice(5), ['6']);
   });
 
   test('are sent when the client increases its initial window', () => {
-    const fixture = start();
-    sendRequests(fixture, 20);
-    fixture.harness.feed(frame(FrameType.settings, 0, 0, new Uint8Array([0, initialWindow, 0, 1, 0, 0])));
-    for (let turn = 0; turn < 10; turn++) fixture.harness.frames();
-    assert.equal(fixture.served.length, 20);
+    const { harness, served } = start();
+    sendRequests(harness, 20);
+    harness.feed(frame(FrameType.settings, 0, 0, new Uint8Array([0, initialWindow, 0, 1, 0, 0])));
+    for (let turn = 0; turn < 10; turn++) harness.frames();
+    assert.equal(served.length, 20);
   });
 
   test('cause a refusal if too many requests wait', () => {
-    const fixture = start({ limits: { waitingRequestsMax: 3 } });
-    sendRequests(fixture, 20);
-    assert.equal(fixture.served.length, 5);
+    const { harness, served } = start({ waitingRequestsMax: 3 });
+    sendRequests(harness, 20);
+    assert.equal(served.length, 5);
     assert.deepEqual(
-      resets(fixture),
+      resets(harness),
       Array.from({ length: 12 }, (_, i) => [17 + 2 * i, Http2Code.refusedStream]),
     );
   });
 
   test('cause a refusal if the waiting requests are too large', () => {
-    const fixture = start({ limits: { unfinishedBytesMax: 10_000 } });
-    sendRequests(fixture, 5);
-    for (let id = 11; id <= 29; id += 2) fixture.harness.feed(unaryRequest(id, '/t.T/Get', new Uint8Array(3000)));
+    const { harness } = start({ unfinishedBytesMax: 10_000 });
+    sendRequests(harness, 5);
+    for (let id = 11; id <= 29; id += 2) harness.feed(unaryRequest(id, '/t.T/Get', new Uint8Array(3000)));
     assert.deepEqual(
-      resets(fixture).map(([id]) => id),
+      resets(harness).map(([id]) => id),
       [17, 19, 21, 23, 25, 27, 29],
     );
-    assert.ok(!fixture.harness.stream.closed);
+    assert.ok(!harness.stream.closed);
   });
 
   test('do not stop the deadline of a waiting request', () => {
-    const fixture = start();
-    sendRequests(fixture, 5);
+    const { harness, served } = start();
+    sendRequests(harness, 5);
     const headers = grpcHeaders('/t.T/Get', [['grpc-timeout', '50m']]);
-    fixture.harness.feed(frame(FrameType.headers, FrameFlag.endHeaders, 11, headers));
-    fixture.harness.feed(frame(FrameType.data, FrameFlag.endStream, 11, message(new Uint8Array([9]))));
-    fixture.harness.frames();
-    fixture.harness.clock.advance(1000);
-    assert.equal(fixture.harness.headers()[0]?.['grpc-status'], '4');
-    for (let id = 1; id < 11; id += 2) fixture.harness.feed(windowFor(id, 100_000));
-    fixture.harness.clock.settle();
-    assert.equal(fixture.served.length, 5);
+    harness.feed(frame(FrameType.headers, FrameFlag.endHeaders, 11, headers));
+    harness.feed(frame(FrameType.data, FrameFlag.endStream, 11, message(new Uint8Array([9]))));
+    harness.frames();
+    harness.clock.advance(1000);
+    assert.equal(harness.headers()[0]?.['grpc-status'], '4');
+    for (let id = 1; id < 11; id += 2) harness.feed(windowFor(id, 100_000));
+    harness.clock.settle();
+    assert.equal(served.length, 5);
   });
 
   test('end the connection if the client never reads', () => {
-    const fixture = start();
-    sendRequests(fixture, 20);
-    fixture.harness.clock.advance(62_000);
-    const goaway = fixture.harness.goaway();
+    const { harness, served } = start();
+    sendRequests(harness, 20);
+    harness.clock.advance(62_000);
+    const goaway = harness.goaway();
     assert.deepEqual([goaway?.code, goaway?.debug], [Http2Code.enhanceYourCalm, 'responses are not read']);
-    assert.ok(fixture.harness.stream.closed);
-    assert.equal(fixture.served.length, 5);
+    assert.ok(harness.stream.closed);
+    assert.equal(served.length, 5);
   });
 });
 
 describe('responses that handlers are creating', () => {
   test('count for all other calls, but not for the call that creates them', () => {
-    const fixture = start();
-    sendRequests(fixture, 3, '/t.T/Hold');
-    const [first, second, third] = fixture.pending as [UnaryCall, UnaryCall, UnaryCall];
+    const { harness } = start();
+    sendRequests(harness, 3, '/t.T/Hold');
+    const [first, second, third] = harness.pending as [UnaryCall, UnaryCall, UnaryCall];
     const log: string[] = [];
     first.budget?.reserve(4000);
     second.budget?.reserve(2000);
@@ -159,57 +148,46 @@ describe('responses that handlers are creating', () => {
     second.budget?.reserve(6000);
     first.budget?.whenAvailable(() => log.push('first again'));
     second.budget?.whenAvailable(() => log.push('second again'));
-    fixture.harness.clock.settle();
+    harness.clock.settle();
     assert.deepEqual(log, ['first', 'second', 'second again']);
     second.replyChunks([new Uint8Array(6000)]);
-    fixture.harness.clock.settle();
+    harness.clock.settle();
     assert.equal(log.length, 3, 'bytes count while they are created and while they wait to be sent');
-    fixture.harness.feed(windowFor(3, 100_000));
-    fixture.harness.clock.settle();
+    harness.feed(windowFor(3, 100_000));
+    harness.clock.settle();
     assert.deepEqual(log.slice(3), ['first again', 'third'], 'a call with a partial response comes first');
   });
 
   test('do not count after the call has failed, and the callback of a cancelled call runs', () => {
-    const fixture = start();
-    sendRequests(fixture, 3, '/t.T/Hold');
-    const [first, second, third] = fixture.pending as [UnaryCall, UnaryCall, UnaryCall];
+    const { harness } = start();
+    sendRequests(harness, 3, '/t.T/Hold');
+    const [first, second, third] = harness.pending as [UnaryCall, UnaryCall, UnaryCall];
     const log: string[] = [];
     first.budget?.reserve(9000);
     second.budget?.whenAvailable(() => log.push(`second, cancelled: ${second.cancelled}`));
     third.budget?.whenAvailable(() => log.push(`third, cancelled: ${third.cancelled}`));
-    fixture.harness.feed(frame(FrameType.rstStream, 0, 3, word(8)));
-    fixture.harness.clock.settle();
+    harness.feed(frame(FrameType.rstStream, 0, 3, word(8)));
+    harness.clock.settle();
     assert.deepEqual(log, ['second, cancelled: true']);
     first.fail(GrpcStatus.unknown, 'no');
-    fixture.harness.clock.settle();
+    harness.clock.settle();
     assert.deepEqual(log.slice(1), ['third, cancelled: false']);
   });
 
   test('let waiting calls continue when the connection is lost', () => {
-    const fixture = start();
-    sendRequests(fixture, 3, '/t.T/Hold');
+    const { harness } = start();
+    sendRequests(harness, 3, '/t.T/Hold');
     const log: boolean[] = [];
-    fixture.pending[0]?.budget?.reserve(9000);
-    for (const call of fixture.pending) call.budget?.whenAvailable(() => log.push(call.cancelled));
-    fixture.harness.stream.close();
-    fixture.harness.clock.settle();
+    harness.pending[0]?.budget?.reserve(9000);
+    for (const call of harness.pending) call.budget?.whenAvailable(() => log.push(call.cancelled));
+    harness.stream.close();
+    harness.clock.settle();
     assert.deepEqual(log, [false, true, true]);
   });
 });
 
 describe('unread streams', () => {
   const streamBytesMax = 10_000;
-
-  function watch(settings: GrpcServerSettings, window: number, count: number): [ServerHarness, StreamCall[]] {
-    const harness = new ServerHarness(settings);
-    const calls: StreamCall[] = [];
-    harness.server.registerStream('/t.T/Watch', (call) => calls.push(call));
-    harness.connect(true, [initialWindow, window]);
-    for (let i = 0; i < count; i++) {
-      harness.feed(frame(FrameType.headers, FrameFlag.endHeaders, 2 * i + 1, grpcHeaders('/t.T/Watch')));
-    }
-    return [harness, calls];
-  }
 
   /** Writes to all streams in turn until none has capacity. Returns the number of bytes that are queued then. */
   function fill(calls: readonly StreamCall[]): number {
@@ -229,7 +207,7 @@ describe('unread streams', () => {
     ['of all connections', { allStreamBytesMax: streamBytesMax }],
   ] as const) {
     test(`${name} queue at most the limit and one message each`, () => {
-      const [harness, calls] = watch({ ...settings, streamHighWaterBytes: 5000 }, 0, 100);
+      const [harness, calls] = startWatches(100, { ...settings, streamHighWaterBytes: 5000 }, [initialWindow, 0]);
       assert.equal(fill(calls), 10_050, 'without a window, only the first ten streams get a message');
       const drained: StreamCall[] = [];
       for (const call of calls) call.onDrain(() => drained.push(call));
@@ -246,7 +224,7 @@ describe('unread streams', () => {
   }
 
   test('do not stop a stream whose client reads', () => {
-    const [harness, calls] = watch({ limits: { streamBytesMax } }, 0, 20);
+    const [harness, calls] = startWatches(20, { limits: { streamBytesMax } }, [initialWindow, 0]);
     fill(calls.slice(0, 10));
     const reader = calls[10] as StreamCall;
     let receivedBytes = 0;
@@ -261,7 +239,7 @@ describe('unread streams', () => {
   });
 
   test('release their bytes when they end', () => {
-    const [harness, calls] = watch({ limits: { streamBytesMax } }, 0, 20);
+    const [harness, calls] = startWatches(20, { limits: { streamBytesMax } }, [initialWindow, 0]);
     fill(calls);
     for (let i = 0; i < 19; i++) harness.feed(frame(FrameType.rstStream, 0, 2 * i + 1, word(8)));
     const last = calls[19] as StreamCall;
@@ -272,20 +250,15 @@ describe('unread streams', () => {
 
 describe('requests that are not gRPC', () => {
   const page = 3000;
-  const block = headerBlock([
-    [':method', 'GET'],
-    [':scheme', 'http'],
-    [':path', '/metrics'],
-  ]);
+  const block = httpHeaders('GET', '/metrics');
 
   test('are refused if too much is queued for other ones', () => {
     const harness = new ServerHarness({ limits: { streamBytesMax: 10_000 } });
     harness.connect(true, [initialWindow, 0], (_request, response) => response.send(200, [], new Uint8Array(page)));
     const open = (id: number) => harness.feed(frame(FrameType.headers, endOfBlockAndStream, id, block));
     for (let id = 1; id <= 13; id += 2) open(id);
-    const refused = harness.frames().filter((one) => one.type === FrameType.rstStream);
     assert.deepEqual(
-      refused.map((one) => [one.streamId, one.payload[3]]),
+      resets(harness),
       [9, 11, 13].map((id) => [id, Http2Code.refusedStream]),
     );
     harness.feed(windowFor(1, page));
@@ -294,9 +267,9 @@ describe('requests that are not gRPC', () => {
   });
 
   test('limit the local calls that are made for them', async () => {
-    const fixture = start();
+    const { harness } = start();
     const budget = { callbacks: [] as (() => void)[], reservedBytes: 0 };
-    const called = fixture.harness.server.local.unary('/t.T/Hold', new Uint8Array(1), {
+    const called = harness.server.local.unary('/t.T/Hold', new Uint8Array(1), {
       budget: {
         whenAvailable: (callback) => budget.callbacks.push(callback),
         reserve: (bytes) => {
@@ -304,8 +277,8 @@ describe('requests that are not gRPC', () => {
         },
       },
     });
-    fixture.harness.clock.settle();
-    const [call] = fixture.pending as [UnaryCall];
+    harness.clock.settle();
+    const [call] = harness.pending as [UnaryCall];
     call.budget?.reserve(700);
     call.budget?.whenAvailable(() => call.reply(new Uint8Array(700), 0, 700));
     assert.deepEqual([budget.reservedBytes, budget.callbacks.length], [700, 1]);
@@ -314,18 +287,18 @@ describe('requests that are not gRPC', () => {
   });
 
   test('a local call copies a large response over several turns', async () => {
-    const fixture = start();
-    const called = fixture.harness.server.local.unary('/t.T/Hold', new Uint8Array(1));
-    fixture.harness.clock.settle();
+    const { harness } = start();
+    const called = harness.server.local.unary('/t.T/Hold', new Uint8Array(1));
+    harness.clock.settle();
     const chunks = Array.from({ length: 40 }, (_, i) => new Uint8Array(100_000).fill(i));
     let isOver = false;
     void called.then(() => {
       isOver = true;
     });
-    fixture.pending[0]?.replyChunks(chunks);
+    harness.pending[0]?.replyChunks(chunks);
     await Promise.resolve();
     assert.ok(!isOver);
-    fixture.harness.clock.settle();
+    harness.clock.settle();
     assert.deepEqual(await called, concatBytes(chunks));
   });
 });

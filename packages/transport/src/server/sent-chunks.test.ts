@@ -10,13 +10,10 @@ const initialWindowBytes = 65_535;
 
 /** A server with a pending call, and the response that the test sends: larger than the client's window. */
 function start() {
-  const harness = new ServerHarness();
-  const calls: UnaryCall[] = [];
-  harness.server.registerUnary('/t.T/Hold', (call) => void calls.push(call));
-  harness.connect();
+  const harness = ServerHarness.start();
   harness.feed(unaryRequest(1, '/t.T/Hold'));
   const chunks = [1, 2, 3].map((value) => new Uint8Array(30_000).fill(value));
-  return { harness, call: calls[0] as UnaryCall, chunks };
+  return { harness, call: harness.pending[0] as UnaryCall, chunks };
 }
 
 function openWindows(harness: ServerHarness): void {
@@ -24,12 +21,7 @@ function openWindows(harness: ServerHarness): void {
 }
 
 function dataOf(harness: ServerHarness): Uint8Array {
-  return concatBytes(
-    harness
-      .frames()
-      .filter(({ type }) => type === FrameType.data)
-      .map(({ payload }) => payload),
-  );
+  return concatBytes(harness.framesOf(FrameType.data).map(({ payload }) => payload));
 }
 
 test('the memory of a response can be used again when the system has taken over all of it', () => {

@@ -8,22 +8,18 @@ import {
   frame,
   grpcHeaders,
   headerBlock,
+  httpHeaders,
   message,
   noPayload,
+  openCall,
   type RawFrame,
   unaryRequest,
   word,
 } from '../testing/raw-frames.ts';
-import { ServerHarness } from '../testing/server-harness.ts';
+import { ServerHarness, startWatches } from '../testing/server-harness.ts';
 import type { StreamCall, UnaryCall } from './calls.ts';
 import type { HttpRequest, HttpResponse } from './http-fallback.ts';
 import type { GrpcServerSettings, UnaryStats } from './server-options.ts';
-
-function start(settings: GrpcServerSettings = {}, peerSettings: readonly number[] = []): ServerHarness {
-  const harness = new ServerHarness(settings);
-  harness.server.registerUnary('/t.T/Echo', (call, bytes) => call.reply(bytes, 0, bytes.length));
-  return harness.connect(true, peerSettings);
-}
 
 function openHeaders(streamId: number, block: Uint8Array, ended = false): Uint8Array {
   return frame(FrameType.headers, FrameFlag.endHeaders | (ended ? FrameFlag.endStream : 0), streamId, block);
@@ -33,21 +29,20 @@ function ofType(frames: readonly RawFrame[], type: number): RawFrame[] {
   return frames.filter((one) => one.type === type);
 }
 
+const payloadOf = (one: RawFrame | undefined) => Buffer.from(one?.payload ?? []);
+
 describe('the server', () => {
   test('first sends SETTINGS and extends the connection window', () => {
     const harness = new ServerHarness({ limits: { streamsMax: 7 } });
     harness.connect(false);
     const [settings, window] = harness.frames();
     assert.equal(settings?.type, FrameType.settings);
-    assert.equal(
-      Buffer.from(settings?.payload ?? []).toString('hex'),
-      '000300000007' + '000400080000' + '000601000000',
-    );
-    assert.deepEqual([window?.type, Buffer.from(window?.payload ?? []).readUInt32BE()], [8, 1_048_576 - 65_535]);
+    assert.equal(payloadOf(settings).toString('hex'), '000300000007' + '000400080000' + '000601000000');
+    assert.deepEqual([window?.type, payloadOf(window).readUInt32BE()], [8, 1_048_576 - 65_535]);
   });
 
   test('sends a unary response as three frames in one write, with constant header blocks from the second response on', () => {
-    const harness = start();
+    const harness = ServerHarness.start();
     const blocks: string[] = [];
     for (const id of [1, 3, 5]) {
       harness.feed(unaryRequest(id, '/t.T/Echo', new Uint8Array([7, 8])));
@@ -62,17 +57,15 @@ describe('the server', () => {
           [1, 5, id],
         ],
       );
-      assert.equal(Buffer.from(frames[1]?.payload ?? []).toString('hex'), '00000000020708');
-      blocks.push(
-        `${Buffer.from(frames[0]?.payload ?? []).toString('hex')} ${Buffer.from(frames[2]?.payload ?? []).toString('hex')}`,
-      );
+      assert.equal(payloadOf(frames[1]).toString('hex'), '00000000020708');
+      blocks.push(`${payloadOf(frames[0]).toString('hex')} ${payloadOf(frames[2]).toString('hex')}`);
     }
     assert.deepEqual(blocks.slice(1), ['88bf be', '88bf be']);
   });
 
   test('sends header blocks that decode with the default table and without a table', () => {
     for (const settings of [[], [1, 0], [1, 100]]) {
-      const harness = start({}, settings);
+      const harness = ServerHarness.start({}, settings);
       for (const id of [1, 3, 5]) {
         harness.feed(unaryRequest(id, '/t.T/Echo'));
         assert.deepEqual(harness.headers(), [
@@ -84,26 +77,23 @@ describe('the server', () => {
   });
 
   test('stops using the HPACK table when the client disables it', () => {
-    const harness = start();
+    const harness = ServerHarness.start();
     harness.feed(unaryRequest(1, '/t.T/Echo'));
     harness.headers();
     harness.feed(frame(FrameType.settings, 0, 0, concatBytes([new Uint8Array([0, 1]), word(0)])));
     harness.feed(unaryRequest(3, '/t.T/Echo'));
-    const frames = ofType(harness.frames(), FrameType.headers);
+    const frames = harness.framesOf(FrameType.headers);
     assert.equal(frames[0]?.payload[0], 0x20, 'announces size 0');
     harness.feed(unaryRequest(5, '/t.T/Echo'));
     assert.equal(harness.headers().length, 2);
   });
 
   test('sends all responses of a turn in one write', () => {
-    const calls: UnaryCall[] = [];
-    const harness = new ServerHarness();
-    harness.server.registerUnary('/t.T/Hold', (call) => calls.push(call));
-    harness.connect();
+    const harness = ServerHarness.start();
     for (let id = 1; id < 200; id += 2) harness.feed(unaryRequest(id, '/t.T/Hold'));
     harness.clock.settle();
     const writes = harness.stream.writes;
-    for (const call of calls) call.reply(noPayload, 0, 0);
+    for (const call of harness.pending) call.reply(noPayload, 0, 0);
     assert.equal(harness.stream.writes, writes);
     assert.equal(harness.frames().length, 300);
     assert.equal(harness.stream.writes, writes + 1);
@@ -111,11 +101,9 @@ describe('the server', () => {
   });
 
   test('reports a slow call and its duration when its response is sent', () => {
-    const calls: UnaryCall[] = [];
     const reported: UnaryStats[] = [];
-    const harness = new ServerHarness({ slowUnary: { ms: 100, answered: (stats) => reported.push(stats) } });
-    harness.server.registerUnary('/t.T/Hold', (call) => void calls.push(call));
-    harness.connect();
+    const harness = ServerHarness.start({ slowUnary: { ms: 100, answered: (stats) => reported.push(stats) } });
+    const calls = harness.pending;
     const requests = [1, 3, 5].map((id) => unaryRequest(id, '/t.T/Hold'));
     harness.feed(concatBytes(requests));
     harness.clock.advance(100);
@@ -192,7 +180,7 @@ describe('the server rejects', () => {
         ['content-type', 'application/grpc'],
         ...changes,
       ]);
-      const harness = start();
+      const harness = ServerHarness.start();
       harness.feed(openHeaders(1, headerBlock([...fields])));
       const [response] = harness.headers();
       for (const [key, value] of Object.entries(expected)) assert.equal(response?.[key], value, key);
@@ -207,28 +195,25 @@ describe('the server rejects', () => {
       [['a'], undefined],
       [['a', 'a'], '13'],
     ] as const) {
-      const harness = start();
-      const fields = [
-        [':method', 'POST'],
-        [':scheme', 'http'],
-        [':path', '/t.T/Echo'],
-        ['content-type', 'application/grpc'],
-      ] as const;
-      harness.feed(openHeaders(1, headerBlock([...fields, ...hosts.map((host) => ['host', host] as const)])));
+      const harness = ServerHarness.start();
+      const hostFields = hosts.map((host) => ['host', host] as const);
+      harness.feed(
+        openHeaders(1, httpHeaders('POST', '/t.T/Echo', [['content-type', 'application/grpc'], ...hostFields])),
+      );
       assert.equal(harness.headers()[0]?.['grpc-status'], status);
       assert.ok(!harness.stream.closed);
     }
   });
 
   test('a compressed message without an encoding', () => {
-    const harness = start();
-    harness.feed(openHeaders(1, grpcHeaders('/t.T/Echo')));
+    const harness = ServerHarness.start();
+    harness.feed(openCall(1, '/t.T/Echo'));
     harness.feed(frame(FrameType.data, FrameFlag.endStream, 1, message(new Uint8Array(4), 1)));
     assert.equal(harness.headers()[0]?.['grpc-message'], 'grpc: compressed flag set with identity or empty encoding');
   });
 
   test('a unary request without a message', () => {
-    const harness = start();
+    const harness = ServerHarness.start();
     harness.feed(openHeaders(1, grpcHeaders('/t.T/Echo'), true));
     assert.equal(harness.headers()[0]?.['grpc-status'], '13');
   });
@@ -262,7 +247,7 @@ describe('deadlines', () => {
     harness.connect(true, [4, 10]);
     harness.feed(openHeaders(1, grpcHeaders('/t.T/Watch', [['grpc-timeout', '1S']])));
     harness.clock.advance(1001);
-    const reset = ofType(harness.frames(), FrameType.rstStream)[0];
+    const reset = harness.framesOf(FrameType.rstStream)[0];
     assert.equal(reset?.payload[3], Http2Code.cancel);
   });
 });
@@ -277,26 +262,20 @@ describe('streams', () => {
       [badPrefix, false],
       [cutShort, true],
     ] as const) {
-      const harness = start({ limits: { messageBytesMax: 10 } });
+      const harness = ServerHarness.start({ limits: { messageBytesMax: 10 } });
       let notified = 0;
       harness.server.registerStream('/t.T/Talk', (call) => {
         call.onMessage(() => {});
-        call.onCancel(() => {
-          notified++;
-        });
+        call.onCancel(() => notified++);
       });
-      harness.feed(openHeaders(1, grpcHeaders('/t.T/Talk')));
+      harness.feed(openCall(1, '/t.T/Talk'));
       harness.feed(frame(FrameType.data, ends ? FrameFlag.endStream : 0, 1, bytes));
       assert.equal(notified, 1);
     }
   });
 
   function watch(settings: GrpcServerSettings = {}, peerSettings: readonly number[] = []): [ServerHarness, StreamCall] {
-    const harness = new ServerHarness(settings);
-    const calls: StreamCall[] = [];
-    harness.server.registerStream('/t.T/Watch', (call) => calls.push(call));
-    harness.connect(true, peerSettings);
-    harness.feed(openHeaders(1, grpcHeaders('/t.T/Watch')));
+    const [harness, calls] = startWatches(1, settings, peerSettings);
     return [harness, calls[0] as StreamCall];
   }
 
@@ -324,16 +303,12 @@ describe('streams', () => {
   });
 
   test('streams share the connection window in turns', () => {
-    const harness = new ServerHarness();
-    const calls: StreamCall[] = [];
-    harness.server.registerStream('/t.T/Watch', (call) => calls.push(call));
-    harness.connect(true, [4, 10_000_000]);
-    for (const id of [1, 3, 5]) harness.feed(openHeaders(id, grpcHeaders('/t.T/Watch')));
+    const [harness, calls] = startWatches(3, {}, [4, 10_000_000]);
     for (const call of calls) call.writeChunks([new Uint8Array(300_000)]);
     harness.frames();
     harness.feed(frame(FrameType.windowUpdate, 0, 0, word(200_000)));
     const sent = new Map<number, number>();
-    for (const one of ofType(harness.frames(), FrameType.data)) {
+    for (const one of harness.framesOf(FrameType.data)) {
       sent.set(one.streamId, (sent.get(one.streamId) ?? 0) + one.payload.length);
     }
     assert.equal(
@@ -358,7 +333,7 @@ describe('streams', () => {
     for (const value of [1, 2, 3]) harness.feed(frame(FrameType.data, 0, 1, body(value)));
     harness.feed(frame(FrameType.data, FrameFlag.endStream, 1, body(4)));
     assert.deepEqual([seen, ended], [[1], false]);
-    assert.equal(ofType(harness.frames(), FrameType.windowUpdate).length, 0);
+    assert.equal(harness.framesOf(FrameType.windowUpdate).length, 0);
     call.resume();
     harness.clock.settle();
     assert.deepEqual([seen, ended], [[1, 2, 3, 4], true]);
@@ -390,13 +365,12 @@ describe('streams', () => {
     for (let i = 0; i < 4; i++) harness.feed(frame(FrameType.data, 0, 1, message(new Uint8Array(15_000))));
     harness.frames();
     call.resume();
-    const update = ofType(harness.frames(), FrameType.windowUpdate)[0];
-    assert.deepEqual([update?.streamId, Buffer.from(update?.payload ?? []).readUInt32BE()], [1, 60_020]);
+    const update = harness.framesOf(FrameType.windowUpdate)[0];
+    assert.deepEqual([update?.streamId, payloadOf(update).readUInt32BE()], [1, 60_020]);
   });
 
   test('a long-lived stream survives thousands of short ones', () => {
     const [harness, call] = watch();
-    harness.server.registerUnary('/t.T/Echo', (one, bytes) => one.reply(bytes, 0, bytes.length));
     for (let id = 3; id < 9000; id += 2) harness.feed(unaryRequest(id, '/t.T/Echo'));
     harness.frames();
     let seen = 0;
@@ -404,35 +378,30 @@ describe('streams', () => {
     harness.feed(frame(FrameType.data, 0, 1, message(noPayload)));
     assert.equal(seen, 1);
     call.end();
-    assert.equal(ofType(harness.frames(), FrameType.headers).length, 2);
+    assert.equal(harness.framesOf(FrameType.headers).length, 2);
   });
 });
 
 describe('draining', () => {
   test('the server sends two GOAWAYs around a ping, and closes the connection after the last call', () => {
-    const harness = new ServerHarness();
-    const calls: UnaryCall[] = [];
-    harness.server.registerUnary('/t.T/Hold', (call) => calls.push(call));
-    harness.connect();
+    const harness = ServerHarness.start();
     harness.feed(unaryRequest(1, '/t.T/Hold'));
     void harness.server.drain(60_000);
     const [first, ping] = harness.frames();
-    assert.deepEqual([first?.type, Buffer.from(first?.payload ?? []).readUInt32BE()], [FrameType.goaway, 0x7fff_ffff]);
+    assert.deepEqual([first?.type, payloadOf(first).readUInt32BE()], [FrameType.goaway, 0x7fff_ffff]);
     harness.feed(unaryRequest(3, '/t.T/Hold'));
-    assert.equal(calls.length, 2, 'the server still serves a request that crosses the first GOAWAY');
+    assert.equal(harness.pending.length, 2, 'the server still serves a request that crosses the first GOAWAY');
     harness.feed(frame(FrameType.ping, FrameFlag.ack, 0, ping?.payload));
     assert.equal(harness.goaway()?.lastStreamId, 3);
     harness.feed(unaryRequest(5, '/t.T/Hold'));
-    assert.equal(calls.length, 2);
-    for (const call of calls) call.reply(noPayload, 0, 0);
-    assert.equal(ofType(harness.frames(), FrameType.headers).length, 4);
+    assert.equal(harness.pending.length, 2);
+    for (const call of harness.pending) call.reply(noPayload, 0, 0);
+    assert.equal(harness.framesOf(FrameType.headers).length, 4);
     assert.ok(harness.stream.ended);
   });
 
   test('calls that do not end are cancelled after the timeout', async () => {
-    const harness = new ServerHarness();
-    harness.server.registerUnary('/t.T/Hold', () => {});
-    harness.connect();
+    const harness = ServerHarness.start();
     harness.feed(unaryRequest(1, '/t.T/Hold'));
     const drained = harness.server.drain(5000);
     harness.clock.advance(5001);
@@ -453,17 +422,11 @@ test('the fallback serves requests that are not gRPC', () => {
       response.send(207, [['content-type', 'text/plain']], Buffer.from(text));
     });
   });
-  const fields = (method: string) =>
-    headerBlock([
-      [':method', method],
-      [':scheme', 'http'],
-      [':path', '/health?x=1'],
-      ['x-a', 'b'],
-    ]);
+  const fields = (method: string) => httpHeaders(method, '/health?x=1', [['x-a', 'b']]);
   harness.feed(openHeaders(1, fields('POST')));
   harness.feed(frame(FrameType.data, FrameFlag.endStream, 1, new Uint8Array(9)));
   let frames = harness.frames();
-  assert.equal(Buffer.from(frames[1]?.payload ?? []).toString(), 'POST /health?x=1 b 9');
+  assert.equal(payloadOf(frames[1]).toString(), 'POST /health?x=1 b 9');
   harness.feed(openHeaders(3, fields('HEAD'), true));
   frames = harness.frames();
   assert.deepEqual([frames.length, (frames[0]?.flags ?? 0) & 1], [1, 1]);
@@ -515,11 +478,7 @@ test('the fallback can send a response in parts', () => {
     response.begin(200, []);
     writers.push(response);
   });
-  const block = headerBlock([
-    [':method', 'GET'],
-    [':scheme', 'http'],
-    [':path', '/v3/watch'],
-  ]);
+  const block = httpHeaders('GET', '/v3/watch');
   harness.feed(openHeaders(1, block, true));
   assert.deepEqual(harness.headers(), [{ ':status': '200' }]);
   let drained = 0;
@@ -529,7 +488,7 @@ test('the fallback can send a response in parts', () => {
   harness.feed(frame(FrameType.windowUpdate, 0, 1, word(100)));
   assert.equal(drained, 1);
   writers[0]?.end();
-  const data = ofType(harness.frames(), FrameType.data);
+  const data = harness.framesOf(FrameType.data);
   assert.equal(concatBytes(data.map((one) => one.payload)).length, 55);
   assert.equal(data.at(-1)?.flags, FrameFlag.endStream);
   harness.feed(openHeaders(3, block, true));
@@ -548,11 +507,7 @@ test('the body of an HTTP request arrives in parts, and waits while its reader i
     request.onData((chunk) => seen.push(Buffer.from(chunk).toString()));
     request.onEnd(() => seen.push('end'));
   });
-  const block = headerBlock([
-    [':method', 'POST'],
-    [':scheme', 'http'],
-    [':path', '/v3/watch'],
-  ]);
+  const block = httpHeaders('POST', '/v3/watch');
   const data = (text: string, flags = 0) => frame(FrameType.data, flags, 1, Buffer.from(text));
   harness.feed(openHeaders(1, block));
   harness.feed(data('a'));
@@ -571,7 +526,7 @@ test('the output does not depend on how the input is split into chunks', () => {
   const input = concatBytes([
     clientPreface(),
     unaryRequest(1, '/t.T/Echo', new Uint8Array(3)),
-    openHeaders(3, grpcHeaders('/t.T/Echo')),
+    openCall(3, '/t.T/Echo'),
     frame(FrameType.data, 0, 3, message(new Uint8Array(20_000)).subarray(0, 10_000)),
     frame(FrameType.ping, 0, 0, new Uint8Array(8)),
     frame(FrameType.data, 0, 3, message(new Uint8Array(20_000)).subarray(10_000)),

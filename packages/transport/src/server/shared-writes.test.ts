@@ -1,30 +1,14 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { concatBytes, nextBelow, type Random, SeededRandom } from '@quorate/base';
-import { FrameFlag, FrameType } from '../http2/constants.ts';
-import { frame, grpcHeaders, message, word } from '../testing/raw-frames.ts';
-import { ServerHarness } from '../testing/server-harness.ts';
+import { FrameType } from '../http2/constants.ts';
+import { frame, message, word } from '../testing/raw-frames.ts';
+import { type ServerHarness, startWatches } from '../testing/server-harness.ts';
 import type { StreamCall } from './calls.ts';
-import type { GrpcServerSettings } from './server-options.ts';
 
 /** The settings with which the client sets the initial window of its streams and the largest frame that it accepts. */
 const initialWindow = 4;
 const frameBytesMax = 5;
-
-function open(
-  streams: number,
-  settings: GrpcServerSettings = {},
-  peerSettings: readonly number[] = [],
-): [ServerHarness, StreamCall[]] {
-  const harness = new ServerHarness(settings);
-  const calls: StreamCall[] = [];
-  harness.server.registerStream('/t.T/Watch', (call) => calls.push(call));
-  harness.connect(true, peerSettings);
-  for (let i = 0; i < streams; i++) {
-    harness.feed(frame(FrameType.headers, FrameFlag.endHeaders, 1 + 2 * i, grpcHeaders('/t.T/Watch')));
-  }
-  return [harness, calls];
-}
 
 /** Returns the payloads of the DATA frames that the server has sent on a stream since the last call. */
 function dataOf(harness: ServerHarness, streamId: number): Uint8Array[] {
@@ -47,7 +31,7 @@ test('writeShared sends a message in two parts as one frame', () => {
     [0, 5000],
     [4000, 12_379],
   ] as const) {
-    const [harness, calls] = open(1);
+    const [harness, calls] = startWatches(1);
     const [head, body] = [bytesOf(headBytes, 1), bytesOf(bodyBytes, 2)];
     assert.equal(calls[0]?.writeShared(head, body), true);
     assert.deepEqual(dataOf(harness, 1), [message(concatBytes([head, body]))], `${headBytes} and ${bodyBytes}`);
@@ -58,14 +42,14 @@ test('writeShared sends a message in two parts as one frame', () => {
 test('many calls can share the parts: small ones are copied at once, and a large body is not copied', () => {
   const [small, large] = [bytesOf(2048, 1), bytesOf(2049, 2)];
   for (const body of [small, large]) {
-    const [harness, calls] = open(3);
+    const [harness, calls] = startWatches(3);
     const head = bytesOf(20, 3);
     const before = message(concatBytes([head, body]));
     for (const call of calls) call.writeShared(head, body);
     head.fill(0);
     body[7] = 0;
     if (body === large) before[5 + 20 + 7] = 0;
-    const frames = harness.frames().filter((one) => one.type === FrameType.data);
+    const frames = harness.framesOf(FrameType.data);
     assert.deepEqual(
       frames.map((one) => [one.streamId, one.payload]),
       [1, 3, 5].map((id) => [id, before]),
@@ -74,7 +58,7 @@ test('many calls can share the parts: small ones are copied at once, and a large
 });
 
 test('a message that waits for the window has a copy of the head and shares the body', () => {
-  const [harness, calls] = open(1, {}, [initialWindow, 10]);
+  const [harness, calls] = startWatches(1, {}, [initialWindow, 10]);
   const [head, body] = [bytesOf(20, 1), bytesOf(30, 2)];
   const whole = message(concatBytes([head, body]));
   calls[0]?.writeShared(head, body);
@@ -91,7 +75,7 @@ test('flow control may split prefix, head and body at any position', () => {
   const whole = message(concatBytes([head, body]));
   for (let first = 0; first <= whole.length; first++) {
     for (let second = first; second <= whole.length; second++) {
-      const [harness, calls] = open(1, {}, [initialWindow, first]);
+      const [harness, calls] = startWatches(1, {}, [initialWindow, first]);
       calls[0]?.writeShared(head, body);
       const sent = dataOf(harness, 1);
       if (second > first) harness.feed(frame(FrameType.windowUpdate, 0, 1, word(second - first)));
@@ -110,7 +94,7 @@ test('flow control may split prefix, head and body at any position', () => {
 });
 
 test('a body above the frame size is sent in frames of the maximum size', () => {
-  const [harness, calls] = open(1);
+  const [harness, calls] = startWatches(1);
   const [head, body] = [bytesOf(20, 1), bytesOf(40_000, 2)];
   calls[0]?.writeShared(head, body);
   const sent = dataOf(harness, 1);
@@ -122,7 +106,7 @@ test('a body above the frame size is sent in frames of the maximum size', () => 
 });
 
 test('writeShared returns false above the high-water mark, and onDrain follows once', () => {
-  const [harness, calls] = open(1, { streamHighWaterBytes: 1000 }, [initialWindow, 100]);
+  const [harness, calls] = startWatches(1, { streamHighWaterBytes: 1000 }, [initialWindow, 100]);
   const call = calls[0] as StreamCall;
   let drained = 0;
   call.onDrain(() => drained++);
@@ -140,7 +124,7 @@ test('writeShared returns false above the high-water mark, and onDrain follows o
 });
 
 test('a client that does not read stops the writer, and receives everything in the end', () => {
-  const [harness, calls] = open(1, { streamHighWaterBytes: 50_000 }, [initialWindow, 10_000_000]);
+  const [harness, calls] = startWatches(1, { streamHighWaterBytes: 50_000 }, [initialWindow, 10_000_000]);
   harness.feed(frame(FrameType.windowUpdate, 0, 0, word(100_000_000)));
   harness.frames();
   harness.stream.drains = false;
@@ -185,7 +169,7 @@ test('random writes arrive complete and in order, within the window and the fram
   const random = new SeededRandom(seed);
   for (let round = 0; round < 60; round++) {
     let window = nextBelow(random, 6000);
-    const [harness, calls] = open(1, {}, [initialWindow, window, frameBytesMax, 16_384]);
+    const [harness, calls] = startWatches(1, {}, [initialWindow, window, frameBytesMax, 16_384]);
     harness.feed(frame(FrameType.windowUpdate, 0, 0, word(10_000_000)));
     const [expected, sent]: [Uint8Array[], Uint8Array[]] = [[], []];
     for (let step = 0; step < 40; step++) {

@@ -10,6 +10,8 @@ export interface RawFrame {
   readonly payload: Uint8Array;
 }
 
+type Fields = readonly (readonly [name: string, value: string])[];
+
 export const noPayload: Uint8Array = new Uint8Array(0);
 
 /** Returns the bytes of any frame, valid or not. */
@@ -27,7 +29,7 @@ export function word(value: number): Uint8Array {
 }
 
 /** Encodes a header block that contains only literals. */
-export function headerBlock(fields: readonly (readonly [string, string])[]): Uint8Array {
+export function headerBlock(fields: Fields): Uint8Array {
   const bytes = new Uint8Array(fields.reduce((size, [name, value]) => size + name.length + value.length + 16, 0));
   let position = 0;
   for (const [name, value] of fields) position = writeLiteralField(name, value, bytes, position);
@@ -46,11 +48,12 @@ export function headerFrames(flags: number, streamId: number, block: Uint8Array)
   return concatBytes(frames);
 }
 
-export function grpcHeaders(path: string, more: readonly (readonly [string, string])[] = []): Uint8Array {
-  return headerBlock([
-    [':method', 'POST'],
-    [':scheme', 'http'],
-    [':path', path],
+export function httpHeaders(method: string, path: string, more: Fields = []): Uint8Array {
+  return headerBlock([[':method', method], [':scheme', 'http'], [':path', path], ...more]);
+}
+
+export function grpcHeaders(path: string, more: Fields = []): Uint8Array {
+  return httpHeaders('POST', path, [
     [':authority', 'test'],
     ['content-type', 'application/grpc'],
     ['te', 'trailers'],
@@ -77,12 +80,14 @@ export function message(bytes: Uint8Array, compressed = 0): Uint8Array {
   return whole;
 }
 
+/** Returns the HEADERS frame that begins a call. */
+export function openCall(streamId: number, path: string): Uint8Array {
+  return frame(FrameType.headers, FrameFlag.endHeaders, streamId, grpcHeaders(path));
+}
+
 /** Returns a whole unary request. */
 export function unaryRequest(streamId: number, path: string, bytes: Uint8Array = noPayload): Uint8Array {
-  return concatBytes([
-    frame(FrameType.headers, FrameFlag.endHeaders, streamId, grpcHeaders(path)),
-    frame(FrameType.data, FrameFlag.endStream, streamId, message(bytes)),
-  ]);
+  return concatBytes([openCall(streamId, path), frame(FrameType.data, FrameFlag.endStream, streamId, message(bytes))]);
 }
 
 /** Splits bytes into frames. The last frame must be complete. */

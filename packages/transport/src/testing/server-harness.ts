@@ -1,24 +1,37 @@
-import { assert, type Metrics, noMetrics, silentLogger } from '@quorate/base';
+import { assert, latin1FromBytes, type Metrics, noMetrics, readUint32BE, silentLogger } from '@quorate/base';
 import { ManualClock } from '@quorate/base/testing';
 import type { HeaderField } from '../hpack/header-field.ts';
 import { HpackDecoder } from '../hpack/hpack-decoder.ts';
 import { FrameType } from '../http2/constants.ts';
+import type { StreamCall, UnaryCall } from '../server/calls.ts';
 import { createGrpcServer, type GrpcServer } from '../server/grpc-server.ts';
 import type { HttpFallback } from '../server/http-fallback.ts';
 import type { GrpcServerSettings } from '../server/server-options.ts';
 import { CapturedStream } from './captured-stream.ts';
-import { clientPreface, parseFrames, type RawFrame } from './raw-frames.ts';
+import { clientPreface, openCall, parseFrames, type RawFrame } from './raw-frames.ts';
 
 /** A server with one raw client and a manual clock. */
 export class ServerHarness {
   readonly clock = new ManualClock();
   readonly server: GrpcServer;
   readonly stream: CapturedStream;
+  /** The calls of `/t.T/Hold` and `/t.T/Watch` that a harness from {@link start} has received. */
+  readonly pending: UnaryCall[] = [];
+  readonly watches: StreamCall[] = [];
   private readonly decoder = new HpackDecoder(4096, 1_000_000);
 
   constructor(settings: GrpcServerSettings = {}, metrics: Metrics = noMetrics) {
     this.server = createGrpcServer({ clock: this.clock, logger: silentLogger, metrics }, settings);
     this.stream = new CapturedStream(this.clock);
+  }
+
+  /** Returns a connected harness whose server answers `/t.T/Echo`, and leaves two other methods to the test. */
+  static start(settings: GrpcServerSettings = {}, peerSettings: readonly number[] = []): ServerHarness {
+    const harness = new ServerHarness(settings);
+    harness.server.registerUnary('/t.T/Echo', (call, bytes) => call.reply(bytes, 0, bytes.length));
+    harness.server.registerUnary('/t.T/Hold', (call) => harness.pending.push(call));
+    harness.server.registerStream('/t.T/Watch', (call) => harness.watches.push(call));
+    return harness.connect(true, peerSettings);
   }
 
   /**
@@ -44,11 +57,15 @@ export class ServerHarness {
     return parseFrames(this.stream.takeOutput());
   }
 
+  /** Ends the turn and returns the frames of one type that the server has sent. */
+  framesOf(type: number): RawFrame[] {
+    return this.frames().filter((one) => one.type === type);
+  }
+
   /** Ends the turn and returns the decoded header blocks that the server has sent. */
   headers(): Record<string, string>[] {
     const blocks: Record<string, string>[] = [];
-    for (const one of this.frames()) {
-      if (one.type !== FrameType.headers) continue;
+    for (const one of this.framesOf(FrameType.headers)) {
       const fields: HeaderField[] = [];
       const count = this.decoder.decode(one.payload, 0, one.payload.length, fields);
       assert(count >= 0, 'the header block decodes');
@@ -59,11 +76,20 @@ export class ServerHarness {
 
   /** Ends the turn and returns the GOAWAY that the server has sent, or null. */
   goaway(): { code: number; debug: string; lastStreamId: number } | null {
-    const found = this.frames().find((frame) => frame.type === FrameType.goaway);
-    if (found === undefined) return null;
-    const view = new DataView(found.payload.buffer, found.payload.byteOffset);
-    let debug = '';
-    for (const byte of found.payload.subarray(8)) debug += String.fromCharCode(byte);
-    return { lastStreamId: view.getUint32(0), code: view.getUint32(4), debug };
+    const payload = this.framesOf(FrameType.goaway)[0]?.payload;
+    if (payload === undefined) return null;
+    const debug = latin1FromBytes(payload.subarray(8));
+    return { lastStreamId: readUint32BE(payload, 0), code: readUint32BE(payload, 4), debug };
   }
+}
+
+/** Starts a harness, and opens `count` calls of `/t.T/Watch` on the streams 1, 3, 5 and so on. */
+export function startWatches(
+  count: number,
+  settings: GrpcServerSettings = {},
+  peerSettings: readonly number[] = [],
+): [ServerHarness, StreamCall[]] {
+  const harness = ServerHarness.start(settings, peerSettings);
+  for (let i = 0; i < count; i++) harness.feed(openCall(2 * i + 1, '/t.T/Watch'));
+  return [harness, harness.watches];
 }

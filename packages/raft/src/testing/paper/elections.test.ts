@@ -39,8 +39,7 @@ test('Figure 4: a server changes its role only along the arrows of the figure', 
 });
 
 test('Section 5.1: five servers work while two of them are down, and stop while three are down', () => {
-  const cluster = new PaperCluster({ logs: emptyLogs(5) });
-  cluster.elect(1n);
+  const cluster = PaperCluster.withLeader(5);
   cluster.crash(4n);
   cluster.crash(5n);
   cluster.propose(1n, 'x');
@@ -75,8 +74,7 @@ test('Section 5.2: servers begin as followers and remain followers while they re
 });
 
 test('Section 5.2: the winner of an election sends a message to all other servers at once, and no other election begins', () => {
-  const cluster = new PaperCluster({ logs: emptyLogs(3) });
-  cluster.elect(1n);
+  const cluster = PaperCluster.withLeader(3);
   assert.deepEqual(
     cluster.all.map(({ leader }) => leader),
     [1n, 1n, 1n],

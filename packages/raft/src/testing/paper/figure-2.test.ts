@@ -10,13 +10,15 @@ import {
   grantVote,
   heartbeat,
   heartbeatResponse,
+  indexesOf,
   Peer,
+  receiversOf,
   rejectVote,
   requestVote,
+  typesOf,
 } from './peer.ts';
 
 const last = (messages: readonly Message[]) => messages.at(-1);
-const typesOf = (messages: readonly Message[]) => messages.map(({ type }) => type);
 
 // State
 
@@ -29,10 +31,7 @@ test('Figure 2, State: a server begins in term 0, without a vote, with an empty 
 test('Figure 2, State: the first entry of a log has index 1', () => {
   const server = new Peer(2n);
   server.receive(append(1n, 1, { terms: [1] }));
-  assert.deepEqual(
-    server.entries().map(({ index }) => index),
-    [1],
-  );
+  assert.deepEqual(indexesOf(server.entries()), [1]);
 });
 
 test('Figure 2, State: term and vote must be on disk before the response is sent, and survive a crash', () => {
@@ -142,10 +141,7 @@ test('Figure 2, AppendEntries 4: only entries that are not in the log yet are ap
   const server = new Peer(2n, { log: [1, 1] });
   server.raw.step(append(1n, 1, { terms: [1, 1, 1, 1] }));
   const { entries } = server.raw.readyWithoutAccept();
-  assert.deepEqual(
-    entries.map(({ index }) => index),
-    [3, 4],
-  );
+  assert.deepEqual(indexesOf(entries), [3, 4]);
 });
 
 test('Figure 2, AppendEntries 5: a follower raises its commit index to the commit index of the leader', () => {
@@ -305,10 +301,7 @@ test('Figure 2, candidates 1: a candidate starts a new term, votes for itself, r
   const server = new Peer(1n, { term: 4 });
   const requests = server.tick(ELECTION_TICK);
   assert.deepEqual([server.term, server.vote], [5, 1n]);
-  assert.deepEqual(
-    requests.map(({ to }) => to),
-    [2n, 3n],
-  );
+  assert.deepEqual(receiversOf(requests), [2n, 3n]);
   server.tick(ELECTION_TICK - 1);
   assert.equal(server.term, 5, 'the timeout runs anew');
 });
@@ -384,10 +377,7 @@ test('Figure 2, leaders 3: a follower gets the missing entries from nextIndex on
   server.propose('x');
   const request = server.work().find(({ to }) => to === 2n);
   assert.deepEqual([request?.type, request?.index, request?.logTerm], [MessageType.MsgApp, 3, 2]);
-  assert.deepEqual(
-    request?.entries.map(({ index }) => index),
-    [4],
-  );
+  assert.deepEqual(indexesOf(request?.entries ?? []), [4]);
 });
 
 test('Figure 2, leaders 3: a successful response increases nextIndex and matchIndex', () => {

@@ -71,12 +71,10 @@ test('Figure 7: the server at the top of the figure wins with the votes of a, b,
   const logs = { 1: leaderLog, 2: a ?? [], 3: b ?? [], 4: c ?? [], 5: d ?? [], 6: e ?? [], 7: f ?? [] };
   const terms = Object.fromEntries([1, 2, 3, 4, 5, 6, 7].map((id) => [id, 7]));
   const cluster = new PaperCluster({ logs, terms });
-  const supporters: bigint[] = [];
-  cluster.filter = ({ type, reject, from }) => {
-    if (type === MessageType.MsgVoteResp && !reject) supporters.push(from);
-    return false;
-  };
+  const sent = cluster.record();
   cluster.elect(LEADER);
+  const grants = sent.filter(({ type, reject }) => type === MessageType.MsgVoteResp && !reject);
+  const supporters = grants.map(({ from }) => from);
   assert.deepEqual(supporters.sort(), [2n, 3n, 6n, 7n]);
   for (const server of cluster.all) assert.deepEqual(server.log, [...leaderLog, 8]);
 });

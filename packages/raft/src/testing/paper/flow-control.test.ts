@@ -5,7 +5,7 @@ import { test } from 'node:test';
 import type { RaftConfig } from '../../core/config.ts';
 import { entrySize } from '../../entry.ts';
 import { type Message, type MessageInit, MessageType } from '../../message.ts';
-import { acknowledge, append, entryAt, heartbeatResponse, Peer } from './peer.ts';
+import { acknowledge, append, entryAt, heartbeatResponse, Peer, receiversOf } from './peer.ts';
 
 /** Creates the leader of term 1 with the servers 1, 2 and 3. */
 function lead(options: Partial<RaftConfig> = {}): Peer {
@@ -156,10 +156,7 @@ test('Flow control, window: each follower has its own window', () => {
   propose(leader, 'a');
   leader.receive(acknowledge(3n, 1, 2));
   const receivers = propose(leader, 'b').filter(({ type }) => type === MessageType.MsgApp);
-  assert.deepEqual(
-    receivers.map(({ to }) => to),
-    [3n],
-  );
+  assert.deepEqual(receiversOf(receivers), [3n]);
 });
 
 // Sizes.

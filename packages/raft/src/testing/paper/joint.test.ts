@@ -1,18 +1,18 @@
 // Section 6 of the paper, 4.3 of the thesis: a change of several servers uses a joint configuration.
+
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { ConfChangeTransition } from '../../conf-change.ts';
 import { type Message, MessageType } from '../../message.ts';
 import { emptyLogs, PaperCluster, type PaperClusterInit } from './paper-cluster.ts';
 import type { Peer } from './peer.ts';
+import { receiversOf } from './peer.ts';
 
 const { JointExplicit, JointImplicit } = ConfChangeTransition;
 
 /** Creates the servers 1 to 5. The voters are 1, 2 and 3, and 1 is the leader. */
 function start(options: PaperClusterInit['options'] = {}): PaperCluster {
-  const cluster = new PaperCluster({ logs: emptyLogs(5), voters: [1n, 2n, 3n], options });
-  cluster.elect(1n);
-  return cluster;
+  return PaperCluster.withLeader(5, { voters: [1n, 2n, 3n], options });
 }
 
 /** Creates a joint configuration of 1, 2, 3 and 3, 4, 5, which all servers have applied. */
@@ -90,10 +90,7 @@ test('Section 6: the servers of the old and of the new configuration get the ent
     .node(1n)
     .work()
     .filter(({ type }) => type === MessageType.MsgApp);
-  assert.deepEqual(
-    receivers.map(({ to }) => to),
-    [2n, 3n, 4n, 5n],
-  );
+  assert.deepEqual(receiversOf(receivers), [2n, 3n, 4n, 5n]);
 });
 
 test('Section 6: an entry needs majorities of the old and of the new servers to be committed', () => {

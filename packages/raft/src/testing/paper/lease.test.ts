@@ -6,16 +6,15 @@ import { test } from 'node:test';
 import { ReadOnlyOption } from '../../core/config.ts';
 import { type Message, MessageType } from '../../message.ts';
 import { bytesOf } from '../local-cluster.ts';
-import { emptyLogs, PaperCluster } from './paper-cluster.ts';
-import { acknowledge, ELECTION_TICK, heartbeat, Peer, requestVote } from './peer.ts';
+import { PaperCluster } from './paper-cluster.ts';
+import { acknowledge, ELECTION_TICK, heartbeat, indexesOf, Peer, requestVote } from './peer.ts';
 
 const options = { checkQuorum: true, readOnlyOption: ReadOnlyOption.LeaseBased };
 
 /** Server 1 leads and has committed "x" as entry 2. Server 3 has a longer election timeout than server 2. */
 function start(): PaperCluster {
   const optionsOf = (id: bigint) => ({ random: () => (id === 3n ? 2 ** 31 : 0) });
-  const cluster = new PaperCluster({ logs: emptyLogs(3), options, optionsOf });
-  cluster.elect(1n);
+  const cluster = PaperCluster.withLeader(3, { options, optionsOf });
   cluster.propose(1n, 'x');
   cluster.tick();
   return cluster;
@@ -49,10 +48,7 @@ test('Thesis 6.4.1: a read with a lease also waits until an entry of the current
   cluster.settle();
   assert.equal(reads.length, 0);
   cluster.release();
-  assert.deepEqual(
-    reads.map(({ index }) => index),
-    [3],
-  );
+  assert.deepEqual(indexesOf(reads), [3]);
 });
 
 test('Thesis 6.4.1: a follower gets its read index from the leader, which does not ask the others', () => {

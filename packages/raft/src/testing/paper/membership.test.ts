@@ -7,13 +7,11 @@ import { createEntry, EntryType } from '../../entry.ts';
 import { MessageType } from '../../message.ts';
 import { type JointVoters, jointVoteResult } from '../../quorum/joint.ts';
 import { emptyLogs, PaperCluster } from './paper-cluster.ts';
-import { acknowledge, append, ELECTION_TICK, grantVote, heartbeat, Peer, requestVote } from './peer.ts';
+import { acknowledge, append, ELECTION_TICK, grantVote, heartbeat, Peer, receiversOf, requestVote } from './peer.ts';
 
 /** Server 1 leads 1, 2 and 3. There are further servers, which are not in the configuration. */
 function start(servers: number, options: object = {}): PaperCluster {
-  const cluster = new PaperCluster({ logs: emptyLogs(servers), voters: [1n, 2n, 3n], options });
-  cluster.elect(1n);
-  return cluster;
+  return PaperCluster.withLeader(servers, { voters: [1n, 2n, 3n], options });
 }
 
 const kindsOf = (server: Peer) => server.entries().map(({ type }) => type);
@@ -83,8 +81,7 @@ test('Thesis 4.1: a server accepts leaders and candidates that are not in its co
 // 1 together with 4 and 5.
 
 test('Thesis 4.1, the bug of 2015: two leaders with different changes can never commit them with two separate majorities', () => {
-  const cluster = new PaperCluster({ logs: emptyLogs(5), voters: [1n, 2n, 3n, 4n] });
-  cluster.elect(1n);
+  const cluster = PaperCluster.withLeader(5, { voters: [1n, 2n, 3n, 4n] });
   cluster.tick();
   cluster.isolate(1n);
   cluster.change(1n, 'v5');
@@ -137,10 +134,7 @@ test('Thesis 4.1, as etcd does: a server starts no election while a committed ch
   server.work();
   server.raw.campaign();
   assert.equal(server.state, 'StateCandidate');
-  assert.deepEqual(
-    server.work().map(({ to }) => to),
-    [1n, 3n, 4n],
-  );
+  assert.deepEqual(receiversOf(server.work()), [1n, 3n, 4n]);
 });
 
 test('Thesis 4.1, as etcd does: a server that receives a change also learns that the previous change is committed', () => {
@@ -208,10 +202,7 @@ test('Thesis 4.2.1, as etcd does: a learner votes on request, because it may hav
 
 test('Thesis 4.2.1: a learner gets no vote requests, and its vote is not counted', () => {
   const candidate = new Peer(1n, { learners: [4n, 5n] });
-  assert.deepEqual(
-    candidate.campaign().map(({ to }) => to),
-    [2n, 3n],
-  );
+  assert.deepEqual(receiversOf(candidate.campaign()), [2n, 3n]);
   candidate.receive(grantVote(4n, 1), grantVote(5n, 1));
   assert.equal(candidate.state, 'StateCandidate');
 });

@@ -47,6 +47,13 @@ export class PaperCluster extends LocalCluster {
     }
   }
 
+  /** Creates the servers 1 to `count` with empty logs, and elects server 1. */
+  static withLeader(count: number, init: Omit<PaperClusterInit, 'logs'> = {}): PaperCluster {
+    const cluster = new PaperCluster({ logs: emptyLogs(count), ...init });
+    cluster.elect(1n);
+    return cluster;
+  }
+
   override node(id: bigint): Peer {
     const node = this.nodes.get(id);
     assert(node !== undefined, 'the server is up');
@@ -77,6 +84,16 @@ export class PaperCluster extends LocalCluster {
     const connected =
       groups === undefined || groups.some((group) => group.includes(message.from) && group.includes(message.to));
     if (connected && this.nodes.has(message.to)) super.deliver(message);
+  }
+
+  /** Ends filtering, and returns the list that collects all messages from now on. */
+  record(): Message[] {
+    const sent: Message[] = [];
+    this.filter = (message) => {
+      sent.push(message);
+      return false;
+    };
+    return sent;
   }
 
   /** Ends filtering and delivers the filtered messages. Those for which `choose` returns false are lost. */

@@ -54,6 +54,10 @@ export function entriesAfter(previousIndex: number, terms: readonly number[]): E
   return terms.map((term, i) => entryAt(previousIndex + 1 + i, term));
 }
 
+export const indexesOf = (entries: readonly { index: number }[]): number[] => entries.map(({ index }) => index);
+export const receiversOf = (messages: readonly Message[]): bigint[] => messages.map(({ to }) => to);
+export const typesOf = (messages: readonly Message[]): MessageType[] => messages.map(({ type }) => type);
+
 export function equalEntries(a: Entry | undefined, b: Entry | undefined): boolean {
   return a?.term === b?.term && a?.index === b?.index && a?.type === b?.type && a?.data.join() === b?.data.join();
 }

@@ -29,8 +29,7 @@ function preVoteResponse(from: bigint, term: number, reject: boolean): MessageIn
 
 /** Server 1 leads, all logs are equal, and then server 3 is isolated for a long time. */
 function withIsolatedServer(options: object): PaperCluster {
-  const cluster = new PaperCluster({ logs: emptyLogs(3), options });
-  cluster.elect(1n);
+  const cluster = PaperCluster.withLeader(3, { options });
   cluster.tick();
   cluster.isolate(3n);
   cluster.tick(5 * ELECTION_TICK);
@@ -48,8 +47,7 @@ test('Thesis 9.6: without PreVote a server returns from a partition with a highe
 });
 
 test('Thesis 4.2.3: without CheckQuorum, a removed server makes leaders step down again and again', () => {
-  const cluster = new PaperCluster({ logs: emptyLogs(4) });
-  cluster.elect(1n);
+  const cluster = PaperCluster.withLeader(4);
   cluster.filter = ({ to, commit }) => to === 4n && commit > 1;
   cluster.change(1n, 'r4');
   assert.equal(cluster.node(1n).confState.voters.length, 3);
@@ -74,8 +72,7 @@ test('Thesis 9.6: when an isolated server returns, it follows the leader, and th
 });
 
 test('Thesis 9.6: several servers in an isolated minority do not increase their terms either, and can return to the cluster', () => {
-  const cluster = new PaperCluster({ logs: emptyLogs(5), options: preVote });
-  cluster.elect(1n);
+  const cluster = PaperCluster.withLeader(5, { options: preVote });
   cluster.partition([1n, 2n, 3n], [4n, 5n]);
   cluster.tick(5 * ELECTION_TICK);
   assert.deepEqual([cluster.node(4n).term, cluster.node(5n).term], [1, 1]);
@@ -197,8 +194,7 @@ test('Thesis 4.2.3: a leader with active followers ignores vote requests too', (
 });
 
 test('Thesis 4.2.3: with CheckQuorum, a removed server that does not know of its removal does not make the leader step down', () => {
-  const cluster = new PaperCluster({ logs: emptyLogs(4), options: checkQuorum });
-  cluster.elect(1n);
+  const cluster = PaperCluster.withLeader(4, { options: checkQuorum });
   cluster.filter = ({ to, commit }) => to === 4n && commit > 1;
   cluster.change(1n, 'r4');
   cluster.tick(20 * ELECTION_TICK);
@@ -207,8 +203,7 @@ test('Thesis 4.2.3: with CheckQuorum, a removed server that does not know of its
 });
 
 test('Thesis 4.2.3: PreVote without CheckQuorum is not enough: a removed server with a complete log still makes the leader step down', () => {
-  const cluster = new PaperCluster({ logs: emptyLogs(4), options: preVote });
-  cluster.elect(1n);
+  const cluster = PaperCluster.withLeader(4, { options: preVote });
   cluster.filter = ({ to, commit }) => to === 4n && commit > 1;
   cluster.change(1n, 'r4');
   cluster.tick(2 * ELECTION_TICK);
@@ -228,8 +223,7 @@ test('Thesis 6.2: a leader steps down when it has no contact with a majority for
 });
 
 test('Thesis 6.2: a leader with an active majority remains leader, whatever the other servers do', () => {
-  const cluster = new PaperCluster({ logs: emptyLogs(5), options: checkQuorum });
-  cluster.elect(1n);
+  const cluster = PaperCluster.withLeader(5, { options: checkQuorum });
   cluster.crash(4n);
   cluster.crash(5n);
   cluster.tick(10 * ELECTION_TICK);
@@ -256,12 +250,10 @@ test('Thesis 9.6, with CheckQuorum: a server that returns from a partition does 
 });
 
 test('Thesis 9.6, with CheckQuorum: an isolated leader steps down, and the other servers elect a new leader', () => {
-  const cluster = new PaperCluster({
-    logs: emptyLogs(3),
+  const cluster = PaperCluster.withLeader(3, {
     options: both,
     optionsOf: (id) => ({ random: () => Number(id) << 29 }),
   });
-  cluster.elect(1n);
   cluster.isolate(1n);
   cluster.tick(3 * ELECTION_TICK);
   assert.deepEqual(cluster.leaders, [2n]);

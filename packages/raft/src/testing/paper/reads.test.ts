@@ -11,8 +11,7 @@ const isConfirmation = ({ type }: Message) => type === MessageType.MsgHeartbeatR
 
 /** Server 1 leads and has committed "x" as entry 2. */
 function start(servers = 3, init: object = {}): PaperCluster {
-  const cluster = new PaperCluster({ logs: emptyLogs(servers), ...init });
-  cluster.elect(1n);
+  const cluster = PaperCluster.withLeader(servers, init);
   cluster.propose(1n, 'x');
   cluster.tick();
   return cluster;

@@ -2,8 +2,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { type Message, MessageType } from '../../message.ts';
-import { emptyLogs, PaperCluster } from './paper-cluster.ts';
-import { acknowledge, append, Peer, requestVote } from './peer.ts';
+import { PaperCluster } from './paper-cluster.ts';
+import { acknowledge, append, indexesOf, Peer, requestVote } from './peer.ts';
 
 const isRejection = ({ type, reject }: Message) => type === MessageType.MsgAppResp && reject;
 
@@ -19,8 +19,7 @@ test('Section 5.3: a new entry is sent to all servers at once', () => {
 });
 
 test('Section 5.3: an entry is committed and applied by the leader once a majority has stored it', () => {
-  const cluster = new PaperCluster({ logs: emptyLogs(5) });
-  cluster.elect(1n);
+  const cluster = PaperCluster.withLeader(5);
   cluster.filter = ({ type, from }) => type === MessageType.MsgAppResp && from !== 2n;
   cluster.propose(1n, 'x');
   assert.deepEqual(cluster.node(1n).applied, [], 'the leader and one other are two of five');
@@ -45,8 +44,7 @@ test('Section 5.3: committing an entry also commits all earlier entries, even th
 });
 
 test('Section 5.3: a slow follower does not delay the others', () => {
-  const cluster = new PaperCluster({ logs: emptyLogs(3) });
-  cluster.elect(1n);
+  const cluster = PaperCluster.withLeader(3);
   cluster.filter = ({ to }) => to === 3n;
   for (const text of ['a', 'b', 'c']) cluster.propose(1n, text);
   assert.deepEqual(cluster.node(2n).applied.slice(0, 2), ['a', 'b']);
@@ -54,8 +52,7 @@ test('Section 5.3: a slow follower does not delay the others', () => {
 });
 
 test('Section 5.3: the leader repeats its requests until every follower has every entry, even long after the client got its response', () => {
-  const cluster = new PaperCluster({ logs: emptyLogs(3) });
-  cluster.elect(1n);
+  const cluster = PaperCluster.withLeader(3);
   cluster.isolate(3n);
   cluster.propose(1n, 'x');
   assert.deepEqual(cluster.node(1n).applied, ['x']);
@@ -84,12 +81,9 @@ test('Section 5.3: a leader creates only one entry for an index, and entries nev
 test('Section 5.3: a new leader needs no special action: all logs become equal to its log', () => {
   const logs = { 1: [1, 1, 3], 2: [1, 2, 2], 3: [1, 1], 4: [], 5: [1, 1, 3] };
   const cluster = new PaperCluster({ logs, terms: { 1: 3, 2: 3, 3: 3, 4: 3, 5: 3 } });
-  const previousIndexes: number[] = [];
-  cluster.filter = ({ type, to, index }) => {
-    if (type === MessageType.MsgApp && to === 2n) previousIndexes.push(index);
-    return false;
-  };
+  const sent = cluster.record();
   cluster.elect(1n);
+  const previousIndexes = indexesOf(sent.filter(({ type, to }) => type === MessageType.MsgApp && to === 2n));
   for (const server of cluster.all) assert.deepEqual(server.log, [1, 1, 3, 4]);
   assert.deepEqual(previousIndexes.slice(0, 3), [3, 2, 1], 'from the end back to where the logs agree');
 });
@@ -121,12 +115,9 @@ test('Section 5.3: the number of rejections is the number of different terms, an
     const block = (term: number) => Array<number>(length).fill(term);
     const logs = { 1: [1, ...block(3), ...block(5)], 2: [1, ...block(2), ...block(4)], 3: [] };
     const cluster = new PaperCluster({ logs, terms: { 1: 5, 2: 5, 3: 5 } });
-    let rejections = 0;
-    cluster.filter = (message) => {
-      if (isRejection(message) && message.from === 2n) rejections++;
-      return false;
-    };
+    const sent = cluster.record();
     cluster.elect(1n);
+    const rejections = sent.filter((message) => isRejection(message) && message.from === 2n).length;
     assert.deepEqual(cluster.node(2n).log, cluster.node(1n).log);
     assert.ok(rejections <= 3, `${rejections} rejections with ${length} entries a term`);
   }
@@ -151,8 +142,7 @@ test('Section 5.3: a late acknowledgement does not decrease matchIndex', () => {
 });
 
 test('Section 5.5: requests to a stopped server are repeated until it is running again', () => {
-  const cluster = new PaperCluster({ logs: emptyLogs(3) });
-  cluster.elect(1n);
+  const cluster = PaperCluster.withLeader(3);
   cluster.crash(2n);
   cluster.propose(1n, 'x');
   cluster.tick(30, [1n, 3n]);
@@ -205,8 +195,7 @@ test('Section 5.5: a candidate that crashes restarts as a follower in the term o
 });
 
 test('Section 5.5: a leader that crashes restarts as a follower, and gets the missing entries', () => {
-  const cluster = new PaperCluster({ logs: emptyLogs(3) });
-  cluster.elect(1n);
+  const cluster = PaperCluster.withLeader(3);
   cluster.crash(1n);
   cluster.elect(2n);
   cluster.propose(2n, 'x');

@@ -76,8 +76,7 @@ test('Figure 3, Leader Completeness: only a server with all committed entries ca
 });
 
 test('Figure 3, State Machine Safety: no server applies an entry that may still be replaced', () => {
-  const cluster = new PaperCluster({ logs: emptyLogs(5) });
-  cluster.elect(1n);
+  const cluster = PaperCluster.withLeader(5);
   cluster.partition([1n, 2n], [3n, 4n, 5n]);
   cluster.propose(1n, 'lost');
   cluster.elect(3n);
@@ -115,8 +114,7 @@ test('Section 5.4.2: the first entry of the current term commits all earlier ent
 });
 
 test('Section 5.4.3: in any majority that elects a leader, one server has the committed entry and rejects candidates that lack this entry', () => {
-  const cluster = new PaperCluster({ logs: emptyLogs(5) });
-  cluster.elect(1n);
+  const cluster = PaperCluster.withLeader(5);
   // The entry is committed by 1, 2 and 3.
   cluster.partition([1n, 2n, 3n]);
   cluster.propose(1n, 'x');

@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import { type Message, type MessageInit, MessageType } from '../../message.ts';
 import { createConfState, type Snapshot } from '../../state.ts';
 import { bytesOf } from '../local-cluster.ts';
-import { emptyLogs, PaperCluster } from './paper-cluster.ts';
+import { PaperCluster } from './paper-cluster.ts';
 import { acknowledge, append, ELECTION_TICK, heartbeat, heartbeatResponse, Peer, requestVote } from './peer.ts';
 
 const voters = [1n, 2n, 3n];
@@ -15,14 +15,15 @@ function snapshotAt(index: number, term: number, confState = createConfState({ v
   return { data: bytesOf(applied.join()), metadata: { index, term, confState } };
 }
 
+const isSnapshot = ({ type }: Message) => type === MessageType.MsgSnap;
+
 function install(from: bigint, term: number, snapshot: Snapshot): MessageInit {
   return { type: MessageType.MsgSnap, from, term, snapshot };
 }
 
 /** Server 3 has missed two entries, and the others have compacted them. */
 function withSlowServer(): PaperCluster {
-  const cluster = new PaperCluster({ logs: emptyLogs(3) });
-  cluster.elect(1n);
+  const cluster = PaperCluster.withLeader(3);
   cluster.isolate(3n);
   cluster.propose(1n, 'x');
   cluster.propose(1n, 'y');
@@ -32,8 +33,7 @@ function withSlowServer(): PaperCluster {
 }
 
 test('Section 7: each server creates its own snapshot of its applied entries', () => {
-  const cluster = new PaperCluster({ logs: emptyLogs(3) });
-  cluster.elect(1n);
+  const cluster = PaperCluster.withLeader(3);
   cluster.propose(1n, 'x');
   cluster.tick();
   cluster.node(2n).compact();
@@ -47,8 +47,7 @@ test('Section 7: each server creates its own snapshot of its applied entries', (
 });
 
 test('Section 7: a snapshot contains the index and term of the last entry that it replaces, and the configuration at that index', () => {
-  const cluster = new PaperCluster({ logs: emptyLogs(3) });
-  cluster.elect(1n);
+  const cluster = PaperCluster.withLeader(3);
   cluster.change(1n, 'l4');
   cluster.node(1n).compact();
   const { metadata } = cluster.node(1n).storage.snapshot();
@@ -74,8 +73,7 @@ test('Section 7: votes depend on the last entry, even when that entry is compact
 });
 
 test('Section 7: a restarted server begins with its snapshot, and applies the later entries', () => {
-  const cluster = new PaperCluster({ logs: emptyLogs(3) });
-  cluster.elect(1n);
+  const cluster = PaperCluster.withLeader(3);
   cluster.propose(1n, 'x');
   cluster.tick();
   cluster.node(2n).compact();
@@ -90,13 +88,9 @@ test('Section 7: a restarted server begins with its snapshot, and applies the la
 
 test('Section 7: a leader sends its snapshot when it has compacted the next entry that a follower needs', () => {
   const cluster = withSlowServer();
-  const sent: number[] = [];
-  cluster.filter = ({ type, to }) => {
-    if (to === 3n) sent.push(type);
-    return false;
-  };
+  const sent = cluster.record();
   cluster.tick(1, [1n]);
-  assert.ok(sent.includes(MessageType.MsgSnap));
+  assert.ok(sent.some((message) => isSnapshot(message) && message.to === 3n));
   assert.deepEqual(cluster.node(3n).applied, ['x', 'y']);
 });
 
@@ -110,19 +104,14 @@ test('Section 7: after the snapshot the follower gets entries as usual', () => {
 });
 
 test("Section 7: a slow follower gets entries and no snapshot while the leader's log still has them", () => {
-  const cluster = new PaperCluster({ logs: emptyLogs(3) });
-  cluster.elect(1n);
+  const cluster = PaperCluster.withLeader(3);
   cluster.isolate(3n);
   for (const text of ['x', 'y']) cluster.propose(1n, text);
   cluster.node(1n).compact(2);
   cluster.heal();
-  let snapshots = 0;
-  cluster.filter = ({ type }) => {
-    if (type === MessageType.MsgSnap) snapshots++;
-    return false;
-  };
+  const sent = cluster.record();
   cluster.tick(1, [1n]);
-  assert.equal(snapshots, 0);
+  assert.deepEqual(sent.filter(isSnapshot), []);
   assert.deepEqual(cluster.node(3n).applied, ['x', 'y']);
 });
 
@@ -138,7 +127,6 @@ test('Section 7, as etcd does: a server that was not active recently gets no sna
   leader.compact();
   leader.raw.reportUnreachable(3n);
   leader.propose('y');
-  const isSnapshot = ({ type }: Message) => type === MessageType.MsgSnap;
   assert.equal(leader.work().some(isSnapshot), false);
   assert.equal(leader.receive(heartbeatResponse(3n, 1)).some(isSnapshot), true, 'it is there again');
 });
@@ -261,7 +249,7 @@ test('Section 7: a repeated snapshot is applied once', () => {
 
 test('Section 7: a lost snapshot message does not stop the replication forever', () => {
   const cluster = withSlowServer();
-  cluster.filter = ({ type }) => type === MessageType.MsgSnap;
+  cluster.filter = isSnapshot;
   cluster.tick(1, [1n]);
   assert.equal(cluster.filtered.length, 1);
   cluster.filter = () => false;
@@ -274,7 +262,7 @@ test('Section 7: a lost snapshot message does not stop the replication forever',
 
 test('Section 7: the leader continues when the follower acknowledges the snapshot, even without a call of reportSnapshot', () => {
   const cluster = withSlowServer();
-  cluster.filter = ({ type }) => type === MessageType.MsgSnap;
+  cluster.filter = isSnapshot;
   cluster.tick(1, [1n]);
   const [snapshot] = cluster.filtered as [Message];
   cluster.filter = () => false;

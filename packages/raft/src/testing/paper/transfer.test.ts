@@ -2,15 +2,14 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { type Message, MessageType } from '../../message.ts';
-import { emptyLogs, PaperCluster } from './paper-cluster.ts';
-import { acknowledge, ELECTION_TICK, heartbeat, Peer } from './peer.ts';
+import { PaperCluster } from './paper-cluster.ts';
+import { acknowledge, ELECTION_TICK, heartbeat, Peer, typesOf } from './peer.ts';
 
 const isTimeoutNow = ({ type }: Message) => type === MessageType.MsgTimeoutNow;
 
 /** Server 1 leads, and all servers have its log. */
 function settled(options: object = {}): PaperCluster {
-  const cluster = new PaperCluster({ logs: emptyLogs(3), options });
-  cluster.elect(1n);
+  const cluster = PaperCluster.withLeader(3, { options });
   cluster.propose(1n, 'x');
   return cluster;
 }
@@ -114,13 +113,11 @@ test('Thesis 3.10: servers vote for the target even while the lease of the activ
 
 test('Thesis 3.10: the target skips the pre-election, because servers with an active leader would reject it', () => {
   const cluster = settled({ preVote: true, checkQuorum: true });
-  const requestTypes: number[] = [];
-  cluster.filter = ({ type, from }) => {
-    if (from === 3n && (type === MessageType.MsgVote || type === MessageType.MsgPreVote)) requestTypes.push(type);
-    return false;
-  };
+  const sent = cluster.record();
   cluster.node(1n).raw.transferLeader(3n);
   cluster.settle();
+  const sentTypes = typesOf(sent.filter(({ from }) => from === 3n));
+  const requestTypes = sentTypes.filter((type) => type === MessageType.MsgVote || type === MessageType.MsgPreVote);
   assert.deepEqual(requestTypes, [MessageType.MsgVote, MessageType.MsgVote]);
   assert.deepEqual(cluster.leaders, [3n]);
 });
@@ -148,8 +145,7 @@ test('Thesis 3.10: repeating the request for the same target does not extend the
 });
 
 test('Thesis 3.10: a transfer to the leader itself, a learner or an unknown server does nothing', () => {
-  const cluster = new PaperCluster({ logs: emptyLogs(4), learners: [4n] });
-  cluster.elect(1n);
+  const cluster = PaperCluster.withLeader(4, { learners: [4n] });
   for (const target of [1n, 4n, 9n]) {
     cluster.node(1n).raw.transferLeader(target);
     assert.equal(cluster.propose(1n, `not to ${target}`), undefined);

@@ -1,10 +1,8 @@
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
-import { createHash } from 'node:crypto';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { silentLogger } from '@quorate/base';
-import { NodeClock, NodeDisk, NodeRandom } from '@quorate/base/node';
+import { NodeDisk, NodeRandom } from '@quorate/base/node';
 import {
   type ClientVersion,
   commandOf,
@@ -17,18 +15,13 @@ import {
   skipWithout,
   toolProgram,
 } from '@quorate/harness';
-import { noPeers } from '@quorate/replica/core';
 import { BucketId, openBackend } from '@quorate/storage';
-import { MetricsRegistry } from '@quorate/telemetry';
 import { type MemberConfig, makeConfig } from '../../config/config.ts';
 import { parseArguments } from '../../config/parse.ts';
 import { Member } from '../../member/member.ts';
-import type { MemberDeps } from '../../member/member-deps.ts';
-import { noPeerClient } from '../../replica/peer-network.ts';
 import { put, read, until } from '../../testing/local-cluster.ts';
-import { authDeps } from '../../testing/plain-passwords.ts';
+import { memberDeps } from '../../testing/member-deps.ts';
 import { openMemberStorage } from './open-storage.ts';
-import { noNames } from './testing/peers.ts';
 
 /** Tests that Quorate opens the data directories of real etcd members, and that etcd opens them again afterwards. */
 const skip34 = skipWithout(serverProgram('etcd34'), toolProgram('etcdctl', '3.4'));
@@ -54,20 +47,7 @@ async function startEtcd(version: ClientVersion, dataDir: string, peerUrl: strin
 
 const newPeerUrl = async () => `http://127.0.0.1:${await freePort()}`;
 
-const depsOf = (): MemberDeps => ({
-  clock: new NodeClock(),
-  disk: new NodeDisk(),
-  random: new NodeRandom(),
-  ...authDeps({ clock: new NodeClock(), random: new NodeRandom() }),
-  logger: silentLogger,
-  metrics: new MetricsRegistry(),
-  connect: () => noPeers,
-  peerClient: noPeerClient,
-  resolver: noNames,
-  sha1: (bytes) => createHash('sha1').update(bytes).digest(),
-  sha256: () => ({ update() {}, finish: () => new Uint8Array(32) }),
-  onFatal: (error) => assert.fail(String(error)),
-});
+const depsOf = () => memberDeps(new NodeDisk(), new NodeRandom());
 
 function configOf(directory: string, ...flags: string[]): MemberConfig {
   const own = ['--name=a', `--data-dir=${directory}`, '--snapshot-count=20', '--heartbeat-interval=10'];
@@ -91,15 +71,9 @@ async function withQuorate(
 
 /** Returns the snapshot index and the number of voters, learners and members that a start reads from the directory. */
 async function startOf(directory: string) {
-  const {
-    confState,
-    cluster,
-    snapshot,
-    wal,
-    backend,
-    directory: lock,
-  } = await openMemberStorage(depsOf(), configOf(directory));
-  for (const file of [wal, backend, lock]) await file.close();
+  const storage = await openMemberStorage(depsOf(), configOf(directory));
+  for (const file of [storage.wal, storage.backend, storage.directory]) await file.close();
+  const { confState, cluster, snapshot } = storage;
   const { voters, learners } = confState;
   return { index: snapshot.index, voters: voters.length, learners: learners.length, members: cluster.members.length };
 }
@@ -118,6 +92,8 @@ function addLearners(etcd: Etcd): void {
   assert.throws(add, /too many learner/);
   etcd.control('put', 'behind', 'them');
 }
+
+const peerUrlsOf = (member: Member) => member.cluster.members.map((each) => each.peerUrls);
 
 /** The name and the learner flag of each member, as etcdctl lists them. */
 const membersOf = (etcd: Etcd): string[] =>
@@ -250,10 +226,7 @@ test('a directory that etcdctl 3.4 restored starts', { skip: skip34, timeout: 60
   etcd.control('snapshot', 'restore', join(root, 'old.snapshot'), ...where, '--initial-advertise-peer-urls', url);
   await etcd.stop();
   await withQuorate(restored, async (member) => {
-    assert.deepEqual(
-      member.cluster.members.map((each) => each.peerUrls),
-      [[url]],
-    );
+    assert.deepEqual(peerUrlsOf(member), [[url]]);
     assert.equal(await read(member, 'k29'), 'theirs');
   });
   await withQuorate(restored, async (member) => assert.equal(member.cluster.members.length, 1));
@@ -302,10 +275,7 @@ test('a directory that etcdutl 3.7 restored starts, with its new members only', 
   execFileSync(commandOf(toolProgram('etcdutl', '3.7')), restore, { stdio: 'pipe' });
   for (let run = 0; run < 2; run++) {
     await withQuorate(restored, async (member) => {
-      assert.deepEqual(
-        member.cluster.members.map((each) => each.peerUrls),
-        [[url]],
-      );
+      assert.deepEqual(peerUrlsOf(member), [[url]]);
       assert.equal(await read(member, 'k29'), 'theirs');
       await put(member, 'k', 'ours');
     });

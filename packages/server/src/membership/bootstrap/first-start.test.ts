@@ -64,12 +64,11 @@ test('a joining member gets its id and the cluster id from the first member that
   assert.deepEqual([first.memberId, first.clusterId, first.bootstrap], [6n, 9n, undefined]);
   assert.deepEqual(first.firstPeers, [cluster.members[0]]);
   assert.deepEqual(peers.requests, [`members ${b} 10000`, `version ${b} 7000`, `isDowngradeEnabled ${b} 7000`]);
-  const other = { [b]: {}, [c]: { members: { clusterId: 8n, members: [...cluster.members, listed(7n, c)] } } };
-  const three = await start(
-    new FakePeers({ ...other, [b]: { version: running } }),
-    existing,
-    `--initial-cluster=a=${a},b=${b},c=${c}`,
-  );
+  const others = new FakePeers({
+    [b]: { version: running },
+    [c]: { members: { clusterId: 8n, members: [...cluster.members, listed(7n, c)] } },
+  });
+  const three = await start(others, existing, `--initial-cluster=a=${a},b=${b},c=${c}`);
   assert.deepEqual([three.memberId, three.clusterId, three.firstPeers.length], [6n, 8n, 2]);
 });
 

@@ -1,5 +1,4 @@
 import assert from 'node:assert/strict';
-import { createHash } from 'node:crypto';
 import { test } from 'node:test';
 import {
   type CrashMode,
@@ -8,42 +7,20 @@ import {
   MemoryDisk,
   readUint32LE,
   SeededRandom,
-  silentLogger,
   utf8ToBytes,
 } from '@quorate/base';
 import { NodeClock } from '@quorate/base/node';
-import { noPeers } from '@quorate/replica/core';
 import { BucketId, openBackend } from '@quorate/storage';
-import { MetricsRegistry } from '@quorate/telemetry';
 import { type MemberConfig, makeConfig } from '../../config/config.ts';
 import { parseArguments } from '../../config/parse.ts';
 import { Member } from '../../member/member.ts';
-import type { MemberDeps } from '../../member/member-deps.ts';
-import { noPeerClient } from '../../replica/peer-network.ts';
 import { put, until } from '../../testing/local-cluster.ts';
-import { authDeps } from '../../testing/plain-passwords.ts';
+import { memberDeps } from '../../testing/member-deps.ts';
 import { openMemberStorage } from './open-storage.ts';
-import { FakePeers, listed, noNames } from './testing/peers.ts';
+import { FakePeers, listed } from './testing/peers.ts';
 
 const clock = new NodeClock();
 const database = '/data/member/snap/db';
-
-function depsOn(disk: MemoryDisk): MemberDeps {
-  return {
-    clock,
-    disk,
-    random: new SeededRandom(1),
-    ...authDeps({ clock, random: new SeededRandom(1) }),
-    logger: silentLogger,
-    metrics: new MetricsRegistry(),
-    connect: () => noPeers,
-    peerClient: noPeerClient,
-    resolver: noNames,
-    sha1: (bytes) => createHash('sha1').update(bytes).digest(),
-    sha256: () => ({ update() {}, finish: () => new Uint8Array(32) }),
-    onFatal: (error) => assert.fail(String(error)),
-  };
-}
 
 function configOf(...flags: string[]): MemberConfig {
   return makeConfig(parseArguments(['--data-dir=/data', '--heartbeat-interval=10', '--election-timeout=50', ...flags]));
@@ -51,7 +28,7 @@ function configOf(...flags: string[]): MemberConfig {
 
 /** Starts a member once and stops it. */
 async function startOnce(disk: MemoryDisk, config = configOf()): Promise<Member> {
-  const member = await Member.open(depsOn(disk), config);
+  const member = await Member.open(memberDeps(disk), config);
   await member.start();
   await member.stop();
   return member;
@@ -60,7 +37,7 @@ async function startOnce(disk: MemoryDisk, config = configOf()): Promise<Member>
 /** Creates the log of a first start and crashes before the first entries are in it. */
 async function interruptedBootstrap(mode: CrashMode = 'synced'): Promise<MemoryDisk> {
   const disk = new MemoryDisk();
-  const member = await Member.open({ ...depsOn(disk), onFatal() {} }, configOf());
+  const member = await Member.open({ ...memberDeps(disk), onFatal() {} }, configOf());
   disk.crash(new SeededRandom(1), mode);
   // The member may fail because its files are gone. The stop only has to end its timers.
   await member.stop().catch(String);
@@ -87,7 +64,7 @@ test('a first start that was interrupted before its entries were durable is repe
 test('an interrupted first start is not repeated with another identity', async () => {
   const disk = await interruptedBootstrap();
   const rejection = { code: 'member/unfinished-bootstrap' };
-  await assert.rejects(Member.open(depsOn(disk), configOf('--initial-cluster-token=other')), rejection);
+  await assert.rejects(Member.open(memberDeps(disk), configOf('--initial-cluster-token=other')), rejection);
   // The rejected start has left no file open and changed nothing.
   await startOnce(disk);
 });
@@ -97,13 +74,13 @@ test('a database that is ahead of the log, or has no log, is rejected', async ()
   await startOnce(disk);
   await disk.removeAll('/data/member/wal');
   for (let attempt = 0; attempt < 2; attempt++) {
-    await assert.rejects(Member.open(depsOn(disk), configOf()), { code: 'member/database-mismatch' });
+    await assert.rejects(Member.open(memberDeps(disk), configOf()), { code: 'member/database-mismatch' });
   }
   assert.equal(await disk.exists('/data/member/wal'), false);
   const other = new MemoryDisk();
   await startOnce(other);
   await setDatabaseIndex(other, 1000);
-  await assert.rejects(Member.open(depsOn(other), configOf()), { code: 'member/database-mismatch' });
+  await assert.rejects(Member.open(memberDeps(other), configOf()), { code: 'member/database-mismatch' });
 });
 
 test('a database that is missing, empty or older than the snapshot is rejected', async () => {
@@ -114,11 +91,11 @@ test('a database that is missing, empty or older than the snapshot is rejected',
   await setDatabaseIndex(disk, 1);
   // Operators search for etcd's words.
   const words = /^failed to find database snapshot file \(snap: snapshot file doesn't exist\): database file/;
-  await assert.rejects(Member.open(depsOn(disk), config), { code: 'member/database-mismatch', message: words });
+  await assert.rejects(Member.open(memberDeps(disk), config), { code: 'member/database-mismatch', message: words });
   await disk.remove(database);
-  await assert.rejects(Member.open(depsOn(disk), config), { code: 'member/no-database', message: words });
+  await assert.rejects(Member.open(memberDeps(disk), config), { code: 'member/no-database', message: words });
   await (await disk.open(database, { write: true, create: true })).close();
-  await assert.rejects(Member.open(depsOn(disk), config), { code: 'member/database-mismatch', message: words });
+  await assert.rejects(Member.open(memberDeps(disk), config), { code: 'member/database-mismatch', message: words });
 });
 
 /** Writes a copy of the database to the path of a received snapshot that is not installed yet. @returns its path. */
@@ -158,7 +135,7 @@ test('a member that was removed, or is older than the cluster version, does not 
   ] as const;
   for (const [code, bucket, key, value] of buckets) {
     const disk = new MemoryDisk();
-    const member = await Member.open(depsOn(disk), configOf());
+    const member = await Member.open(memberDeps(disk), configOf());
     await member.start();
     // From this version on the database contains the membership.
     await until(() => member.storageVersion() === '3.7.0');
@@ -166,7 +143,7 @@ test('a member that was removed, or is older than the cluster version, does not 
     const backend = await openBackend({ disk, clock }, database, { onFatal: (error) => assert.fail(String(error)) });
     backend.put(bucket, utf8ToBytes(key(member.memberId)), utf8ToBytes(value));
     await backend.close();
-    await assert.rejects(Member.open(depsOn(disk), configOf()), { code });
+    await assert.rejects(Member.open(memberDeps(disk), configOf()), { code });
   }
 });
 
@@ -178,7 +155,7 @@ test('a joining member starts with its ids only, and joins again if its first at
   const peers = new FakePeers({ [other]: { members: { clusterId: 9n, members }, version } });
   const config = configOf('--initial-cluster-state=existing', `--initial-cluster=default=${url},x=${other}`);
   const disk = new MemoryDisk();
-  const open = () => openMemberStorage({ ...depsOn(disk), peerClient: peers.client }, config);
+  const open = () => openMemberStorage({ ...memberDeps(disk), peerClient: peers.client }, config);
   for (const isReachable of [true, true, false]) {
     if (!isReachable) peers.responses.clear();
     const storage = await open();
@@ -209,7 +186,7 @@ test('a log whose damage hides applied entries is rejected before its end is cut
   for (const length of [new Uint8Array(8), Uint8Array.of(0, 0, 0, 1)]) {
     await file.write([length], frame);
     const damaged = await disk.readFile(path);
-    await assert.rejects(Member.open(depsOn(disk), configOf()), { code: 'member/database-mismatch' });
+    await assert.rejects(Member.open(memberDeps(disk), configOf()), { code: 'member/database-mismatch' });
     assert.ok(equalBytes(await disk.readFile(path), damaged));
   }
   await file.write([whole], 0);
@@ -229,7 +206,7 @@ test('a member changes no file of the directory that has replaced its own, and i
     const listOther = (root: string) => Promise.all(['wal', 'snap'].map((name) => disk.list(`${root}/member/${name}`)));
     const before = await listOther('/other');
     const errors: unknown[] = [];
-    const deps = { ...depsOn(disk), walShape: { segmentBytes }, onFatal: (error: unknown) => errors.push(error) };
+    const deps = { ...memberDeps(disk), walShape: { segmentBytes }, onFatal: (error: unknown) => errors.push(error) };
     const member = await Member.open(deps, configOf(`--snapshot-count=${snapshotCount}`));
     await member.start();
     await disk.rename('/data', '/own');

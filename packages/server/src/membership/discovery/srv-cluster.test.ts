@@ -4,11 +4,7 @@ import { CodedError, silentLogger } from '@quorate/base';
 import { parseMemberUrls } from '@quorate/text-formats';
 import { findSrvCluster, type SrvRecord } from './srv-cluster.ts';
 
-function find(
-  records: Record<string, SrvRecord[]>,
-  question: { name?: string; serviceName?: string; advertised?: string } = {},
-): Promise<string> {
-  const { name = 'me', serviceName = '', advertised = 'http://10.0.0.1:2380' } = question;
+function find(records: Record<string, SrvRecord[]>, serviceName = ''): Promise<string> {
   const resolver = {
     records: (service: string) =>
       records[service]
@@ -21,16 +17,16 @@ function find(
         : Promise.reject(new Error(`lookup ${host}: no such host`));
     },
   };
-  const advertisePeerUrls = parseMemberUrls(advertised);
+  const advertisePeerUrls = parseMemberUrls('http://10.0.0.1:2380');
   return findSrvCluster(
     { logger: silentLogger, resolver },
-    { domain: 'example.org', name, serviceName, advertisePeerUrls },
+    { domain: 'example.org', name: 'me', serviceName, advertisePeerUrls },
   );
 }
 
 const plain = '_etcd-server._tcp.example.org';
 const secure = '_etcd-server-ssl._tcp.example.org';
-const at = (target: string, port = 2380): SrvRecord => ({ target, port });
+const at = (target: string): SrvRecord => ({ target, port: 2380 });
 
 test('the record of this member gets its name, and the others are numbered', async () => {
   const records = { [plain]: [at('b.example.org.'), at('a.example.org.'), at('c.example.org.')] };
@@ -44,7 +40,7 @@ test('records of both services are used, with a configured suffix if there is on
   const records = { [secure]: [at('b.example.org.')], [plain]: [at('a.example.org.')] };
   assert.equal(await find(records), '0=https://b.example.org:2380,me=http://a.example.org:2380');
   const named = { '_etcd-server-x._tcp.example.org': [at('a.example.org.')] };
-  assert.equal(await find(named, { serviceName: 'x' }), 'me=http://a.example.org:2380');
+  assert.equal(await find(named, 'x'), 'me=http://a.example.org:2380');
 });
 
 test('a record whose host is unknown is skipped, and without any valid record the reasons are reported', async () => {

@@ -5,7 +5,7 @@ import { delay, silentLogger, utf8FromBytes, utf8ToBytes } from '@quorate/base';
 import { NodeClock } from '@quorate/base/node';
 import { Cancellation, createGrpcServer, type GrpcServer, GrpcStatusError } from '@quorate/transport';
 import type { Member } from '../../member/member.ts';
-import { LocalCluster } from '../../testing/local-cluster.ts';
+import { LocalCluster, until } from '../../testing/local-cluster.ts';
 
 const clock = new NodeClock();
 const { Lock, Unlock } = services.Lock.methods;
@@ -31,9 +31,8 @@ class Client {
     return method.response.decode(await this.server.local.unary(method.path, bytes, { cancellation }));
   }
 
-  async lease(id: bigint, ttl = 600): Promise<bigint> {
-    await this.call(services.Lease.methods.LeaseGrant, { id, ttl });
-    return id;
+  async lease(id: bigint): Promise<void> {
+    await this.call(services.Lease.methods.LeaseGrant, { id, ttl: 600 });
   }
 
   async keys(): Promise<string[]> {
@@ -59,6 +58,13 @@ async function start(t: TestContext, names = ['a']): Promise<{ cluster: LocalClu
   return { cluster, clients };
 }
 
+/** Starts a single member with these leases, and returns its client. */
+async function startWithLeases(t: TestContext, ...ids: bigint[]): Promise<Client> {
+  const [client] = (await start(t)).clients as [Client];
+  for (const id of ids) await client.lease(id);
+  return client;
+}
+
 async function errorOf(promise: Promise<unknown>): Promise<string> {
   const error = await promise.then(
     () => assert.fail('the call has succeeded'),
@@ -69,8 +75,7 @@ async function errorOf(promise: Promise<unknown>): Promise<string> {
 }
 
 test('waiting clients get a lock in the order of their requests, and the fencing token grows', async (t) => {
-  const [client] = (await start(t)).clients as [Client];
-  for (const id of [1n, 2n, 3n]) await client.lease(id);
+  const client = await startWithLeases(t, 1n, 2n, 3n);
   const first = await client.call(Lock, { name, lease: 1n });
   assert.equal(text(first.key), 'q/1');
   assert.equal(text((await client.call(Lock, { name, lease: 1n })).key), 'q/1');
@@ -98,8 +103,7 @@ test('waiting clients get a lock in the order of their requests, and the fencing
 });
 
 test('a client that cancels while it waits leaves no key, and the next client gets the lock', async (t) => {
-  const [client] = (await start(t)).clients as [Client];
-  for (const id of [1n, 2n, 3n]) await client.lease(id);
+  const client = await startWithLeases(t, 1n, 2n, 3n);
   const { key } = await client.call(Lock, { name, lease: 1n });
   const cancellation = new Cancellation();
   const second = errorOf(client.call(Lock, { name, lease: 2n }, cancellation));
@@ -115,8 +119,7 @@ test('a client that cancels while it waits leaves no key, and the next client ge
 });
 
 test('a client that cancels before its key is written leaves no key either', async (t) => {
-  const [client] = (await start(t)).clients as [Client];
-  await client.lease(1n);
+  const client = await startWithLeases(t, 1n);
   const cancellation = new Cancellation();
   const refused = errorOf(client.call(Lock, { name, lease: 1n }, cancellation));
   // This runs after the turn in which the handler writes the key.
@@ -127,8 +130,7 @@ test('a client that cancels before its key is written leaves no key either', asy
 });
 
 test("when the holder's lease is revoked the next client gets the lock, and a waiting client whose lease is revoked gets an error", async (t) => {
-  const [client] = (await start(t)).clients as [Client];
-  for (const id of [1n, 2n, 3n]) await client.lease(id);
+  const client = await startWithLeases(t, 1n, 2n, 3n);
   await client.call(Lock, { name, lease: 1n });
   const second = errorOf(client.call(Lock, { name, lease: 2n }));
   await client.queued(2);
@@ -141,7 +143,7 @@ test("when the holder's lease is revoked the next client gets the lock, and a wa
 });
 
 test('without a lease the server grants one, and errors have the code Unknown', async (t) => {
-  const [client] = (await start(t)).clients as [Client];
+  const client = await startWithLeases(t);
   const { key } = await client.call(Lock, { name, lease: 0n });
   assert.match(text(key), /^q\/[\da-f]+$/);
   const id = BigInt(`0x${text(key).slice(2)}`);
@@ -157,8 +159,7 @@ test('without a lease the server grants one, and errors have the code Unknown', 
 });
 
 test('candidates win an election in order, and only the leader changes its value', async (t) => {
-  const [client] = (await start(t)).clients as [Client];
-  for (const id of [1n, 2n]) await client.lease(id);
+  const client = await startWithLeases(t, 1n, 2n);
   assert.equal(await errorOf(client.call(Leader, { name })), 'Unknown: election: no leader');
   const { leader } = await client.call(Campaign, { name, lease: 1n, value: utf8ToBytes('one') });
   const valueNow = async () => text((await client.call(Leader, { name })).kv?.value ?? new Uint8Array());
@@ -178,34 +179,25 @@ test('candidates win an election in order, and only the leader changes its value
 });
 
 test('an observer receives the leader, its new values and the next leaders', async (t) => {
-  const [client] = (await start(t)).clients as [Client];
-  for (const id of [1n, 2n]) await client.lease(id);
+  const client = await startWithLeases(t, 1n, 2n);
   const received: string[] = [];
-  let wake = () => {};
-  const onReceived = (callback: () => void) => {
-    wake = callback;
-  };
   const stream = client.server.local.stream(Observe.path);
   stream.onMessage((bytes) => {
     const { kv, header } = v3electionpb.LeaderResponse.decode(bytes);
     assert.ok((header?.revision ?? 0) >= (kv?.modRevision ?? 0));
     received.push(`${text(kv?.key ?? name)}=${text(kv?.value ?? name)}`);
-    wake();
   });
   const ended = new Promise<number>((resolve) => stream.onEnd(({ code }) => resolve(code)));
   stream.write(v3electionpb.LeaderRequest.encode(v3electionpb.LeaderRequest.create({ name })));
-  const until = async (count: number) => {
-    while (received.length < count) await new Promise<void>((resolve) => onReceived(resolve));
-  };
   const { leader } = await client.call(Campaign, { name, lease: 1n, value: utf8ToBytes('x') });
-  await until(1);
+  await until(() => received.length >= 1);
   await client.call(Proclaim, { leader, value: utf8ToBytes('y') });
-  await until(2);
+  await until(() => received.length >= 2);
   const next = client.call(Campaign, { name, lease: 2n, value: utf8ToBytes('z') });
   await client.queued(2);
   await client.call(Resign, { leader });
   await next;
-  await until(3);
+  await until(() => received.length >= 3);
   assert.deepEqual(received, ['q/1=x', 'q/1=y', 'q/2=z']);
   stream.cancel();
   assert.equal(await ended, 1);

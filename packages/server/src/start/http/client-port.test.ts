@@ -1,13 +1,11 @@
 import assert from 'node:assert/strict';
-import { execFileSync } from 'node:child_process';
 import { once } from 'node:events';
 import { request as httpRequest, type IncomingMessage } from 'node:http';
 import * as http2 from 'node:http2';
 import { connect } from 'node:net';
-import { join } from 'node:path';
 import type { Readable } from 'node:stream';
 import { after, before, describe, test } from 'node:test';
-import { programOnPath, scratchDir, skipWithout } from '@quorate/harness';
+import { Authority, CertificateFolder } from '@quorate/tls/testing';
 import { WebSocket } from 'ws';
 import type { RunningMember } from '../start-member.ts';
 import { startQuorate } from '../start-quorate.ts';
@@ -49,10 +47,7 @@ function whenClosed(stream: Readable): Promise<void> {
 }
 
 async function put(url: string, value: string, key = 'foo'): Promise<void> {
-  const body = JSON.stringify({
-    key: Buffer.from(key).toString('base64'),
-    value: Buffer.from(value).toString('base64'),
-  });
+  const body = JSON.stringify({ key: btoa(key), value: btoa(value) });
   assert.equal((await fetch(`${url}/v3/kv/put`, { method: 'POST', body })).status, 200);
 }
 
@@ -126,10 +121,7 @@ describe('a client port without TLS', () => {
 
   test('a large response arrives completely', { timeout: waitMs }, async () => {
     for (let i = 0; i < 3; i++) await put(url, 'x'.repeat(100_000), `large${i}`);
-    const range = JSON.stringify({
-      key: Buffer.from('large').toString('base64'),
-      range_end: Buffer.from('largf').toString('base64'),
-    });
+    const range = JSON.stringify({ key: btoa('large'), range_end: btoa('largf') });
     const response = await fetch(`${url}/v3/kv/range`, { method: 'POST', body: range });
     const text = await response.text();
     assert.deepEqual([response.status, response.headers.get('content-length')], [200, String(text.length)]);
@@ -206,57 +198,46 @@ test('open streams and idle connections do not delay a stop', { timeout: waitMs 
   await Promise.all(closed);
 });
 
-test('HTTP/2 over TLS serves the gateway and gRPC on one port', {
-  skip: skipWithout(programOnPath('openssl')),
-  timeout: waitMs,
-}, async () => {
-  const folder = scratchDir('http');
-  const [key, cert] = [join(folder, 'key.pem'), join(folder, 'cert.pem')];
-  execFileSync(
-    'openssl',
-    [
-      ...['req', '-x509', '-newkey', 'ec', '-pkeyopt', 'ec_paramgen_curve:prime256v1', '-nodes', '-days', '2'],
-      ...['-keyout', key, '-out', cert, '-subj', '/CN=x', '-addext', 'subjectAltName=IP:127.0.0.1'],
-    ],
-    { stdio: 'ignore' },
-  );
-  const flags = { 'cert-file': cert, 'key-file': key };
+test('HTTP/2 over TLS serves the gateway and gRPC on one port', { timeout: waitMs }, async (t) => {
+  const files = new CertificateFolder();
+  t.after(() => files.remove());
+  const { certFile, keyFile } = new Authority().issueFiles(files);
+  const flags = { 'cert-file': certFile, 'key-file': keyFile };
   const member = await startQuorate({ inMemory: true, clientUrls: ['https://127.0.0.1:0'], flags });
   const session = http2.connect(member.clientUrls[0] as string, { rejectUnauthorized: false });
-  try {
-    const post = (path: string) => session.request({ ':method': 'POST', ':path': path });
-    const watch = post('/v3/watch');
-    const lines = new Lines();
-    watch.on('data', (chunk) => lines.add(String(chunk)));
-    watch.write(watchFoo);
-    await lines.next();
-    const putting = post('/v3/kv/put');
-    putting.end('{"key":"Zm9v","value":"YQ=="}');
-    const [headers] = await once(putting, 'response');
-    assert.deepEqual([headers[':status'], headers['access-control-allow-origin']], [200, '*']);
-    assert.equal(firstValue(await lines.next()), 'a');
-    watch.write('{"cancel_request":{}}');
-    assert.equal(((await lines.next()).result as { canceled: boolean }).canceled, true);
-    const large = { key: 'Zg==', value: Buffer.alloc(200_000).toString('base64') };
-    const putLarge = post('/v3/kv/put');
-    putLarge.end(JSON.stringify(large));
-    await once(putLarge, 'response');
-    const range = post('/v3/kv/range');
-    range.end('{"key":"Zg=="}');
-    let text = '';
-    for await (const chunk of range.setEncoding('utf8')) text += chunk;
-    assert.equal((JSON.parse(text) as { kvs: { value: string }[] }).kvs[0]?.value, large.value);
-    const grpc = session.request({
-      ':method': 'POST',
-      ':path': '/etcdserverpb.KV/Range',
-      'content-type': 'application/grpc',
-      te: 'trailers',
-    });
-    grpc.end(Buffer.from([0, 0, 0, 0, 3, 0x0a, 1, 0x61]));
-    const [grpcHeaders] = await once(grpc, 'response');
-    assert.equal(grpcHeaders['content-type'], 'application/grpc');
-  } finally {
+  t.after(() => {
     session.destroy();
-    await member.stop();
-  }
+    return member.stop();
+  });
+  const post = (path: string) => session.request({ ':method': 'POST', ':path': path });
+  const watch = post('/v3/watch');
+  const lines = new Lines();
+  watch.on('data', (chunk) => lines.add(String(chunk)));
+  watch.write(watchFoo);
+  await lines.next();
+  const putting = post('/v3/kv/put');
+  putting.end('{"key":"Zm9v","value":"YQ=="}');
+  const [headers] = await once(putting, 'response');
+  assert.deepEqual([headers[':status'], headers['access-control-allow-origin']], [200, '*']);
+  assert.equal(firstValue(await lines.next()), 'a');
+  watch.write('{"cancel_request":{}}');
+  assert.equal(((await lines.next()).result as { canceled: boolean }).canceled, true);
+  const large = { key: 'Zg==', value: Buffer.alloc(200_000).toString('base64') };
+  const putLarge = post('/v3/kv/put');
+  putLarge.end(JSON.stringify(large));
+  await once(putLarge, 'response');
+  const range = post('/v3/kv/range');
+  range.end('{"key":"Zg=="}');
+  let text = '';
+  for await (const chunk of range.setEncoding('utf8')) text += chunk;
+  assert.equal((JSON.parse(text) as { kvs: { value: string }[] }).kvs[0]?.value, large.value);
+  const grpc = session.request({
+    ':method': 'POST',
+    ':path': '/etcdserverpb.KV/Range',
+    'content-type': 'application/grpc',
+    te: 'trailers',
+  });
+  grpc.end(Buffer.from([0, 0, 0, 0, 3, 0x0a, 1, 0x61]));
+  const [grpcHeaders] = await once(grpc, 'response');
+  assert.equal(grpcHeaders['content-type'], 'application/grpc');
 });

@@ -3,29 +3,29 @@ import { once } from 'node:events';
 import { type AddressInfo, connect, createServer, type Socket } from 'node:net';
 import { after, before, describe, test } from 'node:test';
 import type { HttpResponse } from '@quorate/gateway';
-import { createHttp1Server, type Http1Server } from './http1-server.ts';
+import { createHttp1Server } from './http1-server.ts';
 
-describe('an HTTP/1 server that finishes', () => {
-  const responses: HttpResponse[] = [];
-  let http: Http1Server;
+/** Runs a server during the current suite. */
+function serve(handler: Parameters<typeof createHttp1Server>[0]) {
+  const http = createHttp1Server(handler);
   const net = createServer({ noDelay: true }, (socket) => void http.server.emit('connection', socket));
-
-  before(async () => {
-    http = createHttp1Server((request, response) => {
-      if (request.target === '/slow') responses.push(response);
-      else response.send(200, [['X-Seen', request.headers.get('x-a') ?? '']], 'done');
-    });
-    net.listen(0, '127.0.0.1');
-    await once(net, 'listening');
-  });
+  before(() => once(net.listen(0, '127.0.0.1'), 'listening'));
   after(() => {
     http.close();
     net.close();
   });
+  return { http, dial: () => connect((net.address() as AddressInfo).port, '127.0.0.1').setEncoding('latin1') };
+}
+
+describe('an HTTP/1 server that finishes', () => {
+  const responses: HttpResponse[] = [];
+  const { http, dial } = serve((request, response) => {
+    if (request.target === '/slow') responses.push(response);
+    else response.send(200, [['X-Seen', request.headers.get('x-a') ?? '']], 'done');
+  });
 
   function open(path: string): Socket {
-    const socket = connect((net.address() as AddressInfo).port, '127.0.0.1');
-    socket.setEncoding('latin1');
+    const socket = dial();
     socket.write(`GET ${path} HTTP/1.1\r\nHost: a\r\nX-A: b\r\n\r\n`);
     return socket;
   }
@@ -40,9 +40,7 @@ describe('an HTTP/1 server that finishes', () => {
     const idleClosed = once(idle, 'close');
     http.finish();
     await idleClosed;
-    responses.forEach((response, i) => {
-      if (i === 0) response.send(200, [], 'late');
-    });
+    responses[0]?.send(200, [], 'late');
     const sockets = [slow, stuck];
     const [first] = await Promise.race(sockets.map((socket) => once(socket, 'data')));
     assert.match(first, /late$/);
@@ -57,23 +55,12 @@ describe('an HTTP/1 server that finishes', () => {
 
 describe('pipelined requests', () => {
   const responses: [string, HttpResponse][] = [];
-  let http: Http1Server;
-  const net = createServer({ noDelay: true }, (socket) => void http.server.emit('connection', socket));
-
-  before(async () => {
-    http = createHttp1Server((request, response) => responses.push([request.target, response]));
-    net.listen(0, '127.0.0.1');
-    await once(net, 'listening');
-  });
-  after(() => {
-    http.close();
-    net.close();
-  });
+  const { dial } = serve((request, response) => responses.push([request.target, response]));
 
   function send(count: number): Socket {
-    const socket = connect((net.address() as AddressInfo).port, '127.0.0.1');
+    const socket = dial();
     for (let i = 0; i < count; i++) socket.write(`GET /${i} HTTP/1.1\r\nHost: a\r\n\r\n`);
-    return socket.setEncoding('latin1');
+    return socket;
   }
 
   test('are served one by one', async () => {

@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { execFile } from 'node:child_process';
-import { test } from 'node:test';
+import { type TestContext, test } from 'node:test';
 import { promisify } from 'node:util';
 import { GrpcStatus } from '@quorate/api';
-import { nextTurn, silentLogger } from '@quorate/base';
+import { type Clock, nextTurn, type Random, silentLogger } from '@quorate/base';
 import { NodeClock, NodeRandom } from '@quorate/base/node';
 import { ManualClock } from '@quorate/base/testing';
 import { createGrpcServer, type UnaryCall } from '@quorate/transport';
@@ -13,53 +13,42 @@ import { openTracing } from './open-tracing.ts';
 const exportPath = '/opentelemetry.proto.collector.trace.v1.TraceService/Export';
 const nothing = new Uint8Array(0);
 
-/** Starts a collector that handles requests with `serve`. */
-async function startCollector(serve: (call: UnaryCall, request: Uint8Array) => void) {
-  const server = createGrpcServer({ clock: new NodeClock(), logger: silentLogger });
+const deps = { clock: new NodeClock(), random: new NodeRandom() };
+
+/** Records one span for a collector that handles requests with `serve`. `lines` collects the warnings. */
+async function recordSpan(
+  t: TestContext,
+  serve: (call: UnaryCall, request: Uint8Array) => void,
+  ownDeps: { clock?: Clock; random?: Random } = {},
+) {
+  const server = createGrpcServer({ clock: deps.clock, logger: silentLogger });
   server.registerUnary(exportPath, serve);
   const listener = await listen(server, { host: '127.0.0.1', port: 0 });
-  return {
-    address: listener.address,
-    close: async () => {
-      await listener.close();
-      server.close();
-    },
-  };
+  t.after(async () => {
+    await listener.close();
+    server.close();
+  });
+  const lines: string[] = [];
+  const warn = (message: string, fields?: object) => lines.push(`${message} ${JSON.stringify(fields)}`);
+  const config = { address: listener.address, serviceName: 's', instanceId: 'i', samplesPerMillion: 1_000_000 };
+  const tracing = openTracing({ ...deps, ...ownDeps, logger: { ...silentLogger, warn } }, config);
+  tracing.spans.begin(undefined, 'the span', 0, () => ({}))?.end();
+  return { tracing, lines };
 }
-
-function config(address: string) {
-  return { address, serviceName: 's', instanceId: 'i', samplesPerMillion: 1_000_000 };
-}
-
-function loggerInto(lines: string[]) {
-  return {
-    ...silentLogger,
-    warn: (message: string, fields?: object) => lines.push(`${message} ${JSON.stringify(fields)}`),
-  };
-}
-
-const deps = { clock: new NodeClock(), random: new NodeRandom(), logger: silentLogger };
 
 test('closing sends the recorded spans', async (t) => {
   const requests: string[] = [];
-  const collector = await startCollector((call, request) => {
+  const { tracing } = await recordSpan(t, (call, request) => {
     requests.push(Buffer.from(request).toString('latin1'));
     call.reply(nothing, 0, 0);
   });
-  t.after(() => collector.close());
-  const tracing = openTracing(deps, config(collector.address));
-  tracing.spans.begin(undefined, 'the span', 0, () => ({}))?.end();
   await tracing.close();
   assert.equal(requests.length, 1);
   for (const text of ['the span', 'service.name', 'service.instance.id']) assert.ok(requests[0]?.includes(text), text);
 });
 
 test('rejected spans are dropped with a warning', async (t) => {
-  const collector = await startCollector((call) => call.fail(GrpcStatus.InvalidArgument, 'not these'));
-  t.after(() => collector.close());
-  const lines: string[] = [];
-  const tracing = openTracing({ ...deps, logger: loggerInto(lines) }, config(collector.address));
-  tracing.spans.begin(undefined, 'span', 0, () => ({}))?.end();
+  const { tracing, lines } = await recordSpan(t, (call) => call.fail(GrpcStatus.InvalidArgument, 'not these'));
   await tracing.close();
   assert.equal(lines.length, 1);
   assert.match(lines[0] ?? '', /^failed to export spans .*"spans":1,.*not these/);
@@ -71,11 +60,7 @@ test('a collector that does not respond delays closing only up to the time limit
   const requested = new Promise<void>((resolve) => {
     onRequest = resolve;
   });
-  const collector = await startCollector(() => onRequest());
-  t.after(() => collector.close());
-  const lines: string[] = [];
-  const tracing = openTracing({ ...deps, clock, logger: loggerInto(lines) }, config(collector.address));
-  tracing.spans.begin(undefined, 'span', 0, () => ({}))?.end();
+  const { tracing, lines } = await recordSpan(t, () => onRequest(), { clock });
   const closed = tracing.close();
   await requested;
   await clock.advanceAsync(5_000);
@@ -100,9 +85,6 @@ async function loadedWith(flags: Record<string, string>): Promise<number> {
 
 test('closing drops a batch that waits for a retry', async (t) => {
   const clock = new ManualClock({ turns: 'automatic' });
-  const collector = await startCollector((call) => call.fail(GrpcStatus.Unavailable, 'later'));
-  t.after(() => collector.close());
-  const lines: string[] = [];
   let isRefused = (): void => {};
   const refused = new Promise<void>((resolve) => {
     isRefused = resolve;
@@ -114,8 +96,8 @@ test('closing drops a batch that waits for a retry', async (t) => {
       return 0xffff_ffff;
     },
   };
-  const tracing = openTracing({ clock, random, logger: loggerInto(lines) }, config(collector.address));
-  tracing.spans.begin(undefined, 'span', 0, () => ({}))?.end();
+  const refuse = (call: UnaryCall) => call.fail(GrpcStatus.Unavailable, 'later');
+  const { tracing, lines } = await recordSpan(t, refuse, { clock, random });
   const closed = tracing.close();
   await refused;
   await clock.advanceAsync(5_000);

@@ -53,10 +53,7 @@ function checkAll(
   const sorted = [...reference.keys.keys()].sort();
   assert.equal(index.keyCount, sorted.length);
   const scanned: string[] = [];
-  index.scan(new Uint8Array(0), openEnd, (id) => {
-    scanned.push(index.keyText(id));
-    return true;
-  });
+  index.scan(new Uint8Array(0), openEnd, (id) => scanned.push(index.keyText(id)) > 0);
   assert.deepEqual(scanned, sorted);
   const scannedBack: string[] = [];
   index.scanBackward(new Uint8Array(0), openEnd, (id) => scannedBack.push(index.keyText(id)) > 0);
@@ -72,10 +69,7 @@ function checkAll(
       from.filter((key) => reference.at(key, current) !== undefined).length,
     );
     const visited: string[] = [];
-    index.scan(latin1ToBytes(start), latin1ToBytes(end), (id) => {
-      visited.push(index.keyText(id));
-      return true;
-    });
+    index.scan(latin1ToBytes(start), latin1ToBytes(end), (id) => visited.push(index.keyText(id)) > 0);
     assert.deepEqual(
       visited,
       sorted.filter((key) => key >= start && key < end),

@@ -1,4 +1,4 @@
-import type { etcdserverpb, mvccpb } from '@quorate/api';
+import type { etcdserverpb } from '@quorate/api';
 
 /** Describes a record in its simplest form. Keys and values are latin1 text. */
 export interface NaiveRecord {
@@ -97,15 +97,4 @@ export class NaiveMvcc {
     if (record.main > revision || (record.tombstone && record.main === revision)) return true;
     return !record.tombstone && this.stateAt(revision).get(record.key) === record;
   }
-}
-
-/** Returns the fields of the record that a client receives. */
-export function naiveKeyValue(record: NaiveRecord, keysOnly: boolean): Partial<mvccpb.KeyValue> & { text: string } {
-  return {
-    text: record.key,
-    createRevision: record.create,
-    modRevision: record.main,
-    version: record.version,
-    lease: keysOnly ? 0n : record.lease,
-  };
 }

@@ -1,5 +1,6 @@
-import { concatBytes, latin1FromBytes, utf8FromBytes } from '@quorate/base';
+import { concatBytes, latin1FromBytes, latin1ToBytes, utf8FromBytes } from '@quorate/base';
 import type { WatchOutput } from '../watch-output.ts';
+import type { WatchCreate } from '../watch-stream.ts';
 
 export interface DecodedEvent {
   readonly type: number;
@@ -156,4 +157,11 @@ export class TestOutput implements WatchOutput {
     }
     return responses;
   }
+}
+
+export type CreateFields = Partial<Omit<WatchCreate, 'key' | 'rangeEnd'>> & { key?: string; rangeEnd?: string };
+
+export function createRequest({ key = 'foo', rangeEnd = '', ...rest }: CreateFields = {}): WatchCreate {
+  const defaults = { startRevision: 0, progressNotify: false, filters: [], prevKv: false, watchId: 0, fragment: false };
+  return { ...defaults, ...rest, key: latin1ToBytes(key), rangeEnd: latin1ToBytes(rangeEnd) };
 }

@@ -1,5 +1,5 @@
 import { createHash } from 'node:crypto';
-import { CodedError, type Logger, silentLogger } from '@quorate/base';
+import { CodedError, silentLogger } from '@quorate/base';
 import { NodeClock } from '@quorate/base/node';
 import type { PeerVersion } from '@quorate/rafthttp';
 import type { MemberInfo } from '@quorate/state-machine';
@@ -48,10 +48,10 @@ export class FakePeers {
   }
 }
 
-export function firstStartDeps(peers: FakePeers, logger: Logger = silentLogger): FirstStartDeps {
+export function firstStartDeps(peers: FakePeers): FirstStartDeps {
   return {
     clock: new NodeClock(),
-    logger,
+    logger: silentLogger,
     sha1: (bytes) => createHash('sha1').update(bytes).digest(),
     peerClient: peers.client,
     resolver: noNames,
