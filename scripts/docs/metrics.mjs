@@ -20,13 +20,14 @@ const isIn = (pattern) => (metric) => pattern.test(relative(root, metric.file).s
 
 export function metricsPage() {
   const all = findMetrics(productSources(root));
-  const sections = [/^autopilot\//, /^backup\//, /^replica\//, /\/absent-parts\.ts$/].map(isIn);
+  const sections = [/^autopilot\//, /^backup\//, /^replica\/src\/library\//, /\/absent-parts\.ts$/].map(isIn);
   const [autopilot, backup, replica, absent] = sections.map((belongs) => all.filter(belongs));
   const member = all.filter((metric) => !sections.some((belongs) => belongs(metric)));
-  // The replica library has the metrics of the transport and of the log under names of its own.
+  // The replica library has the metrics of the transport, the log and the speed under names of its own.
   const shared = all
     .filter(isIn(/^(rafthttp|storage\/src\/(wal|snap))\//))
     .filter(({ name }) => !name.startsWith('quorate_'))
+    .concat(all.filter(isIn(/^replica\/src\/speed\//)))
     .map((metric) => ({ ...metric, name: replicaName(metric.name) }));
   return page('Metrics', [
     wrap(`Some metrics appear only after their first event, such as the first snapshot or the first health check. A

@@ -2,8 +2,8 @@ import { exponentialBounds, type Metrics } from '@quorate/base';
 import type { ReplicaMetrics } from '../loop/replica-metrics.ts';
 import type { ReplicaStatus } from './api.ts';
 
-/** Storage and transport use etcd's names, which would set off the alerts of a real etcd. */
-export const replicaName = (name: string): string => name.replace(/^etcd_(debugging_)?/, 'replica_');
+/** The parts that the server shares use the server's names, which would set off the alerts of a real etcd. */
+export const replicaName = (name: string): string => name.replace(/^(etcd_(debugging_)?|quorate_)/, 'replica_');
 
 export function renamed(metrics: Metrics): Metrics {
   return {

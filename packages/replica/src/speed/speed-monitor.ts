@@ -18,8 +18,6 @@ export interface SpeedMonitorDeps extends LeaderChooserDeps {
 export interface SpeedMonitorOptions {
   readonly electionMs: number;
   readonly priority: number;
-  /** The first word of the names of the metrics. */
-  readonly metricPrefix: string;
 }
 
 /** What this member knows about another connected member. */
@@ -140,7 +138,7 @@ export class SpeedMonitor {
 
   private show(speeds: readonly MemberSpeed[]): void {
     const { clock, logger, metrics, nameOf } = this.deps;
-    const { electionMs, metricPrefix } = this.options;
+    const { electionMs } = this.options;
     const findings = speeds.flatMap((one) => slowCauses(one, speeds, electionMs).map((cause) => `${one.id} ${cause}`));
     const slow = this.slow.update(findings, clock.nowMs());
     const ids = speeds.map(({ id }) => id);
@@ -149,10 +147,8 @@ export class SpeedMonitor {
         const labels = { member: nameOf(id), cause };
         const ms = speeds.find((speed) => speed.id === id)?.delaysMs[cause] ?? 0;
         const key = `${id} ${cause}`;
-        metrics
-          .gauge(`${metricPrefix}_member_delay_seconds`, delayHelp, labels)
-          .set(Number.isFinite(ms) ? ms / 1000 : 0);
-        metrics.gauge(`${metricPrefix}_member_slow`, slowHelp, labels).set(Number(slow.includes(key)));
+        metrics.gauge('quorate_member_delay_seconds', delayHelp, labels).set(Number.isFinite(ms) ? ms / 1000 : 0);
+        metrics.gauge('quorate_member_slow', slowHelp, labels).set(Number(slow.includes(key)));
         if (slow.includes(key) && !this.shownSlow.includes(key))
           logger.warn('a member is much slower than the others', { ...labels, delay: `${ms.toFixed(1)}ms` });
       }
