@@ -292,14 +292,7 @@ export async function runEtcd3Suite(options: Options, report: Report): Promise<v
   const server = await launchFresh(options.serverUnderTest, scratchDir('etcd3'));
   const client = new Etcd3({ hosts: server.endpoint });
   try {
-    for (const { name, run } of tests) {
-      try {
-        await run(client);
-        report.pass(`etcd3: ${name}`);
-      } catch (error) {
-        report.fail(`etcd3: ${name}`, errorText(error));
-      }
-    }
+    for (const { name, run } of tests) await report.check(`etcd3: ${name}`, () => run(client));
   } finally {
     client.close();
     await server.stop();

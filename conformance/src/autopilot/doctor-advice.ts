@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { renameSync } from 'node:fs';
 import { run, serverProgram, waitUntil } from '@quorate/harness';
+import { waitFor } from '../support/wait-for.ts';
 import { type Machine, TIMEOUT_MS } from './machine.ts';
 import { type Site, tryTool } from './site.ts';
 
@@ -37,13 +38,10 @@ export function findingIn(findings: readonly Finding[], code: string): Finding {
 }
 
 /** Repeats the doctor until it has the finding: members need a moment to notice a failure. */
-export async function whenFound(machines: readonly Machine[], code: string): Promise<Finding> {
-  let findings: Finding[] = [];
-  await waitUntil(`the finding ${code}`, TIMEOUT_MS, async () => {
-    findings = await examine(machines);
-    return codesOf(findings).includes(code);
-  });
-  return findingIn(findings, code);
+export function whenFound(machines: readonly Machine[], code: string): Promise<Finding> {
+  return waitFor(`the finding ${code}`, TIMEOUT_MS, async () =>
+    (await examine(machines)).find((one) => one.code === code),
+  );
 }
 
 export async function whenHealthy(machines: readonly Machine[]): Promise<void> {
@@ -64,15 +62,12 @@ export async function runPrinted(site: Site, command: string): Promise<string> {
   const program = serverProgram('quorate');
   assert.ok(program.found);
   const functions = `quorate() { ${[program.command, ...program.args].join(' ')} "$@"; }; etcdctl() { quorate ctl "$@"; }`;
-  let output = '';
-  await waitUntil(command, TIMEOUT_MS, async () => {
+  return waitFor(command, TIMEOUT_MS, async () => {
     const { exit, stdout, stderr } = await run('sh', ['-c', `${functions}; ${command}`], { cwd: site.directory });
-    output = stdout;
-    if (/unhealthy cluster|in sync with leader/.test(stderr)) return false;
+    if (/unhealthy cluster|in sync with leader/.test(stderr)) return undefined;
     assert.ok(exit === 0 || command.includes(' doctor '), `${command}: ${stderr}`);
-    return true;
+    return stdout;
   });
-  return output;
 }
 
 /** Runs a printed command that calls the doctor again. */

@@ -21,12 +21,10 @@ import { mount, unmount } from './files.ts';
 import { commonInstance } from './history-scenarios.ts';
 import { type Machine, TIMEOUT_MS } from './machine.ts';
 import type { Scenario } from './scenario.ts';
-import { ctl, idOf, killAll, type Site, startAll, type Three, timingFlags, whenWhole } from './site.ts';
+import { ctl, idOf, killAll, type Site, startAll, stopAll, type Three, timingFlags, whenWhole } from './site.ts';
 
 async function startWithoutAutopilot(site: Site, kind: ServerKind = 'quorate'): Promise<Three> {
-  const machines = await site.addThree(timingFlags);
-  for (const machine of machines) machine.kind = kind;
-  await startAll(machines);
+  const machines = await site.startThree(kind);
   await machines[0].put('key', 'value');
   return machines;
 }
@@ -128,7 +126,7 @@ async function recover(finding: Finding, source: Machine, others: readonly Machi
 async function damageValues(machines: Three, digits: readonly number[]): Promise<void> {
   await machines[0].put('differs', 'original-0');
   for (const machine of machines) await machine.get('differs');
-  await Promise.all(machines.map((machine) => machine.stop()));
+  await stopAll(machines);
   for (const [i, { dataDir }] of machines.entries()) {
     const path = join(dataDir, 'member', 'snap', 'db');
     writeFileSync(path, readFileSync(path, 'latin1').replaceAll('original-0', `original-${digits[i]}`), 'latin1');
@@ -332,7 +330,7 @@ async function mountFirstVolume(machines: Three): Promise<[string, string]> {
   const [first] = machines;
   await first.put('key', 'value');
   const real = await commonInstance(machines);
-  await Promise.all(machines.map((machine) => machine.stop()));
+  await stopAll(machines);
   for (const machine of machines) unmount(machine);
   await startAll(machines);
   const empty = await commonInstance(machines);

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { execFileSync, execSync } from 'node:child_process';
-import { waitUntil } from '@quorate/harness';
+import { waitFor } from '../support/wait-for.ts';
 import { copyCount, followAdvice, mount, unmount } from './files.ts';
 import { type Machine, TIMEOUT_MS } from './machine.ts';
 import type { Scenario } from './scenario.ts';
@@ -9,8 +9,10 @@ import {
   idOf,
   initialCluster,
   killAll,
+  restoreFlags,
   type Site,
   startAll,
+  stopAll,
   type Three,
   timingFlags,
   tryTool,
@@ -33,17 +35,12 @@ export async function instanceOf({ endpoint }: Machine): Promise<string | undefi
 
 /** Waits until all members have the same instance id, and returns it. */
 export async function commonInstance(machines: readonly Machine[]): Promise<string> {
-  let ids: (string | undefined)[] = [];
-  await waitUntil('an instance id on all members', TIMEOUT_MS, async () => {
-    ids = await Promise.all(machines.map(instanceOf));
-    return !ids.includes(undefined);
+  const ids = await waitFor('an instance id on all members', TIMEOUT_MS, async () => {
+    const found = await Promise.all(machines.map(instanceOf));
+    return found.includes(undefined) ? undefined : found;
   });
   assert.equal(new Set(ids).size, 1);
   return ids[0] as string;
-}
-
-async function stopAll(machines: readonly Machine[]): Promise<void> {
-  await Promise.all(machines.map((machine) => machine.stop()));
 }
 
 /** Lets all members boot without their volumes. The empty cluster gets more entries than the real one has. */
@@ -84,12 +81,7 @@ async function mountOneByOne(machines: Three): Promise<void> {
 async function restore(machine: Machine, machines: Three, file: string): Promise<void> {
   await machine.stop();
   machine.removeData();
-  const own = [
-    `--data-dir=${machine.dataDir}`,
-    `--name=${machine.name}`,
-    `--initial-advertise-peer-urls=${machine.peerUrl}`,
-  ];
-  const { exit, stderr } = await tryTool('etcdutl', 'snapshot', 'restore', file, ...own, initialCluster(machines));
+  const { exit, stderr } = await tryTool('etcdutl', 'snapshot', 'restore', file, ...restoreFlags(machine, machines));
   assert.equal(exit, 0, stderr);
   machine.start();
 }
@@ -224,9 +216,7 @@ export const historyScenarios: readonly Scenario[] = [
     name: 'volumes of etcd that are mounted one by one into an empty cluster keep their data',
     needs: ['etcd37'],
     run: async (site) => {
-      const machines = await site.addThree(timingFlags);
-      for (const machine of machines) machine.kind = 'etcd37';
-      await startAll(machines);
+      const machines = await site.startThree('etcd37');
       await bootWithoutVolumes(machines, [...site.autopilotFlags, initialCluster(machines)]);
       await mountOneByOne(machines);
       await commonInstance(machines);

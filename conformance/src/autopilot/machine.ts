@@ -44,12 +44,7 @@ export class Machine extends ClusterMember {
 
   /** Repeats a linearizable read until it succeeds. Returns undefined if the key does not exist. */
   async get(key: string): Promise<string | undefined> {
-    let value: string | undefined;
-    await waitUntil(`a read at ${this.name}`, TIMEOUT_MS, async () => {
-      const result = await this.call('KV.Range', { key: Buffer.from(key) });
-      if (result.ok) value = (result.message.kvs as { value: Buffer }[])[0]?.value.toString();
-      return result.ok;
-    });
-    return value;
+    const { kvs } = await this.waitForRange(`a read at ${this.name}`, { key: Buffer.from(key) }, TIMEOUT_MS);
+    return (kvs as { value: Buffer }[])[0]?.value.toString();
   }
 }

@@ -31,10 +31,7 @@ async function runScenario<Place extends AnySite>(
 ): Promise<void> {
   if (needs.includes('previous') && options.previous === undefined)
     return report.skip(name, 'it needs the option --previous');
-  for (const kind of needs) {
-    const program = kind === 'previous' ? undefined : serverProgram(kind);
-    if (program?.found === false) return report.missing(name, program.reason);
-  }
+  if (report.lacks(name, ...needs.filter((need) => need !== 'previous').map(serverProgram))) return;
   const site = newSite();
   let keptPath: string | undefined;
   try {

@@ -2,9 +2,10 @@ import assert from 'node:assert/strict';
 import { randomUUID } from 'node:crypto';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { type RunResult, run, type ToolName, toolProgram, waitUntil } from '@quorate/harness';
+import { type RunResult, run, type ServerKind, type ToolName, toolProgram, waitUntil } from '@quorate/harness';
 import { reusablePorts } from '@quorate/testing/network';
 import type { Message } from '../grpc/services.ts';
+import { waitFor } from '../support/wait-for.ts';
 import { Machine, TIMEOUT_MS } from './machine.ts';
 
 export type Three = [Machine, Machine, Machine];
@@ -15,10 +16,18 @@ export const timingFlags = ['--election-timeout=500', '--heartbeat-interval=50']
 export const initialCluster = (machines: readonly Machine[]): string =>
   `--initial-cluster=${machines.map(({ name, peerUrl }) => `${name}=${peerUrl}`)}`;
 
+/** Returns the flags with which a restore writes the directory of a member. */
+export function restoreFlags({ dataDir, name, peerUrl }: Machine, cluster: readonly Machine[]): string[] {
+  const own = [`--data-dir=${dataDir}`, `--name=${name}`, `--initial-advertise-peer-urls=${peerUrl}`];
+  return [...own, initialCluster(cluster)];
+}
+
 /** The machines of one scenario. They may belong to several clusters. */
 export class Site {
   readonly directory: string;
   readonly machines: Machine[] = [];
+  /** The kind of the servers that the scenario adds. */
+  kind: ServerKind = 'quorate';
   /** Turn the autopilot on, with the join token of this site. */
   readonly autopilotFlags: readonly string[];
 
@@ -39,7 +48,7 @@ export class Site {
     const [clientPort, peerPort] = (await reusablePorts(2)) as [number, number];
     const name = `m${this.machines.length + 1}`;
     const addresses = { clientPort, peerPort, peerUrl: `http://127.0.0.1:${peerPort}` };
-    const machine = new Machine({ name, kind: 'quorate', dataDir: join(this.directory, name), ...addresses });
+    const machine = new Machine({ name, kind: this.kind, dataDir: join(this.directory, name), ...addresses });
     machine.flags = flags;
     this.machines.push(machine);
     return machine;
@@ -49,6 +58,14 @@ export class Site {
   async addThree(flags = this.autopilotFlags): Promise<Three> {
     const machines: Three = [await this.add(), await this.add(), await this.add()];
     for (const machine of machines) machine.flags = [...flags, initialCluster(machines)];
+    return machines;
+  }
+
+  /** Starts a cluster of three without the autopilot. */
+  async startThree(kind = this.kind): Promise<Three> {
+    const machines = await this.addThree(timingFlags);
+    for (const machine of machines) machine.kind = kind;
+    await startAll(machines);
     return machines;
   }
 
@@ -87,6 +104,10 @@ export async function startAll(machines: readonly Machine[]): Promise<void> {
   await whenWhole(machines);
 }
 
+export async function stopAll(machines: readonly Machine[]): Promise<void> {
+  await Promise.all(machines.map((machine) => machine.stop()));
+}
+
 export async function killAll(machines: readonly Machine[]): Promise<void> {
   await Promise.all(machines.map((machine) => machine.kill()));
 }
@@ -110,12 +131,8 @@ export function whenWhole(
 
 /** Returns the member id of a machine that serves, in hexadecimal. */
 export async function idOf(machine: Machine): Promise<string> {
-  let id: string | undefined;
-  await waitUntil(`the status of ${machine.name}`, TIMEOUT_MS, async () => {
-    id = (await machine.status())?.memberId;
-    return id !== undefined;
-  });
-  return BigInt(id as string).toString(16);
+  const { memberId } = await waitFor(`the status of ${machine.name}`, TIMEOUT_MS, () => machine.status());
+  return BigInt(memberId).toString(16);
 }
 
 /** Runs a tool of Quorate, whatever its exit status is. */
@@ -129,12 +146,9 @@ export function tryTool(name: ToolName, ...args: readonly string[]): Promise<Run
  * Repeats a command of `quorate ctl` until it succeeds: a cluster refuses changes of its members for some seconds after
  * a start.
  */
-export async function ctl(machine: Machine, ...args: readonly string[]): Promise<string> {
-  let stdout = '';
-  await waitUntil(`ctl ${args.join(' ')}`, TIMEOUT_MS, async () => {
-    const result = await tryTool('etcdctl', `--endpoints=${machine.endpoint}`, ...args);
-    stdout = result.stdout;
-    return result.exit === 0;
+export function ctl(machine: Machine, ...args: readonly string[]): Promise<string> {
+  return waitFor(`ctl ${args.join(' ')}`, TIMEOUT_MS, async () => {
+    const { exit, stdout } = await tryTool('etcdctl', `--endpoints=${machine.endpoint}`, ...args);
+    return exit === 0 ? stdout : undefined;
   });
-  return stdout;
 }

@@ -2,9 +2,10 @@ import assert from 'node:assert/strict';
 import { setTimeout } from 'node:timers/promises';
 import { waitUntil } from '@quorate/harness';
 import type { Message } from '../grpc/services.ts';
+import { waitFor } from '../support/wait-for.ts';
 import { type Machine, TIMEOUT_MS } from './machine.ts';
 import type { Scenario } from './scenario.ts';
-import { ctl, idOf, type Site, startAll, type Three, tryTool } from './site.ts';
+import { ctl, idOf, type Site, startAll, stopAll, type Three, tryTool } from './site.ts';
 
 const quotaBytes = 16 * 1024 * 1024;
 const quotaFlag = `--quota-backend-bytes=${quotaBytes}`;
@@ -37,18 +38,16 @@ async function expectReadable(machine: Machine, revision: number): Promise<void>
 
 /** Returns the machines with the leader first. */
 async function leaderFirst(machines: Three): Promise<Three> {
-  let leader: Machine | undefined;
-  await waitUntil('a leader', TIMEOUT_MS, async () => {
+  const leader = await waitFor('a leader', TIMEOUT_MS, async () => {
     const statuses = await Promise.all(machines.map((machine) => machine.status()));
-    leader = machines[statuses.findIndex((status) => status !== undefined && status.memberId === status.leaderId)];
-    return leader !== undefined;
+    return machines[statuses.findIndex((status) => status !== undefined && status.memberId === status.leaderId)];
   });
   return [leader, ...machines.filter((machine) => machine !== leader)] as Three;
 }
 
 /** A member that stops cleanly has all records in its database, so it replays none at its next start. */
 async function restartAll(machines: Three): Promise<void> {
-  await Promise.all(machines.map((machine) => machine.stop()));
+  await stopAll(machines);
   await startAll(machines);
 }
 

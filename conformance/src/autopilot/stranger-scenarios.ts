@@ -3,7 +3,7 @@ import type { ServerKind } from '@quorate/harness';
 import { followAdvice } from './files.ts';
 import type { Machine } from './machine.ts';
 import type { Scenario } from './scenario.ts';
-import { ctl, idOf, killAll, type Site, startAll, timingFlags, whenWhole } from './site.ts';
+import { ctl, idOf, killAll, type Site, timingFlags, whenWhole } from './site.ts';
 
 /** Returns the reason why the process stays out. It fails as soon as the process joins instead. */
 async function expectRefusal(machine: Machine, reason: RegExp): Promise<string> {
@@ -41,10 +41,7 @@ async function reuseAddress(site: Site): Promise<void> {
 }
 
 async function reuseAddressOfEtcd(site: Site, kind: ServerKind): Promise<void> {
-  const machines = await site.addThree(timingFlags);
-  const [gone, second] = machines;
-  for (const machine of machines) machine.kind = kind;
-  await startAll(machines);
+  const [gone, second] = await site.startThree(kind);
   await second.put('key', 'of the cluster');
   await replaceMachine(gone, ['--autopilot', ...timingFlags]);
   const advice = await expectRefusal(gone, /name none of its members/);

@@ -3,7 +3,7 @@ import { copyCount } from './files.ts';
 import { commonInstance, instanceOf } from './history-scenarios.ts';
 import type { Machine } from './machine.ts';
 import type { Scenario } from './scenario.ts';
-import { initialCluster, type Site, startAll, type Three, timingFlags } from './site.ts';
+import { initialCluster, type Site, startAll, stopAll, type Three, timingFlags } from './site.ts';
 
 type Program = Pick<Machine, 'kind' | 'command' | 'flags'>;
 
@@ -77,7 +77,7 @@ async function upgrade(site: Site, programOf: (machines: Three) => Program): Pro
   }
   assert.equal(await commonInstance(machines), id);
   for (const machine of machines) await load.verify(machine);
-  await Promise.all(machines.map((machine) => machine.stop()));
+  await stopAll(machines);
   for (const machine of machines)
     Object.assign(machine, { kind: 'etcd37', flags: [...timingFlags, initialCluster(machines)] });
   await startAll(machines);

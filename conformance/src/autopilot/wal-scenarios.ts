@@ -3,7 +3,7 @@ import { renameSync, rmSync, writeFileSync } from 'node:fs';
 import { copyCount, mount, unmount } from './files.ts';
 import type { Machine } from './machine.ts';
 import type { Scenario } from './scenario.ts';
-import { ctl, initialCluster, killAll, type Site, startAll, type Three, timingFlags, tryTool } from './site.ts';
+import { ctl, killAll, restoreFlags, type Site, startAll, type Three, timingFlags, tryTool } from './site.ts';
 
 const walDirOf = ({ dataDir }: Machine): string => `${dataDir}-wal`;
 const foreignLog = /does not belong to the database/;
@@ -47,15 +47,8 @@ async function restoreBesideOldLog(site: Site): Promise<void> {
   await killAll(machines);
   const restore = async (machine: Machine, ...flags: string[]) => {
     machine.removeData();
-    const own = [
-      `--data-dir=${machine.dataDir}`,
-      `--name=${machine.name}`,
-      `--initial-advertise-peer-urls=${machine.peerUrl}`,
-    ];
-    assert.equal(
-      (await tryTool('etcdutl', 'snapshot', 'restore', file, ...own, initialCluster(machines), ...flags)).exit,
-      0,
-    );
+    const args = ['snapshot', 'restore', file, ...restoreFlags(machine, machines), ...flags];
+    assert.equal((await tryTool('etcdutl', ...args)).exit, 0);
   };
   await restore(first);
   first.start();

@@ -1,9 +1,9 @@
 import { join } from 'node:path';
 import { BackupJob } from '@quorate/bench/backup-job';
-import type { Child, ServerKind } from '@quorate/harness';
+import type { Child } from '@quorate/harness';
 import { ClientProxy } from '@quorate/testing/network';
 import type { Machine } from '../autopilot/machine.ts';
-import { initialCluster, Site, startAll, type Three, timingFlags } from '../autopilot/site.ts';
+import { initialCluster, Site, startAll, timingFlags } from '../autopilot/site.ts';
 import { startProxy } from '../proxy/proxy-suite.ts';
 import { quorateProgram, Target } from './target.ts';
 import { WallClock } from './wall-clock.ts';
@@ -18,8 +18,6 @@ const logLinesMax = 12;
 
 /** The servers, the jobs and the target of one scenario. */
 export class BackupSite extends Site {
-  /** The kind of the servers that the scenario adds. */
-  kind: ServerKind = 'quorate';
   readonly clock = new WallClock(join(this.directory, 'clock-offset'));
   readonly target = this.newTarget('backup');
   private readonly jobs: BackupJob[] = [];
@@ -31,22 +29,12 @@ export class BackupSite extends Site {
     return new Target(join(this.directory, name), this.clock.env);
   }
 
-  override async add(...flags: readonly string[]): Promise<Machine> {
-    return Object.assign(await super.add(...flags), { kind: this.kind });
-  }
-
   /** Starts a cluster of one member. */
   async startSingle(...flags: readonly string[]): Promise<Machine> {
     const machine = await this.add();
     machine.flags = [...timingFlags, initialCluster([machine]), ...flags];
     await startAll([machine]);
     return machine;
-  }
-
-  async startThree(): Promise<Three> {
-    const machines = await this.addThree(timingFlags);
-    await startAll(machines);
-    return machines;
   }
 
   /** Adds a machine for a second cluster with the ids of the first. The ids follow from the advertised peer URL. */

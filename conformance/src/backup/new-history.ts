@@ -1,18 +1,8 @@
 import assert from 'node:assert/strict';
 import { waitUntil } from '@quorate/harness';
 import { type Machine, TIMEOUT_MS } from '../autopilot/machine.ts';
-import { initialCluster, startAll } from '../autopilot/site.ts';
+import { killAll, restoreFlags, startAll } from '../autopilot/site.ts';
 import type { BackupSite } from './backup-site.ts';
-
-/** Returns the flags with which a restore writes the directory of a member. */
-export function restoreFlags({ dataDir, name, peerUrl }: Machine, cluster: readonly Machine[]): string[] {
-  return [
-    `--data-dir=${dataDir}`,
-    `--name=${name}`,
-    `--initial-advertise-peer-urls=${peerUrl}`,
-    initialCluster(cluster),
-  ];
-}
 
 /** Replaces the directory of a member by a restore, and returns the output of the command. */
 export async function restoreMember(
@@ -34,7 +24,7 @@ export async function restoreCluster(
   cluster: readonly Machine[],
   ...flags: readonly string[]
 ): Promise<void> {
-  await Promise.all(cluster.map((machine) => machine.kill()));
+  await killAll(cluster);
   for (const machine of cluster) await restoreMember(site, machine, cluster, ...flags);
   await startRestored(cluster);
 }

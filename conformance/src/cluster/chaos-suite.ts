@@ -4,7 +4,7 @@ import type { Options } from '../options.ts';
 import { Cluster, snapshotArgs } from '../support/cluster.ts';
 import type { Report } from '../support/report.ts';
 import { errorText } from '../support/text.ts';
-import { checkData, checkMembers, verdict } from './checks.ts';
+import { checkData, checkMembers } from './checks.ts';
 import { Faults } from './faults.ts';
 import { WriteRecorder } from './write-recorder.ts';
 import { Writer } from './writer.ts';
@@ -74,12 +74,12 @@ class ChaosRound {
       `${name}: ${faults.kills} kills, ${faults.replacements} members replaced, ${recorder.acknowledged} writes acknowledged, ` +
         `${unknown} unknown; longest pause of a writer ${recorder.longestGapMs} ms\n  ${recorder.describeFailures()}`,
     );
-    verdict(report, `${name}: failures are explained by the faults`, recorder.unexplained.slice(0, 10));
+    report.verdict(`${name}: failures are explained by the faults`, recorder.unexplained.slice(0, 10));
     const before = report.failureCount;
-    verdict(report, `${name}: all members come back`, await checkMembers(cluster));
+    report.verdict(`${name}: all members come back`, await checkMembers(cluster));
     await checkData(report, name, cluster, recorder);
     const compacted = await this.compact();
-    verdict(report, `${name}: hashes of all members after a compaction`, compacted);
+    report.verdict(`${name}: hashes of all members after a compaction`, compacted);
     if (report.failureCount > before) report.note(faults.events.join('\n'));
   }
 

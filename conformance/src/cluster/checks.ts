@@ -6,11 +6,6 @@ import type { Report } from '../support/report.ts';
 import { checkHistory, compareHistories, type KeyEvent, readHistory } from './history.ts';
 import type { WriteRecorder } from './write-recorder.ts';
 
-export function verdict(report: Report, name: string, problems: readonly string[]): void {
-  if (problems.length === 0) report.pass(name);
-  else report.fail(name, problems.join('\n'));
-}
-
 /** Checks that the cluster contains exactly its members, all started and all voters. */
 export async function checkMembers(cluster: Cluster): Promise<string[]> {
   const problems: string[] = [];
@@ -57,18 +52,17 @@ export async function checkData(
 ): Promise<KeyEvent[]> {
   const [first, ...others] = cluster.members as [ClusterMember, ...ClusterMember[]];
   const history = await readHistory(first.connection);
-  verdict(
-    report,
+  report.verdict(
     `${name}: no acknowledged write lost, no revision assigned twice`,
     checkHistory(history, recorder.writes),
   );
   const firstDump = await dump(first.connection);
-  verdict(report, `${name}: keys match their history`, compareState(history, firstDump));
+  report.verdict(`${name}: keys match their history`, compareState(history, firstDump));
   for (const other of others) {
     const problems = compareHistories(history, await readHistory(other.connection));
     problems.push(...compareDumps(firstDump, await dump(other.connection), false));
-    verdict(report, `${name}: ${other.name} has the same data as ${first.name}`, problems);
+    report.verdict(`${name}: ${other.name} has the same data as ${first.name}`, problems);
   }
-  verdict(report, `${name}: hashes of all members`, await cluster.compareHashes());
+  report.verdict(`${name}: hashes of all members`, await cluster.compareHashes());
   return history;
 }

@@ -1,4 +1,5 @@
 import type { Connection } from '../grpc/connection.ts';
+import { ALL_KEYS } from '../grpc/requests.ts';
 import type { Message } from '../grpc/services.ts';
 
 export interface Change {
@@ -49,8 +50,7 @@ export async function readHistory(connection: Connection): Promise<KeyEvent[]> {
   const events: KeyEvent[] = [];
   if (target === 1) return events;
   const call = connection.duplex('Watch.Watch');
-  const open = Buffer.from([0]);
-  call.send({ create_request: { key: open, range_end: open, start_revision: 1 } });
+  call.send({ create_request: { ...ALL_KEYS, start_revision: 1 } });
   let read = 0;
   const complete = await call.until(() => {
     for (; read < call.received.length; read++) {

@@ -1,10 +1,9 @@
 import { SeededRandom } from '@quorate/base';
 import { removeScratchDir, type ServerKind, scratchDir, sleep, waitUntil } from '@quorate/harness';
-import type { Message } from '../grpc/services.ts';
 import { Cluster } from '../support/cluster.ts';
 import type { ClusterMember } from '../support/cluster-member.ts';
 import type { Report } from '../support/report.ts';
-import { checkData, checkMembers, verdict } from './checks.ts';
+import { checkData, checkMembers } from './checks.ts';
 import { WatchLog } from './watch-log.ts';
 import { WriteRecorder } from './write-recorder.ts';
 import { Writer } from './writer.ts';
@@ -102,7 +101,7 @@ export class LiveCluster {
       const target = this.recorder.acknowledged + WRITES_PER_LEADER;
       const problems = await this.writeAndReadEverywhere();
       await waitUntil('the writers', ONE_CALL_MS_MAX, () => this.recorder.acknowledged >= target);
-      verdict(this.report, `${this.name}: ${leader.name} (${leader.kind}) leads`, problems);
+      this.report.verdict(`${this.name}: ${leader.name} (${leader.kind}) leads`, problems);
     }
   }
 
@@ -133,16 +132,9 @@ export class LiveCluster {
   }
 
   private async get(member: ClusterMember, key: string): Promise<string | undefined> {
-    let found: string | undefined;
-    const read = async (): Promise<boolean> => {
-      const result = await member.call('KV.Range', { key: Buffer.from(key) }, ONE_CALL_MS_MAX);
-      if (!result.ok) return false;
-      const [kv] = result.message.kvs as Message[];
-      found = (kv?.value as Buffer | undefined)?.toString();
-      return true;
-    };
-    await waitUntil(`a read at ${member.name}`, ONE_CALL_MS_MAX, read);
-    return found;
+    const request = { key: Buffer.from(key) };
+    const { kvs } = await member.waitForRange(`a read at ${member.name}`, request, ONE_CALL_MS_MAX, ONE_CALL_MS_MAX);
+    return (kvs as { value: Buffer }[])[0]?.value.toString();
   }
 
   /** Stops the clients and checks the data against their records. */
@@ -154,13 +146,13 @@ export class LiveCluster {
       `${name}: ${recorder.acknowledged} writes acknowledged, longest pause of a writer ${recorder.longestGapMs} ms, ` +
         `watchers resumed on another member ${this.watchers.map(({ resumed }) => resumed).join(', ')} times\n  ${recorder.describeFailures()}`,
     );
-    verdict(report, `${name}: failed writes are explained by leader changes`, recorder.unexplained.slice(0, 10));
+    report.verdict(`${name}: failed writes are explained by leader changes`, recorder.unexplained.slice(0, 10));
     const gap = recorder.longestGapMs <= GAP_MS_MAX ? [] : [`a writer had no response for ${recorder.longestGapMs} ms`];
-    verdict(report, `${name}: writers continue`, gap);
-    verdict(report, `${name}: members`, await checkMembers(cluster));
+    report.verdict(`${name}: writers continue`, gap);
+    report.verdict(`${name}: members`, await checkMembers(cluster));
     const history = await checkData(report, name, cluster, recorder);
     for (const watcher of this.watchers) {
-      verdict(report, `${name}: ${watcher.name} received every event once`, await watcher.finish(history));
+      report.verdict(`${name}: ${watcher.name} received every event once`, await watcher.finish(history));
     }
   }
 

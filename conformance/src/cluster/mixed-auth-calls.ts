@@ -19,3 +19,8 @@ export function call(member: ClusterMember, method: string, request: Message, to
   const metadata: Record<string, string> = token === undefined ? {} : { token };
   return member.connection.unary(method, request, { timeoutMs: CALL_TIMEOUT_MS, metadata });
 }
+
+/** Returns a token of a user. */
+export async function authenticate(member: ClusterMember, name: string): Promise<string> {
+  return String((await callOrThrow(member, 'Auth.Authenticate', { name, password: `${name}-password` })).token);
+}

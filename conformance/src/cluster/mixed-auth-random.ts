@@ -1,7 +1,8 @@
-import { nextBelow, type Random } from '@quorate/base';
+import type { Random } from '@quorate/base';
 import type { Message } from '../grpc/services.ts';
 import type { ClusterMember } from '../support/cluster-member.ts';
-import { call, callOrThrow } from './mixed-auth-calls.ts';
+import { RandomChoices } from '../support/random-choices.ts';
+import { authenticate, call } from './mixed-auth-calls.ts';
 
 /**
  * Makes random writes as a user whose permissions change. Members that evaluate one permission differently end up with
@@ -17,23 +18,14 @@ const GRANTS = ['a-b', 'b-', 'c-e', 'd-d\x01', 'e-\0', 'f-'].map((text) => {
   return { key: Buffer.from(key), range_end: Buffer.from(end) };
 });
 
-class Writer {
-  private readonly random: Random;
+class Writer extends RandomChoices {
   private readonly members: readonly ClusterMember[];
   private readonly tokens = new Map<string, string>();
   private step = 0;
 
   constructor(random: Random, members: readonly ClusterMember[]) {
-    this.random = random;
+    super(random);
     this.members = members;
-  }
-
-  private pick<T>(items: readonly T[]): T {
-    return items[nextBelow(this.random, items.length)] as T;
-  }
-
-  private chance(percent: number): boolean {
-    return nextBelow(this.random, 100) < percent;
   }
 
   /** Draws any interval, including inverted and empty ones. */
@@ -49,7 +41,7 @@ class Writer {
   }
 
   private operation(depth: number): Message {
-    const form = nextBelow(this.random, depth > 0 ? 5 : 4);
+    const form = this.below(depth > 0 ? 5 : 4);
     if (form === 0) return { request_range: this.interval() };
     if (form === 1) return { request_delete_range: { ...this.interval(), prev_kv: this.chance(25) } };
     if (form === 4) return { request_txn: this.txn(depth - 1) };
@@ -62,7 +54,7 @@ class Writer {
   }
 
   private write(): [string, Message] {
-    const form = nextBelow(this.random, 10);
+    const form = this.below(10);
     if (form === 0) return ['Lease.LeaseRevoke', { ID: this.pick(LEASES) }];
     if (form === 1) return ['Lease.LeaseGrant', { ID: this.pick(LEASES), TTL: 10_000 }];
     if (form < 4) return ['KV.Put', this.put()];
@@ -72,18 +64,14 @@ class Writer {
 
   private administration(): [string, Message] {
     if (this.chance(40)) return ['Auth.RoleRevokePermission', { role: 'reader', ...this.pick(GRANTS) }];
-    const perm = { permType: nextBelow(this.random, 3), ...this.pick(GRANTS) };
+    const perm = { permType: this.below(3), ...this.pick(GRANTS) };
     return ['Auth.RoleGrantPermission', { name: 'reader', perm }];
   }
 
   private async tokenFor(member: ClusterMember, name: string): Promise<string> {
     const key = `${member.name} ${name}`;
-    let token = this.tokens.get(key);
-    if (token === undefined) {
-      const result = await callOrThrow(member, 'Auth.Authenticate', { name, password: `${name}-password` });
-      token = String(result.token);
-      this.tokens.set(key, token);
-    }
+    const token = this.tokens.get(key) ?? (await authenticate(member, name));
+    this.tokens.set(key, token);
     return token;
   }
 

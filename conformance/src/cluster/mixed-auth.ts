@@ -2,10 +2,11 @@ import { SeededRandom } from '@quorate/base';
 import { minorVersion } from '@quorate/harness';
 import type { Message } from '../grpc/services.ts';
 import type { ClusterMember } from '../support/cluster-member.ts';
-import { verdict } from './checks.ts';
-import { CALL_TIMEOUT_MS, call, callOrThrow } from './mixed-auth-calls.ts';
+import type { LiveCluster } from './live-cluster.ts';
+import { authenticate, CALL_TIMEOUT_MS, call, callOrThrow } from './mixed-auth-calls.ts';
 import { writeRandomly } from './mixed-auth-random.ts';
 import type { MixedPart } from './mixed-part.ts';
+import { amongEtcd, type MixedRun } from './mixed-part.ts';
 
 /** Checks that users, roles and permissions apply on members of both kinds, also after a leader change. */
 
@@ -26,12 +27,12 @@ async function enableAuth(at: ClusterMember): Promise<void> {
 
 /** Checks the permissions of alice and of unauthenticated calls on a member. */
 async function checkAlice(member: ClusterMember): Promise<string[]> {
-  const { token } = await callOrThrow(member, 'Auth.Authenticate', { name: 'alice', password: 'alice-password' });
+  const token = await authenticate(member, 'alice');
   const attempts: [string, Message, string | undefined, string][] = [
-    ['KV.Range', { key: Buffer.from('allowed') }, String(token), 'ok'],
-    ['KV.Range', { key: Buffer.from('other') }, String(token), 'etcdserver: permission denied'],
-    ['KV.Put', { key: Buffer.from('allowed') }, String(token), 'etcdserver: permission denied'],
-    ['Auth.UserList', {}, String(token), 'etcdserver: permission denied'],
+    ['KV.Range', { key: Buffer.from('allowed') }, token, 'ok'],
+    ['KV.Range', { key: Buffer.from('other') }, token, 'etcdserver: permission denied'],
+    ['KV.Put', { key: Buffer.from('allowed') }, token, 'etcdserver: permission denied'],
+    ['Auth.UserList', {}, token, 'etcdserver: permission denied'],
     ['KV.Range', { key: Buffer.from('allowed') }, undefined, 'etcdserver: user name is empty'],
   ];
   const problems: string[] = [];
@@ -45,69 +46,58 @@ async function checkAlice(member: ClusterMember): Promise<string[]> {
 
 /** Checks that every member accepts a token. Each member does when it has applied the entry of the token. */
 async function checkToken(from: ClusterMember, members: readonly ClusterMember[]): Promise<string[]> {
-  const { token } = await callOrThrow(from, 'Auth.Authenticate', { name: 'alice', password: 'alice-password' });
+  const token = await authenticate(from, 'alice');
   const problems: string[] = [];
   for (const member of members) {
     const endMs = Date.now() + CALL_TIMEOUT_MS;
     const request = { key: Buffer.from('allowed') };
-    let result = await call(member, 'KV.Range', request, String(token));
-    while (!result.ok && Date.now() < endMs) result = await call(member, 'KV.Range', request, String(token));
+    let result = await call(member, 'KV.Range', request, token);
+    while (!result.ok && Date.now() < endMs) result = await call(member, 'KV.Range', request, token);
     if (!result.ok) problems.push(`at ${member.name} (${member.kind}): ${result.details}`);
   }
   return problems;
 }
 
 async function listAll(member: ClusterMember): Promise<string> {
-  const { token } = await callOrThrow(member, 'Auth.Authenticate', { name: 'root', password: 'root-password' });
+  const token = await authenticate(member, 'root');
   const results = [
-    await callOrThrow(member, 'Auth.UserList', {}, String(token)),
-    await callOrThrow(member, 'Auth.RoleList', {}, String(token)),
-    await callOrThrow(member, 'Auth.UserGet', { name: 'alice' }, String(token)),
-    await callOrThrow(member, 'Auth.RoleGet', { role: 'reader' }, String(token)),
+    await callOrThrow(member, 'Auth.UserList', {}, token),
+    await callOrThrow(member, 'Auth.RoleList', {}, token),
+    await callOrThrow(member, 'Auth.UserGet', { name: 'alice' }, token),
+    await callOrThrow(member, 'Auth.RoleGet', { role: 'reader' }, token),
   ];
   return JSON.stringify(results.map(({ header: _header, ...rest }) => rest));
 }
 
-export const authParts: readonly MixedPart[] = [
-  {
-    name: 'auth',
-    quick: true,
-    run: async (run) =>
-      run.with([run.etcdKind, run.kindUnderTest, run.etcdKind], async (live) => {
-        const [etcdMember, memberUnderTest] = live.cluster.members as [ClusterMember, ClusterMember];
-        await live.stopWriting();
-        await enableAuth(etcdMember);
-        for (const leader of [memberUnderTest, etcdMember]) {
-          const { token } = await callOrThrow(etcdMember, 'Auth.Authenticate', {
-            name: 'root',
-            password: 'root-password',
-          });
-          const current = await live.cluster.leader();
-          if (current !== leader && current !== undefined) {
-            await callOrThrow(current, 'Maintenance.MoveLeader', { targetID: leader.id }, String(token));
-          }
-          for (const member of live.cluster.members) {
-            const name = `${live.name}: ${leader.kind} leads, alice at ${member.name} (${member.kind})`;
-            verdict(live.report, name, await checkAlice(member));
-          }
-        }
-        for (const member of [memberUnderTest, etcdMember]) {
-          const name = `${live.name}: a token of ${member.name} (${member.kind}) at all members`;
-          verdict(live.report, name, await checkToken(member, live.cluster.members));
-        }
-        // Before etcd 3.7, a member may apply a transaction that another member of etcd denies.
-        if (minorVersion(run.etcdKind) > 6) {
-          const problems = await writeRandomly(new SeededRandom(run.seed), live.cluster.members);
-          verdict(live.report, `${live.name}: random writes under changing permissions`, problems);
-        }
-        const lists = await Promise.all(live.cluster.members.map(listAll));
-        verdict(live.report, `${live.name}: users and roles are the same`, new Set(lists).size === 1 ? [] : lists);
-        const { token } = await callOrThrow(memberUnderTest, 'Auth.Authenticate', {
-          name: 'root',
-          password: 'root-password',
-        });
-        await callOrThrow(memberUnderTest, 'Auth.AuthDisable', {}, String(token));
-        verdict(live.report, `${live.name}: hashes of all members`, await live.cluster.compareHashes());
-      }),
-  },
-];
+async function checkAuth(live: LiveCluster, run: MixedRun): Promise<void> {
+  const [etcdMember, memberUnderTest] = live.cluster.members as [ClusterMember, ClusterMember];
+  await live.stopWriting();
+  await enableAuth(etcdMember);
+  for (const leader of [memberUnderTest, etcdMember]) {
+    const token = await authenticate(etcdMember, 'root');
+    const current = await live.cluster.leader();
+    if (current !== leader && current !== undefined) {
+      await callOrThrow(current, 'Maintenance.MoveLeader', { targetID: leader.id }, token);
+    }
+    for (const member of live.cluster.members) {
+      const name = `${live.name}: ${leader.kind} leads, alice at ${member.name} (${member.kind})`;
+      live.report.verdict(name, await checkAlice(member));
+    }
+  }
+  for (const member of [memberUnderTest, etcdMember]) {
+    const name = `${live.name}: a token of ${member.name} (${member.kind}) at all members`;
+    live.report.verdict(name, await checkToken(member, live.cluster.members));
+  }
+  // Before etcd 3.7, a member may apply a transaction that another member of etcd denies.
+  if (minorVersion(run.etcdKind) > 6) {
+    const problems = await writeRandomly(new SeededRandom(run.seed), live.cluster.members);
+    live.report.verdict(`${live.name}: random writes under changing permissions`, problems);
+  }
+  const lists = await Promise.all(live.cluster.members.map(listAll));
+  live.report.verdict(`${live.name}: users and roles are the same`, new Set(lists).size === 1 ? [] : lists);
+  const token = await authenticate(memberUnderTest, 'root');
+  await callOrThrow(memberUnderTest, 'Auth.AuthDisable', {}, token);
+  live.report.verdict(`${live.name}: hashes of all members`, await live.cluster.compareHashes());
+}
+
+export const authPart: MixedPart = { name: 'auth', quick: true, kinds: amongEtcd, run: checkAuth };

@@ -3,9 +3,10 @@ import type { Message } from '../grpc/services.ts';
 import { ELECTION_TIMEOUT_MS } from '../support/cluster.ts';
 import type { ClusterMember } from '../support/cluster-member.ts';
 import { errorText } from '../support/text.ts';
-import { verdict } from './checks.ts';
+import { waitFor } from '../support/wait-for.ts';
 import type { LiveCluster } from './live-cluster.ts';
 import type { MixedPart } from './mixed-part.ts';
+import { amongEtcd } from './mixed-part.ts';
 
 /**
  * Checks leases with leaders of both kinds: time to live, renewals through every member, and expiry after a leader
@@ -22,17 +23,15 @@ const CALL_TIMEOUT_MS = 8000;
 
 /** Repeats the call during a leader change. */
 async function call(member: ClusterMember, method: string, request: Message): Promise<Message> {
-  let message: Message | undefined;
   let last = '';
-  await waitUntil(`${method} at ${member.name}`, CALL_TIMEOUT_MS, async () => {
+  return waitFor(`${method} at ${member.name}`, CALL_TIMEOUT_MS, async () => {
     const result = await member.call(method, request, CALL_TIMEOUT_MS);
-    if (result.ok) message = result.message;
-    else last = result.details;
-    return result.ok;
+    if (result.ok) return result.message;
+    last = result.details;
+    return undefined;
   }).catch((error: unknown) => {
     throw new Error(`${errorText(error)}: ${last}`);
   });
-  return message as Message;
 }
 
 async function grant(member: ClusterMember, id: string, ttl: number): Promise<void> {
@@ -95,7 +94,7 @@ async function expireAfterMove(live: LiveCluster, from: ClusterMember, to: Clust
   if (to !== from) await live.cluster.moveLeader(to);
   const problems = await checkExpiry(from, id, Date.now(), startedMs);
   const move = to === from ? `under ${to.kind}` : `granted under ${from.kind}, expired under ${to.kind}`;
-  verdict(live.report, `${live.name}: ${move}`, problems);
+  live.report.verdict(`${live.name}: ${move}`, problems);
 }
 
 /** Checks that renewals through a follower keep a lease alive, and that it expires without them. */
@@ -117,31 +116,26 @@ async function renewThroughFollower(
   }
   if (!(await hasKey(via, id))) problems.push('its key is missing although the lease was renewed');
   problems.push(...(await checkExpiry(via, id, renewedMs, renewedMs)));
-  verdict(live.report, `${live.name}: renewed through ${via.kind} with ${leader.kind} leading`, problems);
+  live.report.verdict(`${live.name}: renewed through ${via.kind} with ${leader.kind} leading`, problems);
 }
 
-export const leaseParts: readonly MixedPart[] = [
-  {
-    name: 'leases',
-    quick: false,
-    run: async (run) =>
-      run.with([run.etcdKind, run.kindUnderTest, run.etcdKind], async (live) => {
-        const [etcdMember, memberUnderTest] = live.cluster.members as [ClusterMember, ClusterMember];
-        // The history of the clients does not know that these keys expire.
-        await live.stopWriting();
-        await grant(etcdMember, '1000', LONG_TTL);
-        for (const leader of live.cluster.members) {
-          await live.cluster.moveLeader(leader);
-          const problems = await checkEverywhere(live, '1000');
-          verdict(live.report, `${live.name}: every member with ${leader.kind} ${leader.name} leading`, problems);
-        }
-        await expireAfterMove(live, etcdMember, memberUnderTest, '1001');
-        await expireAfterMove(live, memberUnderTest, etcdMember, '1002');
-        await expireAfterMove(live, memberUnderTest, memberUnderTest, '1003');
-        await expireAfterMove(live, etcdMember, etcdMember, '1004');
-        await renewThroughFollower(live, etcdMember, memberUnderTest, '1005');
-        await renewThroughFollower(live, memberUnderTest, etcdMember, '1006');
-        verdict(live.report, `${live.name}: hashes of all members`, await live.cluster.compareHashes());
-      }),
-  },
-];
+async function checkLeases(live: LiveCluster): Promise<void> {
+  const [etcdMember, memberUnderTest] = live.cluster.members as [ClusterMember, ClusterMember];
+  // The history of the clients does not know that these keys expire.
+  await live.stopWriting();
+  await grant(etcdMember, '1000', LONG_TTL);
+  for (const leader of live.cluster.members) {
+    await live.cluster.moveLeader(leader);
+    const problems = await checkEverywhere(live, '1000');
+    live.report.verdict(`${live.name}: every member with ${leader.kind} ${leader.name} leading`, problems);
+  }
+  await expireAfterMove(live, etcdMember, memberUnderTest, '1001');
+  await expireAfterMove(live, memberUnderTest, etcdMember, '1002');
+  await expireAfterMove(live, memberUnderTest, memberUnderTest, '1003');
+  await expireAfterMove(live, etcdMember, etcdMember, '1004');
+  await renewThroughFollower(live, etcdMember, memberUnderTest, '1005');
+  await renewThroughFollower(live, memberUnderTest, etcdMember, '1006');
+  live.report.verdict(`${live.name}: hashes of all members`, await live.cluster.compareHashes());
+}
+
+export const leasePart: MixedPart = { name: 'leases', quick: false, kinds: amongEtcd, run: checkLeases };

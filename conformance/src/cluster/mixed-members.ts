@@ -1,6 +1,7 @@
 import { minorVersion, type ServerKind } from '@quorate/harness';
 import type { LiveCluster } from './live-cluster.ts';
 import type { MixedPart, MixedRun } from './mixed-part.ts';
+import { amongEtcd, onlyEtcd } from './mixed-part.ts';
 
 /** Checks which servers can be in one cluster: mixed from the start, and joining later. */
 
@@ -28,31 +29,33 @@ export const memberParts: readonly MixedPart[] = [
   {
     name: 'one member under test among etcd members from the start',
     quick: true,
-    run: async (run) => run.with([run.etcdKind, run.kindUnderTest, run.etcdKind], leadAndFinish),
+    kinds: amongEtcd,
+    run: leadAndFinish,
   },
   {
     name: 'one etcd member among members under test from the start',
     quick: false,
-    run: async (run) => run.with([run.kindUnderTest, run.etcdKind, run.kindUnderTest], leadAndFinish),
+    kinds: (run) => [run.kindUnderTest, run.etcdKind, run.kindUnderTest],
+    run: leadAndFinish,
   },
   {
     name: 'members under test join an etcd cluster',
     quick: false,
-    run: async (run) =>
-      run.with([run.etcdKind, run.etcdKind, run.etcdKind], async (live) => {
-        await joinBoth(live, run.kindUnderTest);
-        await leadAndFinish(live);
-      }),
+    kinds: onlyEtcd,
+    async run(live, run) {
+      await joinBoth(live, run.kindUnderTest);
+      await leadAndFinish(live);
+    },
   },
   {
     name: 'etcd members join a cluster under test',
     quick: false,
-    run: async (run) =>
-      run.with(ownCluster(run), async (live) => {
-        const first = live.cluster.members[0];
-        if (first !== undefined) await live.cluster.moveLeader(first);
-        await joinBoth(live, run.etcdKind);
-        await leadAndFinish(live);
-      }),
+    kinds: ownCluster,
+    async run(live, run) {
+      const first = live.cluster.members[0];
+      if (first !== undefined) await live.cluster.moveLeader(first);
+      await joinBoth(live, run.etcdKind);
+      await leadAndFinish(live);
+    },
   },
 ];

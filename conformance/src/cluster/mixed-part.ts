@@ -7,17 +7,17 @@ export interface MixedRun {
   readonly etcdKind: ServerKind;
   readonly kindUnderTest: ServerKind;
   readonly seed: number;
-  /** Starts a cluster under load, runs `body` and stops the cluster. */
-  with(
-    kinds: readonly ServerKind[],
-    body: (live: LiveCluster) => Promise<void>,
-    extraArgs?: (kind: ServerKind) => readonly string[],
-  ): Promise<void>;
 }
 
 export interface MixedPart {
   readonly name: string;
   /** Tells whether the quick form includes this part. */
   readonly quick: boolean;
-  readonly run: (run: MixedRun) => Promise<void>;
+  readonly kinds: (run: MixedRun) => readonly ServerKind[];
+  readonly extraArgs?: (kind: ServerKind) => readonly string[];
+  /** Gets a cluster under load, whose members have these kinds. */
+  readonly run: (live: LiveCluster, run: MixedRun) => Promise<void>;
 }
+
+export const onlyEtcd = ({ etcdKind }: MixedRun): ServerKind[] => [etcdKind, etcdKind, etcdKind];
+export const amongEtcd = ({ etcdKind, kindUnderTest }: MixedRun): ServerKind[] => [etcdKind, kindUnderTest, etcdKind];

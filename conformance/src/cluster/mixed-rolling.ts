@@ -1,9 +1,9 @@
 import { minorVersion, type ServerKind, waitUntil } from '@quorate/harness';
 import type { ClusterMember } from '../support/cluster-member.ts';
 import { errorText } from '../support/text.ts';
-import { verdict } from './checks.ts';
 import type { LiveCluster } from './live-cluster.ts';
 import type { MixedPart, MixedRun } from './mixed-part.ts';
+import { onlyEtcd } from './mixed-part.ts';
 
 /**
  * Replaces all members of a cluster with another kind of server, one by one, and back, while clients write and watch.
@@ -47,7 +47,7 @@ async function checkVersion(live: LiveCluster): Promise<void> {
       (error: unknown) => problems.push(errorText(error)),
     );
   }
-  verdict(live.report, `${live.name}: the version of the cluster is ${expected}`, problems);
+  live.report.verdict(`${live.name}: the version of the cluster is ${expected}`, problems);
 }
 
 /**
@@ -69,13 +69,13 @@ export const rollingParts: readonly MixedPart[] = [
   {
     name: 'rolling replacement by new members',
     quick: false,
-    run: async (run) =>
-      run.with([run.etcdKind, run.etcdKind, run.etcdKind], async (live) => replaceAndRevert(run, live, byNewMember)),
+    kinds: onlyEtcd,
+    run: (live, run) => replaceAndRevert(run, live, byNewMember),
   },
   {
     name: 'rolling replacement in place',
     quick: false,
-    run: async (run) =>
-      run.with([run.etcdKind, run.etcdKind, run.etcdKind], async (live) => replaceAndRevert(run, live, inPlace)),
+    kinds: onlyEtcd,
+    run: (live, run) => replaceAndRevert(run, live, inPlace),
   },
 ];

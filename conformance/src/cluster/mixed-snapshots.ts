@@ -1,9 +1,9 @@
 import { minorVersion, type ServerKind, waitUntil } from '@quorate/harness';
 import { snapshotArgs } from '../support/cluster.ts';
 import type { ClusterMember } from '../support/cluster-member.ts';
-import { verdict } from './checks.ts';
 import type { LiveCluster } from './live-cluster.ts';
 import type { MixedPart } from './mixed-part.ts';
+import { amongEtcd, type MixedRun } from './mixed-part.ts';
 
 /** Checks members that lag so far behind that they need a snapshot from a leader of the other kind. */
 
@@ -68,7 +68,7 @@ async function checkSnapshot(
   before: number,
 ): Promise<void> {
   const count = (await countSnapshots(live, sender, receiver)) - before;
-  verdict(live.report, name, count > 0 ? [] : ['no snapshot was counted: the member caught up from the log']);
+  live.report.verdict(name, count > 0 ? [] : ['no snapshot was counted: the member caught up from the log']);
 }
 
 async function joinWithSnapshot(live: LiveCluster, leader: ClusterMember, kind: ServerKind): Promise<void> {
@@ -78,29 +78,21 @@ async function joinWithSnapshot(live: LiveCluster, leader: ClusterMember, kind: 
   await checkSnapshot(`${live.name}: ${leader.kind} to ${kind}, a joining member`, live, leader, joiner, 0);
 }
 
-export const snapshotParts: readonly MixedPart[] = [
-  {
-    name: 'snapshots',
-    quick: false,
-    run: async (run) => {
-      const { etcdKind, kindUnderTest } = run;
-      const extraArgs = (kind: ServerKind): string[] => snapshotArgs(kind, SNAPSHOT_COUNT, CATCH_UP_ENTRIES);
-      await run.with(
-        [etcdKind, kindUnderTest, etcdKind],
-        async (live) => {
-          const [etcdMember, memberUnderTest, third] = live.cluster.members as [
-            ClusterMember,
-            ClusterMember,
-            ClusterMember,
-          ];
-          await lagAndRestart(live, etcdMember, memberUnderTest);
-          await lagAndRestart(live, memberUnderTest, third);
-          await joinWithSnapshot(live, memberUnderTest, etcdKind);
-          await joinWithSnapshot(live, etcdMember, kindUnderTest);
-          await live.finish();
-        },
-        extraArgs,
-      );
-    },
-  },
-];
+async function checkSnapshots(live: LiveCluster, { etcdKind, kindUnderTest }: MixedRun): Promise<void> {
+  const [etcdMember, memberUnderTest, third] = live.cluster.members as [ClusterMember, ClusterMember, ClusterMember];
+  await lagAndRestart(live, etcdMember, memberUnderTest);
+  await lagAndRestart(live, memberUnderTest, third);
+  await joinWithSnapshot(live, memberUnderTest, etcdKind);
+  await joinWithSnapshot(live, etcdMember, kindUnderTest);
+  await live.finish();
+}
+
+const extraArgs = (kind: ServerKind): string[] => snapshotArgs(kind, SNAPSHOT_COUNT, CATCH_UP_ENTRIES);
+
+export const snapshotPart: MixedPart = {
+  name: 'snapshots',
+  quick: false,
+  kinds: amongEtcd,
+  extraArgs,
+  run: checkSnapshots,
+};

@@ -3,36 +3,37 @@ import type { Options } from '../options.ts';
 import type { Report } from '../support/report.ts';
 import { errorText } from '../support/text.ts';
 import { LiveCluster } from './live-cluster.ts';
-import { authParts } from './mixed-auth.ts';
-import { leaseParts } from './mixed-leases.ts';
+import { authPart } from './mixed-auth.ts';
+import { leasePart } from './mixed-leases.ts';
 import { memberParts } from './mixed-members.ts';
 import type { MixedPart } from './mixed-part.ts';
 import { rollingParts } from './mixed-rolling.ts';
-import { snapshotParts } from './mixed-snapshots.ts';
+import { snapshotPart } from './mixed-snapshots.ts';
 
-const parts: readonly MixedPart[] = [...memberParts, ...leaseParts, ...snapshotParts, ...authParts, ...rollingParts];
+const parts: readonly MixedPart[] = [...memberParts, leasePart, snapshotPart, authPart, ...rollingParts];
 
 async function runPart(part: MixedPart, etcdKind: ServerKind, options: Options, report: Report): Promise<void> {
   const kindUnderTest = options.serverUnderTest;
   const name = `mixed ${etcdKind} and ${kindUnderTest}, ${part.name}`;
   if (!name.includes(options.filter)) return;
-  await part.run({
-    etcdKind,
-    kindUnderTest,
-    seed: options.seed,
-    with: async (kinds, body, extraArgs = () => []) => {
-      let live: LiveCluster | undefined;
-      try {
-        const { seed, keep } = options;
-        live = await LiveCluster.start(name, report, { kinds, underTest: kindUnderTest, seed, keep, extraArgs });
-        await body(live);
-      } catch (error) {
-        report.fail(name, `${errorText(error)}\n${live?.cluster.logTails() ?? ''}`);
-      } finally {
-        await live?.close();
-      }
-    },
-  });
+  const { seed, keep } = options;
+  const run = { etcdKind, kindUnderTest, seed };
+  const { extraArgs = () => [] } = part;
+  let live: LiveCluster | undefined;
+  try {
+    live = await LiveCluster.start(name, report, {
+      kinds: part.kinds(run),
+      underTest: kindUnderTest,
+      seed,
+      keep,
+      extraArgs,
+    });
+    await part.run(live, run);
+  } catch (error) {
+    report.fail(name, `${errorText(error)}\n${live?.cluster.logTails() ?? ''}`);
+  } finally {
+    await live?.close();
+  }
 }
 
 /** Runs clusters of etcd members together with members under test. */

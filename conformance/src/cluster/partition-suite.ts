@@ -7,7 +7,7 @@ import { Cluster, ELECTION_TIMEOUT_MS } from '../support/cluster.ts';
 import type { ClusterMember } from '../support/cluster-member.ts';
 import type { Report } from '../support/report.ts';
 import { errorText } from '../support/text.ts';
-import { checkData, checkMembers, verdict } from './checks.ts';
+import { checkData, checkMembers } from './checks.ts';
 import {
   apply,
   checkMinorityErrors,
@@ -111,15 +111,10 @@ class PartitionRun {
 
     if (tookMs !== undefined) this.checkElection(name, partition, tookMs);
     else await this.checkUndisturbed(name, leader, term);
-    verdict(report, `${name}: the other members continue`, committed > 0 ? [] : ['no write was acknowledged']);
-    verdict(
-      report,
-      `${name}: writes on the isolated member fail with the expected errors`,
-      checkMinorityErrors(failed),
-    );
-    verdict(report, `${name}: linearizable reads`, problems.slice(0, 10));
-    verdict(
-      report,
+    report.verdict(`${name}: the other members continue`, committed > 0 ? [] : ['no write was acknowledged']);
+    report.verdict(`${name}: writes on the isolated member fail with the expected errors`, checkMinorityErrors(failed));
+    report.verdict(`${name}: linearizable reads`, problems.slice(0, 10));
+    report.verdict(
       `${name}: the member rejoins`,
       rejoinedMs <= REJOIN_MS_MAX ? [] : [`not within ${REJOIN_MS_MAX} ms`],
     );
@@ -161,7 +156,7 @@ class PartitionRun {
     const isSilent = isLeaderSilent(partition);
     const maxMs = isSilent ? SPLIT_ELECTION_MS_MAX : ISOLATED_LEADER_MS_MAX;
     if (isSilent) this.elections.push(tookMs);
-    verdict(this.report, `${name}: a new leader`, tookMs <= maxMs ? [] : [`not within ${maxMs} ms: ${tookMs} ms`]);
+    this.report.verdict(`${name}: a new leader`, tookMs <= maxMs ? [] : [`not within ${maxMs} ms: ${tookMs} ms`]);
   }
 
   /** With pre-vote an isolated follower does not replace the leader, neither during the partition nor after it. */
@@ -169,7 +164,7 @@ class PartitionRun {
     if (leader.kind === 'etcd34') return;
     const now = await leader.status();
     const problem = `${leader.name} led at term ${term}; now the term is ${now?.term}`;
-    verdict(this.report, `${name}: the leader stays`, now?.term === term ? [] : [problem]);
+    this.report.verdict(`${name}: the leader stays`, now?.term === term ? [] : [problem]);
   }
 
   /** These writes may have been committed later, because their proposals or entries were already on the way. */
@@ -181,8 +176,8 @@ class PartitionRun {
     const { report, cluster, recorder } = this;
     await cluster.waitHealthy();
     report.note(`${name}: ${recorder.acknowledged} writes acknowledged\n  ${recorder.describeFailures()}`);
-    verdict(report, `${name}: failures are explained by the cuts`, recorder.unexplained.slice(0, 10));
-    verdict(report, `${name}: members`, await checkMembers(cluster));
+    report.verdict(`${name}: failures are explained by the cuts`, recorder.unexplained.slice(0, 10));
+    report.verdict(`${name}: members`, await checkMembers(cluster));
     await this.checkNeverCommitted(name);
     const sorted = [...this.elections].sort((left, right) => left - right);
     const median = sorted[Math.floor((sorted.length - 1) / 2)];
@@ -191,7 +186,7 @@ class PartitionRun {
         `${name}: elections after a silent leader took ${sorted.join(', ')} ms (timeout ${ELECTION_TIMEOUT_MS} ms)`,
       );
       const problems = median <= ELECTION_MS_MAX ? [] : [`the median is ${median} ms, above ${ELECTION_MS_MAX} ms`];
-      verdict(report, `${name}: new leaders within two election timeouts`, problems);
+      report.verdict(`${name}: new leaders within two election timeouts`, problems);
     }
     await checkData(report, name, cluster, recorder);
   }
@@ -203,7 +198,7 @@ class PartitionRun {
       if (result?.ok !== true) problems.push(`${key}: ${result?.details}`);
       else if ((result.message.kvs as Message[]).length > 0) problems.push(`${key} exists`);
     }
-    verdict(this.report, `${name}: writes on an isolated leader do not exist`, problems);
+    this.report.verdict(`${name}: writes on an isolated leader do not exist`, problems);
   }
 }
 

@@ -1,4 +1,4 @@
-import { cutLink, waitUntil } from '@quorate/harness';
+import { cutLink, sleep, waitUntil } from '@quorate/harness';
 import type { PeerNetwork } from '@quorate/testing/network';
 import type { CallResult } from '../grpc/connection.ts';
 import type { Cluster } from '../support/cluster.ts';
@@ -88,7 +88,7 @@ const MINORITY_ERRORS = [
 
 export async function writeToMinority(member: ClusterMember, prefix: string): Promise<MinorityWrite[]> {
   const sending = Array.from({ length: MINORITY_WRITES }, async (_, index): Promise<MinorityWrite> => {
-    await new Promise((resolve) => setTimeout(resolve, index * MINORITY_INTERVAL_MS));
+    await sleep(index * MINORITY_INTERVAL_MS);
     const key = `${prefix}/${index}`;
     const began = Date.now();
     const request = { key: Buffer.from(key), value: Buffer.from('minority') };

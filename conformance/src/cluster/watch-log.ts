@@ -1,4 +1,5 @@
 import { sleep, waitUntil } from '@quorate/harness';
+import { ALL_KEYS } from '../grpc/requests.ts';
 import type { Message } from '../grpc/services.ts';
 import type { ClusterMember } from '../support/cluster-member.ts';
 import { compareHistories, type KeyEvent, toKeyEvent } from './history.ts';
@@ -48,8 +49,7 @@ export class WatchLog {
   /** Reads one stream until it ends. */
   private async watch(member: ClusterMember): Promise<void> {
     const call = member.connection.duplex('Watch.Watch');
-    const open = Buffer.from([0]);
-    call.send({ create_request: { key: open, range_end: open, start_revision: this.lastRevision + 1 } });
+    call.send({ create_request: { ...ALL_KEYS, start_revision: this.lastRevision + 1 } });
     let read = 0;
     const processMessages = (): boolean => {
       for (; read < call.received.length; read++) this.processMessages(call.received[read] as Message, member);

@@ -3,8 +3,8 @@ import { startDashboardCommand } from '@quorate/dashboard/processes';
 import { removeScratchDir, type ServerKind, scratchDir, serverProgram } from '@quorate/harness';
 import type { Browser, BrowserContextOptions } from 'playwright-core';
 import type { Report } from '../support/report.ts';
-import { errorText } from '../support/text.ts';
 import { CertificateAuthority, type LeafFiles } from '../tls/certificates.ts';
+import { certificateArgs } from '../tls/client-parts.ts';
 import { launchSecure } from '../tls/secure-server.ts';
 
 interface Setting {
@@ -32,10 +32,8 @@ async function useDashboard({ browser }: Setting, url: string, options: BrowserC
 
 async function startServer(kind: ServerKind, { folder, authority }: Setting) {
   const server = await authority.issue(`server-${kind}`);
-  return launchSecure(kind, folder, [
-    ...[`--cert-file=${server.cert}`, `--key-file=${server.key}`],
-    ...['--client-cert-auth', `--trusted-ca-file=${authority.file}`],
-  ]);
+  const flags = [...certificateArgs(server), '--client-cert-auth', `--trusted-ca-file=${authority.file}`];
+  return launchSecure(kind, folder, flags);
 }
 
 /** A member asks the browser itself for a certificate. */
@@ -85,20 +83,10 @@ export async function runCertificatesPart(report: Report): Promise<void> {
   const folder = scratchDir('dashboard');
   const authority = await CertificateAuthority.create(folder, 'authority');
   const setting = { browser, folder, authority, client: await authority.issue('client', { usages: ['client'] }) };
-  const check = async (name: string, run: () => Promise<void>) => {
-    try {
-      await run();
-      report.pass(name);
-    } catch (error) {
-      report.fail(name, errorText(error));
-    }
-  };
-  await check('dashboard of a member with a client certificate', () => checkMember(setting));
+  await report.check('dashboard of a member with a client certificate', () => checkMember(setting));
   for (const kind of ['quorate', 'etcd37', 'etcd34'] as const) {
     const name = `quorate dashboard with a client certificate for ${kind}`;
-    const program = serverProgram(kind);
-    if (program.found) await check(name, () => checkCommand(kind, setting));
-    else report.missing(name, program.reason);
+    if (!report.lacks(name, serverProgram(kind))) await report.check(name, () => checkCommand(kind, setting));
   }
   await browser.close();
   removeScratchDir(folder);

@@ -3,12 +3,12 @@
  * servers start at the same time.
  */
 export interface FlagCase {
-  readonly args: readonly string[];
-  readonly env: Readonly<Record<string, string>>;
+  readonly args?: readonly string[];
+  readonly env?: Readonly<Record<string, string>>;
   /** The content of the configuration file. */
   readonly file?: string;
-  /** Tells whether the server starts. Otherwise it must exit with an error. */
-  readonly serves: boolean;
+  /** The server starts. Otherwise it must exit with an error. */
+  readonly serves?: boolean;
   /** Quorate differs from etcd 3.7 on purpose: its transcript must match this pattern, and that of etcd must not. */
   readonly difference?: { readonly pattern: RegExp; readonly reason: string };
 }
@@ -260,7 +260,6 @@ const fileLines = [
   'initial-advertise-peer-urls: http://127.0.0.1:%PEER',
 ];
 
-const none = { args: [], env: {} };
 const words = (text: string): string[] => text.split(' ');
 
 const accepted = { pattern: /after serving/, reason: 'Quorate accepts the flags of etcd 3.4 to 3.6' };
@@ -277,44 +276,31 @@ const legacyCases: readonly FlagCase[] = [
     '--auto-compaction-mode=',
     '--logger=capnslog',
     '--log-output=stdout',
-  ].map((text) => ({ ...none, args: [...member, ...words(text)], serves: true, difference: accepted })),
-  ...['--discovery=x', '--enable-v2', '--proxy=on'].map((flag) => ({
-    ...none,
-    args: [...member, flag],
-    serves: false,
-    difference: refused,
-  })),
-  { args: [], env: { ETCD_DISCOVERY: '1', ETCD_HEARTBEAT_INTERVAL: '0' }, serves: false, difference: refused },
+  ].map((text) => ({ args: [...member, ...words(text)], serves: true, difference: accepted })),
+  ...['--discovery=x', '--enable-v2', '--proxy=on'].map((flag) => ({ args: [...member, flag], difference: refused })),
+  { env: { ETCD_DISCOVERY: '1', ETCD_HEARTBEAT_INTERVAL: '0' }, difference: refused },
 ];
 
 export const flagCases: readonly FlagCase[] = [
   ...legacyCases,
-  ...invalidArgs.map((text) => ({ ...none, args: words(text), serves: false })),
-  ...invalidEnvironments.map((env) => ({ ...none, env, serves: false })),
-  ...invalidFiles.map((file) => ({ ...none, file, serves: false })),
+  ...invalidArgs.map((text) => ({ args: words(text) })),
+  ...invalidEnvironments.map((env) => ({ env })),
+  ...invalidFiles.map((file) => ({ file })),
   ...['-h', '--help', '-help=3', '--v=3 --h', '--version', '--version --config-file=/no/such'].map((text) => ({
-    ...none,
     args: words(text),
-    serves: false,
   })),
-  { args: ['--name=b'], env: { ETCD_NAME: 'a' }, serves: false },
-  { args: ['--name=b'], env: { ETCD_NAME: '' }, serves: false },
-  { args: ['--config-file=/no/such', '--name=a'], env: { ETCD_NAME: 'b' }, serves: false },
-  { args: ['--name=b', '--heartbeat-interval=x'], env: { ETCD_NAME: 'b' }, serves: false },
-  { args: ['--name=b', 'x'], env: { ETCD_NAME: 'b' }, serves: false },
-  { args: ['--version'], env: { ETCD_FOO: 'x' }, serves: false },
-  { ...none, args: ['--listen-peer-urls=http://exa mple:1'], serves: false },
+  { args: ['--name=b'], env: { ETCD_NAME: 'a' } },
+  { args: ['--name=b'], env: { ETCD_NAME: '' } },
+  { args: ['--config-file=/no/such', '--name=a'], env: { ETCD_NAME: 'b' } },
+  { args: ['--name=b', '--heartbeat-interval=x'], env: { ETCD_NAME: 'b' } },
+  { args: ['--name=b', 'x'], env: { ETCD_NAME: 'b' } },
+  { args: ['--version'], env: { ETCD_FOO: 'x' } },
+  { args: ['--listen-peer-urls=http://exa mple:1'] },
   // Errors that the server detects while it starts
   ...['foo', 'a=', 'a=http://127.0.0.1'].map((cluster) => ({
-    ...none,
     args: [...listen, advertise, `--initial-cluster=${cluster}`],
-    serves: false,
   })),
-  ...invalidStarts.map((text) => ({
-    ...none,
-    args: [...listen, advertise, '--name=a', ...words(text)],
-    serves: false,
-  })),
+  ...invalidStarts.map((text) => ({ args: [...member, ...words(text)] })),
   ...[
     'gateway',
     'gateway start --help',
@@ -330,24 +316,17 @@ export const flagCases: readonly FlagCase[] = [
     'gateway start --listen-addr=foo',
     'gateway start --endpoints=foo',
     'gateway start --endpoints=127.0.0.1:%CLIENT --listen-addr=127.0.0.1:%CLIENT',
-  ].map((text) => ({ ...none, args: words(text), serves: false })),
+  ].map((text) => ({ args: words(text) })),
   {
-    ...none,
     args: words('gateway start x --listen-addr 127.0.0.1:%CLIENT --endpoints http://127.0.0.1:%PEER,localhost:%PEER'),
     serves: true,
   },
+  { args: words('gateway --listen-addr 127.0.0.1:%CLIENT --endpoints=http://127.0.0.1:%PEER/ start'), serves: true },
   {
-    ...none,
-    args: words('gateway --listen-addr 127.0.0.1:%CLIENT --endpoints=http://127.0.0.1:%PEER/ start'),
-    serves: true,
-  },
-  {
-    ...none,
     args: [...listen, `${advertise},http://127.0.0.1:%PEER`, '--name=a', `${listen[2]},http://127.0.0.1:%PEER`],
     serves: true,
   },
   {
-    ...none,
     args: [
       ...listen.slice(0, 2),
       '--listen-peer-urls=http://[::1]:%PEER',
@@ -358,12 +337,12 @@ export const flagCases: readonly FlagCase[] = [
     serves: true,
   },
   // With the default name the server does not derive the initial cluster from the other flags.
-  { ...none, args: [...listen, advertise], serves: false },
-  { ...none, args: [...listen, advertise, '--initial-cluster=b=http://127.0.0.1:%PEER'], serves: false },
-  { ...none, args: [...listen, advertise, '--name=a', '--data-dir=/proc/nope/x'], serves: false },
-  { ...none, args: [...listen, advertise, '--name=a'], serves: true },
-  { ...none, args: [...listen, advertise, '--name=a', '--max-snapshots=3', '--raft-read-timeout=1s'], serves: true },
-  { ...none, args: [...listen, advertise, '--name=a', '--data-dir=%DIR/data', '--log-format=console'], serves: true },
+  { args: [...listen, advertise] },
+  { args: [...listen, advertise, '--initial-cluster=b=http://127.0.0.1:%PEER'] },
+  { args: [...member, '--data-dir=/proc/nope/x'] },
+  { args: member, serves: true },
+  { args: [...member, '--max-snapshots=3', '--raft-read-timeout=1s'], serves: true },
+  { args: [...member, '--data-dir=%DIR/data', '--log-format=console'], serves: true },
   {
     args: [advertise],
     env: {
@@ -380,9 +359,5 @@ export const flagCases: readonly FlagCase[] = [
     file: [...fileLines, 'name: a', 'max-wals: 3'].join('\n'),
     serves: true,
   },
-  {
-    ...none,
-    file: [...fileLines, 'name: a', 'v2-deprecation: gone', 'log-outputs: [stdout]'].join('\n'),
-    serves: true,
-  },
+  { file: [...fileLines, 'name: a', 'v2-deprecation: gone', 'log-outputs: [stdout]'].join('\n'), serves: true },
 ];

@@ -39,12 +39,8 @@ const listen = [
 ];
 
 export const registryCases: readonly FlagCase[] = [
-  ...['none', 'bad', 'full'].map((token) => ({
-    args: [...listen, `--discovery-token=${token}`],
-    env: {},
-    serves: false,
-  })),
-  { args: [...listen, '--discovery-token=%TOKEN'], env: {}, serves: true },
+  ...['none', 'bad', 'full'].map((token) => ({ args: [...listen, `--discovery-token=${token}`] })),
+  { args: [...listen, '--discovery-token=%TOKEN'], serves: true },
 ];
 
 /** Checks that members of both kinds find each other with discovery and form one cluster. */

@@ -55,14 +55,14 @@ async function compare(
   else report.fail(name, unifiedDiff(expected ?? '', found ?? ''));
 }
 
-function nameOf({ args, env, file }: FlagCase): string {
+function nameOf({ args = [], env = {}, file }: FlagCase): string {
   const variables = Object.entries(env).map(([name, value]) => `${name}=${value}`);
   const parts = [...variables, ...args, ...(file === undefined ? [] : [`file ${JSON.stringify(file)}`])];
   return `flags ${parts.join(' ')}`;
 }
 
 async function runCase(
-  flagCase: FlagCase,
+  { args: words = [], env: variables = {}, file, serves = false }: FlagCase,
   program: Program,
   folder: string,
   extra: Readonly<Record<string, string>>,
@@ -73,18 +73,16 @@ async function runCase(
   const placeholders = Object.entries({ ...extra, '%DIR': folder, '%CLIENT': `${client}`, '%PEER': `${peer}` });
   const replacePlaceholders = (text: string) =>
     placeholders.reduce((filled, [mark, value]) => filled.replaceAll(mark, value), text);
-  const args = flagCase.args.map(replacePlaceholders);
-  if (flagCase.file !== undefined) {
+  const args = words.map(replacePlaceholders);
+  if (file !== undefined) {
     const path = join(folder, 'config.yaml');
-    writeFileSync(path, replacePlaceholders(flagCase.file));
+    writeFileSync(path, replacePlaceholders(file));
     args.push(`--config-file=${path}`);
   }
-  const env = Object.fromEntries(
-    Object.entries(flagCase.env).map(([name, value]) => [name, replacePlaceholders(value)]),
-  );
+  const env = Object.fromEntries(Object.entries(variables).map(([name, value]) => [name, replacePlaceholders(value)]));
   const child = new Child(program.command, [...program.args, ...args], { cwd: folder, env });
   child.process.stdin.end();
-  const result = await runUntilExit(child, flagCase.serves);
+  const result = await runUntilExit(child, serves);
   const mask = (text: string) => placeholders.reduce((masked, [mark, value]) => masked.replaceAll(value, mark), text);
   return transcriptOf(result, mask);
 }

@@ -3,7 +3,6 @@ import type { Options } from '../options.ts';
 import { unifiedDiff } from '../support/diff.ts';
 import { shouldRun } from '../support/parts.ts';
 import type { Report } from '../support/report.ts';
-import { errorText } from '../support/text.ts';
 
 /** Maps the name of a check to the response text. */
 export type NamedResponses = ReadonlyMap<string, string>;
@@ -19,7 +18,7 @@ export async function compareResponses(
   collect: (kind: ServerKind) => Promise<NamedResponses>,
 ): Promise<void> {
   if (!shouldRun(part, options, report)) return;
-  try {
+  await report.guard(part, async () => {
     const reference = await collect(options.reference);
     const underTest = await collect(options.serverUnderTest);
     for (const [name, response] of reference) {
@@ -27,7 +26,5 @@ export async function compareResponses(
       if (diff === '') report.pass(`${part}: ${name}`);
       else report.fail(`${part}: ${name}`, diff);
     }
-  } catch (error) {
-    report.fail(part, errorText(error));
-  }
+  });
 }

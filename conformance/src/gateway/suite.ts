@@ -64,6 +64,5 @@ function checkCoverage(report: Report): void {
   const covered = coveredPaths();
   const routes = allMethods.flatMap((method) => method.http.map(({ path }) => path));
   const missing = routes.filter((path) => !covered.has(path));
-  if (missing.length === 0) report.pass('gateway: every route is requested');
-  else report.fail('gateway: every route is requested', missing.join('\n'));
+  report.verdict('gateway: every route is requested', missing);
 }

@@ -48,7 +48,7 @@ export interface Dialogue {
 export async function compareWebSocket(http: HttpPair, name: string, dialogue: Dialogue): Promise<void> {
   const { pair } = http;
   const { opening = {} } = dialogue;
-  const shown = await pair.both(async (_, role) => {
+  await pair.compare(name, async (_, role) => {
     const client = new WebSocketClient(
       pair.server(role).endpoint,
       dialogue.path,
@@ -69,5 +69,4 @@ export async function compareWebSocket(http: HttpPair, name: string, dialogue: D
       client.socket.terminate();
     }
   });
-  pair.check(name, shown.reference, shown.underTest);
 }

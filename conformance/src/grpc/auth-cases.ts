@@ -1,3 +1,4 @@
+import { bytes as b, opDelete, opRange, opTxn, range } from './requests.ts';
 import type { Message } from './services.ts';
 
 // The rules of authentication and authorization, in the order in which they are sent to new servers.
@@ -19,14 +20,6 @@ const OPEN = '\0';
 const READ = 0;
 const WRITE = 1;
 const READWRITE = 2;
-
-function b(text: string): Buffer {
-  return Buffer.from(text, 'latin1');
-}
-
-function range(key: string, end = '', extra: Message = {}): Message {
-  return { key: b(key), range_end: b(end), ...extra };
-}
 
 function put(key: string, extra: Message = {}): Message {
   return { key: b(key), value: b('v'), ...extra };
@@ -168,28 +161,17 @@ const protectedRequests: readonly [string, string, Message, Partial<AuthCase>?][
   ['revoke permission', 'Auth.RoleRevokePermission', { role: 's', key: b('b') }],
 ];
 
-const opRange = (key: string, end = ''): Message => ({ request_range: range(key, end) });
+const withoutWatch = protectedRequests.filter(([, method]) => !method.startsWith('Watch.'));
+
 const opPut = (key: string, extra: Message = {}): Message => ({ request_put: put(key, extra) });
-const opDelete = (key: string, end = '', extra: Message = {}): Message => ({
-  request_delete_range: range(key, end, extra),
-});
-const opTxn = (request: Message): Message => ({ request_txn: request });
 const watch = (key: string, end = '', extra: Message = {}): Message => ({ create_request: range(key, end, extra) });
 
 /** Cases after authentication is enabled. Users alice and root have tokens. */
 export const enabledCases: readonly AuthCase[] = [
   ...cases('anonymous', true, [['status of auth', 'Auth.AuthStatus', {}]]),
   ...cases('forged', false, [['status of auth', 'Auth.AuthStatus', {}]]),
-  ...cases(
-    'anonymous',
-    false,
-    protectedRequests.filter(([, method]) => !method.startsWith('Watch.')),
-  ),
-  ...cases(
-    'forged',
-    false,
-    protectedRequests.filter(([, method]) => !method.startsWith('Watch.')),
-  ),
+  ...cases('anonymous', false, withoutWatch),
+  ...cases('forged', false, withoutWatch),
   ...cases('anonymous', true, [['watch', 'Watch.Watch', watch('a'), stream]]),
   ...cases('forged', true, [['watch', 'Watch.Watch', watch('a'), stream]]),
   ...cases('alice', true, [

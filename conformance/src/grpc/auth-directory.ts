@@ -5,7 +5,7 @@ import type { Report } from '../support/report.ts';
 import { setupCases } from './auth-cases.ts';
 import { canonicalResult } from './canonical.ts';
 import { Connection } from './connection.ts';
-import { loadMethods, type Message } from './services.ts';
+import type { Message } from './services.ts';
 
 // Moves a data directory with users, roles and enabled authentication from etcd to the server under test and back. Each
 // server makes changes.
@@ -16,7 +16,7 @@ async function withConnection<Result>(
   server: RunningServer,
   use: (connection: Connection) => Promise<Result>,
 ): Promise<Result> {
-  const connection = new Connection(server.endpoint, loadMethods());
+  const connection = new Connection(server.endpoint);
   try {
     return await use(connection);
   } finally {
@@ -76,10 +76,9 @@ async function changeUsers(server: RunningServer): Promise<void> {
 async function moveBackAndForth(kind: ServerKind, options: Options, check: Check, directory: string): Promise<void> {
   const extraArgs = kind === 'etcd34' ? [] : ['--bcrypt-cost=4'];
   let server = await launchFresh(kind, join(directory, kind), extraArgs);
-  const { dataDir, clientPort, peerPort } = server;
   const moveTo = async (next: ServerKind) => {
     await server.stop();
-    server = await launch({ kind: next, dataDir, clientPort, peerPort, extraArgs });
+    server = await launch({ ...server.options, kind: next });
   };
   try {
     await withConnection(server, async (connection) => {
@@ -111,16 +110,10 @@ export async function runDirectoryPart(
   const part = `auth directory of ${kind}`;
   if (!part.includes(options.filter)) return;
   if (report.lacks(part, serverProgram(kind))) return;
+  const check: Check = (name, expected, actual) =>
+    report.verdict(`${part}: ${name}`, expected === actual ? [] : ['expected', expected, 'got', actual]);
   try {
-    await moveBackAndForth(
-      kind,
-      options,
-      (name, expected, actual) => {
-        if (expected === actual) report.pass(`${part}: ${name}`);
-        else report.fail(`${part}: ${name}`, `expected\n${expected}\ngot\n${actual}`);
-      },
-      directory,
-    );
+    await moveBackAndForth(kind, options, check, directory);
   } catch (error) {
     report.fail(part, error instanceof Error ? (error.stack ?? error.message) : String(error));
   }

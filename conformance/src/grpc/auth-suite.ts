@@ -1,14 +1,17 @@
 import { generateKeyPairSync, type KeyPairKeyObjectResult } from 'node:crypto';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { nextBelow, type Random, SeededRandom } from '@quorate/base';
+import { SeededRandom } from '@quorate/base';
 import { scratchDir } from '@quorate/harness';
 import type { Options } from '../options.ts';
+import { RandomChoices } from '../support/random-choices.ts';
 import type { Report } from '../support/report.ts';
 import { type AuthCase, enabledCases, logins, setupCases } from './auth-cases.ts';
 import { runDirectoryPart } from './auth-directory.ts';
 import { canonicalMessage } from './canonical.ts';
+import type { Connection } from './connection.ts';
 import { runPart, type ServerPair, type ServerRole } from './pair.ts';
+import { bytes as b, range } from './requests.ts';
 import type { Message } from './services.ts';
 
 const STEPS = 1500;
@@ -23,40 +26,27 @@ interface Call {
   readonly request: Message;
   readonly masked?: readonly string[];
   /** Tells whether the reference must succeed. */
-  readonly expectOk?: boolean;
-}
-
-function b(text: string): Buffer {
-  return Buffer.from(text, 'latin1');
+  readonly expectOk?: boolean | undefined;
 }
 
 /** Makes random changes of users and roles, and random requests with changing identities. */
-class AuthClient {
+class AuthClient extends RandomChoices {
   private readonly pair: ServerPair;
-  private readonly random: Random;
   /** The tokens of both servers, by user name. */
   private readonly tokens = new Map<string, Record<ServerRole, string>>();
   private readonly seed: number;
   private step = 0;
 
   constructor(pair: ServerPair, seed: number) {
+    super(new SeededRandom(seed + 5));
     this.pair = pair;
     this.seed = seed;
-    this.random = new SeededRandom(seed + 5);
-  }
-
-  private pick<T>(items: readonly T[]): T {
-    return items[nextBelow(this.random, items.length)] as T;
-  }
-
-  private chance(percent: number): boolean {
-    return nextBelow(this.random, 100) < percent;
   }
 
   private interval(): { key: Buffer; range_end: Buffer } {
     const keys = ['a', 'b', 'c', 'd', 'e', 'f'];
     const key = this.chance(2) ? '' : this.pick(keys);
-    const form = nextBelow(this.random, 10);
+    const form = this.below(10);
     const end = form < 4 ? '' : form < 8 ? this.pick([...keys, 'g']) : form < 9 ? OPEN : `${key}\0`;
     return { key: b(key), range_end: b(end) };
   }
@@ -65,7 +55,7 @@ class AuthClient {
     await this.pair.unary(name, call.method, call.request, {
       masked: call.masked ?? [],
       metadataOf: (serverRole) => this.metadataOf(identity, serverRole),
-      ...(call.expectOk === undefined ? {} : { expectOk: call.expectOk }),
+      expectOk: call.expectOk,
     });
   }
 
@@ -113,7 +103,7 @@ class AuthClient {
 
   async send(authCase: Omit<AuthCase, 'ok'> & { readonly ok?: boolean }): Promise<void> {
     const { as, name, method, request, ok, masked = [], isStream } = authCase;
-    const call = { method, request, masked, ...(ok === undefined ? {} : { expectOk: ok }) };
+    const call = { method, request, masked, expectOk: ok };
     if (isStream) await this.compareStream(call, as, `${as}: ${name}`);
     else await this.call(call, as, `${as}: ${name}`);
   }
@@ -136,7 +126,7 @@ class AuthClient {
   private drawAdministration(): Call {
     const user = this.chance(5) ? 'root' : this.pick(USERS);
     const role = this.pick(ROLES);
-    switch (nextBelow(this.random, 14)) {
+    switch (this.below(14)) {
       case 0:
         return {
           method: 'Auth.UserAdd',
@@ -172,13 +162,13 @@ class AuthClient {
       default:
         return {
           method: 'Auth.RoleGrantPermission',
-          request: { name: role, perm: { permType: nextBelow(this.random, 3), ...this.interval() } },
+          request: { name: role, perm: { permType: this.below(3), ...this.interval() } },
         };
     }
   }
 
   private operation(): Message {
-    const form = nextBelow(this.random, 4);
+    const form = this.below(4);
     if (form === 0) return { request_range: this.interval() };
     if (form === 1) return { request_delete_range: { ...this.interval(), prev_kv: this.chance(40) } };
     if (form === 2) {
@@ -197,7 +187,7 @@ class AuthClient {
   }
 
   private drawRequest(): Call {
-    const form = nextBelow(this.random, 100);
+    const form = this.below(100);
     if (form < 30) return { method: 'KV.Range', request: { ...this.interval(), serializable: this.chance(40) } };
     if (form < 48) return { method: 'KV.Put', request: this.put() };
     if (form < 58) {
@@ -217,57 +207,45 @@ class AuthClient {
     if (form < 92) return { method: 'Cluster.MemberList', request: {}, masked: ['members'] };
     if (form < 94) return { method: 'Maintenance.HashKV', request: {} };
     if (form < 95) return { method: 'Maintenance.Defragment', request: {} };
-    if (form < 96) return { method: 'Maintenance.Alarm', request: { action: nextBelow(this.random, 1) } };
+    if (form < 96) return { method: 'Maintenance.Alarm', request: { action: this.below(1) } };
     if (form < 97) return { method: 'Cluster.MemberRemove', request: { ID: 4711 } };
     if (form < 98) return { method: 'KV.Compact', request: { revision: 1 } };
     if (form < 99) return { method: 'Maintenance.Downgrade', request: { action: 0, version: '3.5' } };
     return { method: 'Maintenance.MoveLeader', request: { targetID: 4711 } };
   }
 
-  /** Compares only the first response of a watch: its creation, or the error. */
-  private async watch(identity: string): Promise<void> {
-    const request = { create_request: { ...this.interval(), prev_kv: true } };
-    const tokens = this.tokens.get(identity);
-    const results = await this.pair.both(async (connection, serverRole) => {
-      const call = connection.duplex(
-        'Watch.Watch',
-        tokens === undefined ? {} : { metadata: { token: tokens[serverRole] } },
-      );
+  /** Compares only the first response of a stream, or the error. */
+  private async compareFirst(what: string, identity: string, { method, request }: Call, context: string) {
+    const readFirst = async (connection: Connection, serverRole: ServerRole) => {
+      const call = connection.duplex(method, { metadata: this.metadataOf(identity, serverRole) });
       call.send(request);
       await call.until(() => call.received.length > 0, WAIT_MS);
       call.cancel();
       return canonicalMessage(call.received[0] ?? call.end ?? 'no response');
-    });
-    this.pair.check(
-      `seed ${this.seed} step ${this.step}: watch as ${identity}`,
-      results.reference,
-      results.underTest,
-      canonicalMessage(request),
-    );
+    };
+    await this.pair.compare(`seed ${this.seed} step ${this.step}: ${what} as ${identity}`, readFirst, context);
   }
 
-  private async keepAlive(identity: string): Promise<void> {
-    const tokens = this.tokens.get(identity);
-    const id = this.pick(LEASES);
-    const results = await this.pair.both(async (connection, serverRole) => {
-      const call = connection.duplex(
-        'Lease.LeaseKeepAlive',
-        tokens === undefined ? {} : { metadata: { token: tokens[serverRole] } },
-      );
-      call.send({ ID: id });
-      await call.until(() => call.received.length > 0 || call.end !== undefined, WAIT_MS);
-      call.cancel();
-      return canonicalMessage(call.received[0] ?? call.end ?? 'no response');
-    });
-    this.pair.check(
-      `seed ${this.seed} step ${this.step}: keep-alive as ${identity}`,
-      results.reference,
-      results.underTest,
-      `lease ${id}`,
+  private watch(identity: string): Promise<void> {
+    const request = { create_request: { ...this.interval(), prev_kv: true } };
+    return this.compareFirst('watch', identity, { method: 'Watch.Watch', request }, canonicalMessage(request));
+  }
+
+  private keepAlive(identity: string): Promise<void> {
+    const request = { ID: this.pick(LEASES) };
+    return this.compareFirst(
+      'keep-alive',
+      identity,
+      { method: 'Lease.LeaseKeepAlive', request },
+      `lease ${request.ID}`,
     );
   }
 
   async setUp(): Promise<void> {
+    const grant = (name: string, permType: number, key: string, end: string): Call => ({
+      method: 'Auth.RoleGrantPermission',
+      request: { name, perm: range(key, end, { permType }) },
+    });
     const calls: readonly Call[] = [
       { method: 'Auth.UserAdd', request: { name: 'root', password: 'rootpw' } },
       { method: 'Auth.RoleAdd', request: { name: 'root' } },
@@ -278,22 +256,10 @@ class AuthClient {
         method: 'Auth.UserGrantRole',
         request: { user, role: ROLES[index] },
       })),
-      {
-        method: 'Auth.RoleGrantPermission',
-        request: { name: 'r1', perm: { permType: 2, key: b('a'), range_end: b('c') } },
-      },
-      {
-        method: 'Auth.RoleGrantPermission',
-        request: { name: 'r1', perm: { permType: 0, key: b('c'), range_end: b('e') } },
-      },
-      {
-        method: 'Auth.RoleGrantPermission',
-        request: { name: 'r2', perm: { permType: 1, key: b('b'), range_end: b('f') } },
-      },
-      {
-        method: 'Auth.RoleGrantPermission',
-        request: { name: 'r3', perm: { permType: 2, key: b('d'), range_end: b(OPEN) } },
-      },
+      grant('r1', 2, 'a', 'c'),
+      grant('r1', 0, 'c', 'e'),
+      grant('r2', 1, 'b', 'f'),
+      grant('r3', 2, 'd', OPEN),
       ...['a', 'b', 'c', 'd', 'e', 'f'].map((key) => ({
         method: 'KV.Put',
         request: { key: b(key), value: b('first') },
@@ -307,7 +273,7 @@ class AuthClient {
 
   async run(steps: number): Promise<void> {
     for (this.step = 0; this.step < steps; this.step++) {
-      const form = nextBelow(this.random, 100);
+      const form = this.below(100);
       const identity = this.pick(['anonymous', 'forged', 'root', 'root', ...USERS, ...USERS]);
       if (form < 14) {
         await this.call(this.drawAdministration(), this.chance(85) ? 'root' : identity);
@@ -338,11 +304,16 @@ class AuthClient {
   }
 }
 
-/** Runs all rules in order. */
-async function authRules(pair: ServerPair, seed: number): Promise<void> {
+async function setUpRules(pair: ServerPair, seed: number): Promise<AuthClient> {
   const client = new AuthClient(pair, seed);
   for (const authCase of setupCases) await client.send(authCase);
   for (const [name, password] of logins) await client.authenticate(name, password);
+  return client;
+}
+
+/** Runs all rules in order. */
+async function authRules(pair: ServerPair, seed: number): Promise<void> {
+  const client = await setUpRules(pair, seed);
   for (const authCase of enabledCases) await client.send(authCase);
 }
 
@@ -369,9 +340,7 @@ async function jwtAuth(pair: ServerPair, seed: number): Promise<void> {
 
 /** Runs the rules with JWTs, and uses tokens of one server on the other. */
 async function jwtRules(pair: ServerPair, seed: number): Promise<void> {
-  const client = new AuthClient(pair, seed);
-  for (const authCase of setupCases) await client.send(authCase);
-  for (const [name, password] of logins) await client.authenticate(name, password);
+  const client = await setUpRules(pair, seed);
   await client.useTokensOf('reference');
   await client.useTokensOf('underTest');
   // The expected results are those with simple tokens.
@@ -380,9 +349,7 @@ async function jwtRules(pair: ServerPair, seed: number): Promise<void> {
 
 /** Runs the rules on servers that cannot issue tokens. */
 async function noTokens(pair: ServerPair, seed: number): Promise<void> {
-  const client = new AuthClient(pair, seed);
-  for (const authCase of setupCases) await client.send(authCase);
-  for (const [name, password] of logins) await client.authenticate(name, password);
+  const client = await setUpRules(pair, seed);
   for (const { ok: _ok, ...authCase } of enabledCases.filter(({ as }) => as !== 'root')) await client.send(authCase);
 }
 
@@ -425,28 +392,19 @@ function keyPair(method: (typeof signMethods)[number]): KeyPairKeyObjectResult {
 
 export async function runAuthSuite(options: Options, report: Report): Promise<void> {
   const directory = scratchDir('auth');
-  const cheapHashing = '--bcrypt-cost=4';
-  const { seed } = options;
-  await runPart('auth rules', options, report, directory, [cheapHashing], (pair) => authRules(pair, seed));
-  await runPart('auth simple', options, report, directory, [cheapHashing], (pair) => randomAuth(pair, seed));
+  const part = (name: string, flags: readonly string[], body: (pair: ServerPair, seed: number) => Promise<void>) =>
+    runPart(name, options, report, directory, ['--bcrypt-cost=4', ...flags], (pair) => body(pair, options.seed));
+  await part('auth rules', [], authRules);
+  await part('auth simple', [], randomAuth);
   const jwtFlag = (method: (typeof signMethods)[number]) => {
     const { publicKey, privateKey } = writeKeys(directory, method);
     const pub = method === 'HS256' ? '' : `pub-key=${publicKey},`;
     return `--auth-token=jwt,${pub}priv-key=${privateKey},sign-method=${method},ttl=10m`;
   };
-  await runPart('auth jwt', options, report, directory, [cheapHashing, jwtFlag('RS256')], (pair) =>
-    jwtAuth(pair, seed),
-  );
-  for (const method of signMethods) {
-    const flags = [cheapHashing, jwtFlag(method)];
-    await runPart(`auth jwt ${method}`, options, report, directory, flags, (pair) => jwtRules(pair, seed));
-  }
+  await part('auth jwt', [jwtFlag('RS256')], jwtAuth);
+  for (const method of signMethods) await part(`auth jwt ${method}`, [jwtFlag(method)], jwtRules);
   const verifying = `--auth-token=jwt,pub-key=${writeKeys(directory, 'RS256').publicKey},sign-method=RS256`;
-  for (const [name, flag] of [
-    ['auth verify only', verifying],
-    ['auth without tokens', '--auth-token='],
-  ] as const) {
-    await runPart(name, options, report, directory, [cheapHashing, flag], (pair) => noTokens(pair, seed));
-  }
+  await part('auth verify only', [verifying], noTokens);
+  await part('auth without tokens', ['--auth-token='], noTokens);
   for (const kind of ['etcd34', 'etcd37'] as const) await runDirectoryPart(kind, options, report, directory);
 }

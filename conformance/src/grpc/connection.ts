@@ -7,7 +7,8 @@ import {
   type StatusObject,
   status,
 } from '@grpc/grpc-js';
-import type { Message, Method } from './services.ts';
+import type { Message } from './services.ts';
+import { loadMethods } from './services.ts';
 
 export type CallResult =
   | { readonly ok: true; readonly message: Message }
@@ -35,13 +36,20 @@ function toMetadata(fields: Readonly<Record<string, string>> = {}): Metadata {
   return metadata;
 }
 
+/** Returns the first arguments of every call of the gRPC library. */
+function methodOf(name: string) {
+  const method = loadMethods().get(name);
+  if (method === undefined) throw new Error(`no method ${name}`);
+  return [method.path, method.requestSerialize, method.responseDeserialize] as const;
+}
+
+const deadlineOf = ({ timeoutMs = CALL_TIMEOUT_MS }: CallOptions) => ({ deadline: Date.now() + timeoutMs });
+
 /** Makes raw gRPC calls to one server. */
 export class Connection {
   private readonly client: Client;
-  private readonly methods: ReadonlyMap<string, Method>;
 
-  constructor(endpoint: string, methods: ReadonlyMap<string, Method>) {
-    this.methods = methods;
+  constructor(endpoint: string) {
     this.client = new Client(endpoint, credentials.createInsecure(), {
       'grpc.max_receive_message_length': -1,
       'grpc.max_send_message_length': -1,
@@ -53,22 +61,14 @@ export class Connection {
     });
   }
 
-  private method(name: string): Method {
-    const method = this.methods.get(name);
-    if (method === undefined) throw new Error(`no method ${name}`);
-    return method;
-  }
-
   unary(name: string, request: Message, options: CallOptions = {}): Promise<CallResult> {
-    const method = this.method(name);
+    const method = methodOf(name);
     return new Promise((resolve) => {
       this.client.makeUnaryRequest(
-        method.path,
-        method.requestSerialize,
-        method.responseDeserialize,
+        ...method,
         request,
         toMetadata(options.metadata),
-        { deadline: Date.now() + (options.timeoutMs ?? CALL_TIMEOUT_MS) },
+        deadlineOf(options),
         (error: ServiceError | null, message?: Message) => {
           if (error !== null) resolve({ ok: false, code: codeName(error.code), details: error.details });
           else resolve({ ok: true, message: message ?? {} });
@@ -78,16 +78,14 @@ export class Connection {
   }
 
   serverStream(name: string, request: Message, options: CallOptions = {}): Promise<StreamResult> {
-    const method = this.method(name);
+    const method = methodOf(name);
     return new Promise((resolve) => {
       const messages: Message[] = [];
       const call = this.client.makeServerStreamRequest(
-        method.path,
-        method.requestSerialize,
-        method.responseDeserialize,
+        ...method,
         request,
         toMetadata(options.metadata),
-        { deadline: Date.now() + (options.timeoutMs ?? CALL_TIMEOUT_MS) },
+        deadlineOf(options),
       );
       call.on('data', (message: Message) => messages.push(message));
       // The status event contains the same information and always occurs.
@@ -99,15 +97,7 @@ export class Connection {
   }
 
   duplex(name: string, options: CallOptions = {}): DuplexCall {
-    const method = this.method(name);
-    return new DuplexCall(
-      this.client.makeBidiStreamRequest(
-        method.path,
-        method.requestSerialize,
-        method.responseDeserialize,
-        toMetadata(options.metadata),
-      ),
-    );
+    return new DuplexCall(this.client.makeBidiStreamRequest(...methodOf(name), toMetadata(options.metadata)));
   }
 
   close(): void {
@@ -120,7 +110,7 @@ export class DuplexCall {
   readonly received: Message[] = [];
   private readonly call: ClientDuplexStream<Message, Message>;
   private readonly listeners = new Set<() => void>();
-  private endStatus: { readonly code: string; readonly details: string } | undefined;
+  end: StreamResult['end'] | undefined;
 
   constructor(call: ClientDuplexStream<Message, Message>) {
     this.call = call;
@@ -130,13 +120,9 @@ export class DuplexCall {
     });
     call.on('error', () => undefined);
     call.on('status', (end: StatusObject) => {
-      this.endStatus = { code: codeName(end.code), details: end.details };
+      this.end = { code: codeName(end.code), details: end.details };
       this.notify();
     });
-  }
-
-  get end(): { readonly code: string; readonly details: string } | undefined {
-    return this.endStatus;
   }
 
   private notify(): void {
@@ -165,7 +151,7 @@ export class DuplexCall {
       };
       const check = (): void => {
         if (condition()) done(true);
-        else if (this.endStatus !== undefined) done(false);
+        else if (this.end !== undefined) done(false);
       };
       const timer = setTimeout(() => done(condition()), timeoutMs);
       this.listeners.add(check);

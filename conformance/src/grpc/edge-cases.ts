@@ -1,3 +1,4 @@
+import { ALL_KEYS, bytes as b, OPEN_END, opDelete, opRange, opTxn, range } from './requests.ts';
 import type { Message } from './services.ts';
 
 // Edge cases that random requests do not reach, in the order in which they are sent to new servers. The name of each
@@ -15,12 +16,6 @@ export interface EdgeCase {
   readonly masked?: readonly string[];
 }
 
-const OPEN = Buffer.from([0]);
-
-function b(text: string): Buffer {
-  return Buffer.from(text, 'latin1');
-}
-
 function ok(name: string, method: string, request: Message, extra: Partial<EdgeCase> = {}): EdgeCase {
   return { name, method, request, ok: true, ...extra };
 }
@@ -33,16 +28,7 @@ function put(key: string, value: string, extra: Message = {}): Message {
   return { key: b(key), value: b(value), ...extra };
 }
 
-function range(key: string, end = '', extra: Message = {}): Message {
-  return { key: b(key), range_end: b(end), ...extra };
-}
-
 const opPut = (key: string, value = 'v', extra: Message = {}): Message => ({ request_put: put(key, value, extra) });
-const opDelete = (key: string, end = '', extra: Message = {}): Message => ({
-  request_delete_range: range(key, end, extra),
-});
-const opRange = (key: string, end = '', extra: Message = {}): Message => ({ request_range: range(key, end, extra) });
-const opTxn = (request: Message): Message => ({ request_txn: request });
 
 function many<T>(count: number, make: (index: number) => T): T[] {
   return Array.from({ length: count }, (_, index) => make(index));
@@ -50,7 +36,7 @@ function many<T>(count: number, make: (index: number) => T): T[] {
 
 const emptyStore: readonly EdgeCase[] = [
   ok('range of an empty store', 'KV.Range', range('a')),
-  ok('all keys of an empty store', 'KV.Range', { key: OPEN, range_end: OPEN }),
+  ok('all keys of an empty store', 'KV.Range', ALL_KEYS),
   fails('range with an empty key', 'KV.Range', range('')),
   fails('range at a future revision', 'KV.Range', range('a', '', { revision: 2 })),
   ok('range at the first revision', 'KV.Range', range('a', '', { revision: 1 })),
@@ -73,7 +59,7 @@ const hashes: readonly EdgeCase[] = [
   ok('compact', 'KV.Compact', { revision: 3, physical: true }),
   ok('hash at the compaction', 'Maintenance.HashKV', { revision: 3 }),
   ok('put another', 'KV.Put', put('g', '1')),
-  ok('delete all keys', 'KV.DeleteRange', { key: OPEN, range_end: OPEN }),
+  ok('delete all keys', 'KV.DeleteRange', ALL_KEYS),
   ok('hash at the delete', 'Maintenance.HashKV', { revision: 5 }),
   ok('compact at the delete', 'KV.Compact', { revision: 5, physical: true }),
   ok('hash of that compaction', 'Maintenance.HashKV', { revision: 5 }),
@@ -211,7 +197,9 @@ const txns: readonly EdgeCase[] = [
   ok('compare over an empty range', 'KV.Txn', {
     compare: [{ key: b('y1'), range_end: b('y9'), target: 0, version: 0 }],
   }),
-  ok('compare over an open range', 'KV.Txn', { compare: [{ key: b('c1'), range_end: OPEN, target: 2, result: 1 }] }),
+  ok('compare over an open range', 'KV.Txn', {
+    compare: [{ key: b('c1'), range_end: OPEN_END, target: 2, result: 1 }],
+  }),
   ok('lease of unleased keys is 0', 'KV.Txn', {
     compare: [{ key: b('c1'), range_end: b('c9'), target: 4, lease: 0 }],
   }),
@@ -296,26 +284,12 @@ const leases: readonly EdgeCase[] = [
   ok('ttl of 0', 'Lease.LeaseTimeToLive', { ID: 0 }),
 ];
 
+const statusFields = ['dbSize', 'dbSizeInUse', 'leader', 'raftIndex', 'raftAppliedIndex', 'raftTerm'];
+
 const maintenance: readonly EdgeCase[] = [
   ok('defragment', 'Maintenance.Defragment', {}),
   ok('hash', 'Maintenance.Hash', {}, { masked: ['hash'] }),
-  ok(
-    'status',
-    'Maintenance.Status',
-    {},
-    {
-      masked: [
-        'dbSize',
-        'dbSizeInUse',
-        'leader',
-        'raftIndex',
-        'raftAppliedIndex',
-        'raftTerm',
-        'version',
-        'storageVersion',
-      ],
-    },
-  ),
+  ok('status', 'Maintenance.Status', {}, { masked: [...statusFields, 'version', 'storageVersion'] }),
   fails('move leader to an unknown member', 'Maintenance.MoveLeader', { targetID: 4711 }),
   fails('move leader without a target', 'Maintenance.MoveLeader', {}),
   ok('activate an alarm of another member', 'Maintenance.Alarm', { action: 1, memberID: 123, alarm: 1 }),

@@ -7,12 +7,8 @@ import { runPart } from './pair.ts';
 export async function runEdgePart(options: Options, report: Report, directory: string): Promise<void> {
   await runPart('grpc edges', options, report, directory, [], async (pair) => {
     for (const [group, cases] of edgeCases) {
-      for (const { name, method, request, ok, metadata, masked } of cases) {
-        await pair.unary(`${group}: ${name}`, method, request, {
-          expectOk: ok,
-          ...(metadata === undefined ? {} : { metadata }),
-          ...(masked === undefined ? {} : { masked }),
-        });
+      for (const { name, method, request, ok, ...rest } of cases) {
+        await pair.unary(`${group}: ${name}`, method, request, { ...rest, expectOk: ok });
       }
     }
   });

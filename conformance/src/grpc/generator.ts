@@ -1,4 +1,5 @@
-import { nextBelow, type Random } from '@quorate/base';
+import { RandomChoices } from '../support/random-choices.ts';
+import { bytes, OPEN_END } from './requests.ts';
 import type { Message } from './services.ts';
 
 /** The state of the store that the generator needs to draw edge cases. */
@@ -12,10 +13,6 @@ export interface GeneratedCall {
   readonly request: Message;
   /** The response fields that may differ. */
   readonly masked?: readonly string[];
-}
-
-function bytes(text: string): Buffer {
-  return Buffer.from(text, 'latin1');
 }
 
 const KEYS: readonly Buffer[] = [
@@ -38,35 +35,16 @@ const VALUES: readonly Buffer[] = [
   'x'.repeat(300),
 ].map(bytes);
 const LEASES: readonly string[] = ['1', '2', '3', '4', '77', '-5', '7587864523871234567'];
-const OPEN_END = bytes('\0');
 
 const LEASE_TTL_STEP_SECONDS = 500;
 
-export class Generator {
-  private readonly random: Random;
-  readonly view: StoreView;
+export class Generator extends RandomChoices {
+  readonly view: StoreView = { revision: 1, compactRevision: 0 };
   /**
    * The overlap check of a transaction ignores deletes with an open end. The generator does not combine them with puts,
    * because that can crash etcd.
    */
   private txnMayPut = true;
-
-  constructor(random: Random, view: StoreView) {
-    this.random = random;
-    this.view = view;
-  }
-
-  below(bound: number): number {
-    return nextBelow(this.random, bound);
-  }
-
-  chance(percent: number): boolean {
-    return this.below(100) < percent;
-  }
-
-  pick<T>(items: readonly T[]): T {
-    return items[this.below(items.length)] as T;
-  }
 
   private key(): Buffer {
     return this.chance(2) ? bytes('') : this.pick(KEYS);
@@ -174,24 +152,22 @@ export class Generator {
     const key = this.txnKey();
     const kind = this.chance(3) ? this.below(5) : target;
     const revision = this.chance(30) ? 0 : Math.max(0, this.view.revision - this.below(40));
-    const operand: Message =
-      kind === 0
-        ? { version: this.below(4) }
-        : kind === 1
-          ? { create_revision: revision }
-          : kind === 2
-            ? { mod_revision: revision }
-            : kind === 3
-              ? { value: this.pick(VALUES) }
-              : kind === 4
-                ? { lease: this.chance(50) ? '0' : this.pick(LEASES) }
-                : {};
+    const operand = this.operand(kind, revision);
     return {
       result: this.chance(1) ? 9 : this.below(4),
       target,
       ...operand,
       ...(this.chance(25) ? this.interval(key) : { key }),
     };
+  }
+
+  private operand(kind: number, revision: number): Message {
+    if (kind === 0) return { version: this.below(4) };
+    if (kind === 1) return { create_revision: revision };
+    if (kind === 2) return { mod_revision: revision };
+    if (kind === 3) return { value: this.pick(VALUES) };
+    if (kind === 4) return { lease: this.chance(50) ? '0' : this.pick(LEASES) };
+    return {};
   }
 
   private operation(depth: number): Message {
@@ -251,24 +227,17 @@ export class Generator {
     if (form < 860) return { method: 'KV.Txn', request: this.txn() };
     if (form < 930) return { method: 'Lease.LeaseGrant', request: this.grant() };
     if (form < 960) return { method: 'Lease.LeaseRevoke', request: { ID: this.chance(10) ? '0' : this.pick(LEASES) } };
-    if (form < 975) return { method: 'KV.Compact', request: this.compact() };
-    return { method: 'KV.Put', request: this.put() };
+    if (form >= 975) return { method: 'KV.Put', request: this.put() };
+    return { method: 'KV.Compact', request: { revision: this.compactRevision(), physical: this.chance(50) } };
   }
 
-  private compact(): Message {
+  private compactRevision(): number {
     const { revision, compactRevision } = this.view;
     const form = this.below(10);
-    const target =
-      form < 6
-        ? Math.max(1, compactRevision + this.below(Math.max(1, revision - compactRevision)))
-        : form < 7
-          ? revision + 1
-          : form < 8
-            ? Math.max(1, compactRevision)
-            : form < 9
-              ? Math.min(-1, compactRevision - 3)
-              : revision;
-    return { revision: target, physical: this.chance(50) };
+    if (form < 6) return Math.max(1, compactRevision + this.below(Math.max(1, revision - compactRevision)));
+    if (form < 7) return revision + 1;
+    if (form < 8) return Math.max(1, compactRevision);
+    return form < 9 ? Math.min(-1, compactRevision - 3) : revision;
   }
 
   /** Draws a call that changes nothing. */
@@ -277,11 +246,8 @@ export class Generator {
     if (form < 690) return { method: 'KV.Range', request: this.range() };
     if (form < 860) return { method: 'KV.Txn', request: this.readTxn() };
     if (form < 900) {
-      return {
-        method: 'Lease.LeaseTimeToLive',
-        request: { ID: this.pick(LEASES), keys: this.chance(60) },
-        masked: ['TTL'],
-      };
+      const request = { ID: this.pick(LEASES), keys: this.chance(60) };
+      return { method: 'Lease.LeaseTimeToLive', request, masked: ['TTL'] };
     }
     if (form < 925) return { method: 'Lease.LeaseLeases', request: {} };
     return { method: 'Maintenance.HashKV', request: { revision: this.hashRevision() } };

@@ -7,17 +7,11 @@ import { errorText } from '../support/text.ts';
 import { canonicalMessage, canonicalResult } from './canonical.ts';
 import { type CallOptions, type CallResult, Connection } from './connection.ts';
 import { ResultCounts } from './result-counts.ts';
-import { loadMethods, type Message } from './services.ts';
+import type { Message } from './services.ts';
 import { normalizeTies } from './ties.ts';
 
 /** A part ends after this number of differences, because further ones would only repeat them. */
 const DIFFERENCES_MAX = 40;
-
-class TooManyDifferences extends Error {
-  constructor() {
-    super(`stopped after ${DIFFERENCES_MAX} differences`);
-  }
-}
 
 interface ServerEntry {
   server: RunningServer;
@@ -30,7 +24,7 @@ export interface CompareOptions extends CallOptions {
   /** Returns the metadata of each server, when it differs (tokens). */
   readonly metadataOf?: (role: ServerRole) => Readonly<Record<string, string>>;
   /** Tells whether the request must succeed or fail on the reference; undefined for either. */
-  readonly expectOk?: boolean;
+  readonly expectOk?: boolean | undefined;
 }
 
 export type ServerRole = 'reference' | 'underTest';
@@ -38,47 +32,21 @@ export type ServerRole = 'reference' | 'underTest';
 /** The flags of both servers, or of each one. */
 export type ExtraArgs = readonly string[] | ((role: ServerRole) => readonly string[]);
 
-function argsOf(extraArgs: ExtraArgs, role: ServerRole): readonly string[] {
-  return typeof extraArgs === 'function' ? extraArgs(role) : extraArgs;
-}
-
 /** The reference and the server under test, which receive the same requests. */
 export class ServerPair {
   private readonly servers: Record<ServerRole, ServerEntry>;
   private readonly report: Report;
-  private readonly extraArgs: ExtraArgs;
   private readonly part: string;
   private differences = 0;
   private readonly counts = new ResultCounts();
 
-  private constructor(
-    part: string,
-    report: Report,
-    extraArgs: ExtraArgs,
-    reference: RunningServer,
-    underTest: RunningServer,
-  ) {
+  constructor(part: string, report: Report, reference: RunningServer, underTest: RunningServer) {
     this.part = part;
     this.report = report;
-    this.extraArgs = extraArgs;
     this.servers = {
-      reference: { server: reference, connection: new Connection(reference.endpoint, loadMethods()) },
-      underTest: { server: underTest, connection: new Connection(underTest.endpoint, loadMethods()) },
+      reference: { server: reference, connection: new Connection(reference.endpoint) },
+      underTest: { server: underTest, connection: new Connection(underTest.endpoint) },
     };
-  }
-
-  static async start(
-    part: string,
-    options: Options,
-    report: Report,
-    directory: string,
-    extraArgs: ExtraArgs = [],
-  ): Promise<ServerPair> {
-    const [reference, underTest] = await Promise.all([
-      launchFresh(options.reference, directory, argsOf(extraArgs, 'reference')),
-      launchFresh(options.serverUnderTest, directory, argsOf(extraArgs, 'underTest')),
-    ]);
-    return new ServerPair(part, report, extraArgs, reference, underTest);
   }
 
   connection(role: ServerRole): Connection {
@@ -108,7 +76,13 @@ export class ServerPair {
     this.differences++;
     const exit = this.servers.underTest.server.child.exit;
     if (exit !== undefined) throw new Error(`the server under test exited: ${exit}`);
-    if (this.differences >= DIFFERENCES_MAX) throw new TooManyDifferences();
+    if (this.differences >= DIFFERENCES_MAX) throw new Error(`stopped after ${DIFFERENCES_MAX} differences`);
+  }
+
+  /** Runs an action with both servers, and compares the texts that it returns. */
+  async compare(name: string, action: (connection: Connection, role: ServerRole) => Promise<string>, context = '') {
+    const { reference, underTest } = await this.both(action);
+    this.check(name, reference, underTest, context);
   }
 
   outcomes(): string {
@@ -151,12 +125,11 @@ export class ServerPair {
   /** Stops both servers (with SIGTERM or kill -9) and starts them again with the same data. */
   async restart(mode: 'stop' | 'kill'): Promise<void> {
     await Promise.all(
-      (Object.entries(this.servers) as [ServerRole, ServerEntry][]).map(async ([name, role]) => {
+      Object.values(this.servers).map(async (role) => {
         role.connection.close();
         await (mode === 'stop' ? role.server.stop() : role.server.kill());
-        const { kind, dataDir, clientPort, peerPort } = role.server;
-        role.server = await launch({ kind, dataDir, clientPort, peerPort, extraArgs: argsOf(this.extraArgs, name) });
-        role.connection = new Connection(role.server.endpoint, loadMethods());
+        role.server = await launch(role.server.options);
+        role.connection = new Connection(role.server.endpoint);
       }),
     );
   }
@@ -187,7 +160,12 @@ export async function runPart(
   if (!shouldRun(part, options, report)) return;
   let pair: ServerPair | undefined;
   try {
-    pair = await ServerPair.start(part, options, report, directory, extraArgs);
+    const argsOf = (role: ServerRole) => (typeof extraArgs === 'function' ? extraArgs(role) : extraArgs);
+    const [reference, underTest] = await Promise.all([
+      launchFresh(options.reference, directory, argsOf('reference')),
+      launchFresh(options.serverUnderTest, directory, argsOf('underTest')),
+    ]);
+    pair = new ServerPair(part, report, reference, underTest);
     await body(pair);
     if (options.verbose) report.note(pair.outcomes());
   } catch (error) {

@@ -4,12 +4,12 @@ import type { Report } from '../support/report.ts';
 import type { CallResult } from './connection.ts';
 import { type GeneratedCall, Generator, type StoreView } from './generator.ts';
 import { runPart, type ServerPair } from './pair.ts';
+import { ALL_KEYS } from './requests.ts';
 import type { Message } from './services.ts';
 
 /** The number of concurrent reads between two writes. */
 const READS_BETWEEN_WRITES = 3;
 const RESTARTS = 2;
-const ALL_KEYS = { key: Buffer.from([0]), range_end: Buffer.from([0]) };
 
 /** Updates the revision and compaction from the response of the reference. */
 function observe(view: StoreView, call: GeneratedCall, result: CallResult): void {
@@ -19,11 +19,13 @@ function observe(view: StoreView, call: GeneratedCall, result: CallResult): void
   if (call.method === 'KV.Compact') view.compactRevision = Number(call.request.revision);
 }
 
-/** The keys of this response have no defined order, so they are sorted before the comparison. */
-function isTimeToLive(call: GeneratedCall): boolean {
-  return call.method === 'Lease.LeaseTimeToLive';
+/** Sends a random write to both servers, unless the write is a compaction. */
+export async function writeRandomly(pair: ServerPair, generator: Generator, name: string): Promise<void> {
+  const call = generator.write();
+  if (call.method !== 'KV.Compact') observe(generator.view, call, await pair.unary(name, call.method, call.request));
 }
 
+/** The keys of a lease have no defined order, so they are sorted before the comparison. */
 function sortedKeys(result: CallResult): CallResult {
   if (!result.ok) return result;
   const keys = result.message.keys as Buffer[];
@@ -31,11 +33,10 @@ function sortedKeys(result: CallResult): CallResult {
 }
 
 async function compareCall(pair: ServerPair, name: string, call: GeneratedCall): Promise<CallResult> {
-  if (!isTimeToLive(call)) {
-    return pair.unary(name, call.method, call.request, call.masked === undefined ? {} : { masked: call.masked });
-  }
-  const results = await pair.both(async (connection) => sortedKeys(await connection.unary(call.method, call.request)));
-  pair.checkResults(name, call.method, call.request, results, call.masked ?? []);
+  const { method, request, masked = [] } = call;
+  if (method !== 'Lease.LeaseTimeToLive') return pair.unary(name, method, request, { masked });
+  const results = await pair.both(async (connection) => sortedKeys(await connection.unary(method, request)));
+  pair.checkResults(name, method, request, results, masked);
   return results.reference;
 }
 
@@ -52,8 +53,8 @@ async function compareState(pair: ServerPair, name: string, view: StoreView): Pr
 }
 
 async function randomOperations(pair: ServerPair, options: Options): Promise<void> {
-  const view: StoreView = { revision: 1, compactRevision: 0 };
-  const generator = new Generator(new SeededRandom(options.seed), view);
+  const generator = new Generator(new SeededRandom(options.seed));
+  const { view } = generator;
   const restartEvery = Math.ceil(options.operations / (RESTARTS + 1));
   let operation = 0;
   let nextRestart = restartEvery;

@@ -11,7 +11,7 @@ export interface Message {
   readonly [field: string]: unknown;
 }
 
-export type Method = MethodDefinition<Message, Message>;
+type Method = MethodDefinition<Message, Message>;
 
 const SERVICES: Readonly<Record<string, string>> = {
   KV: 'etcdserverpb.KV',
@@ -33,10 +33,12 @@ function loadDefinitions(): PackageDefinition {
   );
 }
 
+const methods = new Map<string, Method>();
+
 /** Returns the methods of all services, by `Service.Method`. */
 export function loadMethods(): ReadonlyMap<string, Method> {
+  if (methods.size > 0) return methods;
   const definitions = loadDefinitions();
-  const methods = new Map<string, Method>();
   for (const [short, full] of Object.entries(SERVICES)) {
     const service = definitions[full];
     if (service === undefined || 'format' in service) throw new Error(`${full} is not in packages/api/proto`);

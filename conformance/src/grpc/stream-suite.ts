@@ -5,17 +5,14 @@ import type { Options } from '../options.ts';
 import type { Report } from '../support/report.ts';
 import { canonicalMessage, canonicalResult } from './canonical.ts';
 import type { Connection } from './connection.ts';
-import { Generator, type StoreView } from './generator.ts';
+import { Generator } from './generator.ts';
 import { runPart, type ServerPair } from './pair.ts';
+import { writeRandomly } from './random-suite.ts';
+import { ALL_KEYS, bytes, OPEN_END } from './requests.ts';
 import type { Message } from './services.ts';
 import { joinChunks } from './ties.ts';
 
 const WAIT_MS = 10_000;
-const OPEN = Buffer.from([0]);
-
-function key(text: string): Buffer {
-  return Buffer.from(text, 'latin1');
-}
 
 /**
  * Returns whether a stream has a sort target without an order. etcd then sorts each chunk and continues after its last
@@ -44,26 +41,19 @@ async function compareStream(pair: ServerPair, name: string, request: Message): 
 }
 
 async function rangeStreams(pair: ServerPair, seed: number): Promise<void> {
-  const view: StoreView = { revision: 1, compactRevision: 0 };
-  const generator = new Generator(new SeededRandom(seed + 1), view);
-  for (let index = 0; index < 120; index++) {
-    const call = generator.write();
-    if (call.method === 'KV.Compact') continue;
-    const result = await pair.unary(`range stream: fill ${index}`, call.method, call.request);
-    const header = result.ok ? (result.message.header as Message | null) : null;
-    if (header !== null) view.revision = Math.max(view.revision, Number(header.revision));
-  }
+  const generator = new Generator(new SeededRandom(seed + 1));
+  for (let index = 0; index < 120; index++) await writeRandomly(pair, generator, `range stream: fill ${index}`);
   for (let index = 0; index < 60; index++) {
     // These are enough keys for several chunks (the first one has ten).
     await pair.unary('range stream: many', 'KV.Put', {
-      key: key(`many/${index}`),
+      key: bytes(`many/${index}`),
       value: Buffer.alloc(index * 50, 'x'),
     });
   }
   for (let index = 0; index < 150; index++) {
     await compareStream(pair, `range stream ${index}`, generator.range(undefined, { sorted: index % 10 === 0 }));
   }
-  await compareStream(pair, 'range stream: all', { key: OPEN, range_end: OPEN });
+  await compareStream(pair, 'range stream: all', ALL_KEYS);
 }
 
 interface SnapshotFacts {
@@ -107,7 +97,7 @@ async function snapshots(pair: ServerPair): Promise<void> {
 
 async function keepAlives(pair: ServerPair): Promise<void> {
   await pair.unary('keep-alive: grant', 'Lease.LeaseGrant', { ID: 501, TTL: 600 });
-  const transcripts = await pair.both(async (connection) => {
+  await pair.compare('keep-alive stream', async (connection) => {
     const call = connection.duplex('Lease.LeaseKeepAlive');
     for (const id of [501, 999, 501, 0, -4]) call.send({ ID: id });
     await call.until(() => call.received.length >= 5, WAIT_MS);
@@ -118,7 +108,6 @@ async function keepAlives(pair: ServerPair): Promise<void> {
     await call.until(() => call.end !== undefined, WAIT_MS);
     return `${call.received.map((message) => canonicalMessage(message)).join('\n')}\n${JSON.stringify(call.end)}`;
   });
-  pair.check('keep-alive stream', transcripts.reference, transcripts.underTest);
 }
 
 const EXPIRY_TTL_SECONDS = 2;
@@ -126,14 +115,14 @@ const EXPIRY_LATE_MS = 2500;
 
 /** Checks that an expired lease deletes its keys in one revision, in key order and in time. */
 async function leaseExpiry(pair: ServerPair): Promise<void> {
-  const outcomes = await pair.both(async (connection) => {
+  await pair.compare('lease expiry', async (connection) => {
     const watch = connection.duplex('Watch.Watch');
-    watch.send({ create_request: { key: key('exp/'), range_end: key('exp0'), prev_kv: true } });
+    watch.send({ create_request: { key: bytes('exp/'), range_end: bytes('exp0'), prev_kv: true } });
     await watch.until(() => watch.received.length >= 1, WAIT_MS);
     await connection.unary('Lease.LeaseGrant', { ID: 601, TTL: EXPIRY_TTL_SECONDS });
     const granted = Date.now();
     for (const name of ['exp/b', 'exp/a', 'exp/c']) {
-      await connection.unary('KV.Put', { key: key(name), value: key(name), lease: 601 });
+      await connection.unary('KV.Put', { key: bytes(name), value: bytes(name), lease: 601 });
     }
     const deleted = (): Message | undefined =>
       watch.received.find((message) => (message.events as Message[]).some((event) => event.type === 1));
@@ -143,42 +132,40 @@ async function leaseExpiry(pair: ServerPair): Promise<void> {
     const late = took > EXPIRY_TTL_SECONDS * 1000 + EXPIRY_LATE_MS;
     const early = took < EXPIRY_TTL_SECONDS * 1000 - 100;
     const text = canonicalMessage(deleted() ?? {});
-    return { text: `${text}\n${early ? `early: ${took} ms` : late ? `late: ${took} ms` : 'in time'}` };
+    return `${text}\n${early ? `early: ${took} ms` : late ? `late: ${took} ms` : 'in time'}`;
   });
-  pair.check('lease expiry', outcomes.reference.text, outcomes.underTest.text);
   await pair.unary('lease expiry: lease is gone', 'Lease.LeaseTimeToLive', { ID: 601, keys: true });
-  await pair.unary('lease expiry: keys are gone', 'KV.Range', { key: key('exp/'), range_end: key('exp0') });
+  await pair.unary('lease expiry: keys are gone', 'KV.Range', { key: bytes('exp/'), range_end: bytes('exp0') });
 }
 
 async function locks(pair: ServerPair): Promise<void> {
-  await pair.unary('lock: unknown lease', 'Lock.Lock', { name: key('L'), lease: 4711 });
+  await pair.unary('lock: unknown lease', 'Lock.Lock', { name: bytes('L'), lease: 4711 });
   for (const id of [701, 702, 703]) await pair.unary('lock: lease', 'Lease.LeaseGrant', { ID: id, TTL: 600 });
-  await pair.unary('lock: first', 'Lock.Lock', { name: key('L'), lease: 701 });
-  await pair.unary('lock: first again', 'Lock.Lock', { name: key('L'), lease: 701 });
-  const second = await pair.both(async (connection) => {
-    const waiting = connection.unary('Lock.Lock', { name: key('L'), lease: 702 });
+  await pair.unary('lock: first', 'Lock.Lock', { name: bytes('L'), lease: 701 });
+  await pair.unary('lock: first again', 'Lock.Lock', { name: bytes('L'), lease: 701 });
+  await pair.compare('lock: second waits', async (connection) => {
+    const waiting = connection.unary('Lock.Lock', { name: bytes('L'), lease: 702 });
     // The lock must not be granted while another client has it, so the pause must end first.
     const early = await Promise.race([waiting.then(() => true), sleep(300).then(() => false)]);
-    await connection.unary('Lock.Unlock', { key: key('L/2bd') });
+    await connection.unary('Lock.Unlock', { key: bytes('L/2bd') });
     return `${early ? 'too early' : 'waited'} ${canonicalMessage(await waiting)}`;
   });
-  pair.check('lock: second waits', second.reference, second.underTest);
-  await pair.unary('lock: unlock a missing key', 'Lock.Unlock', { key: key('L/none') });
-  await pair.unary('election: no leader', 'Election.Leader', { name: key('E') });
+  await pair.unary('lock: unlock a missing key', 'Lock.Unlock', { key: bytes('L/none') });
+  await pair.unary('election: no leader', 'Election.Leader', { name: bytes('E') });
   const campaign = await pair.unary('election: campaign', 'Election.Campaign', {
-    name: key('E'),
+    name: bytes('E'),
     lease: 701,
-    value: key('one'),
+    value: bytes('one'),
   });
-  await pair.unary('election: leader', 'Election.Leader', { name: key('E') });
+  await pair.unary('election: leader', 'Election.Leader', { name: bytes('E') });
   if (campaign.ok) {
     const leader = campaign.message.leader as Message;
-    await pair.unary('election: proclaim', 'Election.Proclaim', { leader, value: key('two') });
-    await pair.unary('election: leader after', 'Election.Leader', { name: key('E') });
+    await pair.unary('election: proclaim', 'Election.Proclaim', { leader, value: bytes('two') });
+    await pair.unary('election: leader after', 'Election.Leader', { name: bytes('E') });
     await pair.unary('election: resign', 'Election.Resign', { leader });
-    await pair.unary('election: proclaim after resigning', 'Election.Proclaim', { leader, value: key('three') });
+    await pair.unary('election: proclaim after resigning', 'Election.Proclaim', { leader, value: bytes('three') });
   }
-  await pair.unary('election: no leader again', 'Election.Leader', { name: key('E') });
+  await pair.unary('election: no leader again', 'Election.Leader', { name: bytes('E') });
   await electionEdges(pair);
   await observers(pair);
 }
@@ -188,15 +175,15 @@ async function locks(pair: ServerPair): Promise<void> {
  * happens when a waiting client cancels.
  */
 async function observers(pair: ServerPair): Promise<void> {
-  const observations = await pair.both(async (connection) => {
-    const observed = connection.serverStream('Election.Observe', { name: key('O') }, { timeoutMs: 2_000 });
+  await pair.compare('election: observe', async (connection) => {
+    const observed = connection.serverStream('Election.Observe', { name: bytes('O') }, { timeoutMs: 2_000 });
     const pause = () => sleep(150);
     await pause();
-    const first = await connection.unary('Election.Campaign', { name: key('O'), lease: 702, value: key('1') });
+    const first = await connection.unary('Election.Campaign', { name: bytes('O'), lease: 702, value: bytes('1') });
     await pause();
-    await connection.unary('Election.Campaign', { name: key('O'), lease: 702, value: key('2') });
+    await connection.unary('Election.Campaign', { name: bytes('O'), lease: 702, value: bytes('2') });
     await pause();
-    const next = connection.unary('Election.Campaign', { name: key('O'), lease: 703, value: key('3') });
+    const next = connection.unary('Election.Campaign', { name: bytes('O'), lease: 703, value: bytes('3') });
     await pause();
     if (first.ok) await connection.unary('Election.Resign', { leader: first.message.leader as Message });
     await next;
@@ -205,11 +192,10 @@ async function observers(pair: ServerPair): Promise<void> {
     const isOver = end.code === 'DEADLINE_EXCEEDED' || end.code === 'CANCELLED';
     return [...messages.map((message) => canonicalMessage(message)), isOver ? 'over' : end.code].join('\n');
   });
-  pair.check('election: observe', observations.reference, observations.underTest);
-  const queues = await pair.both(async (connection) => {
-    await connection.unary('Lock.Lock', { name: key('W'), lease: 702 });
-    const cancelled = await connection.unary('Lock.Lock', { name: key('W'), lease: 703 }, { timeoutMs: 300 });
-    const queue = () => connection.unary('KV.Range', { key: key('W/'), range_end: key('W0') });
+  await pair.compare('lock: a cancelled call leaves the queue', async (connection) => {
+    await connection.unary('Lock.Lock', { name: bytes('W'), lease: 702 });
+    const cancelled = await connection.unary('Lock.Lock', { name: bytes('W'), lease: 703 }, { timeoutMs: 300 });
+    const queue = () => connection.unary('KV.Range', { key: bytes('W/'), range_end: bytes('W0') });
     let now = await queue();
     for (let i = 0; i < 50 && now.ok && now.message.count !== '1'; i++) {
       await sleep(20);
@@ -217,56 +203,54 @@ async function observers(pair: ServerPair): Promise<void> {
     }
     return `${cancelled.ok ? 'granted' : 'not granted'}\n${canonicalResult(now)}`;
   });
-  pair.check('lock: a cancelled call leaves the queue', queues.reference, queues.underTest);
 }
 
 async function electionEdges(pair: ServerPair): Promise<void> {
   await pair.unary('lock: unlock without a key', 'Lock.Unlock', {});
-  await pair.unary('election: unknown lease', 'Election.Campaign', { name: key('E'), lease: 4711 });
+  await pair.unary('election: unknown lease', 'Election.Campaign', { name: bytes('E'), lease: 4711 });
   for (const method of ['Proclaim', 'Resign']) {
-    await pair.unary(`election: ${method} without a leader`, `Election.${method}`, { value: key('x') });
+    await pair.unary(`election: ${method} without a leader`, `Election.${method}`, { value: bytes('x') });
   }
   const first = await pair.unary('election: campaign again', 'Election.Campaign', {
-    name: key('F'),
+    name: bytes('F'),
     lease: 701,
-    value: key('1'),
+    value: bytes('1'),
   });
-  await pair.unary('election: the same again', 'Election.Campaign', { name: key('F'), lease: 701, value: key('1') });
-  await pair.unary('election: another value', 'Election.Campaign', { name: key('F'), lease: 701, value: key('2') });
-  await pair.unary('election: the value now', 'Election.Leader', { name: key('F') });
-  const second = await pair.both(async (connection) => {
-    const waiting = connection.unary('Election.Campaign', { name: key('F'), lease: 702, value: key('3') });
+  await pair.unary('election: the same again', 'Election.Campaign', {
+    name: bytes('F'),
+    lease: 701,
+    value: bytes('1'),
+  });
+  await pair.unary('election: another value', 'Election.Campaign', { name: bytes('F'), lease: 701, value: bytes('2') });
+  await pair.unary('election: the value now', 'Election.Leader', { name: bytes('F') });
+  await pair.compare('election: the next when the lease ends', async (connection) => {
+    const waiting = connection.unary('Election.Campaign', { name: bytes('F'), lease: 702, value: bytes('3') });
     const early = await Promise.race([waiting.then(() => true), sleep(300).then(() => false)]);
     await connection.unary('Lease.LeaseRevoke', { ID: 701 });
     return `${early ? 'too early' : 'waited'} ${canonicalMessage(await waiting)}`;
   });
-  pair.check('election: the next when the lease ends', second.reference, second.underTest);
-  await pair.unary('election: the leader then', 'Election.Leader', { name: key('F') });
+  await pair.unary('election: the leader then', 'Election.Leader', { name: bytes('F') });
   if (!first.ok) return;
   const leader = first.message.leader as Message;
   await pair.unary('election: resign for another leader', 'Election.Resign', { leader });
-  await pair.unary('election: the leader still', 'Election.Leader', { name: key('F') });
+  await pair.unary('election: the leader still', 'Election.Leader', { name: bytes('F') });
 }
 
 /** Sends requests that crash the real etcd. Quorate must respond to them and continue. */
 async function crashRequests(pair: ServerPair): Promise<void> {
   const connection = pair.connection('underTest');
+  const success = [
+    { request_delete_range: { key: bytes('a'), range_end: OPEN_END } },
+    { request_put: { key: bytes('survivor'), ignore_value: true } },
+  ];
   const requests: readonly (readonly [string, Message])[] = [
     ['Maintenance.Alarm', { action: 9, memberID: 123, alarm: 1 }],
-    [
-      'KV.Txn',
-      {
-        success: [
-          { request_delete_range: { key: key('a'), range_end: OPEN } },
-          { request_put: { key: key('survivor'), ignore_value: true } },
-        ],
-      },
-    ],
+    ['KV.Txn', { success }],
   ];
-  await connection.unary('KV.Put', { key: key('survivor'), value: key('v') });
+  await connection.unary('KV.Put', { key: bytes('survivor'), value: bytes('v') });
   for (const [method, request] of requests) {
     await connection.unary(method, request);
-    const alive = await connection.unary('KV.Range', { key: key('a') });
+    const alive = await connection.unary('KV.Range', { key: bytes('a') });
     pair.require(`survives ${method} ${canonicalMessage(request)}`, alive.ok, alive.ok ? '' : alive.details);
   }
 }

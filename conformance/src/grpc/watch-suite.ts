@@ -4,18 +4,15 @@ import type { Options } from '../options.ts';
 import type { Report } from '../support/report.ts';
 import { canonicalMessage } from './canonical.ts';
 import type { Connection, DuplexCall } from './connection.ts';
-import { Generator, type StoreView } from './generator.ts';
+import { Generator } from './generator.ts';
 import { runPart, type ServerPair, type ServerRole } from './pair.ts';
+import { writeRandomly } from './random-suite.ts';
+import { ALL_KEYS, bytes, OPEN_END } from './requests.ts';
 import type { Message } from './services.ts';
 import { createWatcher, syncWatchers, transcribe, type WatchSpec } from './watch-transcript.ts';
 
 const WAIT_MS = 15_000;
-const OPEN = Buffer.from([0]);
 const roles: readonly ServerRole[] = ['reference', 'underTest'];
-
-function key(text: string): Buffer {
-  return Buffer.from(text, 'latin1');
-}
 
 /** One watch stream on each server. */
 class StreamPair {
@@ -74,7 +71,7 @@ class StreamPair {
 
 function randomSpec(generator: Generator, start: number): WatchSpec {
   const interval = generator.interval(
-    generator.pick(['a', 'b', 'ab', 'k/', 'k/2', 't/', 't/c', '\xff', '\0', 'z'].map(key)),
+    generator.pick(['a', 'b', 'ab', 'k/', 'k/2', 't/', 't/c', '\xff', '\0', 'z'].map(bytes)),
   );
   return {
     ...interval,
@@ -85,14 +82,6 @@ function randomSpec(generator: Generator, start: number): WatchSpec {
   };
 }
 
-async function write(pair: ServerPair, generator: Generator, view: StoreView, name: string): Promise<void> {
-  const call = generator.write();
-  if (call.method === 'KV.Compact') return;
-  const result = await pair.unary(name, call.method, call.request);
-  const header = result.ok ? (result.message.header as Message | null) : null;
-  if (header !== null) view.revision = Math.max(view.revision, Number(header.revision));
-}
-
 const LIVE_STREAMS = 5;
 const LIVE_WRITES = 700;
 
@@ -101,11 +90,11 @@ const LIVE_WRITES = 700;
  * servers.
  */
 async function liveWatches(pair: ServerPair, seed: number): Promise<void> {
-  const view: StoreView = { revision: 1, compactRevision: 0 };
-  const generator = new Generator(new SeededRandom(seed + 2), view);
+  const generator = new Generator(new SeededRandom(seed + 2));
+  const { view } = generator;
   const streams = Array.from({ length: LIVE_STREAMS }, () => new StreamPair(pair));
   for (let index = 0; index < LIVE_WRITES; index++) {
-    await write(pair, generator, view, `live: seed ${seed} write ${index}`);
+    await writeRandomly(pair, generator, `live: seed ${seed} write ${index}`);
     if (index % 6 !== 0) continue;
     // The last stream has no watcher with a future start revision, so it can be synchronized and its watchers cancelled
     // at any time.
@@ -122,7 +111,7 @@ async function liveWatches(pair: ServerPair, seed: number): Promise<void> {
     }
   }
   for (let index = 0; index < 10; index++) {
-    await pair.unary('live: last writes', 'KV.Put', { key: key('a'), value: key(`last ${index}`) });
+    await pair.unary('live: last writes', 'KV.Put', { key: bytes('a'), value: bytes(`last ${index}`) });
     view.revision++;
   }
   for (const [index, stream] of streams.entries()) {
@@ -157,40 +146,27 @@ async function compareResponses(pair: ServerPair, name: string, request: Message
 
 /** Compares watches after a compaction, from every start revision around it. */
 async function historyWatches(pair: ServerPair, seed: number): Promise<void> {
-  const view: StoreView = { revision: 1, compactRevision: 0 };
-  const generator = new Generator(new SeededRandom(seed + 3), view);
+  const generator = new Generator(new SeededRandom(seed + 3));
+  const { view } = generator;
   for (let index = 0; index < 300; index++) {
-    await write(pair, generator, view, `history: seed ${seed} write ${index}`);
+    await writeRandomly(pair, generator, `history: seed ${seed} write ${index}`);
   }
   const compacted = Math.floor(view.revision * 0.4);
   await pair.unary('history: compact', 'KV.Compact', { revision: compacted, physical: true });
-  const starts = [
-    1,
-    compacted - 1,
-    compacted,
-    compacted + 1,
-    compacted + 2,
-    view.revision,
-    view.revision + 1,
-    view.revision + 5,
-  ];
-  const all = { key: OPEN, range_end: OPEN };
+  const { revision } = view;
+  const starts = [1, compacted - 1, compacted, compacted + 1, compacted + 2, revision, revision + 1, revision + 5];
   const requests: Message[] = starts.flatMap((start_revision) => [
-    { ...all, start_revision },
-    { ...all, start_revision, prev_kv: true },
+    { ...ALL_KEYS, start_revision },
+    { ...ALL_KEYS, start_revision, prev_kv: true },
   ]);
   for (let index = 0; index < 60; index++) {
     const start = compacted + generator.below(view.revision - compacted + 1);
     requests.push({ ...randomSpec(generator, start) });
   }
   for (let at = 0; at < requests.length; at += 10) {
-    await Promise.all(
-      requests
-        .slice(at, at + 10)
-        .map((request, index) =>
-          compareResponses(pair, `history: seed ${seed} watch ${at + index}`, request, view.revision),
-        ),
-    );
+    const compare = (request: Message, index: number) =>
+      compareResponses(pair, `history: seed ${seed} watch ${at + index}`, request, revision);
+    await Promise.all(requests.slice(at, at + 10).map(compare));
   }
 }
 
@@ -201,19 +177,15 @@ async function batchedHistory(pair: ServerPair): Promise<void> {
   await pair.both(async (connection) => {
     for (let at = 0; at < BATCH_WRITES; at += 100) {
       await Promise.all(
-        Array.from({ length: 100 }, () => connection.unary('KV.Put', { key: key('same'), value: key('v') })),
+        Array.from({ length: 100 }, () => connection.unary('KV.Put', { key: bytes('same'), value: bytes('v') })),
       );
     }
   });
   const revision = BATCH_WRITES + 1;
   for (const start_revision of [1, 2, 3, 1302, 1303, 2301]) {
-    await compareResponses(pair, `batches: start ${start_revision}`, { key: key('same'), start_revision }, revision);
-    await compareResponses(
-      pair,
-      `batches: start ${start_revision}, filtered`,
-      { key: key('same'), start_revision, filters: [0] },
-      revision,
-    );
+    const request = { key: bytes('same'), start_revision };
+    await compareResponses(pair, `batches: start ${start_revision}`, request, revision);
+    await compareResponses(pair, `batches: start ${start_revision}, filtered`, { ...request, filters: [0] }, revision);
   }
 }
 
@@ -224,7 +196,7 @@ function eventBytes(message: Message): number {
   return (message.events as Message[]).reduce((sum, event) => {
     const previous = event.prev_kv as Message | null;
     const values = [(event.kv as Message).value as Buffer, (previous?.value as Buffer | undefined) ?? Buffer.alloc(0)];
-    return sum + values.reduce((bytes, value) => bytes + value.length, 0);
+    return sum + values.reduce((total, value) => total + value.length, 0);
   }, 0);
 }
 
@@ -256,11 +228,14 @@ async function largeWatch(pair: ServerPair, name: string, spec: WatchSpec, revis
 async function fragments(pair: ServerPair): Promise<void> {
   for (let revision = 0; revision < 6; revision++) {
     const success = Array.from({ length: 10 }, (_, index) => ({
-      request_put: { key: key(`big/${index}`), value: Buffer.alloc(120_000 + revision * 999 + index * 77, 97 + index) },
+      request_put: {
+        key: bytes(`big/${index}`),
+        value: Buffer.alloc(120_000 + revision * 999 + index * 77, 97 + index),
+      },
     }));
     await pair.unary(`fragments: txn ${revision}`, 'KV.Txn', { success });
   }
-  const big = { key: key('big/'), range_end: key('big0'), filters: [] };
+  const big = { key: bytes('big/'), range_end: bytes('big0'), filters: [] };
   for (const fragment of [false, true]) {
     for (const prev_kv of [false, true]) {
       for (const start_revision of [1, 4, 7]) {
@@ -280,27 +255,27 @@ async function fragments(pair: ServerPair): Promise<void> {
 
 /** Compares requests on one stream, whose responses must have the same order and content. */
 async function watchErrors(pair: ServerPair): Promise<void> {
-  await pair.unary('errors: put', 'KV.Put', { key: key('a'), value: key('1') });
+  await pair.unary('errors: put', 'KV.Put', { key: bytes('a'), value: bytes('1') });
   const requests: readonly Message[] = [
-    { create_request: { key: key('a') } },
-    { create_request: { key: key('a'), start_revision: -1 } },
-    { create_request: { key: key('b'), range_end: key('a') } },
-    { create_request: { key: key('b'), range_end: key('b') } },
-    { create_request: { key: key('a'), range_end: OPEN } },
-    { create_request: { key: key('a'), watch_id: 7 } },
-    { create_request: { key: key('a'), watch_id: 7 } },
-    { create_request: { key: key('a'), watch_id: -3 } },
-    { create_request: { key: key('') } },
+    { create_request: { key: bytes('a') } },
+    { create_request: { key: bytes('a'), start_revision: -1 } },
+    { create_request: { key: bytes('b'), range_end: bytes('a') } },
+    { create_request: { key: bytes('b'), range_end: bytes('b') } },
+    { create_request: { key: bytes('a'), range_end: OPEN_END } },
+    { create_request: { key: bytes('a'), watch_id: 7 } },
+    { create_request: { key: bytes('a'), watch_id: 7 } },
+    { create_request: { key: bytes('a'), watch_id: -3 } },
+    { create_request: { key: bytes('') } },
     { cancel_request: { watch_id: 4711 } },
     { cancel_request: { watch_id: 7 } },
-    { create_request: { key: key('a'), watch_id: 7 } },
+    { create_request: { key: bytes('a'), watch_id: 7 } },
     {},
     { cancel_request: { watch_id: 0 } },
     { cancel_request: { watch_id: 0 } },
-    { create_request: { key: key('z') } },
+    { create_request: { key: bytes('z') } },
     { progress_request: {} },
   ];
-  const transcripts = await pair.both(async (connection) => {
+  await pair.compare('errors: one stream', async (connection) => {
     const call = connection.duplex('Watch.Watch');
     const lines: string[] = [];
     for (const request of requests) {
@@ -312,7 +287,7 @@ async function watchErrors(pair: ServerPair): Promise<void> {
     }
     call.halfClose();
     const before = call.received.length;
-    await connection.unary('KV.Put', { key: key('z'), value: key('after half-close') });
+    await connection.unary('KV.Put', { key: bytes('z'), value: bytes('after half-close') });
     // Two watchers receive the event: that of z, and the one from a to the end.
     await call.until(() => call.received.length >= before + 2, WAIT_MS);
     const after = call.received.slice(before).map((message) => canonicalMessage(message, ['watch_id']));
@@ -320,15 +295,13 @@ async function watchErrors(pair: ServerPair): Promise<void> {
     call.cancel();
     return lines.join('\n');
   });
-  pair.check('errors: one stream', transcripts.reference, transcripts.underTest);
-  const progress = await pair.both(async (connection) => {
+  await pair.compare('errors: progress without watchers', async (connection) => {
     const call = connection.duplex('Watch.Watch');
     call.send({ progress_request: {} });
     const hasResponse = await call.until(() => call.received.length > 0, 500);
     call.cancel();
     return hasResponse ? 'response' : 'no response';
   });
-  pair.check('errors: progress without watchers', progress.reference, progress.underTest);
 }
 
 const PROGRESS_INTERVAL_MS = 200;
@@ -349,17 +322,17 @@ async function countProgress(connection: Connection, request: Message): Promise<
 }
 
 async function progressNotices(pair: ServerPair): Promise<void> {
-  await pair.unary('progress: put', 'KV.Put', { key: key('a'), value: key('1') });
+  await pair.unary('progress: put', 'KV.Put', { key: bytes('a'), value: bytes('1') });
   const requests: readonly Message[] = [
-    { key: key('b'), progress_notify: true },
-    { key: key('b') },
-    { key: key('b'), progress_notify: true, start_revision: 50 },
-    { key: key('b'), progress_notify: true, start_revision: 1 },
+    { key: bytes('b'), progress_notify: true },
+    { key: bytes('b') },
+    { key: bytes('b'), progress_notify: true, start_revision: 50 },
+    { key: bytes('b'), progress_notify: true, start_revision: 1 },
   ];
   await Promise.all(
     requests.map(async (request, index) => {
-      const counts = await pair.both((connection) => countProgress(connection, request));
-      pair.check(`progress: notices ${index}`, counts.reference, counts.underTest, canonicalMessage(request));
+      const count = (connection: Connection) => countProgress(connection, request);
+      await pair.compare(`progress: notices ${index}`, count, canonicalMessage(request));
     }),
   );
 }

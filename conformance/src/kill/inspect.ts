@@ -1,7 +1,7 @@
-import type { RunningServer } from '@quorate/harness';
 import { canonicalMessage } from '../grpc/canonical.ts';
-import { Connection } from '../grpc/connection.ts';
-import { loadMethods, type Message } from '../grpc/services.ts';
+import type { Connection } from '../grpc/connection.ts';
+import { ALL_KEYS } from '../grpc/requests.ts';
+import type { Message } from '../grpc/services.ts';
 import type { Entry, State } from './model.ts';
 
 export interface Dump {
@@ -13,8 +13,6 @@ export interface Dump {
   readonly hash: string;
   readonly state: State;
 }
-
-const OPEN = Buffer.from([0]);
 
 function toState(kvs: readonly Message[]): State {
   const state = new Map<string, Entry>();
@@ -30,7 +28,7 @@ function toState(kvs: readonly Message[]): State {
 
 /** Reads everything in the store that a client can read. */
 export async function dump(connection: Connection): Promise<Dump> {
-  const range = await connection.unary('KV.Range', { key: OPEN, range_end: OPEN });
+  const range = await connection.unary('KV.Range', ALL_KEYS);
   if (!range.ok) throw new Error(`range: ${range.code} ${range.details}`);
   const leases = await connection.unary('Lease.LeaseLeases', {});
   if (!leases.ok) throw new Error(`leases: ${leases.code} ${leases.details}`);
@@ -44,10 +42,6 @@ export async function dump(connection: Connection): Promise<Dump> {
     hash: hash.ok ? `${hash.message.hash} compacted ${hash.message.compact_revision}` : hash.details,
     state: toState(kvs),
   };
-}
-
-export function connect(server: RunningServer): Connection {
-  return new Connection(server.endpoint, loadMethods());
 }
 
 /** Returns the differences of two dumps; empty when they are equal. */

@@ -22,10 +22,6 @@ const GROUP_KEYS = 4;
 const LARGE_VALUE_BYTES = 70_000;
 const RECENT_MAX = 40;
 
-function pickInt(random: Random, bound: number): number {
-  return nextBelow(random, bound);
-}
-
 /**
  * A client with its own keys and one request at a time. After a crash its keys must have the state after the last
  * acknowledged request or after the pending one, and none in between.
@@ -55,12 +51,12 @@ export class Worker {
   }
 
   private key(): string {
-    return `${this.prefix}k${pickInt(this.random, KEYS_PER_WORKER)}`;
+    return `${this.prefix}k${nextBelow(this.random, KEYS_PER_WORKER)}`;
   }
 
   private value(): string {
     const text = `${this.index}:${++this.sequence}:`;
-    return pickInt(this.random, 60) === 0 ? text.padEnd(LARGE_VALUE_BYTES, 'x') : text;
+    return nextBelow(this.random, 60) === 0 ? text.padEnd(LARGE_VALUE_BYTES, 'x') : text;
   }
 
   private put(): Request {
@@ -68,18 +64,14 @@ export class Worker {
       kind: 'put',
       key: this.key(),
       value: this.value(),
-      lease: this.hasLease && pickInt(this.random, 5) === 0 ? this.lease : '0',
+      lease: this.hasLease && nextBelow(this.random, 5) === 0 ? this.lease : '0',
     };
     return { method: 'KV.Put', request: putRequest(change), changes: [change] };
   }
 
   private deleteKey(): Request {
     const key = this.key();
-    return {
-      method: 'KV.DeleteRange',
-      request: { key: Buffer.from(key) },
-      changes: [{ kind: 'delete', key }],
-    };
+    return { method: 'KV.DeleteRange', request: { key: Buffer.from(key) }, changes: [{ kind: 'delete', key }] };
   }
 
   /** Writes several keys and deletes one, in one transaction. */
@@ -112,7 +104,7 @@ export class Worker {
   }
 
   private nextRequest(): Request {
-    const form = pickInt(this.random, 100);
+    const form = nextBelow(this.random, 100);
     if (form < 55) return this.put();
     if (form < 68) return this.deleteKey();
     if (form < 97 || !this.hasLease) return this.group();
@@ -135,7 +127,7 @@ export class Worker {
         throw new Error(`${request.method}: ${result.code} ${result.details}`);
       }
       this.acknowledge(request, Number((result.message.header as Message).revision));
-      if (this.index === 0 && pickInt(this.random, 80) === 0) await this.compact(connection);
+      if (this.index === 0 && nextBelow(this.random, 80) === 0) await this.compact(connection);
       if (!this.hasLease) await this.ensureLease(connection);
     }
   }

@@ -13,13 +13,13 @@ import {
   startAndKill,
 } from '@quorate/harness';
 import { reusablePorts } from '@quorate/testing/network';
-import type { Connection } from '../grpc/connection.ts';
+import { Connection } from '../grpc/connection.ts';
 import type { Message } from '../grpc/services.ts';
 import type { Options } from '../options.ts';
 import { unifiedDiff } from '../support/diff.ts';
 import type { Report } from '../support/report.ts';
 import { errorText } from '../support/text.ts';
-import { compareDumps, connect, type Dump, dump } from './inspect.ts';
+import { compareDumps, type Dump, dump } from './inspect.ts';
 import { type Acknowledged, Worker } from './load.ts';
 import { applyChanges, formatState, hasEffect, type State, sameState } from './model.ts';
 import { OfflineChecks } from './offline.ts';
@@ -33,7 +33,6 @@ const DOWNGRADE_REFUSAL = /cluster cannot be downgraded|invalid downgrade; serve
 
 interface Fixture {
   readonly directory: string;
-  readonly extraArgs: readonly string[];
   readonly workers: readonly Worker[];
   server: RunningServer;
   /** The revision of the store at the last check. */
@@ -56,9 +55,9 @@ class KillSuite {
   }
 
   private openers(): ServerKind[] {
-    return this.options.openWith.filter((kind) => {
-      return !this.report.lacks(`kill: opening with ${kind}`, serverProgram(kind));
-    });
+    return this.options.openWith.filter(
+      (kind) => !this.report.lacks(`kill: opening with ${kind}`, serverProgram(kind)),
+    );
   }
 
   async run(): Promise<void> {
@@ -98,7 +97,7 @@ class KillSuite {
       { length: WORKERS },
       (_, index) => new Worker(index, new SeededRandom(this.random.nextUint32())),
     );
-    return { directory, extraArgs, workers, server, revision: 1 };
+    return { directory, workers, server, revision: 1 };
   }
 
   private async closeFixture(fixture: Fixture): Promise<undefined> {
@@ -112,12 +111,12 @@ class KillSuite {
     await this.loadAndKill(fixture);
     const copyPath = this.copyData(fixture);
     await this.restart(fixture);
-    const connection = connect(fixture.server);
+    const connection = new Connection(fixture.server.endpoint);
     try {
       const found = await dump(connection);
       this.checkWorkers(name, fixture, found);
       await this.checkOldReads(name, fixture, found, connection);
-      this.reportProblems(
+      this.report.verdict(
         `${name}: files read by offline tools`,
         await this.offline.check(copyPath('check'), connection),
       );
@@ -132,9 +131,8 @@ class KillSuite {
     try {
       await this.loadAndKill(fixture);
       const copyPath = this.copyData(fixture);
-      const { kind, dataDir, clientPort, peerPort } = fixture.server;
-      fixture.server = await launch({ kind, dataDir, clientPort, peerPort, extraArgs: fixture.extraArgs });
-      const connection = connect(fixture.server);
+      fixture.server = await launch(fixture.server.options);
+      const connection = new Connection(fixture.server.endpoint);
       const found = await dump(connection);
       connection.close();
       this.checkWorkers(`${name}: its own recovery`, fixture, found);
@@ -145,7 +143,7 @@ class KillSuite {
   }
 
   private async loadAndKill(fixture: Fixture): Promise<void> {
-    const connection = connect(fixture.server);
+    const connection = new Connection(fixture.server.endpoint);
     let stopping = false;
     const working = fixture.workers.map((worker) => {
       worker.forgetLease();
@@ -174,8 +172,7 @@ class KillSuite {
   }
 
   private async restart(fixture: Fixture): Promise<void> {
-    const { kind, dataDir, clientPort, peerPort } = fixture.server;
-    const options = { kind, dataDir, clientPort, peerPort, extraArgs: fixture.extraArgs };
+    const { options } = fixture.server;
     // Sometimes the server crashes again during its recovery.
     while (nextBelow(this.random, 5) === 0) await startAndKill(options, nextBelow(this.random, 400));
     fixture.server = await launch(options);
@@ -209,7 +206,7 @@ class KillSuite {
     const greatest = Math.max(fixture.revision, ...seen);
     if (found.revision < greatest) problems.push(`revision decreased from ${greatest} to ${found.revision}`);
     fixture.revision = found.revision;
-    this.reportProblems(`${name}: no write is lost or partly applied`, problems);
+    this.report.verdict(`${name}: no write is lost or partly applied`, problems);
   }
 
   /** Reads acknowledged writes again at their own revisions. */
@@ -237,14 +234,13 @@ class KillSuite {
         problems.push(`revision ${compacted - 1} is readable after compaction at ${compacted} was acknowledged`);
     }
     if (found.revision < compacted) problems.push(`compacted at ${compacted}, above revision ${found.revision}`);
-    this.reportProblems(`${name}: old revisions`, problems);
+    this.report.verdict(`${name}: old revisions`, problems);
   }
 
   /** Another server must return the same content from the same files. */
   private async checkCopy(name: string, kind: ServerKind, dataDir: string, expected: Dump): Promise<void> {
     if (this.skippedKinds.has(kind)) return;
-    const [clientPort, peerPort] = await reusablePorts(2);
-    if (clientPort === undefined || peerPort === undefined) throw new Error('no free ports');
+    const [clientPort, peerPort] = (await reusablePorts(2)) as [number, number];
     let server: RunningServer;
     try {
       server = await launch({ kind, dataDir, clientPort, peerPort });
@@ -253,14 +249,14 @@ class KillSuite {
       else this.report.fail(name, errorText(error));
       return;
     }
-    const connection = connect(server);
+    const connection = new Connection(server.endpoint);
     try {
       const found = await dump(connection);
       const problems = compareDumps(expected, found, kind !== 'etcd34' && this.options.serverUnderTest !== 'etcd34');
       if (problems.includes('keys differ')) problems.push(unifiedDiff(expected.keys, found.keys));
       const written = await connection.unary('KV.Put', { key: Buffer.from('after'), value: Buffer.from('opened') });
       if (!written.ok) problems.push(`cannot write to it: ${written.details}`);
-      this.reportProblems(name, problems);
+      this.report.verdict(name, problems);
     } finally {
       connection.close();
       await server.kill();
@@ -274,11 +270,6 @@ class KillSuite {
       name,
       `${kind} does not open directories of a higher cluster version; not tried again in this run`,
     );
-  }
-
-  private reportProblems(name: string, problems: readonly string[]): void {
-    if (problems.length === 0) this.report.pass(name);
-    else this.report.fail(name, problems.join('\n'));
   }
 }
 

@@ -4,7 +4,8 @@ import { type ServerKind, waitUntil } from '@quorate/harness';
 import type { Message } from '../grpc/services.ts';
 import type { Cluster } from '../support/cluster.ts';
 import type { ClusterMember } from '../support/cluster-member.ts';
-import { call, hasLogged, put, type Scenario, withCluster } from './scenario.ts';
+import { waitFor } from '../support/wait-for.ts';
+import { besideEtcd, call, hasLogged, put, type Scenario, threeMembers } from './scenario.ts';
 
 const ORIGINAL_VALUE = 'value as it was put';
 const CHANGED_VALUE = 'value as it is not!';
@@ -52,12 +53,7 @@ async function waitForAlarm(cluster: Cluster, trigger: (leader: ClusterMember) =
   const leader = await cluster.waitLeader();
   await trigger(leader);
   const nameOf = (id: string): string => (id === follower.id ? 'the corrupted member' : id);
-  let found = '';
-  await waitUntil('an alarm', ALARM_TIMEOUT_MS, async () => {
-    found = await alarms(leader, nameOf);
-    return found !== '';
-  });
-  lines.push(found);
+  lines.push(await waitFor('an alarm', ALARM_TIMEOUT_MS, async () => (await alarms(leader, nameOf)) || undefined));
   lines.push(`put ${await put(leader, 'x', '1')}`);
   lines.push(`delete ${await call(leader, 'KV.DeleteRange', { key: Buffer.from('x') })}`);
   lines.push(`compact ${await call(leader, 'KV.Compact', { revision: 2 })}`);
@@ -82,7 +78,7 @@ const resultsWithAlarm = [
 
 function alarmScenario(
   name: string,
-  kindsOf: (kind: ServerKind) => readonly ServerKind[],
+  kinds: (kind: ServerKind) => readonly ServerKind[],
   args: readonly string[],
   line: string,
   trigger: (leader: ClusterMember) => Promise<void> = async () => undefined,
@@ -90,41 +86,37 @@ function alarmScenario(
   return {
     name,
     expected: ['CORRUPT of the corrupted member', ...resultsWithAlarm, `logged: ${line}`],
-    run: async (kind, directory) => {
-      const lines: string[] = [];
-      await withCluster(kindsOf(kind), directory, args, async (cluster) => {
-        lines.push(...(await waitForAlarm(cluster, trigger)));
-        const isLogged = cluster.members.some((member) => hasLogged(member, line));
-        lines.push(`${isLogged ? 'logged' : 'not logged'}: ${line}`);
-      });
-      return lines;
+    kinds,
+    args,
+    run: async (cluster) => {
+      const lines = await waitForAlarm(cluster, trigger);
+      const isLogged = cluster.members.some((member) => hasLogged(member, line));
+      return [...lines, `${isLogged ? 'logged' : 'not logged'}: ${line}`];
     },
   };
 }
 
-async function runInitialCheck(kind: ServerKind, directory: string): Promise<string[]> {
+async function runInitialCheck(cluster: Cluster): Promise<string[]> {
   const lines: string[] = [];
-  await withCluster([kind, kind, kind], directory, ['--feature-gates=InitialCorruptCheck=true'], async (cluster) => {
-    // A member with intact data starts.
-    const leader = await cluster.waitLeader();
-    const [intact] = cluster.others(leader) as [ClusterMember];
-    await intact.stop();
-    intact.start();
-    await cluster.waitHealthy();
-    lines.push(
-      `an intact member passes the check: ${hasLogged(intact, 'initial corruption checking passed; no corruption')}`,
-    );
-    const corrupted = await corruptFollower(cluster);
-    await waitUntil('the corrupted member to exit', ALARM_TIMEOUT_MS, () => !corrupted.isRunning);
-    lines.push(`the corrupted member exits with ${corrupted.server?.child.exit}`);
-    lines.push(`logs the hashes: ${hasLogged(corrupted, 'found different hash values from remote peer')}`);
-    lines.push(`logs the failed check: ${hasLogged(corrupted, 'checkInitialHashKV failed')}`);
-    const log = `${corrupted.server?.child.stdout}${corrupted.server?.child.stderr}`;
-    lines.push(
-      `logs its ID: ${log.includes(`${BigInt(corrupted.id).toString(16)} found data inconsistency with peers`)}`,
-    );
-    lines.push(`alarms: ${await alarms(await cluster.waitLeader(), (id) => id)}`);
-  });
+  // A member with intact data starts.
+  const leader = await cluster.waitLeader();
+  const [intact] = cluster.others(leader) as [ClusterMember];
+  await intact.stop();
+  intact.start();
+  await cluster.waitHealthy();
+  lines.push(
+    `an intact member passes the check: ${hasLogged(intact, 'initial corruption checking passed; no corruption')}`,
+  );
+  const corrupted = await corruptFollower(cluster);
+  await waitUntil('the corrupted member to exit', ALARM_TIMEOUT_MS, () => !corrupted.isRunning);
+  lines.push(`the corrupted member exits with ${corrupted.server?.child.exit}`);
+  lines.push(`logs the hashes: ${hasLogged(corrupted, 'found different hash values from remote peer')}`);
+  lines.push(`logs the failed check: ${hasLogged(corrupted, 'checkInitialHashKV failed')}`);
+  const log = `${corrupted.server?.child.stdout}${corrupted.server?.child.stderr}`;
+  lines.push(
+    `logs its ID: ${log.includes(`${BigInt(corrupted.id).toString(16)} found data inconsistency with peers`)}`,
+  );
+  lines.push(`alarms: ${await alarms(await cluster.waitLeader(), (id) => id)}`);
   return lines;
 }
 
@@ -134,8 +126,6 @@ async function compact(leader: ClusterMember): Promise<void> {
   await put(leader, 'after', '1');
   await call(leader, 'KV.Compact', { revision: 2, physical: true });
 }
-
-const threeMembers = (kind: ServerKind): ServerKind[] => [kind, kind, kind];
 
 export const corruptionScenarios: readonly Scenario[] = [
   alarmScenario(
@@ -153,7 +143,7 @@ export const corruptionScenarios: readonly Scenario[] = [
   ),
   alarmScenario(
     'the check after a compaction detects corruption in a cluster with etcd',
-    (kind) => [kind, 'etcd37', kind],
+    besideEtcd,
     compactionArgs,
     'Detected compaction hash mismatch',
     compact,
@@ -168,6 +158,8 @@ export const corruptionScenarios: readonly Scenario[] = [
       'logs its ID: true',
       'alarms: ',
     ],
+    kinds: threeMembers,
+    args: ['--feature-gates=InitialCorruptCheck=true'],
     run: runInitialCheck,
   },
 ];

@@ -1,8 +1,8 @@
-import { type ServerKind, sleep, waitUntil } from '@quorate/harness';
+import { sleep, waitUntil } from '@quorate/harness';
 import type { Message } from '../grpc/services.ts';
 import type { Cluster } from '../support/cluster.ts';
 import type { ClusterMember } from '../support/cluster-member.ts';
-import { call, hasLogged, put, type Scenario, withCluster } from './scenario.ts';
+import { besideEtcd, call, hasLogged, put, type Scenario, threeMembers } from './scenario.ts';
 
 const VALIDATE = 0;
 const ENABLE = 1;
@@ -97,25 +97,9 @@ const expected = [
   'cancel again returns 3.7',
 ];
 
-function downgradeScenario(name: string, kindsOf: (kind: ServerKind) => readonly ServerKind[]): Scenario {
-  return {
-    name,
-    expected: expected,
-    run: async (kind, directory) => {
-      let lines: string[] = [];
-      await withCluster(kindsOf(kind), directory, ['--downgrade-check-time=1s'], async (cluster) => {
-        lines = await enableAndCancel(cluster);
-      });
-      return lines;
-    },
-  };
-}
+const common = { expected, args: ['--downgrade-check-time=1s'], run: enableAndCancel };
 
 export const downgradeScenarios: readonly Scenario[] = [
-  downgradeScenario('a downgrade can be enabled and cancelled', (kind) => [kind, kind, kind]),
-  downgradeScenario('a downgrade can be enabled and cancelled in a cluster with etcd', (kind) => [
-    kind,
-    'etcd37',
-    kind,
-  ]),
+  { ...common, name: 'a downgrade can be enabled and cancelled', kinds: threeMembers },
+  { ...common, name: 'a downgrade can be enabled and cancelled in a cluster with etcd', kinds: besideEtcd },
 ];

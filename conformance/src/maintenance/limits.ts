@@ -2,7 +2,7 @@ import { waitUntil } from '@quorate/harness';
 import type { Cluster } from '../support/cluster.ts';
 import type { ClusterMember } from '../support/cluster-member.ts';
 import { MEBIBYTE } from './memory.ts';
-import { call, hasLogged, put, type Scenario, withCluster } from './scenario.ts';
+import { call, hasLogged, put, type Scenario, threeMembers } from './scenario.ts';
 
 const TIMEOUT_MS = 30_000;
 
@@ -166,13 +166,7 @@ function startDefragmentationScenario(thresholdMib: number, isDone: boolean): Sc
       `finished defragmenting directory: ${isDone}`,
       'range finds 1',
     ],
-    run: async (kind, directory) => {
-      let lines: string[] = [];
-      await withCluster([kind], directory, [], async (cluster) => {
-        lines = await restartWithThreshold(cluster, thresholdMib);
-      });
-      return lines;
-    },
+    run: (cluster) => restartWithThreshold(cluster, thresholdMib),
   };
 }
 
@@ -185,13 +179,9 @@ export const limitScenarios: readonly Scenario[] = [
       'completed auto periodic compaction by 1',
       'finished scheduled compaction by 3',
     ],
-    run: async (kind, directory) => {
-      let lines: string[] = [];
-      await withCluster([kind, kind, kind], directory, ['--auto-compaction-retention=1s'], async (cluster) => {
-        lines = await runAutoCompaction(cluster);
-      });
-      return lines;
-    },
+    kinds: threeMembers,
+    args: ['--auto-compaction-retention=1s'],
+    run: runAutoCompaction,
   },
   {
     name: 'auto-compaction needs no user with authentication',
@@ -200,13 +190,8 @@ export const limitScenarios: readonly Scenario[] = [
       'compact without a user INVALID_ARGUMENT etcdserver: user name is empty',
       'downgrade without a user INVALID_ARGUMENT etcdserver: user name is empty',
     ],
-    run: async (kind, directory) => {
-      let lines: string[] = [];
-      await withCluster([kind], directory, ['--auto-compaction-retention=4s'], async (cluster) => {
-        lines = await runCompactionWithAuthentication(cluster);
-      });
-      return lines;
-    },
+    args: ['--auto-compaction-retention=4s'],
+    run: runCompactionWithAuthentication,
   },
   {
     name: 'maintenance operations do not interrupt writes',
@@ -223,13 +208,8 @@ export const limitScenarios: readonly Scenario[] = [
       'leader: the requested member',
       'hashes differ: no',
     ],
-    run: async (kind, directory, note) => {
-      let lines: string[] = [];
-      await withCluster([kind, kind, kind], directory, [], async (cluster) => {
-        lines = await runOperations(cluster, note);
-      });
-      return lines;
-    },
+    kinds: threeMembers,
+    run: runOperations,
   },
   {
     name: 'writes fail without space and succeed after defragmentation',
@@ -247,13 +227,8 @@ export const limitScenarios: readonly Scenario[] = [
       'logged: enabled backend quota',
       'logged: finished defragmenting directory',
     ],
-    run: async (kind, directory, note) => {
-      let lines: string[] = [];
-      await withCluster([kind], directory, [`--quota-backend-bytes=${QUOTA_BYTES}`], async (cluster) => {
-        lines = await runOutOfSpace(cluster, note);
-      });
-      return lines;
-    },
+    args: [`--quota-backend-bytes=${QUOTA_BYTES}`],
+    run: runOutOfSpace,
   },
   startDefragmentationScenario(1, true),
   startDefragmentationScenario(100, false),

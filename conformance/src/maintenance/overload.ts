@@ -2,7 +2,7 @@ import { waitUntil } from '@quorate/harness';
 import type { Cluster } from '../support/cluster.ts';
 import type { ClusterMember } from '../support/cluster-member.ts';
 import { MEBIBYTE, residentBytes, settledBytes } from './memory.ts';
-import { call, put, type Scenario, withCluster } from './scenario.ts';
+import { call, put, type Scenario } from './scenario.ts';
 import { SlowReaders } from './slow-readers.ts';
 
 const TIMEOUT_MS = 60_000;
@@ -80,9 +80,10 @@ const overloads: readonly Overload[] = [
 ];
 
 /** Requests much data and reads none of it: every response could make the server buffer all its data. */
-async function runOverload(overload: Overload, cluster: Cluster, isBounded: boolean, note: (text: string) => void) {
+async function runOverload(overload: Overload, cluster: Cluster, note: (text: string) => void) {
   const { streams, growthMibMax } = overload;
   const [member] = cluster.members as [ClusterMember];
+  const isBounded = !member.kind.startsWith('etcd');
   await fill(member, overload);
   const before = residentBytes(member);
   const readers = new SlowReaders(member.endpoint, overload.streamsPerConnection);
@@ -108,11 +109,5 @@ const serviceResults = ['put ok', 'range ok'];
 export const overloadScenarios: readonly Scenario[] = overloads.map((overload) => ({
   name: overload.name,
   expected: ['memory is bounded: true', ...serviceResults, ...(overload.completes ? serviceResults : [])],
-  run: async (kind, directory, note) => {
-    let lines: string[] = [];
-    await withCluster([kind], directory, [], async (cluster) => {
-      lines = await runOverload(overload, cluster, !kind.startsWith('etcd'), note);
-    });
-    return lines;
-  },
+  run: (cluster, note) => runOverload(overload, cluster, note),
 }));

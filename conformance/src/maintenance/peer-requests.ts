@@ -1,7 +1,7 @@
 import { request } from 'node:http';
 import type { Cluster } from '../support/cluster.ts';
 import type { ClusterMember } from '../support/cluster-member.ts';
-import { call, put, type Scenario, withCluster } from './scenario.ts';
+import { call, put, type Scenario } from './scenario.ts';
 
 /** Sends a request to the peer port as members do: a GET request with a body. */
 function sendRequest(
@@ -53,12 +53,6 @@ export const peerRequestScenarios: readonly Scenario[] = [
       String.raw`at the compaction 200 "{\"header\":{\"revision\":3},\"hash\":2020292994,\"compact_revision\":-1,\"hash_revision\":3}"`,
       'downgrade 200 "false"',
     ],
-    run: async (kind, directory) => {
-      let lines: string[] = [];
-      await withCluster([kind], directory, [], async (cluster) => {
-        lines = await readHashes(cluster);
-      });
-      return lines;
-    },
+    run: readHashes,
   },
 ];

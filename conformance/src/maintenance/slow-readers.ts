@@ -1,6 +1,5 @@
 import { type ClientHttp2Session, type ClientHttp2Stream, connect, constants } from 'node:http2';
 
-const STREAMS_PER_CONNECTION = 25;
 /** A WatchRequest for all keys from revision 2 on: create_request {key \0, range_end \0, start_revision 2}. */
 const WATCH_ALL = Buffer.from([0x0a, 0x08, 0x0a, 0x01, 0x00, 0x12, 0x01, 0x00, 0x18, 0x02]);
 /** A RangeRequest for all keys: {key \0, range_end \0}. */
@@ -27,7 +26,7 @@ export class SlowReaders {
   private readonly sessions: ClientHttp2Session[] = [];
   private readonly streams: ClientHttp2Stream[] = [];
 
-  constructor(endpoint: string, streamsPerConnection = STREAMS_PER_CONNECTION) {
+  constructor(endpoint: string, streamsPerConnection: number) {
     this.url = `http://${endpoint}`;
     this.streamsPerConnection = streamsPerConnection;
   }

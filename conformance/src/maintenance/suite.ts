@@ -1,5 +1,6 @@
 import { removeScratchDir, type ServerKind, scratchDir, serverProgram } from '@quorate/harness';
 import type { Options } from '../options.ts';
+import { Cluster } from '../support/cluster.ts';
 import type { Report } from '../support/report.ts';
 import { errorText } from '../support/text.ts';
 import { corruptionScenarios } from './corruption.ts';
@@ -21,9 +22,15 @@ const scenarios: readonly Scenario[] = [
 
 async function runScenario(scenario: Scenario, kind: ServerKind, keep: boolean, report: Report): Promise<string[]> {
   const directory = scratchDir('maintenance');
+  const kinds = scenario.kinds?.(kind) ?? [kind];
+  let cluster: Cluster | undefined;
   try {
-    return await scenario.run(kind, directory, (text) => report.note(`${scenario.name}, ${kind}: ${text}`));
+    cluster = await Cluster.start({ kinds, directory, extraArgs: () => scenario.args ?? [] });
+    return await scenario.run(cluster, (text) => report.note(`${scenario.name}, ${kind}: ${text}`));
+  } catch (error) {
+    throw cluster === undefined ? error : new Error(`${kinds.join(', ')}: ${errorText(error)}\n${cluster.logTails()}`);
   } finally {
+    await cluster?.close();
     if (!keep) removeScratchDir(directory);
   }
 }
@@ -38,19 +45,13 @@ export async function runMaintenanceSuite(options: Options, report: Report): Pro
   for (const scenario of scenarios) {
     const name = `maintenance ${scenario.name}`;
     if (!name.includes(options.filter)) continue;
-    try {
-      const expected = await runScenario(scenario, reference, keep, report);
-      const found = await runScenario(scenario, serverUnderTest, keep, report);
-      if (expected.join('\n') !== scenario.expected.join('\n')) {
-        report.fail(
-          `${name}: the reference`,
-          `expected\n${scenario.expected.join('\n')}\nfound\n${expected.join('\n')}`,
-        );
-      } else if (found.join('\n') === expected.join('\n')) report.pass(name);
-      else
-        report.fail(name, `${reference} gives\n${expected.join('\n')}\n${serverUnderTest} gives\n${found.join('\n')}`);
-    } catch (error) {
-      report.fail(name, errorText(error));
-    }
+    await report.guard(name, async () => {
+      const wanted = scenario.expected.join('\n');
+      const expected = (await runScenario(scenario, reference, keep, report)).join('\n');
+      const found = (await runScenario(scenario, serverUnderTest, keep, report)).join('\n');
+      if (expected !== wanted) report.fail(`${name}: the reference`, `expected\n${wanted}\nfound\n${expected}`);
+      else if (found === expected) report.pass(name);
+      else report.fail(name, `${reference} gives\n${expected}\n${serverUnderTest} gives\n${found}`);
+    });
   }
 }

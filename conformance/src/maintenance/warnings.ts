@@ -1,6 +1,6 @@
 import type { Cluster } from '../support/cluster.ts';
 import type { ClusterMember } from '../support/cluster-member.ts';
-import { call, put, type Scenario, withCluster } from './scenario.ts';
+import { call, put, type Scenario } from './scenario.ts';
 
 const LOWEST_THRESHOLDS = ['--warning-apply-duration=1ns', '--warning-unary-request-duration=1ns'];
 
@@ -53,12 +53,7 @@ export const warningScenarios: readonly Scenario[] = [
       'KV/DeleteRange 6 bytes, string, string',
       'logs contain values false',
     ],
-    run: async (kind, directory) => {
-      let lines: string[] = [];
-      await withCluster([kind], directory, LOWEST_THRESHOLDS, async (cluster) => {
-        lines = await readWarnings(cluster);
-      });
-      return lines;
-    },
+    args: LOWEST_THRESHOLDS,
+    run: readWarnings,
   },
 ];

@@ -2,7 +2,6 @@ import { SeededRandom } from '@quorate/base';
 import { type ServerKind, serverProgram } from '@quorate/harness';
 import type { Options } from '../options.ts';
 import type { Report } from '../support/report.ts';
-import { errorText } from '../support/text.ts';
 import { activities } from './activities.ts';
 import { type Cell, Matrix } from './matrix.ts';
 import { clusterScenarios, singleScenarios } from './scenarios.ts';
@@ -11,15 +10,11 @@ import { withCluster } from './support.ts';
 /** Makes the mistakes of operators with real processes. No acknowledged write may be lost. */
 export async function runMistakesSuite(options: Options, report: Report): Promise<void> {
   const { serverUnderTest: kind, filter, quick } = options;
-  const isInstalled = (other: ServerKind): boolean => {
-    return !report.lacks(`mistakes with ${other}`, serverProgram(other));
-  };
+  const isInstalled = (other: ServerKind): boolean => !report.lacks(`mistakes with ${other}`, serverProgram(other));
   const others = [kind, ...(quick ? [] : options.mixWith.filter(isInstalled))];
-  for (const { name, kinds, run } of [
-    ...singleScenarios(kind),
-    ...others.flatMap((other) => clusterScenarios(kind, other)),
-  ]) {
-    if (name.includes(filter)) await check(report, name, withCluster(kinds, run));
+  const scenarios = [...singleScenarios(kind), ...others.flatMap((other) => clusterScenarios(kind, other))];
+  for (const { name, kinds, run } of scenarios) {
+    if (name.includes(filter)) await report.check(name, () => withCluster(kinds, run));
   }
   if (!isInstalled('etcd37')) return;
   const cells = allCells().filter((cell) => nameOf(cell).includes(filter) && (!quick || isQuick(cell)));
@@ -27,9 +22,10 @@ export async function runMistakesSuite(options: Options, report: Report): Promis
   while (cells.length > 0) {
     await withCluster([kind, kind, kind], async (cluster) => {
       const matrix = await Matrix.prepare(cluster, random);
-      for (let cell = cells.shift(); cell !== undefined; cell = cells.shift()) {
+      while (cells.length > 0) {
+        const cell = cells.shift() as Cell;
         // After a failure the directory may be damaged, so that the next cell needs a new cluster.
-        if (!(await check(report, nameOf(cell), matrix.run(cell)))) return;
+        if (!(await report.check(nameOf(cell), () => matrix.run(cell)))) return;
       }
     });
   }
@@ -50,14 +46,3 @@ const nameOf = ({ first, second, killed }: Cell): string => `${second.name} duri
 /** CI runs the pairs in which one program replaces files while another one wants to write them. */
 const isQuick = ({ first, second, killed }: Cell): boolean =>
   /defragmentation|restore|installation/.test(first.name) && /start|offline/.test(second.name) && killed === 'neither';
-
-async function check(report: Report, name: string, work: Promise<void>): Promise<boolean> {
-  try {
-    await work;
-    report.pass(name);
-    return true;
-  } catch (error) {
-    report.fail(name, errorText(error));
-    return false;
-  }
-}

@@ -52,12 +52,6 @@ export async function putKeys(member: ClusterMember, prefix: string, count: numb
 }
 
 export async function countKeys(member: ClusterMember, prefix: string): Promise<number> {
-  let count = 0;
-  await waitUntil(`a read of ${member.name}`, TIMEOUT_MS, async () => {
-    const range = { key: Buffer.from(prefix), range_end: Buffer.from(`${prefix}~`), count_only: true };
-    const result = await member.call('KV.Range', range);
-    if (result.ok) count = Number(result.message.count);
-    return result.ok;
-  });
-  return count;
+  const range = { key: Buffer.from(prefix), range_end: Buffer.from(`${prefix}~`), count_only: true };
+  return Number((await member.waitForRange(`a read of ${member.name}`, range, TIMEOUT_MS)).count);
 }

@@ -20,6 +20,7 @@ import {
 import type { Options } from '../options.ts';
 import type { Report } from '../support/report.ts';
 import { errorText } from '../support/text.ts';
+import { waitFor } from '../support/wait-for.ts';
 
 // Runs `grpc-proxy start` of one kind in front of a server of the same kind. Clients and operators must see the same
 // behavior for all kinds.
@@ -84,10 +85,9 @@ async function sumMetric(context: ProxyContext, pattern: RegExp): Promise<number
 
 /** Waits until the proxy lists `count` members, because it discovers other proxies with a delay. */
 async function waitMembers(proxy: Proxy, count: number): Promise<string[]> {
-  let lines: string[] = [];
-  await waitUntil(`${count} in the member list`, TIMEOUT_MS, async () => {
-    lines = (await etcdctl(proxy.endpoint, 'member', 'list')).split('\n');
-    return lines.length === count;
+  const lines = await waitFor(`${count} in the member list`, TIMEOUT_MS, async () => {
+    const listed = (await etcdctl(proxy.endpoint, 'member', 'list')).split('\n');
+    return listed.length === count ? listed : undefined;
   });
   return lines.map((line) => {
     const [id = '', state = '', name = '', peers = '', clients = ''] = line.split(', ');
@@ -249,12 +249,8 @@ const scenarios: readonly Scenario[] = [
       for (const path of ['/debug/pprof/', '/debug/pprof/cmdline', '/debug/pprof/no-such']) {
         lines.push(`${path} ${(await fetchPage(endpoint, path, true)).status}`);
       }
-      return [
-        ...lines,
-        readdirSync(join(data, 'fixtures', 'proxy'))
-          .sort()
-          .join(' '),
-      ];
+      const files = readdirSync(join(data, 'fixtures', 'proxy'));
+      return [...lines, files.sort().join(' ')];
     },
   },
   {
@@ -333,14 +329,12 @@ export async function runProxySuite(options: Options, report: Report): Promise<v
     const name = `proxy ${scenario.name}`;
     if (!name.includes(options.filter)) continue;
     for (const kind of [options.reference, options.serverUnderTest]) {
-      try {
+      await report.guard(`${name}, ${kind}`, async () => {
         const found = await runScenario(scenario, kind);
         const expected = scenario.expected.join('\n');
         if (found === expected) report.pass(`${name}, ${kind}`);
         else report.fail(`${name}, ${kind}`, `expected\n${expected}\nfound\n${found}`);
-      } catch (error) {
-        report.fail(`${name}, ${kind}`, errorText(error));
-      }
+      });
     }
   }
 }

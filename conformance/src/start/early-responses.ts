@@ -1,9 +1,8 @@
 import { freePort, type MemberOptions, prepareCluster, type ServerKind, spawnServer } from '@quorate/harness';
 import type { NamedResponses } from '../gateway/compare-responses.ts';
-import { formatResponse } from '../gateway/format-response.ts';
+import { formatResponse, sortedLines } from '../gateway/format-response.ts';
 import { sendHttpRequest } from '../gateway/http-client.ts';
 import { Connection } from '../grpc/connection.ts';
-import { loadMethods } from '../grpc/services.ts';
 
 const DEADLINE_MS = 500;
 
@@ -27,7 +26,7 @@ export async function collectEarlyResponses(kind: ServerKind): Promise<NamedResp
   const responses = new Map<string, string>();
   const first = spawnServer({ ...a, extraArgs: [`--listen-metrics-urls=http://127.0.0.1:${metrics}`] });
   const servers = [first];
-  const connection = new Connection(first.endpoint, loadMethods());
+  const connection = new Connection(first.endpoint);
   try {
     await first.child.waitForLog(/"serving metrics"/);
     const version = sendHttpRequest(first.endpoint, { method: 'GET', path: '/version' });
@@ -53,14 +52,13 @@ export async function collectEarlyResponses(kind: ServerKind): Promise<NamedResp
   }
 }
 
-const sortLines = (body: string): string => body.split('\n').sort().join('\n');
 const ignoreBody = (): string => '';
 
 /** Each path with an optional normalization of its body. */
 const metricsPaths: readonly (readonly [path: string, showBody?: (body: string) => string])[] = [
   ['/health'],
   ['/health?serializable=true'],
-  ['/livez?verbose', sortLines],
+  ['/livez?verbose', sortedLines],
   ['/readyz?exclude=linearizable_read'],
   ['/version'],
   ['/metrics', ignoreBody],

@@ -2,7 +2,6 @@ import { scratchDir, serverProgram } from '@quorate/harness';
 import { compareResponses } from '../gateway/compare-responses.ts';
 import type { Options } from '../options.ts';
 import type { Report } from '../support/report.ts';
-import { errorText } from '../support/text.ts';
 import { collectEarlyResponses } from './early-responses.ts';
 import { explainedIn } from './explained.ts';
 import { differences } from './log-summary.ts';
@@ -20,7 +19,7 @@ async function compareLogs(options: Options, report: Report, directory: string):
   const part = 'start: log of a member that';
   if (!part.includes(options.filter)) return;
   if (report.lacks(part, serverProgram('etcd37'))) return;
-  try {
+  await report.guard(part, async () => {
     const [reference, underTest] = await Promise.all([
       runPhases('etcd37', `${directory}/reference`),
       runPhases(options.serverUnderTest, `${directory}/under-test`),
@@ -30,10 +29,7 @@ async function compareLogs(options: Options, report: Report, directory: string):
       const lines = reference[phase].size;
       const found = differences(reference[phase], underTest[phase], explainedIn(phase));
       if (lines < 20) report.fail(name, `the reference logged only ${lines} kinds of lines`);
-      else if (found.length === 0) report.pass(name);
-      else report.fail(name, found.join('\n'));
+      else report.verdict(name, found);
     }
-  } catch (error) {
-    report.fail(part, errorText(error));
-  }
+  });
 }

@@ -1,4 +1,5 @@
 import type { ClientVersion } from '@quorate/harness';
+import { errorText } from '../support/text.ts';
 
 // The format of the step files (conformance/steps/*.txt). Each line is one step or one setting:
 //
@@ -130,12 +131,6 @@ interface Details {
   sort: boolean;
 }
 
-class StepSyntaxError extends Error {
-  constructor(file: string, line: number, reason: string) {
-    super(`${file}:${line}: ${reason}`);
-  }
-}
-
 const ESCAPES: Readonly<Record<string, string>> = { n: '\n', t: '\t', r: '\r', '0': '\0' };
 
 /** Splits a command line into words. Substitutions (`${…}`) stay unchanged. */
@@ -193,10 +188,6 @@ function clientVersion(text: string): ClientVersion {
   return text;
 }
 
-function memberAction(text: string): MemberAction | undefined {
-  return memberActions.find((action) => action === text);
-}
-
 function memberNumber(text: string): number {
   const number = Number(text);
   if (!Number.isSafeInteger(number) || number < 1) throw new Error(`"${text}" is not a member number`);
@@ -248,38 +239,28 @@ class Parser {
   private clients: ClientVersion[] = ['3.4', '3.7'];
   private setup: Setup = { members: 1, serverArgs: [] };
   private group = '';
-  private details: Details | undefined;
-  private readonly name: string;
 
-  constructor(name: string) {
-    this.name = name;
-  }
-
-  parse(source: string): StepFile {
+  parse(name: string, source: string): StepFile {
     const lines = source.split('\n');
     for (let index = 0; index < lines.length; index++) {
       const line = lines[index] ?? '';
       if (line.trim() === '' || line.startsWith('#') || line.startsWith('  ')) continue;
-      this.details = { stdin: '', captures: [], masks: [], only: undefined, retry: false, sort: false };
+      const details: Details = { stdin: '', captures: [], masks: [], only: undefined, retry: false, sort: false };
       const headLine = index + 1;
       try {
         // The details are read first, because a step needs them when it is created.
-        while ((lines[index + 1] ?? '').startsWith('  ')) readDetail(this.details, (lines[++index] ?? '').slice(2));
-        this.readLine(line, headLine, this.details);
+        while ((lines[index + 1] ?? '').startsWith('  ')) readDetail(details, (lines[++index] ?? '').slice(2));
+        this.readLine(line, headLine, details);
       } catch (error) {
-        throw new StepSyntaxError(this.name, headLine, error instanceof Error ? error.message : String(error));
+        throw new Error(`${name}:${headLine}: ${errorText(error)}`);
       }
     }
-    return {
-      name: this.name,
-      clients: this.clients,
-      setup: this.setup,
-      steps: this.steps,
-    };
+    return { name, clients: this.clients, setup: this.setup, steps: this.steps };
   }
 
   private readLine(line: string, number: number, details: Details): void {
-    const common = { ...this.common(number, details), text: line };
+    const { only, masks, ...runDetails } = details;
+    const common = { line: number, group: this.group, only, masks, text: line };
     const words = splitWords(line.startsWith('==') ? '' : line);
     const [verb = '', first = '', ...rest] = words;
     if (line.startsWith('== ')) {
@@ -295,7 +276,10 @@ class Parser {
       if (this.group === '') this.setup = setup;
       else this.steps.push({ ...common, kind: 'fresh', setup });
     } else if (verb === '$' || verb === '!') {
-      this.addRuns(line, number, details, verb === '!');
+      for (const text of expandFormats(line)) {
+        const run = { text, words: splitWords(text).slice(1), mustFail: verb === '!' };
+        this.steps.push({ ...common, ...runDetails, ...run, kind: 'run' });
+      }
     } else if (verb === '&') {
       this.steps.push({ ...common, kind: 'start', name: first, words: rest });
     } else if (verb === '>') {
@@ -311,33 +295,13 @@ class Parser {
       this.steps.push({ ...common, kind: 'end', name: first, signal: rest[0] === 'INT' ? 'SIGINT' : 'SIGTERM' });
     } else {
       // In `until 2 healthy` the action is the last word.
-      const action = memberAction(verb === 'until' ? (rest[0] ?? '') : verb);
+      const action = memberActions.find((known) => known === (verb === 'until' ? rest[0] : verb));
       if (action === undefined) throw new Error(`invalid step "${line}"`);
       this.steps.push({ ...common, kind: 'member', action, member: memberNumber(first) });
-    }
-  }
-
-  private common(line: number, { only, masks }: Details): Omit<StepCommon, 'text'> {
-    return { line, group: this.group, only, masks };
-  }
-
-  private addRuns(line: string, number: number, details: Details, mustFail: boolean): void {
-    for (const text of expandFormats(line)) {
-      this.steps.push({
-        ...this.common(number, details),
-        kind: 'run',
-        text,
-        words: splitWords(text).slice(1),
-        mustFail,
-        retry: details.retry,
-        sort: details.sort,
-        stdin: details.stdin,
-        captures: details.captures,
-      });
     }
   }
 }
 
 export function parseSteps(name: string, source: string): StepFile {
-  return new Parser(name).parse(source);
+  return new Parser().parse(name, source);
 }

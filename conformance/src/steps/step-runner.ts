@@ -4,6 +4,7 @@ import {
   bboltProgram,
   Child,
   type Program,
+  type RunOptions,
   type RunResult,
   run,
   type ServerKind,
@@ -106,10 +107,6 @@ export class StepRunner {
     return new StepRunner(cluster, members, side, scratch, await readClusterId(first));
   }
 
-  private get first(): ClusterMember {
-    return this.memberAt(1);
-  }
-
   private memberAt(number: number): ClusterMember {
     const memberAt = this.members[number - 1];
     if (memberAt === undefined) throw new Error(`there is no member ${number}`);
@@ -154,11 +151,13 @@ export class StepRunner {
     return undefined;
   }
 
-  private command(words: readonly string[]): { command: string; args: string[] } {
+  private command(words: readonly string[]): { command: string; args: string[]; options: RunOptions } {
     const [tool = '', ...rest] = words.map((word) => this.substitute(word));
     const program = toolFor(tool, this.side);
     if (!program.found) throw new Error(program.reason);
-    return { command: program.command, args: [...program.args, ...rest] };
+    const args = [...program.args, ...rest];
+    const env = clientEnvironment(this.memberAt(1), this.side.tools, args);
+    return { command: program.command, args, options: { env, cwd: this.scratch } };
   }
 
   async run(step: RunStep): Promise<Outcome> {
@@ -180,13 +179,8 @@ export class StepRunner {
   }
 
   private runOnce(step: RunStep): Promise<RunResult> {
-    const { command, args } = this.command(step.words);
-    return run(command, args, {
-      timeoutMs: RUN_TIMEOUT_MS,
-      stdin: this.substitute(step.stdin),
-      env: clientEnvironment(this.first, this.side.tools, args),
-      cwd: this.scratch,
-    });
+    const { command, args, options } = this.command(step.words);
+    return run(command, args, { ...options, timeoutMs: RUN_TIMEOUT_MS, stdin: this.substitute(step.stdin) });
   }
 
   async member(step: MemberStep): Promise<Outcome> {
@@ -228,12 +222,8 @@ export class StepRunner {
   }
 
   start(step: StartStep): Outcome {
-    const { command, args } = this.command(step.words);
-    const child = new Child(command, args, {
-      env: clientEnvironment(this.first, this.side.tools, args),
-      cwd: this.scratch,
-    });
-    this.background.set(step.name, child);
+    const { command, args, options } = this.command(step.words);
+    this.background.set(step.name, new Child(command, args, options));
     return NO_OUTPUT;
   }
 
@@ -288,14 +278,10 @@ function toolFor(tool: string, { server, tools }: Side): Program {
   return { found: false, reason: `steps may run etcd, etcdctl, etcdutl, bbolt and sh, not ${tool}` };
 }
 
-function clientEnvironment(
-  member: ClusterMember,
-  client: ToolVersion,
-  args: readonly string[] = [],
-): Record<string, string> {
+function clientEnvironment(member: ClusterMember, client: ToolVersion, args: readonly string[]): NodeJS.ProcessEnv {
   // etcdctl rejects a flag together with its environment variable.
   const hasEndpoints = args.some((arg) => arg.startsWith('--endpoints'));
-  const environment: Record<string, string> = hasEndpoints ? {} : { ETCDCTL_ENDPOINTS: member.endpoint };
+  const environment: NodeJS.ProcessEnv = hasEndpoints ? {} : { ETCDCTL_ENDPOINTS: member.endpoint };
   // Client 3.7 warns about this variable, which it does not support.
   return client === '3.4' ? { ...environment, ETCDCTL_API: '3' } : environment;
 }

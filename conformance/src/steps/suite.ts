@@ -11,7 +11,6 @@ import {
 import type { Options } from '../options.ts';
 import { unifiedDiff } from '../support/diff.ts';
 import type { Report } from '../support/report.ts';
-import { errorText } from '../support/text.ts';
 import type { Mask } from './parse.ts';
 import { parseSteps, type Setup, type Step, type StepFile } from './parse.ts';
 import { type Outcome, type Side, StepRunner } from './step-runner.ts';
@@ -63,71 +62,45 @@ function findReferenceProblem(step: Step, outcome: Outcome): string | undefined 
   return outcome.exit === 'timeout' ? `the step timed out on the reference:\n${outcome.output}` : undefined;
 }
 
-class FileRun {
-  private readonly file: StepFile;
-  private readonly comparison: Comparison;
-  private readonly report: Report;
-  private readonly scratch: string;
+async function runFile(file: StepFile, comparison: Comparison, report: Report): Promise<void> {
+  const scratch = scratchDir('steps');
+  const steps = file.steps.filter(({ only }) => only === undefined || only === comparison.client);
+  if (steps.length === 0) return;
+  let pair = await startPair(comparison, file.setup, scratch);
 
-  constructor(file: StepFile, comparison: Comparison, report: Report, scratch: string) {
-    this.file = file;
-    this.comparison = comparison;
-    this.report = report;
-    this.scratch = scratch;
+  async function compare(name: string, step: Exclude<Step, { kind: 'fresh' }>): Promise<void> {
+    const [reference, underTest] = await Promise.all([runStep(pair.reference, step), runStep(pair.underTest, step)]);
+    const problem = findReferenceProblem(step, reference);
+    const diff = unifiedDiff(reference.output, underTest.output);
+    const explained = comparison.explained?.find((known) => known.file === file.name && known.text === step.text);
+    if (problem !== undefined) report.fail(name, problem);
+    else if (step.kind === 'run' && reference.exit !== underTest.exit) report.fail(name, diff);
+    else if (explained !== undefined && diff !== '') report.note(`differs: ${name}: ${explained.reason}`);
+    else if (explained !== undefined)
+      report.fail(name, 'there is no difference any more, which an explanation expects');
+    else if (diff !== '') report.fail(name, diff);
+    else report.pass(name);
   }
 
-  async run(): Promise<void> {
-    const steps = this.selectSteps();
-    if (steps.length === 0) return;
-    let pair = await this.startPair(this.file.setup);
-    try {
-      for (const step of steps) {
-        if (step.kind === 'fresh') {
-          await closePair(pair);
-          pair = await this.startPair(step.setup);
-          continue;
-        }
-        await this.compare(pair, step);
+  try {
+    for (const step of steps) {
+      if (step.kind === 'fresh') {
+        await closePair(pair);
+        pair = await startPair(comparison, step.setup, scratch);
+        continue;
       }
-    } finally {
-      await closePair(pair);
+      const name = `${comparison.title} ${file.name}:${step.line} [${step.group}] ${step.text.slice(0, 160)}`;
+      await report.guard(name, () => compare(name, step));
     }
+  } finally {
+    await closePair(pair);
   }
+}
 
-  /** Returns the steps without those for another client version. */
-  private selectSteps(): Step[] {
-    return this.file.steps.filter(({ only }) => only === undefined || only === this.comparison.client);
-  }
-
-  private async startPair(setup: Setup): Promise<Pair> {
-    const start = (side: Side): Promise<StepRunner> => StepRunner.start(side, setup, this.scratch);
-    const [reference, underTest] = await Promise.all([
-      start(this.comparison.reference),
-      start(this.comparison.underTest),
-    ]);
-    return { reference, underTest };
-  }
-
-  private async compare(pair: Pair, step: Exclude<Step, { kind: 'fresh' }>): Promise<void> {
-    const name = `${this.comparison.title} ${this.file.name}:${step.line} [${step.group}] ${step.text.slice(0, 160)}`;
-    try {
-      const [reference, underTest] = await Promise.all([runStep(pair.reference, step), runStep(pair.underTest, step)]);
-      const problem = findReferenceProblem(step, reference);
-      const diff = unifiedDiff(reference.output, underTest.output);
-      const explained = this.comparison.explained?.find(
-        ({ file, text }) => file === this.file.name && text === step.text,
-      );
-      if (problem !== undefined) this.report.fail(name, problem);
-      else if (step.kind === 'run' && reference.exit !== underTest.exit) this.report.fail(name, diff);
-      else if (explained !== undefined && diff !== '') this.report.note(`differs: ${name}: ${explained.reason}`);
-      else if (explained !== undefined)
-        this.report.fail(name, 'there is no difference any more, which an explanation expects');
-      else if (diff !== '') this.report.fail(name, diff);
-      else this.report.pass(name);
-    } catch (error) {
-      this.report.fail(name, errorText(error));
-    }
-  }
+async function startPair(comparison: Comparison, setup: Setup, scratch: string): Promise<Pair> {
+  const start = (side: Side): Promise<StepRunner> => StepRunner.start(side, setup, scratch);
+  const [reference, underTest] = await Promise.all([start(comparison.reference), start(comparison.underTest)]);
+  return { reference, underTest };
 }
 
 async function closePair(pair: Pair): Promise<void> {
@@ -146,12 +119,7 @@ function loadStepFiles(folder: string): StepFile[] {
 export async function runEtcdctlSuite(options: Options, report: Report): Promise<void> {
   const files = loadStepFiles('steps');
   for (const client of options.clients) {
-    const tool = toolProgram('etcdctl', client);
-    const reference = serverProgram(referenceOf(client));
-    if (!tool.found || !reference.found) {
-      report.missing(`etcdctl ${client}`, !tool.found ? tool.reason : !reference.found ? reference.reason : '');
-      continue;
-    }
+    if (report.lacks(`etcdctl ${client}`, toolProgram('etcdctl', client), serverProgram(referenceOf(client)))) continue;
     const comparison: Comparison = {
       client,
       reference: { server: referenceOf(client), tools: client },
@@ -170,11 +138,7 @@ async function runFiles(
 ): Promise<void> {
   for (const file of files) {
     if (!file.name.includes(options.filter) || !file.clients.includes(comparison.client)) continue;
-    try {
-      await new FileRun(file, comparison, report, scratchDir('steps')).run();
-    } catch (error) {
-      report.fail(`${comparison.title} ${file.name}`, errorText(error));
-    }
+    await report.guard(`${comparison.title} ${file.name}`, () => runFile(file, comparison, report));
   }
 }
 
@@ -205,12 +169,8 @@ const logMasks: readonly Mask[] = [
  * of server.
  */
 export async function runToolsSuite(options: Options, report: Report): Promise<void> {
-  const missing = (['etcdctl', 'etcdutl'] as const)
-    .flatMap((tool) => (['3.7', 'quorate'] as const).map((version) => toolProgram(tool, version)))
-    .find((program) => !program.found);
-  if (missing !== undefined && !missing.found) {
-    report.missing('ctl', missing.reason);
-    return;
+  for (const tool of ['etcdctl', 'etcdutl'] as const) {
+    if (report.lacks('ctl', toolProgram(tool, '3.7'), toolProgram(tool, 'quorate'))) return;
   }
   const server = options.serverUnderTest;
   const comparison: Comparison = {

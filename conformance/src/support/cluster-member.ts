@@ -1,7 +1,8 @@
 import { rmSync } from 'node:fs';
 import { type Membership, type RunningServer, type ServerKind, spawnServer } from '@quorate/harness';
 import { type CallResult, Connection } from '../grpc/connection.ts';
-import { loadMethods, type Message } from '../grpc/services.ts';
+import type { Message } from '../grpc/services.ts';
+import { waitFor } from './wait-for.ts';
 
 /** The status that a member reports, which may be outdated. */
 export interface MemberStatus {
@@ -26,7 +27,6 @@ export interface MemberConfig {
 }
 
 const PROBE_TIMEOUT_MS = 1000;
-let methods: ReturnType<typeof loadMethods> | undefined;
 
 /** A member of a cluster, with its current process. A restart replaces the process. */
 export class ClusterMember {
@@ -51,8 +51,7 @@ export class ClusterMember {
     this.peerPort = config.peerPort;
     this.peerUrl = config.peerUrl;
     this.dataDir = config.dataDir;
-    methods ??= loadMethods();
-    this.connection = new Connection(this.endpoint, methods);
+    this.connection = new Connection(this.endpoint);
   }
 
   get endpoint(): string {
@@ -73,14 +72,8 @@ export class ClusterMember {
   /** Starts a process with the flags of the previous one. */
   start(): void {
     if (this.membership === undefined) throw new Error(`${this.name} has never been launched`);
-    this.server = spawnServer({
-      kind: this.kind,
-      dataDir: this.dataDir,
-      clientPort: this.clientPort,
-      peerPort: this.peerPort,
-      membership: this.membership,
-      extraArgs: this.extraArgs,
-    });
+    const { kind, dataDir, clientPort, peerPort, membership, extraArgs } = this;
+    this.server = spawnServer({ kind, dataDir, clientPort, peerPort, membership, extraArgs });
   }
 
   setExtraArgs(extraArgs: readonly string[]): void {
@@ -102,6 +95,14 @@ export class ClusterMember {
 
   call(method: string, request: Message, timeoutMs = PROBE_TIMEOUT_MS): Promise<CallResult> {
     return this.connection.unary(method, request, { timeoutMs });
+  }
+
+  /** Repeats a read until it succeeds, and returns the response. */
+  waitForRange(what: string, request: Message, timeoutMs: number, callTimeoutMs?: number): Promise<Message> {
+    return waitFor(what, timeoutMs, async () => {
+      const result = await this.call('KV.Range', request, callTimeoutMs);
+      return result.ok ? result.message : undefined;
+    });
   }
 
   async status(): Promise<MemberStatus | undefined> {

@@ -7,6 +7,7 @@ import type { CallResult } from '../grpc/connection.ts';
 import type { Message } from '../grpc/services.ts';
 import { ClusterMember } from './cluster-member.ts';
 import { errorText } from './text.ts';
+import { waitFor } from './wait-for.ts';
 
 export interface ClusterOptions {
   readonly kinds: readonly ServerKind[];
@@ -83,8 +84,7 @@ export class Cluster {
   /** Prepares the ports, the directory and the proxy of a member, but neither starts it nor adds it to the cluster. */
   async prepareMember(kind: ServerKind): Promise<ClusterMember> {
     const name = `node${this.prepared.length + 1}`;
-    const [clientPort, peerPort] = await reusablePorts(2);
-    if (clientPort === undefined || peerPort === undefined) throw new Error('no free ports');
+    const [clientPort, peerPort] = (await reusablePorts(2)) as [number, number];
     const advertised = (await this.options.network?.add(name, peerPort)) ?? peerPort;
     const peerUrl = `http://127.0.0.1:${advertised}`;
     const dataDir = join(this.options.directory, `${name}-${kind}`);
@@ -180,14 +180,10 @@ export class Cluster {
   async join(member: ClusterMember): Promise<void> {
     const listed = await this.memberList();
     const entries = listed.map((entry) => `${this.findMember(entry)?.name ?? entry.name}=${entry.peerUrls[0]}`);
-    const membership = {
-      initialCluster: entries.join(','),
-      initialClusterState: 'existing' as const,
-      token: this.token,
-    };
     if (!this.members.includes(member)) this.members.push(member);
     await this.updateIds();
-    member.launch(membership, this.argsOf(member));
+    const initialCluster = entries.join(',');
+    member.launch({ initialCluster, initialClusterState: 'existing', token: this.token }, this.argsOf(member));
   }
 
   private findMember({ peerUrls }: ListedMember): ClusterMember | undefined {
@@ -250,13 +246,8 @@ export class Cluster {
     return among[found];
   }
 
-  async waitLeader(among?: readonly ClusterMember[]): Promise<ClusterMember> {
-    let found: ClusterMember | undefined;
-    await waitUntil('a leader', READY_TIMEOUT_MS, async () => {
-      found = await this.leader(among);
-      return found !== undefined;
-    });
-    return found as ClusterMember;
+  waitLeader(among?: readonly ClusterMember[]): Promise<ClusterMember> {
+    return waitFor('a leader', READY_TIMEOUT_MS, () => this.leader(among));
   }
 
   async moveLeader(to: ClusterMember): Promise<void> {

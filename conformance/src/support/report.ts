@@ -4,7 +4,6 @@ import { errorText, indent } from './text.ts';
 /** Counts and prints the results of the suites. It also prints and counts every skipped check. */
 export class Report {
   private passed = 0;
-  private failed = 0;
   private skipped = 0;
   private readonly failures: string[] = [];
   private readonly verbose: boolean;
@@ -23,10 +22,31 @@ export class Report {
   }
 
   fail(name: string, detail: string): void {
-    this.failed++;
     this.failures.push(name);
     console.log(`FAIL  ${name}`);
     if (detail !== '') console.log(indent(detail));
+  }
+
+  /** Reports a check that passes if it has found no problem. */
+  verdict(name: string, problems: readonly string[]): void {
+    if (problems.length === 0) this.pass(name);
+    else this.fail(name, problems.join('\n'));
+  }
+
+  /** Reports an error of `work` as a failure. Returns whether `work` has ended without an error. */
+  async guard(name: string, work: () => Promise<unknown>): Promise<boolean> {
+    try {
+      await work();
+      return true;
+    } catch (error) {
+      this.fail(name, errorText(error));
+      return false;
+    }
+  }
+
+  /** Runs a check that passes unless it throws an error. Returns whether the check has passed. */
+  check(name: string, work: () => Promise<unknown>): Promise<boolean> {
+    return this.guard(name, () => work().then(() => this.pass(name)));
   }
 
   skip(name: string, reason: string): void {
@@ -44,13 +64,14 @@ export class Report {
   }
 
   /** Returns whether a check lacks what it needs, and reports the check if so. */
-  lacks(name: string, need: Need): boolean {
-    if (!need.found) this.missing(name, need.reason);
-    return !need.found;
+  lacks(name: string, ...needs: readonly Need[]): boolean {
+    const lacking = needs.find((need) => !need.found);
+    if (lacking !== undefined) this.missing(name, lacking.reason);
+    return lacking !== undefined;
   }
 
   get failureCount(): number {
-    return this.failed;
+    return this.failures.length;
   }
 
   /** Prints the summary and returns the exit status. */
@@ -60,8 +81,8 @@ export class Report {
       for (const name of this.failures) console.log(`  ${name}`);
     }
     if (this.skipped > 0) console.log(`${this.skipped} skipped (reasons above)`);
-    if (this.passed + this.failed === 0) console.log('nothing was compared');
-    console.log(`${this.passed} passed, ${this.failed} failed`);
-    return this.failed === 0 ? 0 : 1;
+    if (this.passed + this.failureCount === 0) console.log('nothing was compared');
+    console.log(`${this.passed} passed, ${this.failureCount} failed`);
+    return this.failureCount === 0 ? 0 : 1;
   }
 }

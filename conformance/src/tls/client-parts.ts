@@ -1,3 +1,6 @@
+import type { ClientVersion, ServerKind } from '@quorate/harness';
+import type { Options } from '../options.ts';
+import type { Report } from '../support/report.ts';
 import type { CertificateAuthority, LeafFiles } from './certificates.ts';
 
 /** The files that all parts of the suite use. */
@@ -8,6 +11,14 @@ export interface TlsFixture {
   /** The server certificate is valid for 127.0.0.1 and localhost. */
   readonly server: LeafFiles;
   readonly client: LeafFiles;
+}
+
+/** One version of etcdctl, with the etcd of that version. */
+export interface ClientRun {
+  readonly version: ClientVersion;
+  readonly reference: ServerKind;
+  readonly options: Options;
+  readonly report: Report;
 }
 
 export type ClientCase = {
@@ -33,13 +44,15 @@ export interface ClientPart {
 }
 
 const caFlag = ({ authority }: TlsFixture) => `--cacert=${authority.file}`;
-const identity = ({ cert, key }: LeafFiles) => [`--cert=${cert}`, `--key=${key}`];
+const withCertificate = (fixture: TlsFixture, { cert, key } = fixture.client) => [
+  caFlag(fixture),
+  `--cert=${cert}`,
+  `--key=${key}`,
+];
+export const certificateArgs = ({ cert, key }: LeafFiles) => [`--cert-file=${cert}`, `--key-file=${key}`];
+const serverArgs = ({ server }: TlsFixture) => certificateArgs(server);
 const skipVerify = '--insecure-skip-tls-verify';
 const transport = '--insecure-transport=false';
-
-function serverArgs({ server }: TlsFixture): string[] {
-  return [`--cert-file=${server.cert}`, `--key-file=${server.key}`];
-}
 
 export async function makeClientParts(fixture: TlsFixture): Promise<ClientPart[]> {
   return [
@@ -60,11 +73,7 @@ function serverCertificateOnly(fixture: TlsFixture): ClientPart {
     args: serverArgs(fixture),
     cases: [
       { name: 'client with its CA', works: true, flags: [caFlag(fixture)] },
-      {
-        name: 'client with an unrequested certificate',
-        works: true,
-        flags: [caFlag(fixture), ...identity(fixture.client)],
-      },
+      { name: 'client with an unrequested certificate', works: true, flags: withCertificate(fixture) },
       { name: 'client without verification', works: true, flags: [transport, skipVerify] },
       { name: 'client with the CAs of the system', works: false, flags: [transport] },
       { name: 'client with another CA', works: false, flags: [`--cacert=${fixture.other.file}`] },
@@ -78,7 +87,7 @@ async function serverOfAnotherHost(fixture: TlsFixture): Promise<ClientPart> {
   const otherAddress = await fixture.authority.issue('other-address', { hosts: ['10.9.8.7', 'other.example'] });
   return {
     name: 'server certificate for another address',
-    args: [`--cert-file=${otherAddress.cert}`, `--key-file=${otherAddress.key}`],
+    args: certificateArgs(otherAddress),
     cases: [
       { name: 'client with its CA', works: false, flags: [caFlag(fixture)] },
       { name: 'client without verification', works: true, flags: [transport, skipVerify] },
@@ -91,17 +100,20 @@ async function caFileOnly(fixture: TlsFixture): Promise<ClientPart> {
   const expired = await fixture.authority.issue('expired', { isExpired: true });
   const serverUse = await fixture.authority.issue('server-use', { usages: ['server'] });
   const otherAddress = await fixture.authority.issue('client-other-address', { hosts: ['10.9.8.7'] });
-  const as = (files: LeafFiles) => [caFlag(fixture), ...identity(files)];
   return {
     name: 'a CA file without client-cert-auth requires certificates',
     args: [...serverArgs(fixture), `--trusted-ca-file=${fixture.authority.file}`],
     cases: [
-      { name: 'client with a certificate', works: true, flags: as(fixture.client) },
-      { name: 'client with a certificate for another address', works: true, flags: as(otherAddress) },
+      { name: 'client with a certificate', works: true, flags: withCertificate(fixture) },
+      {
+        name: 'client with a certificate for another address',
+        works: true,
+        flags: withCertificate(fixture, otherAddress),
+      },
       { name: 'client without a certificate', works: false, flags: [caFlag(fixture)] },
-      { name: 'client with a certificate of another CA', works: false, flags: as(foreign) },
-      { name: 'client with an expired certificate', works: false, flags: as(expired) },
-      { name: 'client with a server certificate', works: false, flags: as(serverUse) },
+      { name: 'client with a certificate of another CA', works: false, flags: withCertificate(fixture, foreign) },
+      { name: 'client with an expired certificate', works: false, flags: withCertificate(fixture, expired) },
+      { name: 'client with a server certificate', works: false, flags: withCertificate(fixture, serverUse) },
     ],
   };
 }
@@ -113,9 +125,9 @@ async function systemCasOnly(fixture: TlsFixture): Promise<ClientPart> {
     systemAuthorities: fixture.authority.file,
     args: [...serverArgs(fixture), '--client-cert-auth'],
     cases: [
-      { name: 'client with a certificate', works: true, flags: [caFlag(fixture), ...identity(fixture.client)] },
+      { name: 'client with a certificate', works: true, flags: withCertificate(fixture) },
       { name: 'client without a certificate', works: false, flags: [caFlag(fixture)] },
-      { name: 'client with a certificate of another CA', works: false, flags: [caFlag(fixture), ...identity(foreign)] },
+      { name: 'client with a certificate of another CA', works: false, flags: withCertificate(fixture, foreign) },
     ],
   };
 }
@@ -133,11 +145,11 @@ async function revoked(fixture: TlsFixture): Promise<ClientPart> {
       ...['--client-cert-auth', `--trusted-ca-file=${fixture.authority.file}`, `--client-crl-file=${crl}`],
     ],
     cases: [
-      { name: 'client with a certificate', works: true, flags: [caFlag(fixture), ...identity(fixture.client)] },
+      { name: 'client with a certificate', works: true, flags: withCertificate(fixture) },
       ...clients.map((files, i) => ({
         name: `client with revoked certificate ${serials[i]}`,
         works: false,
-        flags: [caFlag(fixture), ...identity(files)],
+        flags: withCertificate(fixture, files),
       })),
     ],
   };
@@ -154,9 +166,9 @@ async function allowedHostname(fixture: TlsFixture): Promise<ClientPart> {
       '--client-cert-allowed-hostname=a.clients.example',
     ],
     cases: [
-      { name: 'client with the allowed name', works: true, flags: [caFlag(fixture), ...identity(allowed)] },
-      { name: 'client with a matching wildcard', works: true, flags: [caFlag(fixture), ...identity(wildcard)] },
-      { name: 'client with another name', works: false, flags: [caFlag(fixture), ...identity(fixture.client)] },
+      { name: 'client with the allowed name', works: true, flags: withCertificate(fixture, allowed) },
+      { name: 'client with a matching wildcard', works: true, flags: withCertificate(fixture, wildcard) },
+      { name: 'client with another name', works: false, flags: withCertificate(fixture) },
     ],
   };
 }

@@ -1,9 +1,8 @@
-import type { ClientVersion, RunningServer, RunResult, ServerKind } from '@quorate/harness';
-import type { Options } from '../options.ts';
-import type { Report } from '../support/report.ts';
+import type { RunningServer, RunResult } from '@quorate/harness';
 import { errorText } from '../support/text.ts';
 import type { LeafFiles } from './certificates.ts';
 import type { TlsFixture } from './client-parts.ts';
+import { type ClientRun, certificateArgs } from './client-parts.ts';
 import { etcdctl, launchSecure, outcomeText } from './secure-server.ts';
 
 interface Step {
@@ -40,30 +39,17 @@ const steps: readonly Step[] = [
   step('unknown', true, 'get a'),
 ];
 
-interface IdentityRun {
-  readonly version: ClientVersion;
-  readonly reference: ServerKind;
-  readonly options: Options;
-  readonly report: Report;
-}
-
 /** Runs the same steps on both servers, with the same client certificates. */
-export async function runIdentityPart(fixture: TlsFixture, run: IdentityRun): Promise<void> {
+export async function runIdentityPart(fixture: TlsFixture, run: ClientRun): Promise<void> {
   const { version, reference, options, report } = run;
   const name = `tls ${version}, common names as users`;
   if (!name.includes(options.filter)) return;
   const { authority, server, folder } = fixture;
   const clients = new Map<string, LeafFiles>();
-  for (const [user, commonName] of [
-    ...['alice', 'root', 'unknown'].map((common) => [common, common] as const),
-    ['unnamed', ''] as const,
-  ]) {
-    clients.set(user, await authority.issue(`user-${user}`, { commonName }));
+  for (const user of ['alice', 'root', 'unknown', 'unnamed']) {
+    clients.set(user, await authority.issue(`user-${user}`, { commonName: user === 'unnamed' ? '' : user }));
   }
-  const args = [
-    ...[`--cert-file=${server.cert}`, `--key-file=${server.key}`],
-    ...['--client-cert-auth', `--trusted-ca-file=${authority.file}`],
-  ];
+  const args = [...certificateArgs(server), '--client-cert-auth', `--trusted-ca-file=${authority.file}`];
   const servers: RunningServer[] = [];
   try {
     for (const kind of [reference, options.serverUnderTest]) servers.push(await launchSecure(kind, folder, args));

@@ -40,21 +40,12 @@ export async function runPeerParts(fixture: TlsFixture, options: Options, report
     ['etcd37', 'etcd37', 'etcd37'],
   ];
   const mixes = options.minutes === 0 ? quick : [...quick, ...slow];
-  const program = serverProgram('etcd37');
   for (const part of await makePeerParts(fixture)) {
     for (const kinds of mixes) {
       const name = `tls peers ${kinds.join(' ')}, ${part.name}`;
       if (!name.includes(options.filter)) continue;
-      if (!program.found && kinds.includes('etcd37')) {
-        report.missing(name, program.reason);
-        continue;
-      }
-      try {
-        await runPeerPart(kinds, part);
-        report.pass(name);
-      } catch (error) {
-        report.fail(name, errorText(error));
-      }
+      if (kinds.includes('etcd37') && report.lacks(name, serverProgram('etcd37'))) continue;
+      await report.check(name, () => runPeerPart(kinds, part));
     }
   }
 }

@@ -1,37 +1,22 @@
 import { copyFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { Child, type ClientVersion, type ServerKind, toolProgram } from '@quorate/harness';
-import type { Options } from '../options.ts';
-import type { Report } from '../support/report.ts';
-import { errorText } from '../support/text.ts';
+import { Child, type ClientVersion, type RunResult, type ServerKind, toolProgram } from '@quorate/harness';
 import type { LeafFiles } from './certificates.ts';
 import type { TlsFixture } from './client-parts.ts';
+import { type ClientRun, certificateArgs } from './client-parts.ts';
 import { etcdctl, launchSecure } from './secure-server.ts';
 
 const EVENT_TIMEOUT_MS = 10_000;
-
-interface ReloadRun {
-  readonly version: ClientVersion;
-  readonly reference: ServerKind;
-  readonly options: Options;
-  readonly report: Report;
-}
 
 /**
  * Replaces the certificate while a watch runs: new clients get the new certificate, and the watch receives their
  * writes.
  */
-export async function runReloadPart(fixture: TlsFixture, run: ReloadRun): Promise<void> {
+export async function runReloadPart(fixture: TlsFixture, run: ClientRun): Promise<void> {
   const { version, reference, options, report } = run;
   for (const kind of [reference, options.serverUnderTest]) {
     const name = `tls ${version}, reload of ${kind}`;
-    if (!name.includes(options.filter)) continue;
-    try {
-      await reload(fixture, version, kind);
-      report.pass(name);
-    } catch (error) {
-      report.fail(name, errorText(error));
-    }
+    if (name.includes(options.filter)) await report.check(name, () => reload(fixture, version, kind));
   }
 }
 
@@ -43,10 +28,7 @@ async function reload(fixture: TlsFixture, version: ClientVersion, kind: ServerK
   };
   const [first, second] = [await fixture.authority.issue('first'), await fixture.other.issue('second')];
   install(first);
-  const server = await launchSecure(kind, fixture.folder, [
-    `--cert-file=${installed.cert}`,
-    `--key-file=${installed.key}`,
-  ]);
+  const server = await launchSecure(kind, fixture.folder, certificateArgs(installed));
   const endpoint = `https://${server.endpoint}`;
   const runWithCa = (file: string, ...command: readonly string[]) =>
     etcdctl(version, endpoint, [`--cacert=${file}`, ...command]);
@@ -79,11 +61,7 @@ async function reload(fixture: TlsFixture, version: ClientVersion, kind: ServerK
   }
 }
 
-async function expectExit(
-  exit: number,
-  title: string,
-  running: Promise<{ readonly exit: number | string; readonly stderr: string }>,
-): Promise<void> {
+async function expectExit(exit: number, title: string, running: Promise<RunResult>): Promise<void> {
   const result = await running;
   if (result.exit !== exit) throw new Error(`${title}: exit ${result.exit}\n${result.stderr}`);
 }

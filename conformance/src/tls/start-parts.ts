@@ -1,7 +1,6 @@
 import { prepareServer, type ServerKind, serverProgram, sleep, spawnServer } from '@quorate/harness';
 import type { Options } from '../options.ts';
 import type { Report } from '../support/report.ts';
-import { errorText } from '../support/text.ts';
 import type { TlsFixture } from './client-parts.ts';
 import { logLines } from './secure-server.ts';
 
@@ -21,14 +20,12 @@ export async function runStartParts(fixture: TlsFixture, options: Options, repor
   for (const { name, args } of await rejectedStarts(fixture)) {
     const step = `tls rejected start, ${name}`;
     if (!step.includes(options.filter)) continue;
-    try {
+    await report.guard(step, async () => {
       const expected = await findExitReason('etcd37', args);
       const actual = await findExitReason(options.serverUnderTest, args);
       if (actual === expected || actual.startsWith(`${expected}: `)) report.pass(step);
       else report.fail(step, `expected ${expected}\ngot ${actual}`);
-    } catch (error) {
-      report.fail(step, errorText(error));
-    }
+    });
   }
 }
 

@@ -3,7 +3,6 @@ import {
   type RunningServer,
   referenceOf,
   removeScratchDir,
-  type ServerKind,
   scratchDir,
   serverProgram,
   toolProgram,
@@ -12,7 +11,7 @@ import type { Options } from '../options.ts';
 import type { Report } from '../support/report.ts';
 import { errorText } from '../support/text.ts';
 import { CertificateAuthority } from './certificates.ts';
-import { type ClientCase, type ClientPart, makeClientParts, type TlsFixture } from './client-parts.ts';
+import { type ClientCase, type ClientPart, type ClientRun, makeClientParts, type TlsFixture } from './client-parts.ts';
 import { runIdentityPart } from './identity-part.ts';
 import { runPeerParts } from './peer-parts.ts';
 import { runReloadPart } from './reload-part.ts';
@@ -29,34 +28,24 @@ export async function runTlsSuite(options: Options, report: Report): Promise<voi
   const parts = await makeClientParts(fixture);
   for (const version of options.clients) {
     const reference = referenceOf(version);
-    const missing = [serverProgram(reference), toolProgram('etcdctl', version)].find((program) => !program.found);
-    if (missing?.found === false) {
-      report.missing(`tls with etcdctl ${version}`, missing.reason);
+    if (report.lacks(`tls with etcdctl ${version}`, serverProgram(reference), toolProgram('etcdctl', version)))
       continue;
-    }
+    const run = { version, reference, options, report };
     for (const part of parts) {
       const name = `tls ${version}, ${part.name}`;
       if (!name.includes(options.filter) || (part.needs37 && version === '3.4')) continue;
-      await runClientPart(name, part, { version, reference, options, report, folder });
+      await runClientPart(name, part, folder, run);
     }
-    await runIdentityPart(fixture, { version, reference, options, report });
-    await runReloadPart(fixture, { version, reference, options, report });
+    await runIdentityPart(fixture, run);
+    await runReloadPart(fixture, run);
   }
   await runStartParts(fixture, options, report);
   await runPeerParts(fixture, options, report);
   if (!options.keep) removeScratchDir(folder);
 }
 
-interface ClientRun {
-  readonly version: ClientVersion;
-  readonly reference: ServerKind;
-  readonly options: Options;
-  readonly report: Report;
-  readonly folder: string;
-}
-
-async function runClientPart(name: string, part: ClientPart, run: ClientRun): Promise<void> {
-  const { version, reference, options, report, folder } = run;
+async function runClientPart(name: string, part: ClientPart, folder: string, run: ClientRun): Promise<void> {
+  const { version, reference, options, report } = run;
   const servers: RunningServer[] = [];
   try {
     for (const kind of [reference, options.serverUnderTest]) {
@@ -85,13 +74,8 @@ async function runClientPart(name: string, part: ClientPart, run: ClientRun): Pr
   }
 }
 
-function compareRejections(
-  name: string,
-  referenceServer: RunningServer,
-  serverUnderTest: RunningServer,
-  report: Report,
-): void {
-  const [expected, actual] = [rejections(referenceServer, 'client'), rejections(serverUnderTest, 'client')];
+function compareRejections(name: string, reference: RunningServer, underTest: RunningServer, report: Report): void {
+  const [expected, actual] = [rejections(reference, 'client'), rejections(underTest, 'client')];
   const step = `${name}: reasons in the log`;
   if (expected.join('\n') === actual.join('\n')) report.pass(step);
   else report.fail(step, `expected\n${expected.join('\n')}\ngot\n${actual.join('\n')}`);

@@ -3,6 +3,7 @@ import { buffer } from 'node:stream/consumers';
 import { listRevisionFiles, type RevisionFile } from '@quorate/bench/backup-target';
 import { waitUntil } from '@quorate/harness';
 import { TIMEOUT_MS } from '../../autopilot/machine.ts';
+import { waitFor } from '../../support/wait-for.ts';
 import type { Period } from '../target.ts';
 import type { Soak } from './soak.ts';
 
@@ -28,14 +29,11 @@ export async function writeVerifiedSegment(soak: Soak): Promise<Segment> {
   await soak.startJob('6h');
   await waitUntil('a hash', TIMEOUT_MS, async () => (await listHashes()).some((name) => !known.has(name)), 100);
   await soak.advance();
-  let segment: Segment | undefined;
   const findSegment = async () => {
     const after = Math.max(...(await listRevisionFiles(files, timeline, 'snapshots')).map(({ high }) => high));
-    segment = (await listSoleSegments(soak, timeline)).find(({ low }) => low >= after);
-    return segment !== undefined;
+    return (await listSoleSegments(soak, timeline)).find(({ low }) => low >= after);
   };
-  await waitUntil('a segment', TIMEOUT_MS, findSegment, 100);
-  return segment as Segment;
+  return waitFor('a segment', TIMEOUT_MS, findSegment, 100);
 }
 
 /** Inverts one bit of a segment. `verify` must pass before the change and fail after it. */

@@ -1,8 +1,7 @@
 import assert from 'node:assert/strict';
 import { existsSync } from 'node:fs';
 import type { Machine } from '../../autopilot/machine.ts';
-import { startAll } from '../../autopilot/site.ts';
-import { restoreFlags } from '../new-history.ts';
+import { restoreFlags, startAll } from '../../autopilot/site.ts';
 import { request } from '../requests.ts';
 import { assertSameState, readState, type State } from './history.ts';
 import { addSingle, connectTo, type Soak } from './soak.ts';

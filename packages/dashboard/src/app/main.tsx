@@ -7,12 +7,12 @@ import { DashboardContext } from './shell/context.ts';
 import { Notices } from './shell/notices.ts';
 import { Router } from './shell/router.ts';
 import { ThemeChoice } from './shell/theme.ts';
-import { Drafts } from './value/drafts.ts';
+import type { Drafts } from './value/drafts.ts';
 
 const root = document.getElementById('app');
 if (root !== null) {
   const session = new Session();
-  const drafts = new Drafts();
+  const drafts: Drafts = new Map();
   const gateway = new Gateway({ fetch: window.fetch.bind(window), baseUrl: '../v3/', login: session.login });
   const dashboard = {
     gateway,
@@ -25,7 +25,7 @@ if (root !== null) {
   };
   dashboard.metrics.start();
   window.addEventListener('beforeunload', (event) => {
-    if (!drafts.isEmpty) event.preventDefault();
+    if (drafts.size > 0) event.preventDefault();
   });
   render(
     <DashboardContext.Provider value={dashboard}>

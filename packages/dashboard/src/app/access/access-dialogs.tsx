@@ -3,7 +3,7 @@ import { useState } from 'preact/hooks';
 import { fromText, prefixRange } from '../../gateway/bytes.ts';
 import { useDashboard } from '../shell/context.ts';
 import { ActionDialog } from '../shell/dialog.tsx';
-import { SelectField, TextField } from '../shell/fields.tsx';
+import { Checkbox, SelectField, TextField } from '../shell/fields.tsx';
 import type { AccessState } from './access-state.ts';
 import type { Role, User } from './permissions.ts';
 
@@ -88,14 +88,7 @@ export function UserRolesDialog({
     >
       {roles.length === 0 && <p>The cluster has no roles yet.</p>}
       {roles.map(({ name }) => (
-        <label key={name}>
-          <input
-            type="checkbox"
-            checked={chosen.has(name)}
-            onChange={(event) => toggle(name, event.currentTarget.checked)}
-          />{' '}
-          {name}
-        </label>
+        <Checkbox key={name} label={name} checked={chosen.has(name)} onChange={(isOn) => toggle(name, isOn)} />
       ))}
     </ActionDialog>
   );
@@ -127,29 +120,21 @@ export function GrantDialog({ role, onClose, onDone }: DialogProps & { readonly 
         onInput={setKey}
         required={!isPrefix}
       />
-      <label>
-        <input type="checkbox" checked={isPrefix} onChange={(event) => setPrefix(event.currentTarget.checked)} /> All
-        keys with this prefix
-      </label>
+      <Checkbox label="All keys with this prefix" checked={isPrefix} onChange={setPrefix} />
       <SelectField label="Permission" value={permType} onChange={setType} options={permissionTypes} />
     </ActionDialog>
   );
 }
 
-/** Deletes a user, a role or one of its permissions after the name was typed. */
-export function DeleteNamedDialog({
-  title,
-  name,
-  children,
-  run,
-  onClose,
-  onDone,
-}: DialogProps & {
+interface DeleteNamedProps extends DialogProps {
   readonly title: string;
   readonly name: string;
   readonly children: ComponentChildren;
   readonly run: () => Promise<unknown>;
-}) {
+}
+
+/** Deletes a user, a role or one of its permissions after the name was typed. */
+export function DeleteNamedDialog({ title, name, children, run, onClose, onDone }: DeleteNamedProps) {
   return (
     <ActionDialog
       title={title}

@@ -1,7 +1,7 @@
 import { useState } from 'preact/hooks';
 import { useDashboard } from '../shell/context.ts';
 import { ActionDialog, useCloseSignal } from '../shell/dialog.tsx';
-import { TextField } from '../shell/fields.tsx';
+import { Checkbox, TextField } from '../shell/fields.tsx';
 import { formatBytes } from '../shell/format.ts';
 import { saveFile } from '../shell/save-file.ts';
 import { downloadSnapshot } from './snapshot.ts';
@@ -38,10 +38,11 @@ function AddMemberDialog({ onClose, onDone }: DialogProps) {
         onInput={setUrls}
         required
       />
-      <label>
-        <input type="checkbox" checked={isLearner} onChange={(event) => setLearner(event.currentTarget.checked)} /> As a
-        learner, which gets the data first and does not vote
-      </label>
+      <Checkbox
+        label="As a learner, which gets the data first and does not vote"
+        checked={isLearner}
+        onChange={setLearner}
+      />
     </ActionDialog>
   );
 }

@@ -72,13 +72,7 @@ export class KeyHistory {
       if (keyValue.modRevision <= (versions[0]?.revision ?? 0)) continue;
       const before = versions[0];
       const previous = before?.type === 'put' ? before.value : undefined;
-      versions.unshift({
-        type,
-        revision: keyValue.modRevision,
-        value: keyValue.value,
-        lease: keyValue.lease,
-        previous,
-      });
+      versions.unshift({ ...versionOf(keyValue), type, previous });
     }
     const kept = keepNewest(versions, ({ value }) => value.length);
     if (kept.length < versions.length) this.update({ isTruncated: true });

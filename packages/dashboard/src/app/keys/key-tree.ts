@@ -1,4 +1,4 @@
-import { type ReadonlySignal, type Signal, signal } from '@preact/signals';
+import { type Signal, signal } from '@preact/signals';
 import { type ByteString, displayName } from '../../gateway/bytes.ts';
 import type { Gateway } from '../../gateway/gateway.ts';
 import { type Child, folderOf, readChildren } from './read-children.ts';
@@ -47,10 +47,6 @@ export class KeyTree {
     this.gateway = gateway;
     this.options = options;
     this.chosenFolder = signal(options.prefix);
-  }
-
-  get loadedFolders(): ReadonlySignal<ReadonlyMap<ByteString, Folder>> {
-    return this.folders;
   }
 
   private update(prefix: ByteString, folder: Folder): void {

@@ -1,6 +1,7 @@
 import { useEffect, useState } from 'preact/hooks';
 import { type ByteString, displayName } from '../../gateway/bytes.ts';
 import { useDashboard } from '../shell/context.ts';
+import { Checkbox } from '../shell/fields.tsx';
 import { formatCount, formatNumber } from '../shell/format.ts';
 import { ErrorMessage } from '../shell/load.tsx';
 import type { KeyTree, Row } from './key-tree.ts';
@@ -55,10 +56,7 @@ export function SearchResults({ tree, text, refreshes, selected, onSelect }: Sea
   );
   return (
     <>
-      <label>
-        <input type="checkbox" checked={withValues} onChange={(event) => setWithValues(event.currentTarget.checked)} />{' '}
-        Search the values too
-      </label>
+      <Checkbox label="Search the values too" checked={withValues} onChange={setWithValues} />
       {error === undefined ? (
         <p class="quiet" role="status">
           {describe(progress)}

@@ -1,3 +1,4 @@
+import type { FunctionComponent } from 'preact';
 import { useEffect } from 'preact/hooks';
 import { AccessView } from '../access/access-view.tsx';
 import { ClusterView } from '../cluster/cluster-view.tsx';
@@ -10,12 +11,12 @@ import { NoticeArea } from './notice-area.tsx';
 import { formatRoute, type View, views } from './router.ts';
 import { ThemeSelect } from './theme-select.tsx';
 
-const titles: Readonly<Record<View, string>> = {
-  keys: 'Keys',
-  live: 'Live',
-  cluster: 'Cluster',
-  leases: 'Leases',
-  access: 'Access',
+const pages: Readonly<Record<View, { readonly title: string; readonly Content: FunctionComponent }>> = {
+  keys: { title: 'Keys', Content: KeysView },
+  live: { title: 'Live', Content: LiveView },
+  cluster: { title: 'Cluster', Content: ClusterView },
+  leases: { title: 'Leases', Content: LeasesView },
+  access: { title: 'Access', Content: AccessView },
 };
 
 function Header() {
@@ -31,7 +32,7 @@ function Header() {
       <nav aria-label="Views">
         {views.map((view) => (
           <a key={view} href={formatRoute(view)} aria-current={view === current ? 'page' : undefined}>
-            {titles[view]}
+            {pages[view].title}
           </a>
         ))}
       </nav>
@@ -50,28 +51,12 @@ function Header() {
   );
 }
 
-function CurrentView({ view }: { readonly view: View }) {
-  switch (view) {
-    case 'keys':
-      return <KeysView />;
-    case 'live':
-      return <LiveView />;
-    case 'cluster':
-      return <ClusterView />;
-    case 'leases':
-      return <LeasesView />;
-    case 'access':
-      return <AccessView />;
-    default:
-      return view satisfies never;
-  }
-}
-
 export function App() {
   const { router, session } = useDashboard();
   const { view } = router.route.value;
+  const { Content } = pages[view];
   useEffect(() => {
-    document.title = `${titles[view]} – Quorate`;
+    document.title = `${pages[view].title} – Quorate`;
   }, [view]);
   return (
     <>
@@ -80,7 +65,7 @@ export function App() {
       </button>
       <Header />
       <main id="main" tabIndex={-1} class={`view-${view}`}>
-        <CurrentView key={`${view} ${session.signOuts.value}`} view={view} />
+        <Content key={`${view} ${session.signOuts.value}`} />
       </main>
       <NoticeArea />
       {session.asksFor.value !== undefined && <LoginDialog />}

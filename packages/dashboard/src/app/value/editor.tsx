@@ -30,7 +30,7 @@ export function Editor({ base, current, onDone }: EditorProps) {
   const isText = encoding !== 'base64';
   const change = (next: string) => {
     setText(next);
-    if (next === original) drafts.remove(key);
+    if (next === original) drafts.delete(key);
     else drafts.set(key, { text: next, base });
   };
   const review = () => {
@@ -42,7 +42,7 @@ export function Editor({ base, current, onDone }: EditorProps) {
     }
   };
   const finish = (isSaved: boolean) => {
-    drafts.remove(key);
+    drafts.delete(key);
     onDone(isSaved);
   };
   return (

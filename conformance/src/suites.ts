@@ -1,0 +1,78 @@
+import { runAutopilotSoak } from './autopilot/soak.ts';
+import { runAutopilotSuite } from './autopilot/suite.ts';
+import { runBackupSoak } from './backup/soak/suite.ts';
+import { runBackupSuite } from './backup/suite.ts';
+import { runClientSuite } from './client/suite.ts';
+import { runClientsSuite } from './clients.ts';
+import { runChaosSuite } from './cluster/chaos-suite.ts';
+import { runMixedSuite } from './cluster/mixed-suite.ts';
+import { runPartitionSuite } from './cluster/partition-suite.ts';
+import { runDashboardSuite } from './dashboard/suite.ts';
+import { runDeploySuite } from './deploy/suite.ts';
+import { runEtcd3Suite } from './etcd3-client.ts';
+import { runFlagsSuite } from './flags/suite.ts';
+import { runGatewaySuite } from './gateway/suite.ts';
+import { runAuthSuite } from './grpc/auth-suite.ts';
+import { runGrpcSuite } from './grpc/suite.ts';
+import { runWatchSuite } from './grpc/watch-suite.ts';
+import { runKillSuite } from './kill/suite.ts';
+import { runBackupKubernetesSuite, runKubernetesSuite } from './kubernetes/suite.ts';
+import { runMaintenanceSuite } from './maintenance/suite.ts';
+import { runMetricsSuite } from './metrics/suite.ts';
+import { runMistakesSuite } from './mistakes/suite.ts';
+import type { Options } from './options.ts';
+import { runProxySuite } from './proxy/proxy-suite.ts';
+import { runReplicaSuite } from './replica/suite.ts';
+import { runRobustnessSuite } from './robustness/suite.ts';
+import { runStartSuite } from './start/suite.ts';
+import { runEtcdctlSuite, runToolsSuite } from './steps/suite.ts';
+import type { Report } from './support/report.ts';
+import { runTlsSuite } from './tls/suite.ts';
+import { runTracingSuite } from './tracing/suite.ts';
+import { runUpstreamSuite } from './upstream/suite.ts';
+
+interface Suite {
+  readonly run: (options: Options, report: Report) => Promise<void>;
+  /** The suite runs only when `--suite` names it. */
+  readonly isSlow: boolean;
+}
+
+const byDefault = (run: Suite['run']): Suite => ({ run, isSlow: false });
+const slow = (run: Suite['run']): Suite => ({ run, isSlow: true });
+
+export const suites = {
+  etcdctl: byDefault(runEtcdctlSuite),
+  ctl: byDefault(runToolsSuite),
+  grpc: byDefault(runGrpcSuite),
+  watch: byDefault(runWatchSuite),
+  auth: byDefault(runAuthSuite),
+  gateway: byDefault(runGatewaySuite),
+  metrics: byDefault(runMetricsSuite),
+  etcd3: byDefault(runEtcd3Suite),
+  clients: slow(runClientsSuite),
+  client: slow(runClientSuite),
+  proxy: byDefault(runProxySuite),
+  flags: byDefault(runFlagsSuite),
+  start: byDefault(runStartSuite),
+  kill: slow(runKillSuite),
+  mistakes: slow(runMistakesSuite),
+  autopilot: slow(runAutopilotSuite),
+  'autopilot-soak': slow(runAutopilotSoak),
+  backup: slow(runBackupSuite),
+  'backup-soak': slow(runBackupSoak),
+  replica: slow(runReplicaSuite),
+  chaos: byDefault(runChaosSuite),
+  partition: byDefault(runPartitionSuite),
+  mixed: byDefault(runMixedSuite),
+  maintenance: byDefault(runMaintenanceSuite),
+  tls: byDefault(runTlsSuite),
+  tracing: byDefault(runTracingSuite),
+  dashboard: slow(runDashboardSuite),
+  deploy: slow(runDeploySuite),
+  kubernetes: slow(runKubernetesSuite),
+  'backup-kubernetes': slow(runBackupKubernetesSuite),
+  upstream: slow(runUpstreamSuite),
+  robustness: slow(runRobustnessSuite),
+};
+
+export type SuiteName = keyof typeof suites;
