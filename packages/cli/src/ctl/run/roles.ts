@@ -129,7 +129,7 @@ export async function revokePermission(invocation: Invocation): Promise<void> {
     throw badArguments('role revoke-permission command requires role name and key [endkey] as its argument');
   }
   const { key, rangeEnd } = permissionRange(invocation, keys);
-  const end = isOpenEnd(rangeEnd) ? '<open ended>' : `${rangeEnd.toString()})`;
+  const end = isOpenEnd(rangeEnd) ? '<open ended>' : `${Buffer.from(rangeEnd)})`;
   const what = rangeEnd.length === 0 ? `key ${first}` : `range [${first}, ${end}`;
   const sentence = `Permission of ${what} is revoked from role ${role}`;
   await changeAccess(invocation, RoleRevokePermission, { role, key, rangeEnd }, sentence);
