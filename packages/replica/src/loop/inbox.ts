@@ -23,6 +23,8 @@ export class Inbox {
   private readonly deps: InboxDeps;
   private readonly messagesMax: number;
   private messages: Message[] = [];
+  /** These proposals have their own limit, so that they leave room for the acknowledgements. */
+  private heldProposals: Message[] = [];
 
   constructor(deps: InboxDeps, messagesMax: number) {
     this.deps = deps;
@@ -31,28 +33,36 @@ export class Inbox {
 
   /** Returns false when the inbox is full. */
   add(message: Message): boolean {
-    if (this.messages.length >= this.messagesMax) return false;
+    const held = message.type === MessageType.MsgProp ? this.heldProposals.length : 0;
+    if (this.messages.length + held >= this.messagesMax) return false;
     this.messages.push(message);
     return true;
   }
 
   /** Passes the messages to raft. A proposal stays while the leadership moves, or while the disk is too far behind. */
   stepAll(): void {
-    const { role, restore, isLogBehind } = this.deps;
+    const { role, restore } = this.deps;
     const { messages } = this;
     const queuedSnapshot = restore.takeQueued();
     if (queuedSnapshot !== undefined) messages.unshift(queuedSnapshot);
-    if (messages.length === 0) return;
+    if (messages.length === 0 && this.heldProposals.length === 0) return;
     this.messages = [];
     for (const message of messages) {
-      const mustWait =
-        message.type === MessageType.MsgProp && (role.isTransferring() || (role.isLeader && isLogBehind()));
-      if (mustWait) this.messages.push(message);
+      if (message.type === MessageType.MsgProp) this.heldProposals.push(message);
       else this.step(message);
     }
+    if (this.heldProposals.length > 0) this.stepProposals();
     // The messages may have ended the leader's term. Without this, raft would reject the next proposals instead of the
     // replica queueing them.
     role.refresh();
+  }
+
+  private stepProposals(): void {
+    const { role, isLogBehind } = this.deps;
+    if (role.isTransferring() || (role.isLeader && isLogBehind())) return;
+    const proposals = this.heldProposals;
+    this.heldProposals = [];
+    for (const proposal of proposals) this.step(proposal);
   }
 
   private step(received: Message): void {

@@ -1,6 +1,6 @@
 /** The delays that a member adds to a request. */
 export interface OwnDelays {
-  /** The typical duration of a sync of the log. */
+  /** The typical duration of a sync of the log. It is 0 only before the first sync. */
   readonly diskMs: number;
   /** The mean time that a request waits for the event loop. */
   readonly loopMs: number;
@@ -23,7 +23,7 @@ export class SpeedMeter {
   }
 
   synced(tookMs: number): void {
-    this.syncsMs[this.syncs++ % syncSamples] = tookMs;
+    this.syncsMs[this.syncs++ % syncSamples] = Math.max(tookMs, 0.001);
   }
 
   /** @param elapsedMs the time since the previous tick */
@@ -33,7 +33,8 @@ export class SpeedMeter {
 
   /** @param stalledMs the duration of the sync in flight so far, if the disk counts as stalled */
   delays(stalledMs: number): OwnDelays {
-    const medianMs = this.syncsMs.toSorted()[syncSamples >> 1] as number;
+    const syncsMs = this.syncsMs.subarray(0, this.syncs).toSorted();
+    const medianMs = syncsMs[(syncsMs.length - 1) >> 1] ?? 0;
     // The chance that a request arrives during a block grows with the length of the block, and the request then waits
     // for half of that length on average.
     let [waited, totalMs] = [0, 0];

@@ -5,6 +5,7 @@ import type { ReplicaMetrics } from './replica-metrics.ts';
 import type { ReplicaRole } from './replica-role.ts';
 import type { SnapshotRestore } from './snapshot-restore.ts';
 import { type OwnDelays, SpeedMeter } from './speed-meter.ts';
+import { StalledDisk } from './stalled-disk.ts';
 import { Watchdog } from './watchdog.ts';
 
 export interface TickerDeps {
@@ -34,15 +35,15 @@ export class Ticker {
   private readonly deps: TickerDeps;
   private readonly options: ReplicaOptions;
   private readonly watchdog: Watchdog;
+  private readonly stalledDisk: StalledDisk;
   private timer: Timer | undefined;
-  /** The sync of this leader that a follower has overtaken, and the time when the ticker noticed that. */
-  private overtaken: { readonly syncSinceMs: number; readonly sinceMs: number } | undefined;
 
   constructor(deps: TickerDeps, options: ReplicaOptions) {
     this.deps = deps;
     this.options = options;
     this.lastTickMs = deps.clock.nowMs();
     this.meter = new SpeedMeter(options.heartbeatMs);
+    this.stalledDisk = new StalledDisk(deps.node, options.electionMs);
     this.watchdog = new Watchdog({ ...options, onStall: (what, ms) => this.reportStall(what, ms) }, this.lastTickMs);
   }
 
@@ -88,7 +89,7 @@ export class Ticker {
     const intervals = this.watchdog.tick(this.lastTickMs, syncSinceMs);
     this.deps.stepReceivedMessages();
     const { isLeader } = role;
-    if (isLeader && syncSinceMs !== undefined) this.leaveStalledDisk(syncSinceMs);
+    this.leaveStalledDisk(isLeader && syncSinceMs !== undefined);
     if (!this.deps.mayCampaign()) return;
     // After the event loop was blocked, the followers may have elected another leader. So the blocked time counts too,
     // up to the point where this leader steps down.
@@ -100,18 +101,10 @@ export class Ticker {
     role.refresh();
   }
 
-  /**
-   * Transfers the leadership when a follower has finished a write an election timeout ago, and this leader has not. If
-   * all disks are equally slow, the leader stays.
-   */
-  private leaveStalledDisk(syncSinceMs: number): void {
+  private leaveStalledDisk(isSyncingLeader: boolean): void {
     const { logger, node, voterAhead } = this.deps;
-    const { lastTickMs: nowMs } = this;
-    const successor = nowMs - syncSinceMs < this.options.heartbeatMs ? undefined : voterAhead();
+    const successor = this.stalledDisk.tick(this.lastTickMs, isSyncingLeader, voterAhead);
     if (successor === undefined) return;
-    if (this.overtaken?.syncSinceMs !== syncSinceMs) this.overtaken = { syncSinceMs, sinceMs: nowMs };
-    if (nowMs - this.overtaken.sinceMs < this.options.electionMs) return;
-    this.overtaken = undefined;
     logger.warn('the disk is stalled, so this leader transfers the leadership', { 'transferee-member-id': successor });
     node.transferLeader(successor);
   }

@@ -63,18 +63,23 @@ export function chooseLeader(
   electionMs: number,
 ): LeaderChoice[] {
   const leaderMs = totalMs(leader);
+  // A member that has not synced since its start has not shown that its disk is faster.
+  const expectedMs = (member: MemberSpeed) => totalMs(member) + (member.delaysMs.disk === 0 ? leader.delaysMs.disk : 0);
+  const able = candidates.filter(
+    (member) =>
+      member.priority > 0 &&
+      Number.isFinite(totalMs(member)) &&
+      [...leader.reached].every((id) => member.reached.has(id)),
+  );
+  // This limit is well below that of `isClearlySlower`, so a preferred member does not lose the role again to any
+  // other.
+  const aboutAsFastMs = 1.5 * Math.min(leaderMs, ...able.map(expectedMs)) + (marginShare * electionMs) / 2;
   const reasonFor = (member: MemberSpeed): LeaderChoice['reason'] | undefined => {
-    const ms = totalMs(member);
-    const losesMember = [...leader.reached].some((id) => !member.reached.has(id));
-    if (member.priority === 0 || losesMember || !Number.isFinite(ms)) return undefined;
     if (member.reached.size > leader.reached.size) return 'connections';
-    if (isClearlySlower(leaderMs, ms, electionMs)) return 'speed';
-    // This limit is well below that of `isClearlySlower`, so a preferred member near the limit does not lose the role
-    // again.
-    const isAboutAsFast = ms < 1.5 * leaderMs + (marginShare * electionMs) / 2;
-    return member.priority > leader.priority && isAboutAsFast ? 'priority' : undefined;
+    if (isClearlySlower(leaderMs, expectedMs(member), electionMs)) return 'speed';
+    return member.priority > leader.priority && expectedMs(member) < aboutAsFastMs ? 'priority' : undefined;
   };
-  return candidates
+  return able
     .flatMap((member) => {
       const reason = reasonFor(member);
       return reason === undefined ? [] : [{ member, reason }];

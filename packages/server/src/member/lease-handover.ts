@@ -12,7 +12,7 @@ export interface LeaseHandoverDeps {
   readonly cluster: Pick<Cluster, 'member'>;
   readonly lessor: Lessor;
   readonly expiry: LeaseExpiry;
-  readonly replica: { readonly predecessor: bigint | undefined; readonly term: number };
+  readonly replica: { readonly predecessor: bigint | undefined };
 }
 
 /** Asks the member `leader` for the leases of its term, from the position `offset` on. */
@@ -42,6 +42,8 @@ export class LeaseHandover implements MemberPart {
   /** The last term in which this process was the primary. */
   private primaryTerm = 0;
   private appliedTerm = 0;
+  /** The term in which this member still asks its own predecessor. */
+  private askingTerm = 0;
   /** The leases in a fixed order, while the new leader asks for them. */
   private leaseIds: readonly bigint[] = [];
 
@@ -57,20 +59,26 @@ export class LeaseHandover implements MemberPart {
     this.primaryTerm = term;
     const { predecessor } = replica;
     if (predecessor === undefined || lessor.size === 0) return;
-    this.takeOver(predecessor, term).catch((error) =>
-      logger.info('the leases start with their full TTL again', {
-        'old-leader-member-id': predecessor,
-        reason: messageOf(error),
-      }),
-    );
+    this.askingTerm = term;
+    void this.takeOver(predecessor, term)
+      .catch((error) =>
+        logger.info('the leases start with their full TTL again', {
+          'old-leader-member-id': predecessor,
+          reason: messageOf(error),
+        }),
+      )
+      .then(() => {
+        if (this.askingTerm === term) this.askingTerm = 0;
+      });
   }
 
   private async takeOver(leader: bigint, term: number): Promise<void> {
-    const { clock, expiry, replica } = this.deps;
-    const isPrimary = () => expiry.isPrimary && replica.term === term;
+    const { clock, expiry } = this.deps;
+    // A member that has passed the role on meanwhile still needs the times for its successor.
+    const isNeeded = () => this.primaryTerm === term;
     const expiriesMs = new Map<bigint, number>();
     const endMs = clock.nowMs() + askingElections * this.electionMs;
-    for (let offset: number | undefined = 0; offset !== undefined && isPrimary(); ) {
+    for (let offset: number | undefined = 0; offset !== undefined && isNeeded(); ) {
       const response = await this.ask(leader, term - 1, offset);
       if (response.kind === 'times') {
         // The time counts from now, which is after the former leader has stopped counting.
@@ -83,7 +91,7 @@ export class LeaseHandover implements MemberPart {
       } else if (response.kind === 'later' && clock.nowMs() < endMs) await delay(clock, pauseMs);
       else throw new Error('the former leader does not tell the remaining times');
     }
-    if (isPrimary()) expiry.adoptExpiries(expiriesMs);
+    if (isNeeded()) expiry.adoptExpiries(expiriesMs);
   }
 
   private async ask(leader: bigint, term: number, offset: number): Promise<TimesResponse> {
@@ -105,7 +113,7 @@ export class LeaseHandover implements MemberPart {
     const { memberId, expiry, lessor } = this.deps;
     if (leader !== memberId.toString(16) || term !== this.primaryTerm) return { kind: 'unknown' };
     // An entry that is not applied yet may give the id of an old lease to a new lease.
-    if (expiry.isPrimary || this.appliedTerm <= term) return { kind: 'later' };
+    if (expiry.isPrimary || this.appliedTerm <= term || this.askingTerm === term) return { kind: 'later' };
     if (offset === 0) this.leaseIds = Array.from(lessor.all(), ({ id }) => id);
     const next = offset + leasesPerResponseMax;
     const times = this.leaseIds.slice(offset, next).flatMap((id): [string, number][] => {

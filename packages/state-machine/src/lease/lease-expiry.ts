@@ -123,16 +123,17 @@ export class LeaseExpiry implements LeaseObserver {
 
   /**
    * Replaces the estimates of the promotion with the expiries that the previous primary has handed over. A lease that
-   * was renewed or granted meanwhile keeps its expiry. Call it only on the primary.
+   * was renewed or granted meanwhile keeps its expiry.
    */
   adoptExpiries(expiriesMs: ReadonlyMap<bigint, number>): void {
-    this.expiries.clear();
-    this.revokedInHeap = 0;
     for (const lease of this.lessor.all()) {
       if (lease.isExpiryEstimated)
         lease.expiryMs = Math.min(lease.expiryMs, expiriesMs.get(lease.id) ?? lease.expiryMs);
-      this.expiries.push(lease.expiryMs, lease);
     }
+    if (!this.isPromoted) return;
+    this.expiries.clear();
+    this.revokedInHeap = 0;
+    for (const lease of this.lessor.all()) this.expiries.push(lease.expiryMs, lease);
     // The next transfer may come before the first regular scan.
     this.scan(this.scanEpoch, 0);
   }
