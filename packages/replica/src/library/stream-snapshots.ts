@@ -36,6 +36,8 @@ const dueBytesMax = 128 * mebibyte;
 const catchUpBytes = 8 * mebibyte;
 const catchUpBytesMax = 512 * mebibyte;
 const retryMs = 30_000;
+/** After a start, a large state is not written for this time, so that the node first catches up and serves. */
+const startMs = 5_000;
 
 /** The snapshots of a user's machine: each is a whole copy, which goes to a file or to a follower. */
 export class StreamSnapshots implements SnapshotPolicy {
@@ -48,11 +50,13 @@ export class StreamSnapshots implements SnapshotPolicy {
   private readonly sentIndexes = new Map<bigint, number>();
   /** Transfers that wait for the end of an entry. */
   private waiting: (() => void)[] = [];
+  private readonly startedMs: number;
   private failedMs = Number.NEGATIVE_INFINITY;
 
   constructor(context: NodeContext, deps: StreamSnapshotsDeps) {
     this.context = context;
     this.deps = deps;
+    this.startedMs = context.deps.clock.nowMs();
     this.saved = context.metrics.counter('replica_snapshots_total', 'Snapshots that were written.');
     this.failed = context.metrics.counter('replica_snapshot_failures_total', 'Snapshots that could not be written.');
   }
@@ -70,7 +74,10 @@ export class StreamSnapshots implements SnapshotPolicy {
       snapshotEvery === undefined
         ? (commands >= dueCommands || logBytes >= dueBytes) && logBytes >= lastSnapshot.bytes / 2
         : commands >= snapshotEvery;
-    return (isDue || logBytes >= dueBytesMax) && !this.hasJustFailed();
+    if (!(isDue || logBytes >= dueBytesMax) || this.hasJustFailed()) return false;
+    // The second condition limits the log of a node that always ends soon after its start.
+    const mayWait = lastSnapshot.bytes > dueBytesMax && logBytes < 4 * dueBytesMax;
+    return !(mayWait && this.context.deps.clock.nowMs() - this.startedMs < startMs);
   }
 
   /** A failure does not stop the node, because the log still has everything. */

@@ -29,6 +29,11 @@ export interface RecordView {
  */
 type Outcome = 'record' | 'end' | 'more' | WalError;
 
+interface SliceRead {
+  readonly bytes: Uint8Array;
+  readonly count: Promise<number>;
+}
+
 export interface ReadEnd {
   /** Undefined after a clean end. A crash can leave `wal/unexpected-eof`; every other error means damage. */
   readonly error: WalError | undefined;
@@ -63,7 +68,7 @@ export class RecordReader {
   /** Reads that are not needed but may still be running. */
   private readonly abandoned: Promise<unknown>[] = [];
   /** The read of the bytes after `buffer`, started before they are needed. */
-  private readAhead: { readonly bytes: Uint8Array; readonly count: Promise<number> } | undefined;
+  private readAhead: SliceRead | undefined;
 
   constructor(files: readonly DiskFile[], clock: Clock) {
     this.files = files;
@@ -226,7 +231,7 @@ export class RecordReader {
     const file = this.files[this.fileIndex] as DiskFile;
     const unread = this.filled - this.next;
     const end = this.base + this.filled;
-    const ahead = this.readAhead ?? readSlice(file, end, Math.min(sliceBytes, this.fileSize - end));
+    const ahead = this.readAhead ?? this.readSlice(file, end);
     const count = await ahead.count;
     const missing = Math.max(0, Math.min(this.frameBytes - unread, this.fileSize - end) - count);
     const buffer = allocateUnsafe(unread + count + missing);
@@ -241,8 +246,17 @@ export class RecordReader {
     // If the file becomes shorter during the read, it ends at its new end.
     if (count < ahead.bytes.length || filled < buffer.length) this.fileSize = this.base + filled;
     const start = this.base + filled;
-    this.readAhead =
-      start < this.fileSize ? readSlice(file, start, Math.min(sliceBytes, this.fileSize - start)) : undefined;
+    this.readAhead = start < this.fileSize ? this.readSlice(file, start, ahead.bytes) : undefined;
+  }
+
+  /** @param spare memory that the read may use again, because new memory costs page faults */
+  private readSlice(file: DiskFile, position: number, spare?: Uint8Array): SliceRead {
+    const size = Math.min(sliceBytes, this.fileSize - position);
+    const bytes = spare?.length === size ? spare : allocateUnsafe(size);
+    const count = file.read(bytes, position);
+    // The code that awaits the read gets the failure. Until then the rejection must not count as unhandled.
+    count.catch(() => undefined);
+    return { bytes, count };
   }
 
   private failure(code: WalErrorCode, message: string): WalError {
@@ -250,12 +264,4 @@ export class RecordReader {
     const position = this.base + this.next;
     return walError(code, `${message}: in file '${file}' at position: ${position}`, { data: { file, position } });
   }
-}
-
-function readSlice(file: DiskFile, position: number, size: number): { bytes: Uint8Array; count: Promise<number> } {
-  const bytes = allocateUnsafe(size);
-  const count = file.read(bytes, position);
-  // The code that awaits the read gets the failure. Until then the rejection must not count as unhandled.
-  count.catch(() => undefined);
-  return { bytes, count };
 }
