@@ -60,7 +60,9 @@ class Leader {
       for (const { type, data } of ready.committedEntries) {
         if (type === EntryType.ConfChange) this.node.applyConfChange(decodeConfChange(data));
       }
-      this.node.advance(ready);
+      for (const { responses } of ready.messages) {
+        for (const response of responses) if (response.to === own) this.node.step(response);
+      }
     }
   }
 }

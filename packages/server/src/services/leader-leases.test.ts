@@ -68,10 +68,10 @@ test('a leader that no quorum confirms renews nothing', async () => {
   assert.equal(expiry.renewals, 0);
 });
 
-test('renewals share the check of the first one for half an election timeout', async () => {
+test('renewals share the check of the first one for a twentieth of the election timeout', async () => {
   const { asksQuorum, clock } = start(false);
   assert.equal(await asksQuorum(), true);
-  clock.advance(499);
+  clock.advance(49);
   assert.equal(await asksQuorum(), false);
   clock.advance(1);
   assert.equal(await asksQuorum(), true);
