@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { MessageType } from '../message.ts';
 import { StateType } from '../state.ts';
 import { LocalCluster } from '../testing/local-cluster.ts';
 import { ReadOnlyOption } from './config.ts';
@@ -38,4 +39,28 @@ test('after an unsuccessful transfer a quorum confirms lease-based reads', () =>
   for (const message of cluster.filtered.splice(0)) if (message.to === 3n) cluster.node(3n).raw.step(message);
   cluster.settle();
   assert.deepEqual(leader.reads, [{ index: leader.raft.log.committed, requestContext: context }]);
+});
+
+test('hasOfferedLeadership holds from MsgTimeoutNow to the end of the term, even if the transfer fails', () => {
+  const cluster = new LocalCluster(3);
+  const { raw } = cluster.elect(1n);
+  const offers: boolean[] = [];
+  const after = (action: () => void) => {
+    action();
+    cluster.settle();
+    offers.push(raw.hasOfferedLeadership);
+  };
+  cluster.filter = ({ to }) => to === 2n;
+  raw.propose(Uint8Array.of(1));
+  // Node 2 lacks an entry, so the leader does not ask that node yet.
+  after(() => raw.transferLeader(2n));
+  cluster.filter = ({ type }) => type === MessageType.MsgTimeoutNow;
+  after(() => raw.transferLeader(3n));
+  after(() => {
+    for (let i = 0; i < 10; i++) raw.tick();
+    assert.equal(raw.basicStatus().leadTransferee, 0n);
+  });
+  after(() => cluster.elect(3n));
+  after(() => cluster.elect(1n));
+  assert.deepEqual([offers, raw.basicStatus().softState.state], [[false, true, true, false, false], StateType.Leader]);
 });

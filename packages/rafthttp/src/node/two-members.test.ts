@@ -110,12 +110,15 @@ async function arrives(ends: [TestMember, TestMember], message: Message): Promis
 class Relay {
   readonly sockets = new Set<Socket>();
   isClosed = false;
+  /** The number of connections that the closed relay has reset. */
+  resets = 0;
   private readonly server: Server;
 
   constructor(target: string) {
     const { hostname, port } = new URL(target);
     this.server = createServer((socket) => {
       if (this.isClosed) {
+        this.resets++;
         socket.destroy();
         return;
       }
@@ -190,6 +193,30 @@ describe('over loopback', { timeout: 60_000 }, () => {
     await waitUntil('both notice', 20_000, () => forth.sockets.size >= 4 && back.sockets.size >= 4);
     await arrives(ends, append(4));
     await waitUntil('b is active', 20_000, () => one.transport.activeSince(b) !== undefined);
+  });
+
+  test('a member is reported as refusing only when no stream from or to it is left', async () => {
+    const one = await startMember(new RecordingSource(a, 1n));
+    const two = await startMember(new RecordingSource(b, 1n));
+    const forth = new Relay(two.url);
+    one.transport.setPeer(b, [await forth.listen()]);
+    two.transport.setPeer(a, [one.url]);
+    await connected([one, two]);
+    forth.isClosed = true;
+    forth.cut();
+    // Each of the two streams dials again only after its previous attempt has failed.
+    await waitUntil('a has failed to connect', 20_000, () => forth.resets > 2);
+    assert.deepEqual([one.source.refused, two.source.refused], [[], []]);
+    await two.transport.stop();
+    await waitUntil('a reports b', 20_000, () => one.source.refused.includes(b));
+  });
+
+  test('a member that has closed its port is reported as refusing', async () => {
+    const [one, two] = await pair();
+    await connected([one, two]);
+    assert.deepEqual(one.source.refused, []);
+    await closers.pop()?.();
+    await waitUntil('a reports b', 20_000, () => one.source.refused.includes(b));
   });
 
   test('a pooled connection that is closed while it is used again causes no failure', async () => {

@@ -11,6 +11,7 @@ export class RecordingSource implements PeerSource {
   readonly removed = new Set<bigint>();
   readonly messages: Message[] = [];
   readonly unreachable: bigint[] = [];
+  readonly refused: bigint[] = [];
   readonly snapshotReports: string[] = [];
   removalReports = 0;
   memberList: readonly MemberInfo[] = [];
@@ -63,6 +64,10 @@ export class RecordingSource implements PeerSource {
 
   reportUnreachable(id: bigint): void {
     this.unreachable.push(id);
+  }
+
+  reportRefused(id: bigint): void {
+    this.refused.push(id);
   }
 
   reportSnapshot(id: bigint, status: 'finished' | 'failed'): void {

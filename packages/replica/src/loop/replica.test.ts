@@ -1,130 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { SliceScheduler, silentLogger } from '@quorate/base';
-import { ManualClock } from '@quorate/base/testing';
-import {
-  ConfChangeType,
-  createConfState,
-  createMessage,
-  type Entry,
-  EntryType,
-  MemoryStorage,
-  type Message,
-  MessageType,
-  RawNode,
-} from '@quorate/raft';
+import { createConfState, createMessage, EntryType, type Message, MessageType } from '@quorate/raft';
 import type { ReplicaLimits } from './contract.ts';
-import { noPeers } from './no-peers.ts';
-import { Proposer } from './proposer.ts';
-import { Replica } from './replica.ts';
-import { noReplicaMetrics } from './replica-metrics.ts';
-import { proposerDeps } from './testing/proposer-deps.ts';
-
-const heartbeatMs = 10;
-
-/**
- * A replica with a log that is durable at once and a state machine that only counts entries. It has one voter by
- * default.
- */
-function makeReplica(limits: Partial<ReplicaLimits> = {}, voters: readonly bigint[] = [1n], checkQuorum = false) {
-  const clock = new ManualClock();
-  const raftStorage = new MemoryStorage();
-  const node = new RawNode({
-    id: 1n,
-    electionTick: 10,
-    heartbeatTick: 1,
-    storage: raftStorage,
-    random: { nextUint32: () => 0 },
-    maxSizePerMsg: 1024,
-    maxInflightMsgs: 16,
-    checkQuorum,
-    asyncStorageWrites: true,
-    applyUnstable: true,
-  });
-  node.bootstrap(voters.map((id) => ({ id })));
-  const setup = {
-    clock,
-    node,
-    applied: [] as Entry[],
-    fatal: [] as unknown[],
-    /** Tells whether the state machine has not finished its last entry. */
-    isUnfinished: false,
-    /** The number of entries that the state machine claims to be behind. */
-    lag: 0,
-    /** Tells whether a follower is connected to its leader. */
-    isConnected: true,
-    caughtUp: undefined as Promise<void> | undefined,
-    onApply: () => {},
-    sync: () => Promise.resolve(),
-    sent: [] as Message[],
-    isSavingOwnSnapshot: false,
-    saveSnapshot: () => Promise.reject<void>(new Error('no snapshots here')),
-    installSnapshot: () => Promise.reject<void>(new Error('no snapshots here')),
-  };
-  let appliedIndex = 0;
-  const replica = new Replica<number, string>(
-    {
-      clock,
-      logger: silentLogger,
-      slices: new SliceScheduler(clock),
-      node,
-      raftStorage,
-      log: { append() {}, sync: () => setup.sync() },
-      machine: {
-        get appliedIndex() {
-          return appliedIndex - setup.lag;
-        },
-        apply(entry) {
-          if (entry.index > appliedIndex) {
-            appliedIndex = entry.index;
-            setup.applied.push(entry);
-            setup.onApply();
-          }
-          return setup.isUnfinished ? 'unfinished' : undefined;
-        },
-        applyConfChange(entry) {
-          appliedIndex = entry.index;
-          const confState = node.applyConfChange({
-            type: ConfChangeType.AddNode,
-            nodeId: voters[entry.index - 1] as bigint,
-            id: 0n,
-            context: new Uint8Array(0),
-          });
-          return { id: 0n, result: entry.index, confState };
-        },
-        restore: () => setup.installSnapshot(),
-        batchApplied() {},
-        whenDiskCaughtUp: () => setup.caughtUp,
-      },
-      proposer: new Proposer(proposerDeps(), { requestTimeoutMs: 1000, requestBytesMax: 1000 }),
-      metrics: noReplicaMetrics,
-      onFatal: (error) => setup.fatal.push(error),
-      onRoleChange() {},
-      snapshotter: {
-        saveReceived: () => setup.saveSnapshot(),
-        get isSaving() {
-          return setup.isSavingOwnSnapshot;
-        },
-      },
-    },
-    {
-      heartbeatMs,
-      electionMs: 10 * heartbeatMs,
-      preVote: false,
-      readTimeoutMs: 1000,
-      priorityKinds: new Set([9]),
-      limits,
-    },
-  );
-  replica.network = {
-    ...noPeers,
-    send: (messages) => void setup.sent.push(...messages),
-    activeSince: () => (setup.isConnected ? 0 : undefined),
-  };
-  return { setup, replica };
-}
-
-const payloads = (entries: readonly Entry[]): number => entries.filter((entry) => entry.data.length > 0).length;
+import { heartbeatMs, makeReplica, payloads } from './testing/make-replica.ts';
 
 test('proposals wait while the disk is behind and are proposed once it has caught up', async () => {
   const { setup, replica } = makeReplica();
@@ -407,7 +285,7 @@ test('a follower acknowledges a snapshot only when it is durable', async () => {
 
 /** Returns a follower that has begun to install the snapshot of index 50. */
 async function installingFollower(limits: Partial<ReplicaLimits> = {}) {
-  const { setup, replica } = makeReplica(limits, [1n, 2n, 3n], true);
+  const { setup, replica } = makeReplica(limits, [1n, 2n, 3n], { checkQuorum: true });
   const log: string[] = [];
   const installations: (() => void)[] = [];
   setup.saveSnapshot = async () => void log.push('save');

@@ -146,6 +146,9 @@ test('mistyped options are named before anything is written', async (t) => {
     [{ machine: { apply() {} } }, /machine.snapshot must be a function/],
     [{ tls: { certFile: 'a', keyFile: 'b', caFile: '' } }, /caFile/],
     [{ electionMs: '100' }, /electionMs/],
+    [{ chooseLeader: 'yes' }, /chooseLeader/],
+    [{ chooseLeader: true, leaderPriority: -1 }, /leaderPriority/],
+    [{ leaderPriority: 2 }, /leaderPriority needs chooseLeader/],
     [{ signal: new AbortController() }, /AbortSignal/],
   ] as const) {
     await assert.rejects(start(1, options as Partial<ReplicaOptions>), { code: 'replica/invalid-argument', message });

@@ -12,7 +12,7 @@ import {
   Trace,
   type TraceListener,
 } from '@quorate/simulated-io';
-import type { Codec, Machine, Replica } from '../library/api.ts';
+import type { Codec, Machine, Replica, ReplicaOptions } from '../library/api.ts';
 import { type RecoveryDeps, recoverDirectory } from '../library/recover-directory.ts';
 import { ReplicaNode } from '../library/replica-node.ts';
 import { type Settings, settingsOf } from '../library/settings.ts';
@@ -34,6 +34,7 @@ export interface SimulatedHost {
   readonly url: string;
   join: boolean;
   dataDir: string;
+  choice?: Pick<ReplicaOptions, 'chooseLeader' | 'leaderPriority'>;
   /** The next start first creates the directory from this path. With `content`, it is a backup that is copied there. */
   recovery?: { readonly from: string; readonly content?: Uint8Array } | undefined;
   disk: SimulatedDisk | undefined;
@@ -218,7 +219,12 @@ export class SimulatedReplicas {
     const logger = this.deps.onTrace === undefined ? silentLogger : { debug() {}, info: log, warn: log, error: log };
     const peers = Object.fromEntries(this.hosts.map((each) => [each.id, each.url]));
     const options = { id, peers, dataDir, join: join && this.hosts.length > 1, electionMs, snapshotEvery };
-    const settings = settingsOf({ ...options, machine: this.deps.machineOf(id, clock), codec: this.deps.codec });
+    const settings = settingsOf({
+      ...options,
+      ...host.choice,
+      machine: this.deps.machineOf(id, clock),
+      codec: this.deps.codec,
+    });
     const sizes = { segmentBytes: 16_384, catchUpBytes: 512 };
     const deps = { clock, disk: host.disk.disk, random, logger, detailLogger: logger, sockets, onFatal, sizes };
     const open = () => ReplicaNode.open(deps, settings);

@@ -102,3 +102,26 @@ test('a node has applied all acknowledged commands when it reports the role lead
     },
   );
 });
+
+test('only with chooseLeader does a leader pass its role to the node with the highest leaderPriority', async () => {
+  for (const chooseLeader of [true, false]) {
+    const lines = await simulate(
+      3,
+      () => ({}),
+      async (cluster, started) => {
+        for (const host of cluster.hosts)
+          if (chooseLeader || host.id === '3')
+            host.choice = { chooseLeader: true, leaderPriority: host.id === '3' ? 2 : 1 };
+        const [first] = await Promise.all(cluster.hosts.map(started));
+        await first?.transferLeadership(1);
+        await cluster.scheduler.delay(4_000);
+        const roles = cluster.hosts.map(({ replica }) => replica?.status().role);
+        assert.equal(roles.indexOf('leader'), chooseLeader ? 2 : 0);
+      },
+    );
+    const transfers = lines.filter((line) =>
+      line.includes('transfers the leadership the other member has a higher priority'),
+    );
+    assert.equal(transfers.length, Number(chooseLeader));
+  }
+});

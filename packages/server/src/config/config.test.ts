@@ -227,3 +227,11 @@ test('durations are read and printed as Go does', () => {
   assert.equal(formatDuration(7_200_000), '2h0m0s');
   assert.equal(formatDuration(0.5), '500µs');
 });
+
+test('--leader-priority is a whole number that is 1 by default, and needs --autopilot', () => {
+  const priorityOf = (...args: string[]) => config('--autopilot', ...args).autopilot?.leaderPriority;
+  assert.deepEqual([priorityOf(), priorityOf('--leader-priority=0'), priorityOf('--leader-priority=5')], [1, 0, 5]);
+  for (const value of ['-1', '1.5', 'high'])
+    assert.match(refusal(() => priorityOf(`--leader-priority=${value}`)).text, /leader-priority/);
+  assert.match(refusal(() => config('--leader-priority=2')).text, /--leader-priority needs --autopilot/);
+});

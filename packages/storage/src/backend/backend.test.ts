@@ -6,6 +6,7 @@ import { ManualClock } from '@quorate/base/testing';
 import type { Backend, BackendReader } from './backend.ts';
 import { type BackendOptions, openBackend } from './bbolt-backend.ts';
 import { BucketId, bucketNames, type PlainBucketId } from './bucket-id.ts';
+import { Deferred } from './deferred.ts';
 import { createMemoryBackend, loadMemoryBackend } from './memory-backend.ts';
 
 const clock = new NodeClock();
@@ -481,4 +482,35 @@ test('close releases the file after a batch has met a damaged page', async () =>
   await assert.rejects(backend.commit(), isFailed);
   await backend.close();
   assert.equal(await file.tryLock('exclusive'), true);
+});
+
+test('a backend that follows the log commits only after the log is durable, and never after the log has failed', async () => {
+  for (const [log, index] of [
+    ['durable', 7],
+    ['hanging', 0],
+    ['failed', 0],
+  ] as const) {
+    const disk = new MemoryDisk();
+    const backend = await open(disk);
+    const [asked, durable] = [new Deferred(), new Deferred()];
+    backend.followLog(() => {
+      asked.resolve();
+      return durable.promise;
+    });
+    backend.putRevision(2, 0, false, bytes('value'));
+    backend.setConsistentIndex(7, 1);
+    const committed = backend.commit();
+    await Promise.race([asked.promise, committed]);
+    // An operation of this disk needs no real time, so a commit that did not wait would end within these turns.
+    for (let i = 0; i < 20; i++) await nextTurn(clock);
+    if (log === 'durable') {
+      durable.resolve();
+      await committed;
+    } else if (log === 'failed') {
+      durable.reject(new Error('the log has failed'));
+      await assert.rejects(committed, isFailed);
+    }
+    disk.crash(new SeededRandom(1), 'process');
+    assert.equal((await stored(disk)).index, index, log);
+  }
 });

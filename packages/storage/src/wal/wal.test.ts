@@ -329,6 +329,21 @@ test('after a failed write or sync every call fails with the same error', async 
   }
 });
 
+test('whenDurable syncs the records, and resolves after close only if all records were written', async () => {
+  for (const fault of [undefined, 'fail'] as const) {
+    const { disk, wal } = await newWal();
+    const syncs = disk.operations('datasync');
+    wal.append(undefined, [entry(1)]);
+    await wal.whenDurable();
+    assert.equal(disk.operations('datasync'), syncs + 1);
+    wal.append(undefined, [entry(2)]);
+    disk.onOperation = (operation) => (operation === 'datasync' ? fault : undefined);
+    await wal.close().catch(() => {});
+    if (fault === undefined) await wal.whenDurable();
+    else await assert.rejects(wal.whenDurable(), withCode('wal/closed'));
+  }
+});
+
 test('an entry that is too large for a protobuf message is rejected with its whole batch', async () => {
   const { deps, wal } = await newWal();
   const huge = { ...entry(2), data: { length: 2 ** 31 } as Uint8Array };

@@ -65,8 +65,8 @@ class SlowDisk {
   }
 }
 
-function leader(): SlowDisk {
-  const server = new SlowDisk(1n);
+function leader(init: PeerInit = {}): SlowDisk {
+  const server = new SlowDisk(1n, init);
   server.peer.raw.campaign();
   server.turn();
   server.written();
@@ -117,6 +117,18 @@ test('Thesis 10.2.1, as etcd does: no server applies an entry before it has writ
     server.applied().map(({ index }) => index),
     [1],
   );
+});
+
+test('Thesis 10.2.1, with applyUnstable: a server applies an entry once it is committed, and only once', () => {
+  const server = leader({ options: { applyUnstable: true } });
+  server.propose('x');
+  server.receive(acknowledge(2n, 1, 2), acknowledge(3n, 1, 1));
+  assert.deepEqual(
+    server.applied().map(({ index }) => index),
+    [1],
+  );
+  while (server.writes.length > 0) server.written();
+  assert.deepEqual([server.applied().map(({ index }) => index), server.applies], [[2], []]);
 });
 
 test('Thesis 10.2.1: with synchronous writes too, a leader counts itself for a majority only after it has stored the entry', () => {
