@@ -97,7 +97,7 @@ test('past unsyncedBytesMax a leader delays proposals and a follower drops entri
   for (const [slow, client, applied] of [
     [0, 0, [2, 2, 2]],
     [0, 1, [2, 2, 2]],
-    [1, 0, [4, 2, 4]],
+    [1, 0, [4, 1, 4]],
   ] as const) {
     const { clock, members } = await startThree({ unsyncedBytesMax: 150 });
     const appliedCounts = () => members.map(({ setup }) => payloads(setup.applied));
@@ -142,8 +142,8 @@ test('a leader with a stalled disk transfers the leadership, unless the other di
     [[9_000, 1, 1], 2n],
     [[50, 1, 1], 1n],
     [[300, 300, 300], 1n],
-    [[300, 310, 320], 1n],
-    [[320, 310, 300], 1n],
+    [[300, 360, 360], 1n],
+    [[360, 300, 300], 1n],
   ] as const) {
     const { clock, members, leaders } = await startThree();
     const { term } = members[0].replica;

@@ -114,7 +114,7 @@ test('only with chooseLeader does a leader pass its role to the node with the hi
             host.choice = { chooseLeader: true, leaderPriority: host.id === '3' ? 2 : 1 };
         const [first] = await Promise.all(cluster.hosts.map(started));
         await first?.transferLeadership(1);
-        await cluster.scheduler.delay(4_000);
+        await cluster.scheduler.delay(2_000);
         const roles = cluster.hosts.map(({ replica }) => replica?.status().role);
         assert.equal(roles.indexOf('leader'), chooseLeader ? 2 : 0);
       },

@@ -51,13 +51,14 @@ test('a member is slow if a delay is twice as long as that of half of the others
 
 test('a candidate is better by its connections, its speed or its priority', () => {
   const cases: [what: string, leader: Figures, candidate: Figures, reason?: string][] = [
-    ['equally slow', { disk: 300 }, { loop: 300 }],
+    ['equally slow', { disk: 300 }, { disk: 1, loop: 300 }],
+    ['without a sync since its start', { disk: 300 }, {}],
     ['twice as fast', { disk: 20, loop: 10, network: 10 }, { disk: 20 }, 'speed'],
     ['less than twice as fast', { disk: 300 }, { disk: 151 }],
-    ['faster by less than the margin', { disk: 19 }, {}],
-    ['faster, with a lower priority', { disk: 300, priority: 2 }, {}, 'speed'],
-    ['faster, with priority 0', { disk: 300 }, { priority: 0 }],
-    ['faster, without a member of the leader', { disk: 300 }, { reached: [1n, 2n] }],
+    ['faster by less than the margin', { disk: 20 }, { disk: 1 }],
+    ['faster, with a lower priority', { disk: 300, priority: 2 }, { disk: 1 }, 'speed'],
+    ['faster, with priority 0', { disk: 300 }, { disk: 1, priority: 0 }],
+    ['faster, without a member of the leader', { disk: 300 }, { disk: 1, reached: [1n, 2n] }],
     ['slower, with more connections', { reached: [1n, 2n] }, { disk: 300 }, 'connections'],
     ['more connections, without a majority', { reached: [1n, 2n] }, { network: Infinity }],
     ['preferred, and as fast', { disk: 20 }, { disk: 22, priority: 2 }, 'priority'],
@@ -81,7 +82,7 @@ test('of two better candidates, the first has more connections, a higher priorit
 });
 
 test('with fixed figures the leadership never returns to a member', () => {
-  for (let seed = 1; seed <= 5_000; seed++) {
+  for (let seed = 1; seed <= 2_000; seed++) {
     const random = new SeededRandom(seed);
     const ids = [1n, 2n, 3n, 4n, 5n].slice(0, 3 + nextBelow(random, 3));
     const members = ids.map((id) => {

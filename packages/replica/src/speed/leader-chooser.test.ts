@@ -31,7 +31,7 @@ function start() {
   /** Runs one round in each second. The disk of the current leader takes `diskMs`. Member 3 is a fast learner. */
   const run = (seconds: number, diskMs = 300) => {
     for (const end = cluster.second + seconds; cluster.second < end; cluster.second++) {
-      const speeds = [3n, 2n, 1n].map((id) => memberSpeed(id, { disk: id === cluster.leader ? diskMs : 0 }));
+      const speeds = [3n, 2n, 1n].map((id) => memberSpeed(id, { disk: id === cluster.leader ? diskMs : 1 }));
       // The clocks of the members differ.
       const nowMs = (place: number) => 1_000 * cluster.second + 1e9 * place;
       for (const [place, chooser] of choosers.entries()) {
@@ -48,12 +48,12 @@ function start() {
 test('a leader transfers to a voter that has been better for three seconds without a break, and tells the figures', () => {
   const { transfers, run } = start();
   run(3);
-  run(1, 0);
+  run(1, 1);
   run(4);
   const figures = {
     to: 'm2',
     'leader-figures': 'disk 300.0ms, event-loop 0.0ms, network 0.0ms, reaches 2, priority 1',
-    'successor-figures': 'disk 0.0ms, event-loop 0.0ms, network 0.0ms, reaches 2, priority 1',
+    'successor-figures': 'disk 1.0ms, event-loop 0.0ms, network 0.0ms, reaches 2, priority 1',
     'next-transfer-after': '10s',
   };
   assert.deepEqual(transfers, [{ second: 7, figures }]);
@@ -72,7 +72,7 @@ test('the pauses between transfers double from leader to leader, and are short a
   const { transfers, run, pauses } = start();
   run(1_000);
   assert.deepEqual(pauses(), [10, 20, 40, 80, 160, 300, 300]);
-  run(1_800, 0);
+  run(1_800, 1);
   transfers.length = 0;
   run(40);
   assert.deepEqual(pauses(), [10, 20]);

@@ -22,6 +22,7 @@ function start(leases = 1) {
   };
   const leaseTimes = async (url: string, request: string) => {
     network.requests++;
+    await delay(clock, 0);
     const response = await network.respond(url, request);
     await delay(clock, latencyMs);
     return response;

@@ -27,7 +27,7 @@ export function makeReplica(
     heartbeatTick: 1,
     storage: raftStorage,
     // A node with a higher id has a longer election timeout.
-    random: { nextUint32: () => 2 * (Number(id) - 1) },
+    random: { nextUint32: () => (Number(id) - 1) * 2 ** 30 },
     maxSizePerMsg: 1024,
     maxInflightMsgs: 16,
     checkQuorum,
