@@ -137,7 +137,7 @@ test('a failed sync stops the member, which acknowledges nothing', async () => {
   assert.deepEqual([setup.fatal, setup.sent], [[broken], []]);
 });
 
-test('a leader with a stalled disk transfers the leadership, unless the other disks are as slow', async () => {
+test('a leader with a stalled disk transfers the leadership, unless the other disks are as slow', async (t) => {
   for (const [syncsMs, leader] of [
     [[9_000, 1, 1], 2n],
     [[50, 1, 1], 1n],
@@ -146,13 +146,13 @@ test('a leader with a stalled disk transfers the leadership, unless the other di
     [[360, 300, 300], 1n],
   ] as const) {
     const { clock, members, leaders } = await startThree();
-    const { term } = members[0].replica;
+    // A transfer to a slow member times out without a new term, and delays all proposals meanwhile.
+    const { mock } = t.mock.method(members[0].setup.node, 'transferLeader');
     for (const [i, { setup }] of members.entries()) setup.sync = () => delay(clock, syncsMs[i] as number);
     for (let i = 0; i < 30; i++) {
       members[0].replica.propose(4, new Uint8Array(3), { applied() {}, failed() {} });
       await clock.advanceAsync(electionMs / 2);
     }
-    const transfers = Math.max(...members.map(({ replica }) => replica.term)) - term;
-    assert.deepEqual([leaders(), transfers], [[leader, leader, leader], leader === 1n ? 0 : 1], `${syncsMs}`);
+    assert.deepEqual([leaders(), mock.callCount()], [[leader, leader, leader], leader === 1n ? 0 : 1], `${syncsMs}`);
   }
 });
