@@ -1,5 +1,5 @@
 export { setTimeout as sleep } from 'node:timers/promises';
-export { waitUntil } from '@quorate/testing/network';
+export { PeerNetwork, waitUntil } from '@quorate/testing/network';
 export { cleanUp, removeScratchDir, scratchDir } from './clean-up.ts';
 export * from './faults.ts';
 export * from './launch.ts';

@@ -24,7 +24,7 @@ export async function prepareServer(kind: ServerKind, options: Partial<LaunchOpt
 export interface PeerOptions {
   readonly peerScheme?: 'http' | 'https';
   /** With a network, each member advertises the URL of a proxy. */
-  readonly network?: PeerNetwork;
+  readonly network?: PeerNetwork | undefined;
 }
 
 export type MemberOptions = LaunchOptions & { readonly membership: Membership };
@@ -65,13 +65,17 @@ export async function launchFresh(
   return launch(await prepareServer(kind, { dataDir: mkdtempSync(join(parent, `${kind}-`)), extraArgs }));
 }
 
-/** Starts a new cluster whose links `network` can delay and cut. */
-export async function launchCluster(kinds: readonly ServerKind[], network: PeerNetwork): Promise<RunningServer[]> {
-  const servers = await Promise.all((await prepareCluster(kinds, { network })).map(launch));
+/** Starts a new cluster whose links `network` can delay and cut. Without a network, the members connect directly. */
+export async function launchCluster(
+  kinds: readonly ServerKind[],
+  network: PeerNetwork | undefined,
+  options: Partial<LaunchOptions> = {},
+): Promise<RunningServer[]> {
+  const servers = await Promise.all((await prepareCluster(kinds, { ...options, network })).map(launch));
   const list = await servers[0]?.post<{ members: { ID: string; name: string }[] }>('cluster/member/list', {
     linearizable: true,
   });
-  for (const { ID, name } of list?.members ?? []) network.identify(BigInt(ID).toString(16), name);
+  for (const { ID, name } of list?.members ?? []) network?.identify(BigInt(ID).toString(16), name);
   return servers;
 }
 

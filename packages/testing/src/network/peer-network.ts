@@ -66,10 +66,15 @@ export class PeerNetwork {
     for (const connection of this.connections) connection.resume();
   }
 
+  /** Delays all data from one member to another. */
+  delay(from: string, to: string, milliseconds: number): void {
+    this.delays.set(link(from, to), milliseconds);
+  }
+
   /** Delays all data between all members, in each direction. */
   delayAll(milliseconds: number): void {
     for (const from of this.nodes.keys()) {
-      for (const to of this.nodes.keys()) if (from !== to) this.delays.set(link(from, to), milliseconds);
+      for (const to of this.nodes.keys()) if (from !== to) this.delay(from, to, milliseconds);
     }
   }
 
