@@ -11,6 +11,7 @@ import { everydayCases } from './everyday-cases.ts';
 import { compareReplicas } from './replica/compare.ts';
 import { formatRow, heading, type Row, rowsBelowGoal, Samples } from './rows.ts';
 import { etcdCommand, findProgram, type ServerKind, startCluster, startServer } from './servers.ts';
+import { compareSlowMembers, troubles } from './slow-member.ts';
 import { compareTools } from './tools.ts';
 import { measureTransfer } from './transfer.ts';
 
@@ -22,6 +23,7 @@ const { values: options } = parseArgs({
     floor: { type: 'boolean', default: false },
     json: { type: 'string' },
     defragment: { type: 'string' },
+    'slow-member': { type: 'boolean', default: false },
     transfer: { type: 'boolean', default: false },
     tools: { type: 'boolean', default: false },
     replica: { type: 'boolean', default: false },
@@ -34,6 +36,15 @@ const { values: options } = parseArgs({
 });
 
 const clusterSize = 3;
+
+/** Returns the cases that `--case` selects. */
+function choose<Named extends { readonly name: string }>(all: readonly Named[]): Named[] {
+  const isChosen = ({ name }: Named) =>
+    options.case?.some((one) => (one.endsWith('*') ? name.startsWith(one.slice(0, -1)) : name === one)) ?? true;
+  const chosen = all.filter(isChosen);
+  if (chosen.length === 0) throw new Error(`unknown case; cases are: ${all.map(({ name }) => name).join(', ')}`);
+  return chosen;
+}
 
 async function runOnce(testCase: Case, kind: ServerKind): Promise<readonly Figure[]> {
   const serverOptions = { isSecure: testCase.isSecure === true };
@@ -74,6 +85,11 @@ async function main(): Promise<void> {
     });
     return;
   }
+  if (options['slow-member']) {
+    console.log(`${etcd ?? 'no etcd'} · node ${process.version} · ${cpus().length} cores`);
+    await compareSlowMembers(kinds, choose(troubles));
+    return;
+  }
   if (options.transfer) {
     await measureTransfer();
     return;
@@ -101,11 +117,7 @@ async function compareServers(kinds: readonly ServerKind[], etcd: string | undef
     return;
   }
   const withEtcdLoad = [...everydayCases, ...clientCases];
-  const all = [...withEtcdLoad, ...cases];
-  const isChosen = ({ name }: Case) =>
-    options.case?.some((one) => (one.endsWith('*') ? name.startsWith(one.slice(0, -1)) : name === one)) ?? true;
-  let chosen = all.filter(isChosen);
-  if (chosen.length === 0) throw new Error(`unknown case; cases are: ${all.map(({ name }) => name).join(', ')}`);
+  let chosen = choose([...withEtcdLoad, ...cases]);
   if (!hasEtcdLoad() && chosen.some((testCase) => withEtcdLoad.includes(testCase))) {
     console.log(
       "bench: without etcd's load generator its cases are left out: npm run build-go -w @quorate/conformance -- benchmark",
