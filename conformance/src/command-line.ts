@@ -25,7 +25,7 @@ export const usage = `usage: node conformance/dist/main.js [options]
   --operations n           random operations of the gRPC suite (default 6000)
   --rounds n               rounds of the suites kill and replica (default 20)
 ${soakUsage}
-  --minutes n              duration of the suites chaos, partition, client, robustness and autopilot-soak; above 0 it also selects the full form of mixed and tls
+  --minutes n              duration of the suites chaos, partition, client, robustness, autopilot-soak and leader-soak; above 0 it also selects the full form of mixed and tls
   --open-with a,b          servers that must open the data directory after a kill (default etcd34,etcd35,etcd37)
   --mix-with a,b           other servers of the mixed suite, also etcd36 and paths of any etcd (default etcd34,etcd35,etcd37)
   --previous path          bin/quorate of an earlier release, which the suites autopilot and backup upgrade from

@@ -1,12 +1,12 @@
-// The flags that only the suites `autopilot-soak`, `backup-soak` and `replica` have.
+// The flags that only the suites `autopilot-soak`, `leader-soak`, `backup-soak` and `replica` have.
 const numberFlag = (value: number, help: string) =>
   ({ type: 'string', default: `${value}`, argument: 'n', help: `${help} (default ${value})` }) as const;
 const pathFlag = (help: string) => ({ type: 'string', argument: 'path', help }) as const;
 
 export const soakFlags = {
   'fault-seconds': numberFlag(180, 'autopilot-soak: time between two faults'),
-  'live-megabytes': numberFlag(80, 'autopilot-soak: size of the data'),
-  'quota-megabytes': numberFlag(200, 'autopilot-soak: quota of a member'),
+  'live-megabytes': numberFlag(80, 'autopilot-soak, leader-soak: size of the data'),
+  'quota-megabytes': numberFlag(200, 'autopilot-soak, leader-soak: quota of a member'),
   quotas: numberFlag(50, 'autopilot-soak: writes n times the quota within --minutes, or within an hour'),
   etcd: pathFlag('autopilot-soak: runs this program instead, and tells when its cluster stops'),
   server: pathFlag('backup-soak, backup-kubernetes: backs up this program instead of the server under test'),

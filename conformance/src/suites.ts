@@ -1,3 +1,4 @@
+import { runLeaderSoak } from './autopilot/leader-soak.ts';
 import { runAutopilotSoak } from './autopilot/soak.ts';
 import { runAutopilotSuite } from './autopilot/suite.ts';
 import { runBackupSoak } from './backup/soak/suite.ts';
@@ -58,6 +59,7 @@ export const suites = {
   mistakes: slow(runMistakesSuite),
   autopilot: slow(runAutopilotSuite),
   'autopilot-soak': slow(runAutopilotSoak),
+  'leader-soak': slow(runLeaderSoak),
   backup: slow(runBackupSuite),
   'backup-soak': slow(runBackupSoak),
   replica: slow(runReplicaSuite),

@@ -4,8 +4,6 @@ import { type Client, connect } from '@quorate/client';
 import { sleep } from '@quorate/harness';
 import type { Machine } from './machine.ts';
 
-const value = 'x'.repeat(100_000);
-const writers = [0, 1, 2, 3, 4, 5, 6, 7];
 /** A cluster that acknowledges no put for this time has stopped. */
 const silenceMsMax = 30_000;
 
@@ -14,29 +12,34 @@ export class SoakLoad {
   readonly client: Client;
   writtenBytes = 0;
   isOver = false;
+  private readonly value: string;
+  private readonly writers: readonly number[];
   private readonly liveKeys: number;
   private readonly acknowledged: string[] = [];
   private putsMs: number[] = [];
   private failedPuts = 0;
   private lastSuccessMs = performance.now();
 
-  constructor(machines: readonly Machine[], liveBytes: number) {
+  constructor(machines: readonly Machine[], liveBytes: number, { valueBytes = 100_000, writers = 8 } = {}) {
+    this.value = 'x'.repeat(valueBytes);
+    this.writers = Array.from({ length: writers }, (_, writer) => writer);
     this.client = connect(machines.map(({ endpoint }) => `http://${endpoint}`));
-    this.liveKeys = Math.ceil(liveBytes / value.length);
+    this.liveKeys = Math.ceil(liveBytes / valueBytes);
   }
 
   /** Writes each live key once. */
   async fill(): Promise<void> {
     let next = 0;
     const write = async () => {
-      while (next < this.liveKeys) await this.put(`/large/${next++}`, value);
+      while (next < this.liveKeys) await this.put(`/large/${next++}`, this.value);
     };
-    await Promise.all(writers.map(write));
+    await Promise.all(this.writers.map(write));
     this.putsMs = [];
   }
 
   /** Writes until {@link isOver}. It rejects when the cluster has no space or has stopped. */
   async run(bytesPerMs: number): Promise<void> {
+    const { value, writers } = this;
     const stepMs = value.length / bytesPerMs;
     const overwrite = async (writer: number) => {
       for (let dueMs = performance.now() + writer * stepMs; !this.isOver; dueMs += writers.length * stepMs) {

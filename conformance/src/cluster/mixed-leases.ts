@@ -78,7 +78,7 @@ async function hasKey(member: ClusterMember, id: string): Promise<boolean> {
   return ((await call(member, 'KV.Range', { key: leaseKey(id) })).kvs as Message[]).length > 0;
 }
 
-/** Checks that a lease expires after its time to live, counted from the last leader change, and not much later. */
+/** Checks that a lease expires after its time to live, and at most about that time after the last leader change. */
 async function checkExpiry(at: ClusterMember, id: string, sinceMs: number, startedMs: number): Promise<string[]> {
   const latestMs = SHORT_TTL * 1000 + ELECTION_TIMEOUT_MS + EXPIRY_SLACK_MS;
   await waitUntil(`the expiry of lease ${id}`, latestMs, async () => !(await hasKey(at, id)));
@@ -89,8 +89,9 @@ async function checkExpiry(at: ClusterMember, id: string, sinceMs: number, start
 
 async function expireAfterMove(live: LiveCluster, from: ClusterMember, to: ClusterMember, id: string): Promise<void> {
   await live.cluster.moveLeader(from);
-  await grant(from, id, SHORT_TTL);
+  // A transfer between two members of Quorate does not restart the time to live.
   const startedMs = Date.now();
+  await grant(from, id, SHORT_TTL);
   if (to !== from) await live.cluster.moveLeader(to);
   const problems = await checkExpiry(from, id, Date.now(), startedMs);
   const move = to === from ? `under ${to.kind}` : `granted under ${from.kind}, expired under ${to.kind}`;

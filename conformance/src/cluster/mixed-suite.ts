@@ -8,9 +8,10 @@ import { leasePart } from './mixed-leases.ts';
 import { memberParts } from './mixed-members.ts';
 import type { MixedPart } from './mixed-part.ts';
 import { rollingParts } from './mixed-rolling.ts';
+import { slowDiskPart } from './mixed-slow-disk.ts';
 import { snapshotPart } from './mixed-snapshots.ts';
 
-const parts: readonly MixedPart[] = [...memberParts, leasePart, snapshotPart, authPart, ...rollingParts];
+const parts: readonly MixedPart[] = [...memberParts, leasePart, snapshotPart, slowDiskPart, authPart, ...rollingParts];
 
 async function runPart(part: MixedPart, etcdKind: ServerKind, options: Options, report: Report): Promise<void> {
   const kindUnderTest = options.serverUnderTest;

@@ -15,7 +15,7 @@ import type { Report } from '../support/report.ts';
  * and must read the same content.
  */
 
-const deps = {
+export const diskDeps = {
   disk: new NodeDisk(),
   clock: new NodeClock(),
   logger: silentLogger,
@@ -73,10 +73,10 @@ export class OfflineChecks {
 
   private async checkLog(dataDir: string): Promise<string[]> {
     const log = join(dataDir, 'member', 'wal');
-    const store = new SnapshotStore(deps, join(dataDir, 'member', 'snap'));
-    const snapshot = await store.loadNewest(await validSnapshotEntries(deps, log));
+    const store = new SnapshotStore(diskDeps, join(dataDir, 'member', 'snap'));
+    const snapshot = await store.loadNewest(await validSnapshotEntries(diskDeps, log));
     const { index, term } = snapshot?.metadata ?? zeroSnapshot;
-    const { entries, hardState } = await readWal(deps, log, { index, term });
+    const { entries, hardState } = await readWal(diskDeps, log, { index, term });
     this.counts.logs++;
     this.counts.entries += entries.length;
     const command = this.findCommand('logs read by etcd', fileCheckProgram());
@@ -122,7 +122,7 @@ export class OfflineChecks {
       const checked = spawnSync(bbolt, ['check', path], { encoding: 'utf8' });
       if (checked.status !== 0) problems.push(`bbolt check: ${checked.stdout}${checked.stderr}`);
     }
-    const database = await Database.open(deps, path, { readOnly: true, lockTimeoutMs: 0 });
+    const database = await Database.open(diskDeps, path, { readOnly: true, lockTimeoutMs: 0 });
     try {
       const { errors } = await database.check();
       if (errors.length > 0) problems.push(`Quorate's check: ${errors.slice(0, 5).join('\n')}`);

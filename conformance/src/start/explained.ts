@@ -71,7 +71,11 @@ const ofEtcd: Reasons = [
 ];
 
 /** Lines of Quorate that etcd does not log. */
-const ofQuorate: Reasons = [[/^info recorded the instance of the cluster$/, 'etcd has no instance id']];
+const ofQuorate: Reasons = [
+  [/^info recorded the instance of the cluster$/, 'etcd has no instance id'],
+  [/^warn the leader has closed its connections/, 'a follower of etcd waits for the election timeout'],
+  [/^warn a member is much slower than the others$/, 'etcd does not compare the speed of its members'],
+];
 
 const fields: Explanations['fields'] = [
   [/^info starting an etcd server$/, /^(?:git-sha|go-|max-cpu-)/, 'a field about Go'],
