@@ -66,7 +66,8 @@ async function doctorText(machine: Machine): Promise<string> {
 
 /** Starts a cluster whose members have never compacted, and then leaves the compactions to their autopilots. */
 async function foundWithData(site: Site, livePercent: number, historyPercent: number) {
-  const machines = await site.addThree([...site.autopilotFlags, quotaFlag]);
+  // With the priority 0, only the scenario moves the leadership, also on a busy machine.
+  const machines = await site.addThree([...site.autopilotFlags, quotaFlag, '--leader-priority=0']);
   for (const machine of machines) machine.start('--auto-compaction-retention=0');
   await startAll(machines);
   await write(machines[0], livePercent, 'live');
