@@ -74,8 +74,11 @@ export interface PeerClient {
    * undefined for etcd and earlier releases of Quorate.
    */
   instance?(url: string, request: string, timeoutMs: number): Promise<string | undefined>;
-  /** Asks the member for its speed. Returns undefined for etcd and earlier releases of Quorate. */
-  speed?(url: string, timeoutMs: number): Promise<string | undefined>;
+  /**
+   * Asks the member for its speed. Returns undefined for etcd and earlier releases of Quorate.
+   * @param fromId names the sender, so that a proxy can treat this request like the Raft messages of the same link
+   */
+  speed?(url: string, timeoutMs: number, fromId?: bigint): Promise<string | undefined>;
   /** Asks a former leader for the remaining times of the leases. Returns undefined in the same cases as `speed`. */
   leaseTimes?(url: string, request: string, timeoutMs: number): Promise<string | undefined>;
 }

@@ -136,8 +136,14 @@ class HttpPeerClient implements PeerClient {
     return this.postJson(url, instancePath, request, timeoutMs);
   }
 
-  speed(url: string, timeoutMs: number): Promise<string | undefined> {
-    return this.postJson(url, speedPath, '{}', timeoutMs);
+  speed(url: string, timeoutMs: number, fromId?: bigint): Promise<string | undefined> {
+    return this.postJson(
+      url,
+      speedPath,
+      '{}',
+      timeoutMs,
+      fromId === undefined ? {} : { [PeerHeader.from]: idText(fromId) },
+    );
   }
 
   leaseTimes(url: string, request: string, timeoutMs: number): Promise<string | undefined> {
@@ -145,8 +151,14 @@ class HttpPeerClient implements PeerClient {
   }
 
   /** Returns undefined if the member does not have the path. */
-  private async postJson(url: string, path: string, text: string, timeoutMs: number): Promise<string | undefined> {
-    const headers = { 'Content-Type': 'application/json' };
+  private async postJson(
+    url: string,
+    path: string,
+    text: string,
+    timeoutMs: number,
+    moreHeaders: PeerRequest['headers'] = {},
+  ): Promise<string | undefined> {
+    const headers = { 'Content-Type': 'application/json', ...moreHeaders };
     const reply = await this.request(post(url, path, headers, utf8ToBytes(text)), timeoutMs);
     return reply.status === 404 ? undefined : utf8FromBytes(checkStatus(reply).body);
   }

@@ -96,7 +96,8 @@ export class SpeedMonitor {
     peer.isAsking = true;
     const sinceMs = clock.nowMs();
     try {
-      const text = await peerClient.speed?.(urls[peer.failures % urls.length] as string, this.options.electionMs);
+      const url = urls[peer.failures % urls.length] as string;
+      const text = await peerClient.speed?.(url, this.options.electionMs, this.deps.memberId);
       peer.roundTripsMs = [...peer.roundTripsMs, clock.nowMs() - sinceMs].slice(-roundTripsMax);
       peer.report = text === undefined ? undefined : decodeReport(text, id);
       if (peer.report?.lastTransfer !== undefined) this.chooser.learn(peer.report.lastTransfer, clock.nowMs());
