@@ -31,6 +31,7 @@ export {
 } from './loop/outcomes.ts';
 export { type EntryEncoder, Proposer } from './loop/proposer.ts';
 export { makeRaftNode, raftConfigOf } from './loop/raft-node.ts';
+export { sortMessages } from './loop/ready-messages.ts';
 export { Replica } from './loop/replica.ts';
 export { noReplicaMetrics, type ReplicaMetrics } from './loop/replica-metrics.ts';
 export { RequestIds } from './loop/request-ids.ts';

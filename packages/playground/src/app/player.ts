@@ -3,7 +3,7 @@ import { messageOf } from '@quorate/base';
 import { limits, Run } from '../cluster/run.ts';
 import type { Performance } from '../lessons/perform.ts';
 import { type Action, defaultSettings } from '../model/actions.ts';
-import { isPlainHeartbeat, nodeOf } from '../model/queries.ts';
+import { isBusy, isPlainHeartbeat, nodeOf } from '../model/queries.ts';
 import type { Frame } from '../model/views.ts';
 import { runSteps } from './run-steps.ts';
 
@@ -244,7 +244,7 @@ const endNotice = `This run has reached its limit of ${limits.steps} steps, ${li
 
 /** Time passes faster while there is little to see. */
 function speedFactorOf({ around: { flights }, nodes }: Frame): number {
-  if (nodes.some(({ ready, isDiskStalled }) => !isDiskStalled && ready?.waiting.length)) return 1;
+  if (nodes.some((node) => !node.isDiskStalled && isBusy(node))) return 1;
   if (flights.length === 0) return 16;
   return flights.every(({ message }) => isPlainHeartbeat(message)) ? 3 : 1;
 }

@@ -133,8 +133,9 @@ export class Cluster {
       return;
     }
     receiver.replica.receive(message);
-    if (receiver.raft.readies.view?.waiting.includes('sync')) {
-      const text = `${nameOf(message.to)} waits for its disk, and queues ${messageOf(message)}.`;
+    const ready = receiver.raft.readies.view;
+    if (ready?.content.snapshot !== undefined && ready.waiting.includes('deliver')) {
+      const text = `${nameOf(message.to)} is storing a snapshot, and queues ${messageOf(message)}.`;
       this.record(Number(message.to), { by: 'Replica.receive', text, isRoutine: isPlainHeartbeat(message) });
     }
     this.reportSnapshot(message, 'finished');

@@ -213,10 +213,11 @@ export class NodeProcess {
     for (const message of messages)
       send(message.type === MessageType.MsgSnap ? { ...message, snapshot: this.register.snapshot() } : message);
     const { readies } = this.raft;
-    readies.finish('send');
-    const early = readies.view?.waiting.includes('sync') ? ' before its own sync, as only a leader may' : '';
-    const text = `${nameOf(id)} sends ${messagesOf(messages)}${early}.`;
-    onStep({ by: 'Replica.processReady', text, isRoutine: messages.every(isPlainHeartbeat) });
+    const start = `${nameOf(id)} sends ${messagesOf(messages)}`;
+    if (readies.sent()) {
+      const text = `${start}${readies.waitsForSync ? ' without waiting for its disk' : ''}.`;
+      onStep({ by: 'Replica.processReady', text, isRoutine: messages.every(isPlainHeartbeat) });
+    } else onStep({ by: 'Replica.deliver', text: `${start}, now that the necessary records are synced.` });
   }
 
   private fail(error: unknown): void {

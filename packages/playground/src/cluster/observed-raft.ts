@@ -1,15 +1,16 @@
 import {
   type AnyConfChange,
   createMessage,
-  type Message,
+  isLocalMessage,
+  isResponseMessage,
   type MessageInit,
+  MessageType,
   type RaftConfig,
   type RaftError,
   RawNode,
   type Ready,
 } from '@quorate/raft';
 import {
-  explainAdvance,
   explainHup,
   explainProposal,
   explainReadIndex,
@@ -19,6 +20,7 @@ import {
 } from '../explain/calls.ts';
 import type { Effect } from '../explain/effect.ts';
 import { explainMessage } from '../explain/messages.ts';
+import { explainOwnMessage } from '../explain/own-messages.ts';
 import { nameOf } from '../explain/words.ts';
 import type { Explanation } from '../model/views.ts';
 import { RaftViewer } from './raft-viewer.ts';
@@ -67,10 +69,13 @@ export class ObservedRaft extends RawNode {
     );
   }
 
-  override step(message: MessageInit): RaftError | undefined {
+  override step(init: MessageInit): RaftError | undefined {
+    const message = createMessage(init);
+    const isOwn = isLocalMessage(message.type) || (message.from === message.to && isResponseMessage(message.type));
+    if (isOwn && message.type !== MessageType.MsgStorageApplyResp) this.readies.delivered();
     return this.observe(
-      () => super.step(message),
-      (effect) => explainMessage(createMessage(message), effect),
+      () => super.step(init),
+      (effect) => (isOwn ? explainOwnMessage : explainMessage)(message, effect),
     );
   }
 
@@ -132,29 +137,9 @@ export class ObservedRaft extends RawNode {
 
   override ready(): Ready {
     const ready = super.ready();
-    const { id, role } = this.viewer.view();
-    this.readies.begin(ready, role === 'leader');
-    if (!this.readies.isRoutine) this.onStep(explainReady(id, ready));
+    this.readies.begin(ready);
+    if (!this.readies.isRoutine) this.onStep(explainReady(Number(this.basicStatus().id), ready));
     return ready;
-  }
-
-  override advance(ready?: Ready): void {
-    this.observe(
-      () => super.advance(ready),
-      (effect) => this.finishReady(effect),
-    );
-  }
-
-  override advanceStored(): Message | undefined {
-    return this.observe(
-      () => super.advanceStored(),
-      (effect) => this.finishReady(effect),
-    );
-  }
-
-  private finishReady(effect: Effect): Explanation | undefined {
-    this.readies.finish('advance');
-    return this.readies.isRoutine ? undefined : explainAdvance(effect);
   }
 }
 

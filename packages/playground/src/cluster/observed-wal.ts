@@ -59,7 +59,7 @@ export class ObservedWal {
     this.appended = afterAppend(this.appended, state, []);
     this.adoptSnapshot();
     this.appended = afterAppend(this.appended, undefined, entries);
-    readies.finish('append');
+    readies.appended();
     const parts = listOf([...(entries.length > 0 ? [entriesOf(entries)] : []), ...(state ? ['its hard state'] : [])]);
     const end = wal.mustSync ? '' : '; a new commit index alone needs no sync';
     onStep({ by: 'Wal.append', text: `${nameOf(id)} adds ${parts} to the buffer of its WAL${end}.` });
@@ -97,15 +97,14 @@ export class ObservedWal {
   private follow(flush: Promise<void>): void {
     const { id, readies, onStep } = this.deps;
     const content = this.appended;
-    const coversReady = readies.view?.waiting.includes('append') === false;
-    const ready = readies.view?.content;
+    const finishReadies = readies.syncStarted();
     this.isFlushing = true;
     const finish = () => {
       const { queued } = this;
       this.synced = content;
       this.isFlushing = false;
       this.queued = undefined;
-      if (coversReady && ready === readies.view?.content) readies.finish('sync');
+      finishReadies();
       onStep({
         by: 'Wal.flush',
         text: `${nameOf(id)} has written and synced its WAL, so the records survive a crash.`,

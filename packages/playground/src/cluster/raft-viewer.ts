@@ -79,7 +79,9 @@ export class RaftViewer {
     if (key !== this.log.key) {
       const hasStable = unstableOffset > snapshotIndex + 1 && snapshot === undefined;
       const stable = hasStable ? this.storage.entries(snapshotIndex + 1, unstableOffset, Number.POSITIVE_INFINITY) : [];
-      this.log = { key, view: { snapshotIndex, entries: [...stable, ...unstableEntries].map(entryViewOf) } };
+      // An entry can be applied and compacted while it is unstable.
+      const unstable = unstableEntries.filter(({ index }) => index > snapshotIndex);
+      this.log = { key, view: { snapshotIndex, entries: [...stable, ...unstable].map(entryViewOf) } };
     }
     return this.log.view;
   }

@@ -5,7 +5,7 @@ import { at } from '../lessons/lesson.ts';
 import { perform } from '../lessons/perform.ts';
 import { unstable } from '../lessons/writes.ts';
 import { defaultSettings } from '../model/actions.ts';
-import { nodeOf, syncedIndexOf } from '../model/queries.ts';
+import { isBusy, nodeOf, syncedIndexOf } from '../model/queries.ts';
 import type { Frame, NodeView } from '../model/views.ts';
 import { randomRun } from '../testing/random-run.ts';
 import { limits, Run, traceOf } from './run.ts';
@@ -49,6 +49,20 @@ function checkFrames(frames: readonly Frame[]): void {
   }
 }
 
+/** With working disks, the page shows each Ready as done sooner or later. */
+async function checkReadiesEnd(run: Run): Promise<void> {
+  const { frames } = run;
+  const { nodes } = frames.at(-1) as Frame;
+  const start = frames.length - 1;
+  for (const { id, isDiskStalled } of nodes) if (isDiskStalled) await run.act(at(id, 'resume'));
+  await run.advance(() => false, run.position.atMs + 500);
+  for (const { id } of nodes)
+    assert.ok(
+      frames.slice(start).some((frame) => !isBusy(nodeOf(frame, id) as NodeView)),
+      `n${id} stays busy`,
+    );
+}
+
 test('random actions fail no node, and a crash loses exactly what the frames say', async () => {
   const seeds = process.env.QUORATE_SEED
     ? [Number(process.env.QUORATE_SEED)]
@@ -56,6 +70,7 @@ test('random actions fail no node, and a crash loses exactly what the frames say
   for (const seed of seeds) {
     const run = await randomRun(seed, 150);
     try {
+      await checkReadiesEnd(run);
       checkFrames(run.frames);
     } catch (cause) {
       throw new Error(`replay with QUORATE_SEED=${seed}`, { cause });

@@ -1,7 +1,7 @@
 // Explains the calls of raft that do not come from another node.
-import { MessageType, type Ready } from '@quorate/raft';
+import { isLocalMessage, MessageType, type Ready } from '@quorate/raft';
 import type { Explanation } from '../model/views.ts';
-import { type Effect, explainCampaign, explainCommit, queuedOf } from './effect.ts';
+import { type Effect, explainCampaign, queuedOf } from './effect.ts';
 import { counted, entriesFromTo, entriesOf, listOf, nameOf } from './words.ts';
 
 export function explainTick(effect: Effect): Explanation {
@@ -69,7 +69,10 @@ export function explainTransfer(effect: Effect, target: number): Explanation {
 }
 
 export function explainReady(id: number, ready: Ready): Explanation {
-  const { entries, committedEntries, messages } = ready;
+  const { entries, committedEntries } = ready;
+  const messages = ready.messages
+    .flatMap((message) => (isLocalMessage(message.type) ? message.responses : [message]))
+    .filter(({ to }) => Number(to) !== id);
   const parts = [
     ready.softState && 'a new role or leader',
     ready.snapshot && 'a snapshot',
@@ -83,29 +86,4 @@ export function explainReady(id: number, ready: Ready): Explanation {
     by: 'RawNode.ready',
     text: `${nameOf(id)} takes a Ready with ${listOf(parts) || 'only a response to itself'}.`,
   };
-}
-
-export function explainAdvance(effect: Effect): Explanation {
-  const { before, after } = effect;
-  const me = nameOf(after.id);
-  const stored = after.stableIndex > before.stableIndex;
-  const conclusion =
-    explainCampaign(
-      effect,
-      before.role === 'pre-candidate' ? 'counts its own pre-vote' : 'counts its own stored vote',
-    ) ?? explainCommit(effect, 'counts its own stored entries');
-  if (conclusion !== undefined) return conclusion;
-  if (after.lastIndex > before.lastIndex)
-    return {
-      by: 'Raft.appliedTo',
-      text: `${me} has applied the joint configuration, and appends entry ${after.lastIndex} to leave it.`,
-    };
-  if (stored && after.stableIndex > after.log.snapshotIndex) {
-    const entries = entriesFromTo(Math.max(before.stableIndex, after.log.snapshotIndex) + 1, after.stableIndex);
-    return {
-      by: 'Unstable.stableTo',
-      text: `${me} reports the Ready as done, so raft removes ${entries} from the unstable log.`,
-    };
-  }
-  return { by: 'RawNode.advanceStored', text: `${me} reports the Ready as done.` };
 }

@@ -1,8 +1,8 @@
 // Explains what raft has done with a message from another node.
-import { isLocalMessage, isResponseMessage, type Message, MessageType, messageTypeName } from '@quorate/raft';
+import { isResponseMessage, type Message, MessageType, messageTypeName } from '@quorate/raft';
 import { isPlainHeartbeat, termAt } from '../model/queries.ts';
 import type { Explanation, RaftView } from '../model/views.ts';
-import { explainAdvance, explainHup, explainProposal, explainReadIndex } from './calls.ts';
+import { explainHup, explainProposal, explainReadIndex } from './calls.ts';
 import { type Effect, explainCampaign, explainCommit, explainSnapshotSent, queuedOf } from './effect.ts';
 import { entriesFromTo, entriesOf, nameOf } from './words.ts';
 
@@ -16,8 +16,6 @@ interface Delivery extends Effect {
 export function explainMessage(message: Message, effect: Effect): Explanation {
   const { before, after } = effect;
   const { type, term } = message;
-  // The replica reports entries that it has applied after a snapshot in a message.
-  if (isLocalMessage(type)) return explainAdvance(effect);
   const [name, sender] = [nameOf(after.id), nameOf(message.from)];
   const what = `the ${messageTypeName(type)} of ${sender}`;
   const isRoutine = isPlainHeartbeat(message) && effect.queued.length === 0;

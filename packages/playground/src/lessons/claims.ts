@@ -1,7 +1,7 @@
 import { messageTypeName } from '@quorate/raft';
 import { membersOf } from '../explain/words.ts';
 import type { FunctionName } from '../model/functions.ts';
-import { isPlainHeartbeat, leaderOf, nodeOf, syncedIndexOf } from '../model/queries.ts';
+import { isBusy, isPlainHeartbeat, leaderOf, nodeOf, syncedIndexOf } from '../model/queries.ts';
 import type { Frame, NodeView, ProgressView, RequestView } from '../model/views.ts';
 
 export function factsOf(node: NodeView) {
@@ -24,7 +24,7 @@ export function factsOf(node: NodeView) {
     syncedVote: disk.vote,
     syncedCommit: disk.committed,
     syncedSnapshot: disk.snapshotIndex,
-    /** The tasks of the Ready that are still to do, for example `sync advance`. */
+    /** The tasks of the last Ready that are still to do, for example `sync deliver`. */
     waiting: node.ready?.waiting.join(' '),
   };
 }
@@ -62,11 +62,7 @@ export function holds(claim: Claim, frame: Frame): boolean {
     const { follower: id, ...facts } = claim;
     return leaderOf(frame)?.progress.some((progress) => includes(progress, { id, ...facts })) === true;
   }
-  if ('idle' in claim)
-    return (
-      flights.every(({ message }) => isPlainHeartbeat(message)) &&
-      frame.nodes.every(({ ready }) => !ready?.waiting.length)
-    );
+  if ('idle' in claim) return flights.every(({ message }) => isPlainHeartbeat(message)) && !frame.nodes.some(isBusy);
   return flights.some(
     ({ message: { type, from } }) =>
       messageTypeName(type) === claim.inFlight && Number(from) === (claim.from ?? Number(from)),

@@ -55,7 +55,7 @@ export const election: Lesson = {
       claims: [{ node: 1, role: 'candidate', term: 2, vote: 1, syncedVote: 0 }],
     },
     {
-      text: 'n1 asks for votes only after its term and vote are synced. Otherwise a crash could make it vote twice in this term.',
+      text: 'n1 asks for votes only after its term and vote are synced. Otherwise it could win, crash, and forget that it has led in this term.',
       until: [{ inFlight: 'MsgVote' }],
       claims: [{ node: 1, syncedVote: 1 }],
     },

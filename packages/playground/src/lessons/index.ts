@@ -3,7 +3,7 @@ import type { Lesson } from './lesson.ts';
 import { members } from './members.ts';
 import { readIndex } from './reads.ts';
 import { conflict, oldTerm, snapshot } from './repairs.ts';
-import { put, unstable } from './writes.ts';
+import { put, slowDisk, unstable } from './writes.ts';
 
 export const lessons: readonly Lesson[] = [
   firstStart,
@@ -11,6 +11,7 @@ export const lessons: readonly Lesson[] = [
   preVote,
   put,
   unstable,
+  slowDisk,
   conflict,
   oldTerm,
   snapshot,

@@ -173,8 +173,8 @@ export const snapshot: Lesson = {
       claims: [{ node: 3, snapshot: 7, terms: '', syncedSnapshot: 0, value: 0 }],
     },
     {
-      text: 'n3 syncs the snapshot file, then a record of it in the WAL, then its hard state. Only then it responds and replaces its state machine.',
-      until: [{ step: 'ApplyQueue.install', on: 3 }],
+      text: 'n3 syncs the snapshot file, then a record of it in the WAL, then its hard state. Only then does it replace its state machine and respond.',
+      until: [{ step: 'Replica.deliver', on: 3 }],
       claims: [
         { node: 3, syncedSnapshot: 7, applied: 7, value: 3 },
         { inFlight: 'MsgAppResp', from: 3 },

@@ -1,5 +1,5 @@
 import { unreachable } from '@quorate/base';
-import { leaderOf, nodeOf } from './queries.ts';
+import { isBusy, leaderOf, nodeOf } from './queries.ts';
 import type { ElectionOptions, Frame } from './views.ts';
 
 export const nodesMax = 7;
@@ -104,7 +104,7 @@ function refusalAtNode(frame: Frame, { kind, node: id }: NodeAction): string | u
     }
     case 'compact':
       if (node.applied <= raft.log.snapshotIndex) return 'the node has applied nothing since its last snapshot';
-      return node.ready?.waiting.length ? 'the node is in the middle of a Ready' : undefined;
+      return isBusy(node) ? 'the node is in the middle of a Ready' : undefined;
     case 'write':
     case 'read':
     case 'read-local':

@@ -6,7 +6,6 @@ const wal = 'packages/storage/src/wal/wal.ts';
 export const functionFiles = {
   bootstrap: `${raft}/bootstrap.ts`,
   'RawNode.ready': `${raft}/raw-node.ts`,
-  'RawNode.advanceStored': `${raft}/raw-node.ts`,
   'Raft.step': `${raft}/core/raft.ts`,
   'Raft.tick': `${raft}/core/raft.ts`,
   'Raft.becomePreCandidate': `${raft}/core/raft.ts`,
@@ -16,6 +15,7 @@ export const functionFiles = {
   'Raft.appliedTo': `${raft}/core/raft.ts`,
   handleHigherTerm: `${raft}/core/step.ts`,
   handleLowerTerm: `${raft}/core/step.ts`,
+  handleAppended: `${raft}/core/step.ts`,
   hup: `${raft}/core/election.ts`,
   handleVoteRequest: `${raft}/core/election.ts`,
   handleVoteResponse: `${raft}/core/election.ts`,
@@ -47,6 +47,7 @@ export const functionFiles = {
   'Replica.linearizableRead': `${replica}/loop/replica.ts`,
   'Replica.receive': `${replica}/loop/replica.ts`,
   'Replica.processReady': `${replica}/loop/replica.ts`,
+  'Replica.deliver': `${replica}/loop/replica.ts`,
   'Replica.fail': `${replica}/loop/replica.ts`,
   'ApplyQueue.apply': `${replica}/loop/apply-queue.ts`,
   'ApplyQueue.install': `${replica}/loop/apply-queue.ts`,

@@ -9,6 +9,9 @@ export function leaderOf({ nodes }: Frame): RaftView | undefined {
   return leaders.sort((a, b) => b.term - a.term)[0];
 }
 
+/** Tells whether any Ready of the node has tasks left. */
+export const isBusy = ({ ready }: NodeView): boolean => ready !== undefined && ready.waiting.length + ready.earlier > 0;
+
 export const lastIndexOf = ({ snapshotIndex, entries }: LogView): number => snapshotIndex + entries.length;
 
 export const termAt = ({ snapshotIndex, entries }: LogView, index: number): number | undefined =>
@@ -19,7 +22,7 @@ export function syncedIndexOf({ raft, disk }: NodeView): number {
   if (raft === undefined) return lastIndexOf(disk);
   const { log } = raft;
   // A snapshot from the leader is not on the disk until it is stored.
-  if (raft.stableIndex < log.snapshotIndex && disk.snapshotIndex < log.snapshotIndex) return 0;
+  if (raft.stableIndex === 0 && disk.snapshotIndex < log.snapshotIndex) return 0;
   const isLost = ({ index, term }: { index: number; term: number }) =>
     index > disk.snapshotIndex && termAt(disk, index) !== term;
   return (log.entries.find(isLost)?.index ?? raft.lastIndex + 1) - 1;

@@ -62,13 +62,16 @@ export interface RaftView extends HardStateView {
 /** What a restart would find. */
 export interface DiskView extends HardStateView, LogView {}
 
-export type ReadyTask = 'append' | 'sync' | 'send' | 'apply' | 'advance';
+/** `send` is for the messages that leave at once, and `deliver` for those that need a durable log. */
+export type ReadyTask = 'send' | 'append' | 'apply' | 'sync' | 'deliver';
 
 export interface ReadyView {
   readonly content: Ready;
   /** The tasks in the order in which the replica has done them. */
   readonly done: readonly ReadyTask[];
   readonly waiting: readonly ReadyTask[];
+  /** The number of earlier Readys that have tasks left. */
+  readonly earlier: number;
 }
 
 export interface NodeView {
@@ -78,7 +81,7 @@ export interface NodeView {
   readonly applied: number;
   /** The value of `x` in the state machine. */
   readonly value: number;
-  /** The Ready in progress, or the last one that had more than heartbeats. */
+  /** The last Ready that had more than heartbeats. */
   readonly ready: ReadyView | undefined;
   readonly disk: DiskView;
   readonly isDiskStalled: boolean;

@@ -1,17 +1,17 @@
 import type { Ready } from '@quorate/raft';
 import { roles } from '../../cluster/raft-viewer.ts';
-import { entriesOf, messagesOf, nameOf } from '../../explain/words.ts';
+import { counted, entriesOf, messagesOf, nameOf } from '../../explain/words.ts';
 import type { ReadyTask } from '../../model/views.ts';
 import { Card, Facts } from './controls.tsx';
 import { describeEntries } from './message-details.tsx';
 import { describeHardState, useSelectedNode } from './node-details.tsx';
 
 const taskNames: Readonly<Record<ReadyTask, string>> = {
-  append: 'append to the WAL',
-  sync: 'sync',
   send: 'send',
+  append: 'append to the WAL',
   apply: 'apply',
-  advance: 'advance',
+  sync: 'sync',
+  deliver: 'deliver',
 };
 
 function fieldsOf({
@@ -36,6 +36,7 @@ function fieldsOf({
     committedEntries: committedEntries.length > 0 && entriesOf(committedEntries),
     readStates: readStates.map(({ index }) => `index ${index}`).join(', ') || undefined,
     messages: messagesOf(messages) || undefined,
+    responses: messagesOf(messages.flatMap(({ responses }) => responses)) || undefined,
     mustSync: String(mustSync),
   };
 }
@@ -60,6 +61,7 @@ export function ReadyDetails() {
             ))}
           </ol>
           <Facts facts={fieldsOf(ready.content)} />
+          {ready.earlier > 0 && <p class="quiet">{counted(ready.earlier, 'earlier Ready is', 'earlier Readys are')} not done yet.</p>}
         </>
       )}
     </Card>
