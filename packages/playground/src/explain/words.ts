@@ -1,4 +1,4 @@
-import { isLocalMessage, type Message, messageTypeName } from '@quorate/raft';
+import { type Message, messageTypeName } from '@quorate/raft';
 import type { MembersView } from '../model/views.ts';
 
 export const nameOf = (id: number | bigint): string => `n${id}`;
@@ -22,15 +22,13 @@ export function entriesFromTo(first: number, last: number): string {
 export const entriesOf = (entries: readonly { readonly index: number }[]): string =>
   entriesFromTo(entries[0]?.index ?? 0, entries.at(-1)?.index ?? 0);
 
-/** Returns for example `MsgApp to n2 and n3`. A message that stays in the node is named without a receiver. */
+/** Returns for example `MsgApp to n2 and n3`. */
 export function messagesOf(messages: readonly Message[]): string {
   const types = [...new Set(messages.map(({ type }) => type))];
   const receivers = (wanted: number) => [
     ...new Set(messages.filter(({ type }) => type === wanted).map(({ to }) => to)),
   ];
-  return types
-    .map((type) => messageTypeName(type) + (isLocalMessage(type) ? '' : ` to ${namesOf(receivers(type))}`))
-    .join('; ');
+  return types.map((type) => `${messageTypeName(type)} to ${namesOf(receivers(type))}`).join('; ');
 }
 
 export const messageOf = ({ type, from, to }: Message): string =>

@@ -1,4 +1,5 @@
-import type { Ready } from '@quorate/raft';
+import { isLocalMessage, type Ready } from '@quorate/raft';
+import { sortMessages } from '@quorate/replica/core';
 import { roles } from '../../cluster/raft-viewer.ts';
 import { counted, entriesOf, messagesOf, nameOf } from '../../explain/words.ts';
 import type { ReadyTask } from '../../model/views.ts';
@@ -24,6 +25,7 @@ function fieldsOf({
   messages,
   mustSync,
 }: Ready) {
+  const { atOnce, afterSync } = sortMessages(messages);
   return {
     softState:
       softState &&
@@ -35,8 +37,8 @@ function fieldsOf({
     entries: describeEntries(entries),
     committedEntries: committedEntries.length > 0 && entriesOf(committedEntries),
     readStates: readStates.map(({ index }) => `index ${index}`).join(', ') || undefined,
-    messages: messagesOf(messages) || undefined,
-    responses: messagesOf(messages.flatMap(({ responses }) => responses)) || undefined,
+    'to send': messagesOf(atOnce) || undefined,
+    'to deliver': messagesOf(afterSync.filter(({ type }) => !isLocalMessage(type))) || undefined,
     mustSync: String(mustSync),
   };
 }
@@ -61,7 +63,9 @@ export function ReadyDetails() {
             ))}
           </ol>
           <Facts facts={fieldsOf(ready.content)} />
-          {ready.earlier > 0 && <p class="quiet">{counted(ready.earlier, 'earlier Ready is', 'earlier Readys are')} not done yet.</p>}
+          {ready.earlier > 0 && (
+            <p class="quiet">{counted(ready.earlier, 'earlier Ready is', 'earlier Readys are')} not done yet.</p>
+          )}
         </>
       )}
     </Card>
