@@ -21,5 +21,6 @@ export { PeriodicTask } from './periodic-task.ts';
 export * from './random.ts';
 export { SequentialWriter } from './sequential-writer.ts';
 export { Slice, SliceScheduler, type SliceSchedulerOptions, type SliceShare } from './slices.ts';
+export { type SlowMember, slowMembersOf } from './slow-members.ts';
 export { finishSteps, type Steps } from './steps.ts';
 export { encodingOf } from './text-encoding.ts';

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { slowMembersOf } from '@quorate/base';
 import type { Hash, Observations, Responder } from './observations.ts';
 import {
   all,
@@ -297,6 +298,27 @@ test('a disk that has just become slow is found, and its leader is moved', () =>
   assert.deepEqual(codes(examine(leader(0))), ['warning disk-slow 1']);
   assert.deepEqual(commands(examine(leader(0))), ['c1:1 move-leader 2']);
   assert.deepEqual(codes(examine(leader(9))), []);
+});
+
+const slow = (member: number, cause: string, seconds: number) =>
+  slowMembersOf(`quorate_member_slow{cause="${cause}",member="${member}"} 1
+quorate_member_delay_seconds{cause="${cause}",member="${member}"} ${seconds}`);
+
+test('a slow member is named once with its cause, also if only its peers report it', () => {
+  const far = examine(all({ slowMembers: slow(3, 'network', 0.08) }));
+  assert.deepEqual(codes(far), ['note member-slow 3']);
+  assert.match(textOf(far), /m3 is much slower than the other members: a network round trip [^;]* 80 ms\./);
+  assert.deepEqual(codes(examine(all({ slowMembers: slow(3, 'disk', 0.3) }, [1n, 2n]))), [
+    'warning member-slow 3',
+    'note member-not-examined 3',
+  ]);
+});
+
+test('a slow leader is moved to a fast member, unless the autopilot chooses the leader', () => {
+  const slowMembers = [...slow(1, 'event-loop', 0.05), ...slow(2, 'disk', 0.05)];
+  assert.deepEqual(codes(examine(all({ slowMembers }))), ['warning member-slow 1', 'note member-slow 2']);
+  assert.deepEqual(commands(examine(all({ slowMembers }))), ['c1:1 move-leader 3']);
+  assert.deepEqual(commands(examine(all({ slowMembers, ...piloted }))), []);
 });
 
 test('a certificate is reported near its end, relative to its lifetime', () => {

@@ -8,6 +8,7 @@ import { checkLag } from './checks/lag.ts';
 import { checkQuorum } from './checks/quorum.ts';
 import { recovery, startText } from './checks/recovery.ts';
 import { checkSpace } from './checks/space.ts';
+import { checkSpeed } from './checks/speed.ts';
 import { checkVersions } from './checks/versions.ts';
 import { ClusterView } from './cluster-view.ts';
 import type { CommandWriter } from './command-writer.ts';
@@ -31,6 +32,7 @@ const memberChecks: readonly Check[] = [
   checkLag,
   checkData,
   checkSpace,
+  checkSpeed,
   checkDisks,
   checkVersions,
 ];

@@ -26,6 +26,7 @@ export const findingCodes = [
   'member-list-mismatch',
   'quota-near',
   'member-lagging',
+  'member-slow',
   'disk-slow',
   'certificate-expiring',
   'endpoint-unreachable',

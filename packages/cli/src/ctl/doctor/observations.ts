@@ -1,5 +1,5 @@
 import type { etcdserverpb } from '@quorate/api';
-import type { Buckets } from '@quorate/base';
+import type { Buckets, SlowMember } from '@quorate/base';
 
 export type ListedMember = Pick<etcdserverpb.Member, 'id' | 'name' | 'peerUrls' | 'clientUrls' | 'isLearner'>;
 
@@ -63,6 +63,7 @@ export interface MetricsDetails {
   readonly keys: number;
   readonly walFsync: Buckets;
   readonly backendCommit: Buckets;
+  readonly slowMembers: readonly SlowMember[];
 }
 
 export const statusOf = ({ status }: Reading): StatusDetails | undefined => (isFailure(status) ? undefined : status);

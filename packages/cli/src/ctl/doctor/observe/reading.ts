@@ -1,5 +1,5 @@
 import type { etcdserverpb } from '@quorate/api';
-import { bucketsOf, parseMetrics, type Sample } from '@quorate/base';
+import { bucketsOf, parseMetrics, type Sample, slowMembersOf } from '@quorate/base';
 import { connectedIds } from '../../metrics.ts';
 import { type Alarm, type Failure, isFailure, type MetricsDetails, type Reading } from '../observations.ts';
 
@@ -98,6 +98,7 @@ function fromMetrics(text: string): Omit<Reading, 'status'> | Failure {
       keys: value('keys'),
       walFsync: bucketsOf(samples.get(names.walFsync)),
       backendCommit: bucketsOf(samples.get(names.backendCommit)),
+      slowMembers: slowMembersOf(text),
     },
   };
 }

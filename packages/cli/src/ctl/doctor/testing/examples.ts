@@ -53,6 +53,7 @@ export function responder(id: bigint, changes: Changes = {}, earlier: Changes = 
         roundTrips: new Map(),
         walFsync: new Map(),
         backendCommit: new Map(),
+        slowMembers: [],
         ...all,
       },
       ...all,
