@@ -19,6 +19,7 @@ const texts: Readonly<Record<string, string>> = {
   shrink: 'Shrank the database file',
   disarm: 'Cleared the alarm NOSPACE',
   'disarm-corrupt': 'Cleared the alarm CORRUPT of a removed member',
+  transfer: 'Transferred the leadership to a better member',
 };
 
 const names = {

@@ -4,6 +4,7 @@ import { readFile } from 'node:fs/promises';
 import { freePorts } from '@quorate/harness';
 import { waitUntil } from '@quorate/testing/network';
 import type { Page, Route } from 'playwright-core';
+import type { Member } from '../../gateway/messages.ts';
 import { etcd, startCluster } from '../../testing/cluster.ts';
 import { dashboardSuite } from '../../testing/dashboard-suite.ts';
 import { assertAccessible } from '../../testing/page-checks.ts';
@@ -80,6 +81,24 @@ dashboardSuite('a cluster of three members', {
         return plot.getByText(/ s ago/).isVisible();
       });
       assert.match((await plot.locator('.curve').getAttribute('d')) ?? '', /^M0\.0 .*L600\.0 /);
+    });
+
+    testPage('a slow member is named with the cause until it recovers', async ({ page, open, endpoint }) => {
+      const { members } = (await post(endpoint, 'cluster/member/list', {})) as { members: Member[] };
+      const [{ ID, name }] = members as [Member];
+      const labels = `{cause="disk",member="${BigInt(ID).toString(16)}"}`;
+      let slow = 1;
+      await page.route('**/metrics', (route) =>
+        route.fulfill({ body: `quorate_member_slow${labels} ${slow}\nquorate_member_delay_seconds${labels} 0.3\n` }),
+      );
+      await page.clock.install();
+      await open('cluster');
+      const message = page.getByText(`${name} is much slower than the other members: a sync of its log takes 300 ms.`);
+      await message.waitFor();
+      await assertAccessible(page);
+      slow = 0;
+      await page.clock.fastForward(10_000);
+      await message.waitFor({ state: 'detached' });
     });
 
     testPage('the page of one member shows a dead peer and a lost quorum', async ({ page, cluster, endpoint }) => {

@@ -10,6 +10,7 @@ import { nameOf } from './member-actions.tsx';
 import { Members } from './members.tsx';
 import type { Measurement } from './metrics-history.ts';
 import { Plot } from './plot.tsx';
+import { SlowMembers } from './slow-members.tsx';
 
 const refreshMs = 5_000;
 
@@ -62,6 +63,7 @@ export function ClusterView() {
           <>
             <Health cluster={cluster} isOutdated={'problem' in loading.state} />
             <Alarms cluster={cluster} onDone={loading.reload} />
+            <SlowMembers cluster={cluster} />
             <Maintenance revision={cluster.revision} onDone={loading.reload} />
             <Members cluster={cluster} onDone={loading.reload} />
             <Measured cluster={cluster} />

@@ -1,5 +1,13 @@
 import { type Signal, signal } from '@preact/signals';
-import { type Buckets, bucketsOf, parseMetrics, quantileBetween, type Sample } from '@quorate/base';
+import {
+  type Buckets,
+  bucketsOf,
+  parseMetrics,
+  quantileBetween,
+  type Sample,
+  type SlowMember,
+  slowMembersOf,
+} from '@quorate/base';
 import { type AutopilotAction, autopilotActions } from './autopilot-actions.ts';
 import { fetchMetrics } from './metrics.ts';
 
@@ -18,6 +26,7 @@ export interface MetricsState {
   readonly measurements: readonly Measurement[];
   /** It is undefined for a member without an autopilot. */
   readonly actions?: readonly AutopilotAction[] | undefined;
+  readonly slowMembers: readonly SlowMember[];
   /** The last reading has failed. */
   readonly isUnavailable: boolean;
 }
@@ -77,7 +86,12 @@ function measure(before: Reading, after: Reading): Measurement {
 
 /** Reads the metrics of the member at an interval and keeps the last hour in memory. */
 export class MetricsHistory {
-  readonly state: Signal<MetricsState> = signal({ memberId: '', measurements: [], isUnavailable: false });
+  readonly state: Signal<MetricsState> = signal({
+    memberId: '',
+    measurements: [],
+    slowMembers: [],
+    isUnavailable: false,
+  });
   private last: Reading | undefined;
 
   /** Adds the text of `/metrics`. */
@@ -96,6 +110,7 @@ export class MetricsHistory {
       memberId: reading.memberId,
       measurements,
       actions: autopilotActions(text),
+      slowMembers: slowMembersOf(text),
       isUnavailable: false,
     };
   }
@@ -106,7 +121,7 @@ export class MetricsHistory {
       try {
         this.add(await fetchMetrics(), Date.now());
       } catch {
-        this.state.value = { ...this.state.value, isUnavailable: true };
+        this.state.value = { ...this.state.value, slowMembers: [], isUnavailable: true };
       }
     };
     read();
