@@ -2,6 +2,7 @@ import { errorSymbolOf } from '@quorate/api';
 import { backoffMs, type Clock, nextBelow, type Random, type Timer } from '@quorate/base';
 import type { ClientDeps } from './channel.ts';
 import { type Endpoint, EndpointConnection } from './endpoint-connection.ts';
+import { LatencyMonitor } from './latency-monitor.ts';
 import { SilenceMonitor, type SilenceOptions } from './silence-monitor.ts';
 
 export interface BalancerOptions extends SilenceOptions {
@@ -30,7 +31,7 @@ export interface Waiter {
 
 /**
  * Keeps one connection to one of the endpoints. If it fails or stops responding, the balancer connects to the others,
- * and the first one that responds replaces it.
+ * and the first one that responds replaces it. The balancer also leaves an endpoint that is much slower than another.
  */
 export class Balancer {
   private readonly deps: ClientDeps;
@@ -38,6 +39,7 @@ export class Balancer {
   private readonly random: Random;
   private readonly options: BalancerOptions;
   private readonly monitor: SilenceMonitor;
+  private readonly latency: LatencyMonitor;
   private endpoints: readonly Endpoint[];
   private used: EndpointConnection | undefined;
   /** The connection that does not respond, until it does or another one replaces it. */
@@ -76,6 +78,10 @@ export class Balancer {
           [...connection.movables].some(({ needsLeader }) => needsLeader),
         ),
     });
+    this.latency = new LatencyMonitor(deps.clock, {
+      openAll: () => this.endpoints.map((endpoint) => this.open(endpoint)),
+      onBetter: (connection) => this.moveTo(connection),
+    });
   }
 
   /** The connection for new calls; undefined while there is none that responds. */
@@ -104,6 +110,27 @@ export class Balancer {
   /** A call was started, so the monitor checks whether the server responds. */
   onCallStarted(): void {
     this.monitor.start();
+  }
+
+  /** A unary call has ended. @param bytes the size of its request and its response */
+  onCallEnded(connection: EndpointConnection, path: string, bytes: number, sentMs: number): void {
+    if (connection === this.used && this.endpoints.length > 1)
+      this.latency.onCallEnded(connection, path, bytes, sentMs);
+  }
+
+  /** Replaces a connection that works by a faster connection. */
+  private moveTo(connection: EndpointConnection): void {
+    const { used } = this;
+    // The endpoints may have changed during the measurement.
+    if (used === undefined || !this.endpoints.includes(connection.endpoint)) {
+      connection.channel.close();
+      return;
+    }
+    connection.endpoint.problem = '';
+    this.use(connection);
+    for (const movable of [...used.movables])
+      if (movable.onSlowEndpoint === 'moves') movable.move('another endpoint is faster');
+    this.retire(used);
   }
 
   /**
@@ -162,6 +189,7 @@ export class Balancer {
     this.nextTimer?.cancel();
     for (const timer of this.silenceTimers) timer.cancel();
     this.monitor.stop();
+    this.latency.stop();
     const { used, suspect } = this;
     this.used = undefined;
     this.suspect = undefined;
@@ -209,12 +237,17 @@ export class Balancer {
   }
 
   private addAttempt(endpoint: Endpoint): EndpointConnection {
+    const connection = this.open(endpoint);
+    this.attempts.add(connection);
+    return connection;
+  }
+
+  private open(endpoint: Endpoint): EndpointConnection {
     const channel = this.deps.openChannel(endpoint.url, {
       onReady: () => this.onReady(connection),
       onLost: (reason) => this.onLost(connection, reason),
     });
     const connection = new EndpointConnection(endpoint, channel);
-    this.attempts.add(connection);
     return connection;
   }
 
@@ -322,6 +355,8 @@ export class Balancer {
    * connection.
    */
   private retire(connection: EndpointConnection): void {
+    // A probe would connect the channel again.
+    this.latency.stop();
     this.retired.add(connection);
     connection.whenFinished(() => {
       // This may run within a callback of the channel.

@@ -14,6 +14,11 @@ export interface Movable {
   readonly needsLeader: boolean;
   /** A move ends it for good, although it works without a leader, as a snapshot does. */
   readonly isBoundToMember?: boolean;
+  /**
+   * What happens when the client wants to leave an endpoint that works but is slow. A write stays until its response. A
+   * stream that nobody opens again blocks the move.
+   */
+  readonly onSlowEndpoint: 'moves' | 'stays' | 'blocks';
   move(problem: string): void;
 }
 

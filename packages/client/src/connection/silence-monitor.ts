@@ -1,5 +1,7 @@
 import { errorSymbolOf, services } from '@quorate/api';
 import type { Clock, Timer } from '@quorate/base';
+import type { UnaryCallback } from '@quorate/transport';
+import type { Channel } from './channel.ts';
 import type { EndpointConnection } from './endpoint-connection.ts';
 import { isEndpointFailure } from './failure.ts';
 
@@ -28,6 +30,11 @@ interface SilenceEvents {
 const probePath = services.Health.methods.Check.path;
 const emptyRequest = new Uint8Array(0);
 const requireLeader = [['hasleader', 'true']] as const;
+
+/** Sends a health check, which a member without a leader rejects. */
+export function sendProbe(channel: Channel, timeoutMs: number, callback: UnaryCallback): void {
+  channel.unaryCallback(probePath, emptyRequest, { timeoutMs, metadata: requireLeader }, callback);
+}
 
 /**
  * Detects that a server no longer responds although its connection is open: its machine or the network failed, or it is
@@ -101,8 +108,7 @@ export class SilenceMonitor {
 
   private probe(connection: EndpointConnection, nowMs: number): void {
     this.probeSentMs = nowMs;
-    const options = { timeoutMs: this.options.keepaliveMs * 2, metadata: requireLeader };
-    connection.channel.unaryCallback(probePath, emptyRequest, options, (code, message) => {
+    sendProbe(connection.channel, this.options.keepaliveMs * 2, (code, message) => {
       // Any other response shows that the server works, also an error. The connection notes when it has received data.
       if (errorSymbolOf(message) === 'ErrGRPCNoLeader' || isEndpointFailure(code, message))
         this.events.onUnusable(connection, message);

@@ -9,6 +9,8 @@ import { failureOf, isEndpointFailure } from './failure.ts';
 export interface StreamHandlers {
   /** Only a member with a leader opens the stream, and it ends the stream when it has none for a while. */
   readonly needsLeader: boolean;
+  /** The owner continues on a new stream when this stream ends. */
+  readonly isResumed?: true;
   readonly responseBytesMax?: number | undefined;
   /** The stream is open and can send requests. */
   onOpen(): void;
@@ -41,6 +43,10 @@ export class StreamCall implements Waiter, Movable {
 
   get isBoundToMember(): boolean {
     return !this.handlers.needsLeader;
+  }
+
+  get onSlowEndpoint(): Movable['onSlowEndpoint'] {
+    return this.handlers.isResumed ? 'moves' : 'blocks';
   }
 
   /** Opens the stream when there is a connection. Callbacks may run before this returns. */

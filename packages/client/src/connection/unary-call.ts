@@ -70,6 +70,10 @@ export class UnaryCall implements Waiter, Movable {
     return this.request.policy.needsLeader;
   }
 
+  get onSlowEndpoint(): Movable['onSlowEndpoint'] {
+    return this.request.policy.isWrite ? 'stays' : 'moves';
+  }
+
   start(): void {
     const { signal } = this.request.options;
     if (signal !== undefined) this.removeAbort = whenAborted(signal, (reason) => this.fail(reason));
@@ -154,12 +158,14 @@ export class UnaryCall implements Waiter, Movable {
   private send(connection: EndpointConnection, metadata: RequestMetadata, timeoutMs: number): void {
     const { path, request, policy } = this.request;
     const number = ++this.attempts;
+    const sentMs = this.parts.clock.nowMs();
     connection.pendingCalls++;
     this.parts.tokens.sent(connection);
     if (policy.isRepeatable) connection.movables.add(this);
     const call = connection.channel.unaryCallback(path, request, { timeoutMs, metadata }, (code, message, response) => {
       if (policy.isRepeatable) connection.movables.delete(this);
       connection.callEnded();
+      this.parts.balancer.onCallEnded(connection, path, request.length + (response?.length ?? 0), sentMs);
       if (response !== null || code === GrpcStatus.Unauthenticated) this.parts.tokens.responded(connection);
       // The call may have moved to another connection, or have failed.
       if (this.isFinished || number !== this.attempts) return;

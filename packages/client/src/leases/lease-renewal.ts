@@ -129,6 +129,7 @@ export class LeaseRenewal {
   private open(): void {
     this.stream = this.caller.stream(path, {
       needsLeader: true,
+      isResumed: true,
       onOpen: () => {
         this.isOpen = true;
         const nowMs = this.clock.nowMs();

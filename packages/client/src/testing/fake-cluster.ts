@@ -23,6 +23,7 @@ export interface FakeServer {
   /** False refuses connections, and 'silent' lets them wait. */
   accepts: boolean | 'silent';
   respond: (request: FakeRequest) => FakeResponse;
+  delayMs?: ((request: FakeRequest) => number) | undefined;
 }
 
 const options: BalancerOptions = {
@@ -44,6 +45,8 @@ export class FakeCluster {
   readonly requests: FakeRequest[] = [];
   readonly balancer: Balancer;
   readonly caller: Caller;
+  createdChannels = 0;
+  openChannels = 0;
   private readonly observers = new Map<string, Set<ConnectionObserver>>();
 
   constructor(endpoints: readonly string[], fetchToken?: FetchToken) {
@@ -82,6 +85,8 @@ export class FakeCluster {
     const pending = new Set<UnaryCallback>();
     let lastReadMs = 0;
     let isClosed = false;
+    this.createdChannels++;
+    this.openChannels++;
     return {
       isReady: true,
       get activeCalls() {
@@ -102,6 +107,7 @@ export class FakeCluster {
           observer.onReady();
         }),
       close: () => {
+        if (!isClosed) this.openChannels--;
         isClosed = true;
         observers.delete(observer);
         for (const callback of pending) callback(GrpcStatus.Canceled, 'the client was closed', null);
@@ -119,13 +125,15 @@ export class FakeCluster {
         const timer = clock.setTimer(timeoutMs, () =>
           finish(GrpcStatus.DeadlineExceeded, 'context deadline exceeded', null),
         );
-        clock.defer(() => {
+        const respond = () => {
           const response = server.respond(request);
           if (response === 'none') return;
           lastReadMs = clock.nowMs();
           if (response instanceof Uint8Array) finish(GrpcStatus.OK, '', response);
           else finish(response.code, response.message, null);
-        });
+        };
+        if (server.delayMs === undefined) clock.defer(respond);
+        else clock.setTimer(server.delayMs(request), respond);
         return { abandon: (code: number, message: string) => finish(code, message, null) } as ReturnType<
           Channel['unaryCallback']
         >;

@@ -157,6 +157,7 @@ export class WatchMultiplexer {
     this.outage ??= { timer: this.clock.setTimer(outageMs, () => this.reportOutage()), problem: '', isReported: false };
     this.reopenTimer = undefined;
     this.stream = this.caller.stream(path, {
+      isResumed: true,
       needsLeader: true,
       onOpen: () => {
         this.isOpen = true;

@@ -7,12 +7,13 @@ interface ProxiedConnection {
   readonly forwarders: readonly [Forwarder, Forwarder];
 }
 
-/** A TCP proxy between the clients and a member, so that a test can cut the connections. */
+/** A TCP proxy between the clients and a member, so that a test can cut or delay the connections. */
 export class ClientProxy {
   readonly port: number;
   private readonly server: Server;
   private readonly connections = new Set<ProxiedConnection>();
   private isBlocked = false;
+  private delayMs = 0;
 
   private constructor(server: Server, port: number, targetPort: number) {
     this.server = server;
@@ -40,6 +41,11 @@ export class ClientProxy {
     for (const { forwarders } of this.connections) for (const forwarder of forwarders) forwarder.flush();
   }
 
+  /** Delays all further data, in each direction. */
+  delay(milliseconds: number): void {
+    this.delayMs = milliseconds;
+  }
+
   /** Closes all connections. Clients can connect again. */
   reset(): void {
     for (const { sockets } of this.connections) for (const socket of sockets) socket.destroy();
@@ -52,7 +58,7 @@ export class ClientProxy {
 
   private accept(client: Socket, targetPort: number): void {
     const member = new Socket();
-    const rules = { isBlocked: () => this.isBlocked, delayMs: () => 0, inspect: () => {} };
+    const rules = { isBlocked: () => this.isBlocked, delayMs: () => this.delayMs, inspect: () => {} };
     const forwarders = [new Forwarder(client, member, rules), new Forwarder(member, client, rules)] as const;
     const connection: ProxiedConnection = { sockets: [client, member], forwarders };
     this.connections.add(connection);
