@@ -72,6 +72,7 @@ export class LatencyMonitor {
     this.probe(measurement, [current], ownProbes, (own) => {
       if (this.chooser.shouldCompare(own.get(current.endpoint.url) ?? []) && canLeave(measurement)) {
         measurement.opened = this.events.openAll();
+        for (const { channel } of measurement.opened) channel.connect();
         this.probe(measurement, measurement.opened, comparedProbes, (all) => this.decide(measurement, all));
       } else this.rest();
     });
