@@ -1,5 +1,5 @@
 // Bugs in the order of writes and syncs, and in the recovery after a crash.
-import { edit, withoutCopyChecks } from './edit.mjs';
+import { edit, sendsAtOnce, withoutCopyChecks } from './edit.mjs';
 
 /** A write that fills the batch commits it in the middle of an entry. */
 const commitsBatchAtOnce = edit(
@@ -14,7 +14,7 @@ export const durability = [
     name: 'follower acknowledges before fsync',
     why: 'After a power loss, the follower lacks entries that the leader has counted as stored on that follower.',
     seeds: 50,
-    edits: [edit('loop/replica.js', 'const sendsBeforeSync = this.role.isLeader;', 'const sendsBeforeSync = true;')],
+    edits: [sendsAtOnce('MsgAppResp')],
   },
   {
     name: 'log is never synced',
@@ -50,12 +50,6 @@ export const durability = [
         'await this.file.writeAndDatasync(records, position).catch(() => this.file.datasync());',
       ),
     ],
-  },
-  {
-    name: 'entries are applied before they are durable',
-    why: 'After a crash the database is ahead of the log and contains entries that may never be committed.',
-    seeds: 100,
-    edits: [edit('loop/replica.js', '(committedEntries.at(-1)?.index ?? 0) >= firstNew;', 'false;')],
   },
   {
     name: 'consistent index is stored without its data',

@@ -12,6 +12,17 @@
 export const edit = (file, from, to) => ({ file, from, to });
 
 /**
+ * Sends the responses of this type to other members before the sync.
+ * @param {string} type
+ */
+export const sendsAtOnce = (type) =>
+  edit(
+    'loop/ready-messages.js',
+    'sorted.afterSync.push(...message.responses);',
+    `for (const one of message.responses) (one.type === MessageType.${type} && one.to !== one.from ? sorted.atOnce : sorted.afterSync).push(one);`,
+  );
+
+/**
  * The checks of the copy turn a race of a defragmentation into a harmless failure. Mutations of such races remove them
  * too.
  */

@@ -29,8 +29,8 @@ export const snapshots = [
     edits: [
       edit(
         'loop/replica.js',
-        'const sendsBeforeSync = this.role.isLeader;',
-        'const sendsBeforeSync = this.role.isLeader || snapshot !== undefined;',
+        'this.send(atOnce);',
+        'this.send(snapshot === undefined ? atOnce : [...atOnce, ...afterSync.filter(({ to }) => to !== this.id)]);',
       ),
     ],
   },
