@@ -43,6 +43,16 @@ export type Fault = Timing &
         readonly forMs: number;
         readonly sendCutDelayMs?: number;
       }
+    /**
+     * A proxy before the leader refuses the connections of this number of followers, although the leader lives. With
+     * `passesOutgoing` the messages of the leader still arrive.
+     */
+    | {
+        readonly kind: 'refuse-leader';
+        readonly followers: number;
+        readonly passesOutgoing: boolean;
+        readonly forMs: number;
+      }
     /** Separates a node from all clients. */
     | { readonly kind: 'clients-cut'; readonly node: number; readonly how: CutKind; readonly forMs: number }
     | { readonly kind: 'crash'; readonly node: number; readonly mode: CrashMode; readonly downMs: number }

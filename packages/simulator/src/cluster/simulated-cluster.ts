@@ -43,6 +43,8 @@ const plaintextHashing: PasswordHashing = {
 const tokenTtlMs = 300_000;
 /** The time after which a node whose member failed starts again. */
 const restartMs = 500;
+/** The pause between two attempts of rafthttp to connect. */
+const redialMs = 100;
 
 /** Defines how a node recovers from its next crash. */
 interface Recovery {
@@ -216,11 +218,47 @@ export class SimulatedCluster {
     const { mode, downMs } = this.recoveries.get(node) ?? { mode: 'torn', downMs: restartMs };
     this.recoveries.delete(node);
     const { processNumber } = node;
+    // A machine without power closes no connection and refuses none.
+    if (cause.kind === 'fatal' || mode === 'process') this.refuseUntilRestart(node);
     this.scheduler.after(downMs, () => {
       if (node.isAlive || node.processNumber !== processNumber || this.stoppedNodes.has(node)) return;
       node.recover(mode);
       node.start();
     });
+  }
+
+  /** The refusals arrive after the last messages of the process, and do not pass a cut link. */
+  private refuseUntilRestart(node: SimulatedNode): void {
+    const { network, nodes } = this;
+    const { processNumber } = node;
+    const isDown = () => !node.isAlive && node.processNumber === processNumber;
+    this.redialWhile(isDown, () => {
+      for (const other of nodes.filter(({ name, isAlive }) => isAlive && !network.isCut(name, node.name)))
+        network.sendSegment(node.name, other.name, () => this.peerNetworks.get(other)?.refusedBy(node));
+    });
+  }
+
+  /**
+   * A proxy before a running node closes and refuses the connections of these callers. With `passesOutgoing` the
+   * messages of the node still reach the callers, as single requests do.
+   */
+  refuse(node: SimulatedNode, callers: readonly SimulatedNode[], forMs: number, passesOutgoing = false): void {
+    const { network, scheduler } = this;
+    const untilMs = scheduler.nowMs + forMs;
+    for (const caller of callers) {
+      network.cut(caller.name, node.name, 'drop', untilMs);
+      if (!passesOutgoing) network.cut(node.name, caller.name, 'drop', untilMs);
+      this.redialWhile(
+        () => scheduler.nowMs < untilMs && network.isCut(caller.name, node.name),
+        () => this.peerNetworks.get(caller)?.refusedBy(node),
+      );
+    }
+  }
+
+  private redialWhile(isRefusing: () => boolean, refuse: () => void): void {
+    if (!isRefusing()) return;
+    refuse();
+    this.scheduler.after(redialMs, () => this.redialWhile(isRefusing, refuse));
   }
 
   leader(): SimulatedNode | undefined {

@@ -22,6 +22,8 @@ export interface ScenarioLimits {
 const electionHeartbeats = 10;
 /** The share of scenarios with crashes after a sent message. */
 const sendCrashRate = 0.15;
+/** The share of scenarios with a proxy that refuses connections to the leader. */
+const refusalRate = 0.15;
 /** The share of disks with the rules of Windows. */
 const windowsRate = 0.25;
 /** The defaults of {@link ScenarioLimits}. */
@@ -66,9 +68,11 @@ export function drawScenario(seed: number, limits: Partial<ScenarioLimits> = {})
   };
   if (script !== undefined) return withOnlyScript(scenario, script);
   const sendCrashes = drawSendCrashes(sourceOf(seed, 'sends'), members, durationMs);
-  const withSendCrashes = { ...scenario, faults: [...scenario.faults, ...sendCrashes].sort((a, b) => a.atMs - b.atMs) };
-  const scripted = withRaceScript(withSendCrashes, () =>
-    withFaultScript(sourceOf(seed, 'fault script'), withSendCrashes, durationMs),
+  const refusals = drawRefusals(sourceOf(seed, 'refusals'), members, durationMs);
+  const faults = [...scenario.faults, ...sendCrashes, ...refusals].sort((a, b) => a.atMs - b.atMs);
+  const unscripted = { ...scenario, faults };
+  const scripted = withRaceScript(unscripted, () =>
+    withFaultScript(sourceOf(seed, 'fault script'), unscripted, durationMs),
   );
   const withAllScripts = withWipes(withSnapshotScript(withLeaderScripts(scripted)), durationMs);
   const corrupted = withDiskCorruption(sourceOf(seed, 'disk corruption'), withAllScripts, durationMs);
@@ -92,6 +96,13 @@ function drawSendCrashes(random: Random, members: number, durationMs: number): F
     mode: pick(random, crashModes),
     downMs: 20 + exponential(random, 500),
   }));
+}
+
+function drawRefusals(random: Random, members: number, durationMs: number): Fault[] {
+  const count = chance(random, refusalRate) ? 1 + nextBelow(random, 3) : 0;
+  return Array.from({ length: count }, () =>
+    drawFault(random, 'refuse-leader', members, between(random, 0, durationMs)),
+  );
 }
 
 function drawNetwork(random: Random): Scenario['network'] {
@@ -194,6 +205,8 @@ function drawFault(random: Random, kind: Fault['kind'], members: number, atMs: n
     }
     case 'isolate-leader':
       return { atMs, kind, how, forMs };
+    case 'refuse-leader':
+      return { atMs, kind, followers: pick(random, [1, members - 1]), passesOutgoing: chance(random, 0.3), forMs };
     case 'clients-cut':
       return { atMs, kind, node, how, forMs };
     case 'crash-at':

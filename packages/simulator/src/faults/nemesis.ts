@@ -132,6 +132,12 @@ export class Nemesis {
         });
         return;
       }
+      case 'refuse-leader': {
+        const leader = cluster.leader();
+        const callers = nodes.filter((node) => node !== leader).slice(0, fault.followers);
+        if (leader !== undefined) cluster.refuse(leader, callers, fault.forMs, fault.passesOutgoing);
+        return;
+      }
       case 'stall-leader-disk': {
         const leader = cluster.leader();
         if (leader !== undefined) leader.disk.stalledUntilMs = Math.max(leader.disk.stalledUntilMs, untilMs);

@@ -152,6 +152,14 @@ export class SimulatedPeerNetwork implements PeerNetwork {
     this.network.sendSegment(peer.name, this.node.name, () => this.runInProcess(() => this.source.removedByPeer()));
   }
 
+  /** The member has no connection to this node, and a new connection has failed. */
+  refusedBy(peer: SimulatedNode): void {
+    this.node.at(this.network.scheduler.nowMs, () => {
+      for (const id of this.urls.keys())
+        if (this.nodeOf(id) === peer) this.runInProcess(() => this.source.reportRefused?.(id));
+    });
+  }
+
   private unreachable(id: bigint): void {
     const { scheduler } = this.network;
     this.node.at(scheduler.nowMs + unreachableMs, () => this.runInProcess(() => this.source.reportUnreachable(id)));
