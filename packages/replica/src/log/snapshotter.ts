@@ -166,7 +166,7 @@ export class Snapshotter {
     this.compactedIndex = applied.appliedIndex;
     this.compactedBytes = applied.appliedBytes;
     raftStorage.createSnapshot(applied.appliedIndex, confState, emptyBytes);
-    // Raft learns what is applied only when the batch is durable, and a tick may come earlier. A member that starts an
+    // Raft learns what is applied only after the whole batch, and a tick may come earlier. A member that starts an
     // election reads all entries after the index that raft knows.
     const keepFrom = Math.min(policy.keepAfter(applied, confState), this.deps.raftApplied());
     if (keepFrom <= raftStorage.firstIndex()) return;

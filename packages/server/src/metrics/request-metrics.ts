@@ -40,7 +40,7 @@ export class RequestMetrics implements ReplicaMetrics {
     this.failedReads = counter('read_indexes_failed_total', 'The total number of failed read indexes seen.');
     this.lateHeartbeats = counter(
       'heartbeat_send_failures_total',
-      'The total number of heartbeats that the leader sent late, because of a busy event loop or a slow disk.',
+      'The total number of heartbeats that the leader sent late, because of a busy event loop.',
     );
     this.installing = metrics.gauge(
       'etcd_server_snapshot_apply_in_progress_total',
