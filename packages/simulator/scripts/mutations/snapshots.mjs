@@ -96,8 +96,7 @@ export const snapshots = [
   {
     name: 'replaced entries return after a snapshot',
     why: 'After a restart the log ends in an old term, so the member votes for a candidate that lacks committed entries.',
-    seeds: 400,
-    isOpen: true,
+    test: 'storage/dist/wal/wal.test.js',
     edits: [
       edit('wal/wal-content.js', 'collector.dropSuperseded();', ''),
       edit('wal/wal-content.js', 'else\n            entries.length = 0;', ''),
@@ -106,8 +105,7 @@ export const snapshots = [
   {
     name: 'log is compacted beyond the applied index of raft',
     why: 'When the member campaigns, raft scans entries after its applied index, which no longer exist.',
-    seeds: 400,
-    isOpen: true,
+    test: 'server/dist/member/database-snapshots.test.js',
     edits: [
       edit(
         'log/snapshotter.js',

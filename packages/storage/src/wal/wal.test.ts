@@ -443,6 +443,23 @@ test('an open log contains only zeros after its last record', async () => {
   }
 });
 
+test('opening a log makes durable what a killed process wrote without a sync', async () => {
+  const { disk, deps, wal } = await newWal();
+  wal.append({ term: 1, vote: 1n, commit: 1 }, range(1, 4));
+  await wal.close();
+  const bytes = await disk.readFile(first);
+  await overwrite(disk, first, 0, new Uint8Array(bytes.length));
+  const file = await disk.open(first, { write: true });
+  await file.write([bytes], 0);
+  disk.crash(new SeededRandom(1), 'process');
+  await Wal.open(deps, options);
+  disk.stop();
+  disk.crash(new SeededRandom(1), 'synced');
+  const { wal: opened, content } = await Wal.open(deps, options);
+  assert.deepEqual(plain(content.entries), plain(range(1, 4)));
+  await opened.close();
+});
+
 test('a truncated last segment counts as torn, and a truncated earlier one as damaged', async () => {
   const { disk, deps } = await newDisk();
   const make = async (): Promise<string[]> => {
