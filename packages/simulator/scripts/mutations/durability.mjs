@@ -121,6 +121,7 @@ export const durability = [
   {
     name: 'opened log is not synced',
     why: 'After a kill some entries exist only in the page cache, and a later power loss discards them.',
+    seeds: 1,
     test: 'storage/dist/wal/wal.test.js',
     edits: [
       edit(
@@ -133,6 +134,7 @@ export const durability = [
   {
     name: 'opened database is not synced',
     why: 'After a kill some pages exist only in the page cache, while the member already deletes the log that contains their entries.',
+    seeds: 1,
     test: 'storage/dist/backend/backend.test.js',
     edits: [edit('dist/database.js', 'else if (!readOnly)\n                await file.datasync();', '')],
   },

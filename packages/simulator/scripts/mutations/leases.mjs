@@ -24,6 +24,7 @@ export const leases = [
   {
     name: 'old leader forwards revocations',
     why: 'While its disk stalls, the old leader considers leases expired. It then revokes them, although the new leader has renewed them.',
+    seeds: 1,
     test: 'server/dist/member/leadership.test.js',
     edits: [
       edit(
@@ -64,6 +65,7 @@ export const leases = [
   {
     name: 'leader renews without a quorum check',
     why: 'The other members may have a new leader that has already let the lease expire.',
+    seeds: 1,
     test: 'server/dist/services/leader-leases.test.js',
     edits: [
       edit(

@@ -96,6 +96,7 @@ export const snapshots = [
   {
     name: 'replaced entries return after a snapshot',
     why: 'After a restart the log ends in an old term, so the member votes for a candidate that lacks committed entries.',
+    seeds: 1,
     test: 'storage/dist/wal/wal.test.js',
     edits: [
       edit('wal/wal-content.js', 'collector.dropSuperseded();', ''),
@@ -105,6 +106,7 @@ export const snapshots = [
   {
     name: 'log is compacted beyond the applied index of raft',
     why: 'When the member campaigns, raft scans entries after its applied index, which no longer exist.',
+    seeds: 1,
     test: 'server/dist/member/database-snapshots.test.js',
     edits: [
       edit(
