@@ -75,7 +75,7 @@ test('a suspect node that is to be replaced does not prevent another from starti
     { atMs: 1_000, kind: 'replace', node: 2, asLearner: false, restartsRemoved: false },
   ];
   // With these seeds the corruption affects keys or values, not the page structure.
-  for (const seed of [16, 27, 41]) {
+  for (const seed of [17, 18, 41]) {
     const lines = await traceOf(onlyFaults(seed, faults, ['--feature-gates=InitialCorruptCheck=true']));
     assert.equal(count(lines, /m2 wipe/), 1, `seed ${seed}`);
   }
