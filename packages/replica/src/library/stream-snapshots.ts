@@ -75,7 +75,7 @@ export class StreamSnapshots implements SnapshotPolicy {
         ? (commands >= dueCommands || logBytes >= dueBytes) && logBytes >= lastSnapshot.bytes / 2
         : commands >= snapshotEvery;
     if (!(isDue || logBytes >= dueBytesMax) || this.hasJustFailed()) return false;
-    // The second condition limits the log of a node that always ends soon after its start.
+    // A node that always crashes soon after its start would never save a snapshot, so a very long log does not wait.
     const mayWait = lastSnapshot.bytes > dueBytesMax && logBytes < 4 * dueBytesMax;
     return !(mayWait && this.context.deps.clock.nowMs() - this.startedMs < startMs);
   }

@@ -23,7 +23,7 @@ export class Inbox {
   private readonly deps: InboxDeps;
   private readonly messagesMax: number;
   private messages: Message[] = [];
-  /** These proposals have their own limit, so that they leave room for the acknowledgements. */
+  /** Held proposals count only against further proposals, so that they leave room for the acknowledgements. */
   private heldProposals: Message[] = [];
 
   constructor(deps: InboxDeps, messagesMax: number) {
