@@ -3,6 +3,7 @@ import type { Lock } from '@quorate/client';
 import { sourceOf } from '@quorate/simulated-io';
 import { checkAlarms } from './checkers/alarms.ts';
 import { checkHistory, type HistoryStatistics } from './checkers/check-history.ts';
+import { DurableMessages } from './checkers/durable-messages.ts';
 import { checkExclusion } from './checkers/exclusion.ts';
 import { checkLeases } from './checkers/leases.ts';
 import { checkPermissions, checkTokens } from './checkers/permissions.ts';
@@ -38,6 +39,7 @@ import { LeaseSoak } from './lease-soak/lease-soak.ts';
 import { checkSnapshots } from './restore/check-snapshot.ts';
 import { RestoredCluster } from './restore/restored-cluster.ts';
 import type { Scenario } from './scenario.ts';
+import { Trial } from './slow-members/trial.ts';
 
 export interface RunResult {
   readonly traceHash: string;
@@ -50,6 +52,7 @@ export interface RunResult {
   readonly events: number;
   readonly faults: ReadonlyMap<string, number>;
   readonly downCounts: ReadonlyMap<string, number>;
+  readonly situations: ReadonlyMap<string, number>;
   readonly acknowledged: number;
   readonly unknown: number;
   /** The activity of each node until the faults end. It gives the number of possible crash points. */
@@ -138,6 +141,7 @@ class Run {
     const { scheduler, trace } = cluster;
     for (const node of cluster.nodes) node.start();
     if (scenario.waitsForLeader) await scheduler.run(() => cluster.isSettled(), startLimitMs);
+    await this.runTrial();
     await this.setUpUsers();
     trace.add('simulator', 'clients start');
     this.startClients();
@@ -291,6 +295,22 @@ class Run {
     for (const watcher of this.watchers) watcher.stop(this.hasViolation ? 0 : revision);
   }
 
+  private async runTrial(): Promise<void> {
+    const { scenario, cluster } = this;
+    if (scenario.trial === undefined) return;
+    cluster.observer = new DurableMessages(cluster);
+    const trial = new Trial(cluster, scenario.trial, scenario.seed);
+    let isOver = false;
+    void trial
+      .run()
+      .catch((error: unknown) => this.reportViolation('liveness', String(error)))
+      .then(() => {
+        isOver = true;
+      });
+    await this.until(() => isOver, healLimitMs, 'the trial did not finish');
+    this.leases.push(...trial.client.leases);
+  }
+
   private async runLeaseSoak(): Promise<void> {
     const { scenario, cluster } = this;
     if (this.hasViolation || scenario.leaseSoak === undefined) return;
@@ -395,6 +415,7 @@ class Run {
       faults: nemesis.counts,
       activity: this.activity,
       downCounts: cluster.downCounts,
+      situations: cluster.situations,
       acknowledged: operations.filter(({ outcome }) => outcome.kind === 'ok').length,
       unknown: operations.filter(({ outcome }) => outcome.kind === 'unknown').length,
     };

@@ -182,6 +182,24 @@ export interface LeaseSoakPlan {
   readonly changes: readonly LeaderChange[];
 }
 
+export const trialNames = [
+  'slow-disk',
+  'equal-speed',
+  'slow-leader',
+  'dead-leader',
+  'refusing-proxy',
+  'unrenewed-lease',
+  'renewed-leases',
+] as const;
+export type TrialName = (typeof trialNames)[number];
+
+/** A phase before all other work, which checks how fast a healthy cluster handles one kind of trouble. */
+export interface TrialPlan {
+  readonly name: TrialName;
+  /** The `--leader-priority` that the flags give each member. */
+  readonly priorities: readonly number[];
+}
+
 export type WriteProfile = 'default' | 'large-values' | 'multi-key';
 
 /** The complete input of a run. The same scenario gives the same trace. */
@@ -229,6 +247,8 @@ export interface Scenario {
   readonly flags: readonly (readonly string[])[];
   /** The faults, sorted by time. */
   readonly faults: readonly Fault[];
+  /** A scenario with a trial must not wipe or damage a disk. */
+  readonly trial?: TrialPlan;
   readonly leaseSoak?: LeaseSoakPlan;
   readonly restore?: RestorePlan;
 }

@@ -12,10 +12,23 @@ export interface Totals {
   /** The faults of the scenarios and the ends of processes, by kind. */
   readonly faults: Record<string, number>;
   readonly downCounts: Record<string, number>;
+  readonly situations: Record<string, number>;
 }
 
+const countNames = ['faults', 'downCounts', 'situations'] as const;
+
 export function emptyTotals(): Totals {
-  return { runs: 0, acknowledged: 0, unknown: 0, durationMs: 0, events: 0, entries: 0, faults: {}, downCounts: {} };
+  return {
+    runs: 0,
+    acknowledged: 0,
+    unknown: 0,
+    durationMs: 0,
+    events: 0,
+    entries: 0,
+    faults: {},
+    downCounts: {},
+    situations: {},
+  };
 }
 
 export function addRun(totals: Totals, result: RunResult): void {
@@ -25,8 +38,7 @@ export function addRun(totals: Totals, result: RunResult): void {
   totals.durationMs += result.durationMs;
   totals.events += result.events;
   totals.entries += result.history.log.length;
-  for (const [kind, count] of result.faults) totals.faults[kind] = (totals.faults[kind] ?? 0) + count;
-  for (const [kind, count] of result.downCounts) totals.downCounts[kind] = (totals.downCounts[kind] ?? 0) + count;
+  for (const name of countNames) addCounts(totals[name], result[name]);
 }
 
 /** Adds the totals of a worker thread. */
@@ -37,9 +49,11 @@ export function addTotals(totals: Totals, other: Totals): void {
   totals.durationMs += other.durationMs;
   totals.events += other.events;
   totals.entries += other.entries;
-  for (const [kind, count] of Object.entries(other.faults)) totals.faults[kind] = (totals.faults[kind] ?? 0) + count;
-  for (const [kind, count] of Object.entries(other.downCounts))
-    totals.downCounts[kind] = (totals.downCounts[kind] ?? 0) + count;
+  for (const name of countNames) addCounts(totals[name], Object.entries(other[name]));
+}
+
+function addCounts(sums: Record<string, number>, counts: Iterable<[string, number]>): void {
+  for (const [kind, count] of counts) sums[kind] = (sums[kind] ?? 0) + count;
 }
 
 /** Formats the totals in a few lines. */
@@ -55,5 +69,6 @@ export function describeTotals(totals: Totals): string {
     `operations: ${totals.acknowledged} acknowledged, ${totals.unknown} of unknown outcome`,
     `faults: ${list(totals.faults)}`,
     `nodes down: ${list(totals.downCounts)}`,
+    ...(list(totals.situations) === '' ? [] : [`situations: ${list(totals.situations)}`]),
   ].join('\n');
 }

@@ -73,6 +73,8 @@ export class SimulatedReplicas {
   private readonly network: Network;
   private readonly listening = new Map<string, SimulatedSockets>();
   private readonly snapshotEvery: number;
+  /** It has its own source, so that the choice of the leader does not change the faults of a seed. */
+  private readonly leaderRandom: Random | undefined;
   private lastId = 0;
   private faultTimer: Timer | undefined;
 
@@ -86,6 +88,8 @@ export class SimulatedReplicas {
     const quality = { latencyMs: 0.2, jitterMs: pick(random, [0.2, 3]), loss: 0, duplication: 0, reorders: false };
     this.network = new Network({ scheduler, trace: this.trace, random }, quality);
     this.snapshotEvery = pick(random, [2, 5, 12]);
+    const leaderRandom = sourceOf(seed, 'choice of the leader');
+    this.leaderRandom = chance(leaderRandom, 0.5) ? leaderRandom : undefined;
     for (let i = 0; i < size; i++) this.addHost(false);
   }
 
@@ -218,7 +222,13 @@ export class SimulatedReplicas {
     const logger = this.deps.onTrace === undefined ? silentLogger : { debug() {}, info: log, warn: log, error: log };
     const peers = Object.fromEntries(this.hosts.map((each) => [each.id, each.url]));
     const options = { id, peers, dataDir, join: join && this.hosts.length > 1, electionMs, snapshotEvery };
-    const settings = settingsOf({ ...options, machine: this.deps.machineOf(id, clock), codec: this.deps.codec });
+    const choice = this.leaderRandom && { chooseLeader: true, leaderPriority: nextBelow(this.leaderRandom, 3) };
+    const settings = settingsOf({
+      ...options,
+      ...choice,
+      machine: this.deps.machineOf(id, clock),
+      codec: this.deps.codec,
+    });
     const sizes = { segmentBytes: 16_384, catchUpBytes: 512 };
     const deps = { clock, disk: host.disk.disk, random, logger, detailLogger: logger, sockets, onFatal, sizes };
     const open = () => ReplicaNode.open(deps, settings);

@@ -254,6 +254,10 @@ export class Member implements MemberContext, HealthSource, VersionSource {
     return { first: log.term(log.firstIndex() - 1), last: log.term(log.lastIndex()) };
   }
 
+  lastIndex(): number {
+    return this.parts.replica.lastIndex;
+  }
+
   appliedIndex(): number {
     return this.parts.machine.appliedIndex;
   }

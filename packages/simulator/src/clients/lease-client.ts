@@ -4,7 +4,7 @@ import { between, chance, exponential, pick } from '@quorate/simulated-io';
 import type { SimulatedNode } from '../cluster/simulated-node.ts';
 import type { LeaseRecord } from '../history/history.ts';
 import type { ClientDeps } from './client-deps.ts';
-import { ClientStream } from './client-stream.ts';
+import { renewLease } from './renew-lease.ts';
 
 /** The prefix of keys with a lease. Key-value clients do not write them. */
 export const leasePrefix = 'l/';
@@ -15,7 +15,7 @@ const pauseMs = 200;
 const leaseUseMs = 3_000;
 
 const { KV, Lease } = services;
-const { PutRequest, LeaseGrantRequest, LeaseKeepAliveRequest, LeaseRevokeRequest } = etcdserverpb;
+const { PutRequest, LeaseGrantRequest, LeaseRevokeRequest } = etcdserverpb;
 
 type Writable = { -readonly [Field in keyof LeaseRecord]: LeaseRecord[Field] };
 
@@ -91,26 +91,7 @@ export class LeaseClient {
     const { scheduler } = network;
     const token = await rpc.tokenAt(node);
     const sentMs = scheduler.nowMs;
-    const ttl = await new Promise<number | undefined>((resolve) => {
-      const timer = scheduler.after(timeoutMs, () => {
-        stream.cancel();
-        resolve(undefined);
-      });
-      const handlers = {
-        message: (message: etcdserverpb.LeaseKeepAliveResponse) => {
-          timer.cancel();
-          stream.cancel();
-          resolve(message.ttl);
-        },
-        end: () => {
-          timer.cancel();
-          rpc.forgetToken(node);
-          resolve(undefined);
-        },
-      };
-      const stream = new ClientStream(network, rpc.name, node, Lease.methods.LeaseKeepAlive, handlers, token);
-      stream.send(LeaseKeepAliveRequest.create({ id }));
-    });
+    const ttl = await renewLease(rpc, node, id, timeoutMs, token);
     network.trace.add(rpc.name, `renew ${id.toString(16)} at ${node.name}: ${ttl}`);
     if (ttl === undefined) return;
     const receivedMs = scheduler.nowMs;

@@ -52,6 +52,13 @@ interface Recovery {
   downMs: number;
 }
 
+/** Sees what the member of each node does. */
+export interface NodeObserver {
+  sent(node: SimulatedNode, message: Message): void;
+  applied(node: SimulatedNode, index: number): void;
+  opened(node: SimulatedNode): void;
+}
+
 /** A cluster of simulated nodes in one network, on one scheduler. */
 export class SimulatedCluster {
   readonly scheduler: Scheduler;
@@ -63,6 +70,9 @@ export class SimulatedCluster {
   readonly violations: Violation[] = [];
   /** Counts the ends of processes, by kind. */
   readonly downCounts = new Map<string, number>();
+  /** Counts the situations that the run has reached. */
+  readonly situations = new Map<string, number>();
+  observer: NodeObserver | undefined;
   /** Nodes with a corrupted disk. Their members may fail, and an administrator replaces them. */
   readonly corruptedNodes = new Set<SimulatedNode>();
   /** Those corrupted nodes that do not detect the corruption. */
@@ -136,6 +146,7 @@ export class SimulatedCluster {
           sha1: deps.sha1,
           sha256: deps.sha256,
           onApplied: (entry, error) => {
+            this.observer?.applied(node, entry.index);
             const now = memberStateOf(node);
             const initial = this.initialStates.get(node);
             const { agreement } = this.checkersOf(node);
@@ -145,6 +156,7 @@ export class SimulatedCluster {
           },
         }),
         onMemberOpen: (node) => {
+          this.observer?.opened(node);
           const now = memberStateOf(node);
           if (now !== undefined) this.initialStates.set(node, now);
           const terms = node.member?.logTerms();
@@ -169,8 +181,13 @@ export class SimulatedCluster {
   private checkMessage(node: SimulatedNode, message: Message): boolean {
     if (this.corruptedNodes.size === 0) this.checkersOf(node).elections.sent(message);
     if (!this.suspectNodes.maySend(node, message)) return false;
+    this.observer?.sent(node, message);
     this.onSent(message);
     return true;
+  }
+
+  count(situation: string): void {
+    this.situations.set(situation, (this.situations.get(situation) ?? 0) + 1);
   }
 
   /** Until its disk is wiped, the node may have other data than it was given. */

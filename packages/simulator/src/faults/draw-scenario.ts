@@ -2,6 +2,7 @@ import { type CrashMode, nextBelow, type Random } from '@quorate/base';
 import type { CutKind } from '@quorate/simulated-io';
 import { between, chance, exponential, pick, sourceOf } from '@quorate/simulated-io';
 import type { Fault, Scenario } from '../scenario.ts';
+import { drawSlowScenario } from '../slow-members/draw-slow-scenario.ts';
 import { withAdministration } from './draw-administration.ts';
 import { withDiskCorruption } from './draw-disk-corruption.ts';
 import { withFaultScript } from './draw-fault-script.ts';
@@ -16,6 +17,8 @@ export interface ScenarioLimits {
   readonly operations: number;
   /** Draws scenarios of at least three members that have this script instead of other faults. */
   readonly script?: ScriptName | undefined;
+  /** Draws the short scenarios for slow and dead members. They ignore the other limits. */
+  readonly slow?: boolean;
 }
 
 /** The number of heartbeat intervals in an election timeout. */
@@ -31,7 +34,8 @@ const defaults: ScenarioLimits = { operations: 400 };
 
 /** Draws a complete scenario from a seed. */
 export function drawScenario(seed: number, limits: Partial<ScenarioLimits> = {}): Scenario {
-  const { operations, script } = { ...defaults, ...limits };
+  const { operations, script, slow } = { ...defaults, ...limits };
+  if (slow === true) return drawSlowScenario(seed);
   const random = sourceOf(seed, 'scenario');
   const members = Math.max(script === undefined ? 1 : 3, pick(random, [1, 3, 3, 3, 3, 5]));
   const clients = 2 + nextBelow(random, 6);

@@ -1,5 +1,5 @@
 import { etcdserverpb, services } from '@quorate/api';
-import { ClientStream } from '../clients/client-stream.ts';
+import { renewLease } from '../clients/renew-lease.ts';
 import { describeOutcome, type Login, RpcClient } from '../clients/rpc-client.ts';
 import type { SimulatedCluster } from '../cluster/simulated-cluster.ts';
 import type { SimulatedNode } from '../cluster/simulated-node.ts';
@@ -25,7 +25,7 @@ const leaseSoakFlags: Readonly<Record<string, string>> = {
 };
 
 const { Lease, Maintenance } = services;
-const { LeaseGrantRequest, LeaseKeepAliveRequest } = etcdserverpb;
+const { LeaseGrantRequest } = etcdserverpb;
 
 /** Runs after all other work: leases that live longer than leaders, in a cluster where nothing else happens. */
 export class LeaseSoak {
@@ -137,28 +137,7 @@ export class LeaseSoak {
   }
 
   private async renewAt(node: SimulatedNode, id: bigint): Promise<number | undefined> {
-    const { rpc, cluster } = this;
-    const token = await rpc.tokenAt(node);
-    return new Promise((resolve) => {
-      const timer = cluster.scheduler.after(timeoutMs, () => {
-        stream.cancel();
-        resolve(undefined);
-      });
-      const handlers = {
-        message: ({ ttl }: etcdserverpb.LeaseKeepAliveResponse) => {
-          timer.cancel();
-          stream.cancel();
-          resolve(ttl);
-        },
-        end: () => {
-          timer.cancel();
-          rpc.forgetToken(node);
-          resolve(undefined);
-        },
-      };
-      const stream = new ClientStream(cluster.network, rpc.name, node, Lease.methods.LeaseKeepAlive, handlers, token);
-      stream.send(LeaseKeepAliveRequest.create({ id }));
-    });
+    return renewLease(this.rpc, node, id, timeoutMs, await this.rpc.tokenAt(node));
   }
 
   /** Changes the leader, or restarts it. */

@@ -55,7 +55,7 @@ async function runOne(scenario: Scenario, trace: boolean): Promise<boolean> {
 }
 
 function* drawScenarios(first: number, count: number): Generator<Scenario> {
-  for (let seed = first; seed < first + count; seed++) yield drawScenario(seed, { operations, script });
+  for (let seed = first; seed < first + count; seed++) yield drawScenario(seed, options);
 }
 
 /** Runs all scenarios and writes the failing ones to files. `noun` is the plural that the summary uses for them. */
@@ -98,11 +98,11 @@ function run(): Promise<boolean> {
     const count = minutes === undefined ? seeds : Number.MAX_SAFE_INTEGER;
     return runAll(drawScenarios(from, count), 'seeds', nameOfSeed);
   }
-  const drawn = drawScenario(seed, { operations, script });
+  const drawn = drawScenario(seed, options);
   return everyCrash === undefined ? runOne(drawn, options.trace) : runCrashes(drawn, everyCrash);
 }
 
 const options = optionsOrUsage();
-const { operations, script, minutes, jobs, stop, out } = options;
+const { minutes, jobs, stop, out } = options;
 if (options.help) console.log(usage);
 else if (!(await run())) process.exitCode = 1;

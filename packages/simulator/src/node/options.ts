@@ -6,6 +6,7 @@ export const usage = `npm run sim -- [options]
   --replica        runs the model test of the replica library
   --autopilot      runs the model test of the autopilot
   --backup         runs the model test of the continuous backup
+  --slow           runs short scenarios with slow and dead members, and checks their times
   --seeds N        number of seeds to run (100)
   --from S         first seed (1)
   --minutes M      runs further seeds for M minutes instead of --seeds
@@ -26,6 +27,7 @@ export interface Options {
   readonly replica: boolean;
   readonly autopilot: boolean;
   readonly backup: boolean;
+  readonly slow: boolean;
   readonly seeds: number;
   readonly from: number;
   readonly minutes: number | undefined;
@@ -46,6 +48,7 @@ const options = {
   autopilot: { type: 'boolean', default: false },
   backup: { type: 'boolean', default: false },
   client: { type: 'boolean', default: false },
+  slow: { type: 'boolean', default: false },
   seeds: { type: 'string', default: '100' },
   from: { type: 'string', default: '1' },
   minutes: { type: 'string' },
@@ -71,6 +74,8 @@ export function readOptions(args: readonly string[]): Options {
     throw new Error(
       '--autopilot, --backup, --replica or --client cannot be used with --scenario, --every-crash or --script',
     );
+  if (values.slow && (isModel || (scenario ?? values.script) !== undefined))
+    throw new Error('--slow cannot be used with a model test, --scenario or --script');
   if (trace && seed === undefined && scenario === undefined) throw new Error('--trace requires --seed or --scenario');
   if (everyCrash !== undefined && (seed === undefined || trace))
     throw new Error('--every-crash requires --seed, without --trace');

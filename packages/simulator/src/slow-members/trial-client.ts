@@ -1,0 +1,68 @@
+import { etcdserverpb, services } from '@quorate/api';
+import { utf8ToBytes } from '@quorate/base';
+import { renewLease } from '../clients/renew-lease.ts';
+import { describeOutcome, RpcClient } from '../clients/rpc-client.ts';
+import type { SimulatedCluster } from '../cluster/simulated-cluster.ts';
+import type { SimulatedNode } from '../cluster/simulated-node.ts';
+import type { LeaseRecord } from '../history/history.ts';
+
+const { KV, Lease, Maintenance } = services;
+const timeoutMs = 3_000;
+const put = etcdserverpb.PutRequest.create({ key: utf8ToBytes('trial'), value: utf8ToBytes('value') });
+
+interface TrialLease extends LeaseRecord {
+  readonly renewals: LeaseRecord['renewals'][number][];
+  revokedMs: number | undefined;
+}
+
+/** Makes the calls of a trial, and records its leases for the checker `leases`. */
+export class TrialClient {
+  readonly leases: TrialLease[] = [];
+  private readonly cluster: SimulatedCluster;
+  private readonly rpc: RpcClient;
+
+  constructor(cluster: SimulatedCluster) {
+    this.cluster = cluster;
+    this.rpc = new RpcClient('trial', cluster.network);
+  }
+
+  /** Returns the duration of a put, or Infinity if the put fails. */
+  async put(node: SimulatedNode): Promise<number> {
+    const { scheduler, trace } = this.cluster;
+    const sentMs = scheduler.nowMs;
+    const outcome = await this.rpc.call(node, KV.methods.Put, put, { timeoutMs });
+    const tookMs = scheduler.nowMs - sentMs;
+    trace.add('trial', `put at ${node.name}: ${describeOutcome(outcome)} in ${tookMs.toFixed(1)} ms`);
+    return outcome.kind === 'ok' ? tookMs : Number.POSITIVE_INFINITY;
+  }
+
+  async moveLeader(from: SimulatedNode, to: SimulatedNode): Promise<void> {
+    const targetId = to.member?.memberId ?? 0n;
+    const outcome = await this.rpc.call(from, Maintenance.methods.MoveLeader, { targetId }, { timeoutMs });
+    this.cluster.trace.add('trial', `move-leader from ${from.name} to ${to.name}: ${describeOutcome(outcome)}`);
+  }
+
+  async grant(node: SimulatedNode, ttlSeconds: number): Promise<TrialLease> {
+    const { scheduler } = this.cluster;
+    const sentMs = scheduler.nowMs;
+    const outcome = await this.rpc.call(node, Lease.methods.LeaseGrant, { id: 0n, ttl: ttlSeconds }, { timeoutMs });
+    if (outcome.kind !== 'ok') throw new Error(`a healthy cluster grants no lease: ${describeOutcome(outcome)}`);
+    const renewals = [{ sentMs, receivedMs: scheduler.nowMs, ttlSeconds }];
+    const lease = { id: outcome.response.id, client: 0, ttlSeconds, renewals, losses: [], revokedMs: undefined };
+    this.leases.push(lease);
+    return lease;
+  }
+
+  async renew(node: SimulatedNode, { id, renewals }: TrialLease): Promise<void> {
+    const { scheduler, trace } = this.cluster;
+    const sentMs = scheduler.nowMs;
+    const ttlSeconds = await renewLease(this.rpc, node, id, timeoutMs);
+    trace.add('trial', `renew ${id.toString(16)} at ${node.name}: ${ttlSeconds}`);
+    if (ttlSeconds) renewals.push({ sentMs, receivedMs: scheduler.nowMs, ttlSeconds });
+  }
+
+  async revoke(node: SimulatedNode, lease: TrialLease): Promise<void> {
+    lease.revokedMs = this.cluster.scheduler.nowMs;
+    await this.rpc.call(node, Lease.methods.LeaseRevoke, { id: lease.id }, { timeoutMs });
+  }
+}
