@@ -14,6 +14,7 @@ import { leases } from './mutations/leases.mjs';
 import { membership } from './mutations/membership.mjs';
 import { permissions } from './mutations/permissions.mjs';
 import { replicaModel } from './mutations/replica-model.mjs';
+import { slowMembers } from './mutations/slow-members.mjs';
 import { snapshots } from './mutations/snapshots.mjs';
 import { space } from './mutations/space.mjs';
 import { store } from './mutations/store.mjs';
@@ -42,4 +43,5 @@ export const mutations = [
   ...histories,
   ...space,
   ...backupModel,
+  ...slowMembers,
 ];

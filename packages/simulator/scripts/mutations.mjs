@@ -106,6 +106,9 @@ const log = values.markdown ? console.error : console.log;
 /** @param {number} count */
 const seeds = (count) => ['--seeds', String(count), '--from', values.from, '--operations', values.operations];
 
+/** @param {import('./mutations/edit.mjs').Mutation} mutation */
+const modeOf = ({ model, isSlow }) => (model ? [`--model=${model}`] : isSlow ? ['--slow'] : []);
+
 const recordedRows = readFileSync(join(dirname(scripts), 'MUTATIONS.md'), 'utf8').split('\n');
 
 /**
@@ -133,8 +136,8 @@ async function runMutation({ mutation, scenario }) {
     if ((await find('none', file)).found !== null) throw new Error(`${mutation.test} fails without any mutation`);
     return find(mutation.name, file);
   }
-  if (mutation.model) return find(mutation.name, [...seedsOf(mutation), '--model', mutation.model]);
-  if (scenario === undefined) return find(mutation.name, [...seedsOf(mutation), ...out]);
+  if (scenario === undefined)
+    return find(mutation.name, [...seedsOf(mutation), ...modeOf(mutation), ...(mutation.model ? [] : out)]);
   const { found } = await find('none', ['--scenario', scenario]);
   if (found !== null) throw new Error(`${scenario} fails without any mutation: ${found.checker}: ${found.text}`);
   return find(mutation.name, ['--scenario', scenario, ...out]);
@@ -166,9 +169,9 @@ const startedMs = Date.now();
 const waiting = [...chosen];
 /** @type {Map<Task, Result>} */
 const results = new Map();
-const kinds = new Set(values.scenarios ? [] : chosen.map(({ mutation }) => mutation.model));
-for (const model of kinds) {
-  const { found } = await find('none', [...seeds(baselineSeeds), ...(model ? ['--model', model] : [])]);
+const modes = new Set(values.scenarios ? [] : chosen.map(({ mutation }) => modeOf(mutation)[0]));
+for (const mode of modes) {
+  const { found } = await find('none', [...seeds(baselineSeeds), ...(mode ? [mode] : [])]);
   if (found !== null) {
     console.error(`sim:mutations: seed ${found.seed} fails without any mutation: ${found.checker}: ${found.text}`);
     process.exit(1);

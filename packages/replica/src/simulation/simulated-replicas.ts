@@ -12,7 +12,7 @@ import {
   Trace,
   type TraceListener,
 } from '@quorate/simulated-io';
-import type { Codec, Machine, Replica } from '../library/api.ts';
+import type { Codec, Machine, Replica, ReplicaOptions } from '../library/api.ts';
 import { type RecoveryDeps, recoverDirectory } from '../library/recover-directory.ts';
 import { ReplicaNode } from '../library/replica-node.ts';
 import { type Settings, settingsOf } from '../library/settings.ts';
@@ -34,6 +34,7 @@ export interface SimulatedHost {
   readonly url: string;
   join: boolean;
   dataDir: string;
+  choice?: Pick<ReplicaOptions, 'chooseLeader' | 'leaderPriority'>;
   /** The next start first creates the directory from this path. With `content`, it is a backup that is copied there. */
   recovery?: { readonly from: string; readonly content?: Uint8Array } | undefined;
   disk: SimulatedDisk | undefined;
@@ -73,8 +74,6 @@ export class SimulatedReplicas {
   private readonly network: Network;
   private readonly listening = new Map<string, SimulatedSockets>();
   private readonly snapshotEvery: number;
-  /** It has its own source, so that the choice of the leader does not change the faults of a seed. */
-  private readonly leaderRandom: Random | undefined;
   private lastId = 0;
   private faultTimer: Timer | undefined;
 
@@ -88,8 +87,6 @@ export class SimulatedReplicas {
     const quality = { latencyMs: 0.2, jitterMs: pick(random, [0.2, 3]), loss: 0, duplication: 0, reorders: false };
     this.network = new Network({ scheduler, trace: this.trace, random }, quality);
     this.snapshotEvery = pick(random, [2, 5, 12]);
-    const leaderRandom = sourceOf(seed, 'choice of the leader');
-    this.leaderRandom = chance(leaderRandom, 0.5) ? leaderRandom : undefined;
     for (let i = 0; i < size; i++) this.addHost(false);
   }
 
@@ -222,10 +219,9 @@ export class SimulatedReplicas {
     const logger = this.deps.onTrace === undefined ? silentLogger : { debug() {}, info: log, warn: log, error: log };
     const peers = Object.fromEntries(this.hosts.map((each) => [each.id, each.url]));
     const options = { id, peers, dataDir, join: join && this.hosts.length > 1, electionMs, snapshotEvery };
-    const choice = this.leaderRandom && { chooseLeader: true, leaderPriority: nextBelow(this.leaderRandom, 3) };
     const settings = settingsOf({
       ...options,
-      ...choice,
+      ...host.choice,
       machine: this.deps.machineOf(id, clock),
       codec: this.deps.codec,
     });

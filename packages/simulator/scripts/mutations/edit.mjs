@@ -1,11 +1,12 @@
 /** @typedef {{ file: string, from: string, to: string }} Edit */
 /**
  * `script` names the only fault script that the scenarios have, for a bug that others hardly ever show. `isOpen` means
- * that no known seed detects the bug, although a scenario may. `model` names the model test that runs instead of
- * scenarios, and `test` a file of unit tests below `packages` that runs instead of both.
+ * that no known seed detects the bug, although a scenario may. `isSlow` selects the scenarios of `--slow`. `model`
+ * names the model test that runs instead of scenarios, and `test` a file of unit tests below `packages` that runs
+ * instead of both.
  * @typedef {{ name: string, why: string, seeds: number, script?:
- * import('../../dist/faults/named-scripts.js').ScriptName, isOpen?: boolean, model?: string, test?: string, edits:
- * Edit[] }} Mutation
+ * import('../../dist/faults/named-scripts.js').ScriptName, isOpen?: boolean, isSlow?: boolean, model?: string, test?:
+ * string, edits: Edit[] }} Mutation
  */
 
 /** @returns {Edit} */

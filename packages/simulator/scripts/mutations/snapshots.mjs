@@ -107,7 +107,7 @@ export const snapshots = [
     name: 'log is compacted beyond the applied index of raft',
     why: 'When the member campaigns, raft scans entries after its applied index, which no longer exist.',
     seeds: 400,
-    isOpen: true,
+    test: 'replica/dist/log/snapshotter.test.js',
     edits: [
       edit(
         'log/snapshotter.js',

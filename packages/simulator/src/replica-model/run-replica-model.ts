@@ -1,4 +1,4 @@
-import { nextBelow } from '@quorate/base';
+import { nextBelow, type Random } from '@quorate/base';
 import type { Replica, ReplicaError } from '@quorate/replica';
 import { type SimulatedHost, SimulatedReplicas } from '@quorate/replica/simulation';
 import { between, chance, pick, sourceOf } from '@quorate/simulated-io';
@@ -27,6 +27,8 @@ class ReplicaModel {
   private readonly checks: Record<string, number> = {};
   private readonly machines: ListMachines;
   private readonly log: number[];
+  /** It draws the priorities. It is undefined if the nodes do not choose their leader. */
+  private readonly priorities: Random | undefined;
   private backup: { readonly content: Uint8Array; readonly position: number } | undefined;
   /** The last commands of the client that has a name. */
   private readonly named: { readonly command: number; readonly sequence: number }[] = [];
@@ -57,6 +59,15 @@ class ReplicaModel {
       seed,
       size,
     );
+    const priorities = sourceOf(seed, 'priorities');
+    this.priorities = chance(priorities, 0.5) ? priorities : undefined;
+    for (const host of this.cluster.hosts) this.withChoice(host);
+  }
+
+  private withChoice(host: SimulatedHost): SimulatedHost {
+    if (this.priorities !== undefined)
+      host.choice = { chooseLeader: true, leaderPriority: nextBelow(this.priorities, 3) };
+    return host;
   }
 
   async run(): Promise<ModelResult> {
@@ -122,7 +133,7 @@ class ReplicaModel {
     const before = log.slice(0, position);
     if (isFromBackup) {
       for (let count = pick(random, [1, 3]); count > 0; count--) {
-        cluster.addHost(false).recovery = { from: '/state.backup', content: backup.content };
+        this.withChoice(cluster.addHost(false)).recovery = { from: '/state.backup', content: backup.content };
       }
     } else {
       machines.isRecovering = true;
@@ -207,7 +218,7 @@ class ReplicaModel {
     if (kind === 'add') {
       // A founder that starts for the first time must have the founders as its peers.
       await this.settle();
-      const { id, url } = cluster.addHost(true);
+      const { id, url } = this.withChoice(cluster.addHost(true));
       await this.retry((replica) => replica.addMember(id, url, options));
     } else if (kind === 'remove') {
       await this.settle();

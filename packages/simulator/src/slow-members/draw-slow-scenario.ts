@@ -4,13 +4,13 @@ import { type Fault, type Scenario, trialNames } from '../scenario.ts';
 import { defaultScenario } from '../scenario-file.ts';
 
 /** The faults begin within this time, while the clients work. */
-const faultsMs = 1_500;
+const faultsMs = 800;
 const logSuffix = '.wal';
 
 /** Draws a short scenario with the default timeouts: one trial on a healthy cluster, and then a few faults. */
 export function drawSlowScenario(seed: number): Scenario {
   const random = sourceOf(seed, 'slow members');
-  const members = pick(random, [3, 3, 3, 3, 5]);
+  const members = chance(random, 0.1) ? 5 : 3;
   const each = <Value>(draw: (node: number) => Value) => Array.from({ length: members }, (_, node) => draw(node));
   const trial = pick(random, trialNames);
   const hasAutopilot = trial === 'slow-leader' || trial === 'equal-speed' || chance(random, 0.5);
@@ -26,11 +26,11 @@ export function drawSlowScenario(seed: number): Scenario {
     members,
     trial: { name: trial, priorities },
     clients: 3,
-    operations: 45,
+    operations: 30,
     thinkMs: 100,
     rotateMembers: true,
-    watchers: nextBelow(random, 2),
-    leaseClients: nextBelow(random, 2),
+    watchers: Number(chance(random, 0.3)),
+    leaseClients: Number(chance(random, 0.3)),
     network: { latencyMs: pick(random, [0.1, 0.5]), jitterMs: 0.05, loss: 0, duplication: 0, reorders: false },
     disks: each(() => disk),
     clockRates: each(() => between(random, 0.99, 1.01)),
@@ -50,7 +50,7 @@ export function drawSlowScenario(seed: number): Scenario {
 /** Draws faults that belong together. */
 function drawFaults(random: Random, members: number): Fault[] {
   const atMs = between(random, 0, faultsMs);
-  const forMs = between(random, 300, 1_500);
+  const forMs = between(random, 300, 1_200);
   const laterMs = atMs + between(random, 100, 300);
   const node = nextBelow(random, members);
   const next = (steps: number) => (node + steps) % members;
@@ -93,7 +93,7 @@ function drawFaults(random: Random, members: number): Fault[] {
     [
       ...majority.map(slowLog),
       { atMs: laterMs, kind: 'crash-all', mode: 'synced', downMs },
-      { atMs: laterMs, kind: 'partition', nodes: majority, how: 'drop', forMs: 2_500 },
+      { atMs: laterMs, kind: 'partition', nodes: majority, how: 'drop', forMs: 2_200 },
     ],
     // A candidate or a voter with a slow log loses power during an election.
     [

@@ -1,0 +1,102 @@
+// Bugs in the rules of decisions 0028 and 0029, which the scenarios of `--slow` detect.
+import { edit, sendsAtOnce } from './edit.mjs';
+
+const handover = 'member/lease-handover.js';
+
+/** @type {import('./edit.mjs').Mutation[]} */
+export const slowMembers = [
+  {
+    name: 'acknowledgement does not wait for the sync',
+    why: 'After a power loss, a follower with a slow disk lacks entries that the leader has counted.',
+    edits: [sendsAtOnce('MsgAppResp')],
+  },
+  {
+    name: 'vote does not wait for the sync',
+    why: 'After a power loss, the member can vote for a second candidate in the same term.',
+    edits: [sendsAtOnce('MsgVoteResp')],
+  },
+  {
+    name: 'vote request does not wait for the sync',
+    why: 'A candidate wins without its own vote, and forgets its term in a power loss. It can then lead that term again.',
+    edits: [edit('loop/ready-messages.js', 'message.type === MessageType.MsgVote)', 'false)')],
+  },
+  {
+    name: 'leader counts itself before its sync',
+    why: 'An entry is committed although only a minority has it on disk. A power loss then removes an acknowledged write.',
+    edits: [
+      edit(
+        'loop/replica.js',
+        'this.writer.write(ready, afterSync);',
+        `this.writer.write(ready, afterSync);
+        this.deliver(afterSync.filter(({ type, to }) => type === MessageType.MsgAppResp && to === this.id));`,
+      ),
+    ],
+  },
+  {
+    name: 'database commit does not wait for the log',
+    why: 'After a power loss, the database is ahead of the log, and the member refuses to start.',
+    edits: [edit('backend/bbolt-backend.js', 'await this.whenLogDurable?.();', '')],
+  },
+  {
+    name: 'snapshot file does not wait for the log',
+    why: 'After a power loss, the directory has a Raft snapshot of entries that the log lacks.',
+    test: 'replica/dist/log/snapshotter.test.js',
+    edits: [edit('log/snapshotter.js', 'await wal.sync();\n        await snapshots.save(', 'await snapshots.save(')],
+  },
+  {
+    name: 'entries are applied only after the own sync',
+    why: 'A put on a member with a slow disk waits for that disk.',
+    edits: [edit('loop/raft-node.js', 'options.appliesAfterSync !== true', 'false')],
+  },
+  {
+    name: 'follower ignores a refused connection',
+    why: 'The followers of a dead leader wait for the election timeout.',
+    edits: [edit('loop/replica.js', 'this.failover.peerRefused(id);', ';')],
+  },
+  {
+    name: 'follower forgets its leader at once',
+    why: 'The former leader still uses its last confirmation, and renews a lease that the new leader has revoked.',
+    edits: [edit('loop/failover.js', 'this.after(leaderLeaseShare, ', 'this.after(0, ')],
+  },
+  {
+    name: 'refused follower campaigns without a pre-vote',
+    why: 'One follower behind a refusing proxy raises its term, and so deposes a leader that the majority still hears.',
+    edits: [
+      edit(
+        'loop/failover.js',
+        'node.campaign();',
+        'node.raft.preVote = false; node.campaign(); node.raft.preVote = true;',
+      ),
+    ],
+  },
+  {
+    name: 'former leader tells the times while it renews',
+    why: 'The new leader does not learn of a later renewal, so the lease ends early.',
+    edits: [
+      edit(handover, 'expiry.isPrimary || this.appliedTerm <= term', 'false'),
+      edit(
+        'lease/lease-expiry.js',
+        'expiryMs - this.demotedMs',
+        'expiryMs - (this.isPromoted ? this.clock.nowMs() : this.demotedMs)',
+      ),
+    ],
+  },
+  {
+    name: 'renewed lease adopts its old time',
+    why: 'The response of the former leader undoes a renewal by the new leader, so the lease ends early.',
+    edits: [edit('lease/lease-expiry.js', 'if (lease.isExpiryEstimated)', 'if (true)')],
+  },
+  {
+    name: 'times are adopted over a term in between',
+    why: 'The times of an earlier leader lack the renewals of a later leader, so a lease ends early.',
+    edits: [
+      edit('loop/replica.js', 'offer?.term === this.term - 1', 'offer !== undefined'),
+      edit(handover, ' || term !== this.primaryTerm', ''),
+    ],
+  },
+  {
+    name: 'transfer restarts the TTLs',
+    why: 'A lease that nobody renews never ends while the leadership moves often.',
+    edits: [edit(handover, 'expiry.adoptExpiries(expiriesMs);', ';')],
+  },
+].map((mutation) => ({ ...mutation, name: `slow members: ${mutation.name}`, seeds: 300, isSlow: true }));
