@@ -8,7 +8,7 @@ import { PackedStorage } from './packed-storage.ts';
 import { Snapshotter } from './snapshotter.ts';
 
 /**
- * Starts a snapshot at the third entry, while the log is not durable and raft knows only the first entry as applied.
+ * Starts a snapshot at the third entry, while the log is not durable and raft knows only two entries as applied.
  */
 function startSnapshot() {
   const clock = new ManualClock();
@@ -32,7 +32,7 @@ function startSnapshot() {
       snapshots: snapshots as SnapshotStore,
       raftStorage,
       policy: { canSave: () => true, isDue: () => true, save: async () => emptyBytes, keepAfter: () => 3 },
-      raftApplied: () => 1,
+      raftApplied: () => 2,
       onFatal: assert.ifError,
     },
     { walsMax: 1, snapshotsMax: 1, purgeEveryMs: 1_000 },
@@ -53,5 +53,5 @@ test('the file of a snapshot is written only when the log is durable', async () 
 });
 
 test('the log in memory keeps the entries that raft does not know as applied', () => {
-  assert.equal(startSnapshot().raftStorage.firstIndex(), 2);
+  assert.equal(startSnapshot().raftStorage.firstIndex(), 3);
 });

@@ -23,9 +23,9 @@ export const leases = [
   },
   {
     name: 'old leader forwards revocations',
-    why: 'While its disk stalls, the old leader considers leases expired. It then revokes them, although the new leader has renewed them.',
+    why: 'After a suspension, the old leader considers leases expired. It then revokes them, although the new leader has renewed them.',
     seeds: 100,
-    script: 'stalled-leader-disk',
+    isOpen: true,
     edits: [
       edit(
         'member/leadership.js',

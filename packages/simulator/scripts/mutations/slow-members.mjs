@@ -65,7 +65,7 @@ export const slowMembers = [
       edit(
         'loop/failover.js',
         'node.campaign();',
-        'node.raft.preVote = false; node.campaign(); node.raft.preVote = true;',
+        'const { settings } = node.raft; settings.preVote = false; node.campaign(); settings.preVote = true;',
       ),
     ],
   },

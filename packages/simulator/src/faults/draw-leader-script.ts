@@ -54,10 +54,7 @@ export function isolatedLeader({ random }: ScriptContext): FaultScript {
   };
 }
 
-/**
- * The disk of the leader stalls until the others elect a new leader, which renews the leases that the old one considers
- * expired.
- */
+/** The disk of the leader stalls again and again, so the leadership moves while clients renew their leases. */
 export function stalledLeaderDisk({ random }: ScriptContext): FaultScript {
   const faults: Fault[] = [];
   for (let i = 0, atMs = 300; i < 6; i++, atMs += 4_000)

@@ -123,7 +123,8 @@ export class Trial {
     if (chance(random, 0.5)) {
       cluster.refuse(leader, followers.slice(0, followers.length >> 1), forMs, chance(random, 0.3));
       await cluster.scheduler.delay(forMs + 300);
-      this.check('leader stays although a minority is refused', this.term === term, `the term is ${this.term}`);
+      const hasStayed = cluster.leader() === leader && this.term === term;
+      this.check('leader stays although a minority is refused', hasStayed, cluster.describe());
       return;
     }
     // The first renewal gives the leader a confirmation. The second renewal must not use it after the election.
