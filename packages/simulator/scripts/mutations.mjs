@@ -3,7 +3,6 @@
 //     npm run sim:mutations                  runs each with its seed in MUTATIONS.md, then with seeds from 1 on
 //     npm run sim:mutations -- lease watch   only those with one of these words in their name
 //     npm run sim:mutations -- --from 1000   starts with another seed
-//     npm run sim:mutations -- --open        those that no known seed detects
 //     npm run sim:mutations -- --scenarios   with the scenarios of ../scenarios, each with the mutation that it names
 //     npm run sim:mutations -- --out FOLDER  shrinks each failing scenario and writes it there
 //     npm run sim:mutations -- --markdown    prints the results as a table
@@ -25,7 +24,6 @@ const { values, positionals } = parseArgs({
     from: { type: 'string', default: '1' },
     operations: { type: 'string', default: '400' },
     jobs: { type: 'string', default: '2' },
-    open: { type: 'boolean', default: false },
     scenarios: { type: 'boolean', default: false },
     out: { type: 'string' },
     markdown: { type: 'boolean', default: false },
@@ -48,9 +46,7 @@ function scenarioTasks() {
   });
 }
 
-const tasks = values.scenarios
-  ? scenarioTasks()
-  : mutations.filter(({ isOpen = false }) => isOpen === values.open).map((mutation) => ({ mutation }));
+const tasks = values.scenarios ? scenarioTasks() : mutations.map((mutation) => ({ mutation }));
 const chosen = tasks.filter(
   ({ mutation: { name } }) => positionals.length === 0 || positionals.some((word) => name.includes(word)),
 );
@@ -106,6 +102,9 @@ const log = values.markdown ? console.error : console.log;
 /** @param {number} count */
 const seeds = (count) => ['--seeds', String(count), '--from', values.from, '--operations', values.operations];
 
+/** @param {import('./mutations/edit.mjs').Mutation} mutation */
+const modeOf = ({ model, isSlow }) => (model ? [`--model=${model}`] : isSlow ? ['--slow'] : []);
+
 const recordedRows = readFileSync(join(dirname(scripts), 'MUTATIONS.md'), 'utf8').split('\n');
 
 /**
@@ -133,8 +132,8 @@ async function runMutation({ mutation, scenario }) {
     if ((await find('none', file)).found !== null) throw new Error(`${mutation.test} fails without any mutation`);
     return find(mutation.name, file);
   }
-  if (mutation.model) return find(mutation.name, [...seedsOf(mutation), '--model', mutation.model]);
-  if (scenario === undefined) return find(mutation.name, [...seedsOf(mutation), ...out]);
+  if (scenario === undefined)
+    return find(mutation.name, [...seedsOf(mutation), ...modeOf(mutation), ...(mutation.model ? [] : out)]);
   const { found } = await find('none', ['--scenario', scenario]);
   if (found !== null) throw new Error(`${scenario} fails without any mutation: ${found.checker}: ${found.text}`);
   return find(mutation.name, ['--scenario', scenario, ...out]);
@@ -166,9 +165,9 @@ const startedMs = Date.now();
 const waiting = [...chosen];
 /** @type {Map<Task, Result>} */
 const results = new Map();
-const kinds = new Set(values.scenarios ? [] : chosen.map(({ mutation }) => mutation.model));
-for (const model of kinds) {
-  const { found } = await find('none', [...seeds(baselineSeeds), ...(model ? ['--model', model] : [])]);
+const modes = new Set(values.scenarios ? [] : chosen.map(({ mutation }) => modeOf(mutation)[0]));
+for (const mode of modes) {
+  const { found } = await find('none', [...seeds(baselineSeeds), ...(mode ? [mode] : [])]);
   if (found !== null) {
     console.error(`sim:mutations: seed ${found.seed} fails without any mutation: ${found.checker}: ${found.text}`);
     process.exit(1);
