@@ -156,14 +156,15 @@ test('a dispute outlasts comparisons without a result for ten election timeouts,
   assert.deepEqual(fixture.failures, []);
 });
 
-test('a damaged member does not serve when its first three comparisons have no result', async () => {
-  const fixture = new Fixture();
-  fixture.hashes = [2, 2];
-  fixture.lostRequests = 3 * fixture.hashes.length;
-  fixture.getReady();
-  await fixture.advance(0.5);
-  assert.equal(fixture.isUsable, false);
-  assert.equal(fixture.isInconsistent, true);
+test('a damaged member does not serve when responses to its first three comparisons are lost', async () => {
+  for (const lostRequests of [1, 3, 6]) {
+    const fixture = new Fixture();
+    fixture.hashes = [2, 2];
+    fixture.lostRequests = lostRequests;
+    fixture.getReady();
+    await fixture.advance(0.5);
+    assert.deepEqual([fixture.isUsable, fixture.isInconsistent], [false, true], `${lostRequests} lost`);
+  }
 });
 
 test('a member serves when no comparison has a result', async () => {

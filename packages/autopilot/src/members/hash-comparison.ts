@@ -70,10 +70,13 @@ export class HashComparison {
     if (clock.nowMs() < this.dueMs) return;
     const { electionMs } = this.options;
     let verdict = await this.check();
-    // A compaction or an election can spoil a comparison, and the member must not serve wrong keys because of that.
+    // A compaction, an election or one late response can spoil a comparison, and the member must not serve wrong keys
+    // because of that.
     const isFirst = this.dueMs === Number.NEGATIVE_INFINITY;
-    for (let attempt = 1; isFirst && verdict === 'unknown' && attempt < firstAttemptsMax; attempt++)
-      verdict = await this.check();
+    for (let attempt = 1; isFirst && verdict !== 'agrees' && attempt < firstAttemptsMax; attempt++) {
+      const next = await this.check();
+      if (next !== 'unknown') verdict = next;
+    }
     this.unknownSinceMs = verdict === 'unknown' ? (this.unknownSinceMs ?? clock.nowMs()) : undefined;
     const isBrief = clock.nowMs() - (this.unknownSinceMs ?? Number.NEGATIVE_INFINITY) < disputeElections * electionMs;
     if (!isBrief || this.verdict !== 'disputed') this.verdict = verdict;

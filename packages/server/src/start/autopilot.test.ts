@@ -59,7 +59,9 @@ test('a member with a flipped bit, or with a deleted directory, returns under a 
   await first.client().get('key');
   await assert.rejects(start(2, { flags: { 'force-new-cluster': true } }), /the cluster has a majority/);
   const path = join(folder, 'm2/member/snap/db');
-  writeFileSync(path, readFileSync(path, 'latin1').replaceAll('that rots', 'that rotS'), 'latin1');
+  const database = readFileSync(path, 'latin1');
+  assert.ok(database.includes('that rots'));
+  writeFileSync(path, database.replaceAll('that rots', 'that rotS'), 'latin1');
   const repaired = await start(2);
   assert.notEqual(repaired.memberId, third.memberId);
   assert.equal((await repaired.client().get('key', { serializable: true }))?.value, 'a value that rots');
