@@ -153,6 +153,7 @@ export class SimulatedReplicas {
 
   heal(): void {
     this.faultTimer?.cancel();
+    this.faultTimer = undefined;
     this.network.heal();
     for (const { disk } of this.hosts) disk?.plannedFaults.splice(0);
   }
@@ -169,6 +170,7 @@ export class SimulatedReplicas {
       'clog',
       'one-way',
       'pause',
+      'slow-log',
       'crash',
       'crash-at',
       'crash-all',
@@ -178,6 +180,7 @@ export class SimulatedReplicas {
     else if (kind === 'crash-all') for (const each of hosts) this.crash(each);
     else if (kind === 'crash-at')
       host.disk?.plannedFaults.push({ operation: 'any', skip: nextBelow(random, 100), fault: 'crash' });
+    else if (kind === 'slow-log') this.slowLog(host, untilMs);
     else if (kind === 'pause') {
       counts.pauses++;
       host.pausedUntilMs = Math.max(host.pausedUntilMs, untilMs);
@@ -188,6 +191,18 @@ export class SimulatedReplicas {
         if (kind !== 'one-way') network.cut(host.url, url, kind, untilMs);
       }
     }
+  }
+
+  /** The node applies commands that it has not synced, and may crash in that state. */
+  private slowLog(host: SimulatedHost, untilMs: number): void {
+    const { disk } = host;
+    if (disk === undefined) return;
+    Object.assign(disk, { slowdown: 200, slowPathSuffix: '.wal' });
+    const crashes = chance(this.random, 0.5);
+    this.scheduler.at(untilMs, () => {
+      disk.slowdown = 1;
+      if (crashes && this.faultTimer !== undefined) this.crash(host);
+    });
   }
 
   private start(host: SimulatedHost): void {

@@ -82,6 +82,18 @@ export const slowMembers = [
     ],
   },
   {
+    name: 'former leader tells the times before it has applied its term',
+    why: 'A lease that is granted again under its id gets the time of the revoked lease, and ends early.',
+    test: 'server/dist/member/lease-handover.test.js',
+    edits: [edit(handover, ' || this.appliedTerm <= term', '')],
+  },
+  {
+    name: 'wiped member votes before its sync',
+    why: 'After a power loss, the member counts as complete, although its log lacks entries that it has once acknowledged.',
+    test: 'replica/dist/lost-log/lost-log-guard.test.js',
+    edits: [edit('lost-log/lost-log-guard.js', 'await replica.whenLogDurable();', '')],
+  },
+  {
     name: 'renewed lease adopts its old time',
     why: 'The response of the former leader undoes a renewal by the new leader, so the lease ends early.',
     edits: [edit('lease/lease-expiry.js', 'if (lease.isExpiryEstimated)', 'if (true)')],

@@ -9,8 +9,6 @@ import { ListMachines } from './list-machines.ts';
 
 const faultsMs = 8_000;
 const recoveryFaultsMs = 2_000;
-/** A healthy disk has finished its syncs after this time. */
-const syncMsMax = 100;
 const limitMs = faultsMs + 90_000;
 /** A state, five files of metadata, and some that a stop has interrupted. */
 const snapshotFilesMax = 12;
@@ -127,8 +125,8 @@ class ReplicaModel {
     const isFromBackup = backup !== undefined && chance(random, 0.7);
     this.operation = isFromBackup ? 'restore of a backup' : 'recovery of a node';
     const position = isFromBackup ? backup.position : (survivor.replica?.status().position ?? 0);
-    // A node applies commands before its own sync, and a recovery has only the commands that the node has synced.
-    if (!isFromBackup) await cluster.scheduler.delay(syncMsMax);
+    // A machine without a stored position applies commands before its node has synced them. `stop` syncs them.
+    if (!isFromBackup && !machines.hasPositions) await survivor.replica?.stop();
     for (const host of cluster.hosts) cluster.removeHost(host);
     if (isFromBackup) machines.forgetAfter(position);
     this.seen = position;
