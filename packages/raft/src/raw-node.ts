@@ -207,7 +207,7 @@ export class RawNode {
 
   /**
    * Tells whether this leader has asked another member to start an election (MsgTimeoutNow) during the current term.
-   * That member may be elected at any time, although the others still hear from this leader.
+   * That member may be elected at any time, even while the other members still receive messages from this leader.
    */
   get hasOfferedLeadership(): boolean {
     const { role } = this.raft;

@@ -44,7 +44,7 @@ export interface PeerHash {
 export interface PeerClient {
   /**
    * Returns the members of the cluster. With `skipsNewMember`, the request fails instead of waiting for a member that
-   * starts without data. etcd and earlier releases of Quorate report no `instance`.
+   * starts without data. A member that runs etcd reports no `instance`.
    */
   members(
     url: string,
@@ -71,14 +71,14 @@ export interface PeerClient {
   autopilot?(url: string, request: string, timeoutMs: number): Promise<string | undefined>;
   /**
    * Asks the member for the instance id, a random id that tells apart clusters with the same cluster id. Returns
-   * undefined for etcd and earlier releases of Quorate.
+   * undefined if the member does not know this request, for example because it runs etcd.
    */
   instance?(url: string, request: string, timeoutMs: number): Promise<string | undefined>;
   /**
-   * Asks the member for its speed. Returns undefined for etcd and earlier releases of Quorate.
+   * Asks the member for its speed. Returns undefined in the same cases as `instance`.
    * @param fromId names the sender, so that a proxy can treat this request like the Raft messages of the same link
    */
   speed?(url: string, timeoutMs: number, fromId?: bigint): Promise<string | undefined>;
-  /** Asks a former leader for the remaining times of the leases. Returns undefined in the same cases as `speed`. */
+  /** Asks a former leader for the remaining times of the leases. Returns undefined in the same cases as `instance`. */
   leaseTimes?(url: string, request: string, timeoutMs: number): Promise<string | undefined>;
 }

@@ -72,7 +72,7 @@ export const conflict: Lesson = {
 
 export const oldTerm: Lesson = {
   id: 'old-term',
-  title: 'Why counting commits no old entry',
+  title: 'A majority does not commit an old entry',
   introduction:
     'A leader counts copies only for entries of its own term. This run shows why, as figure 8 of the Raft paper does. Each message carries one entry here, as if the entries were large.',
   settings: { ...plainElections, sendsSingly: true },

@@ -144,7 +144,7 @@ export interface ReplicaOptions<Command = unknown, Result = unknown, Snapshot = 
   /** By default the nodes compare their states. A node stops if its state differs from the state of the majority. */
   readonly compareStates?: boolean | undefined;
   /**
-   * While this node leads, it transfers the leadership to a node that is lastingly faster, reaches more nodes or has a
+   * While this node leads, it transfers the leadership to a node that stays much faster, reaches more nodes or has a
    * higher `leaderPriority`. The default is false.
    */
   readonly chooseLeader?: boolean | undefined;

@@ -160,5 +160,6 @@ export class SpeedMonitor {
 }
 
 const delayHelp =
-  'The delay of a member by cause: a typical sync of its log (disk), the mean wait for its event loop (event-loop), or its round trip to the nearest majority (network).';
-const slowHelp = '1 while a member is clearly and lastingly slower than the others for this cause, and 0 otherwise.';
+  'The delay of a member by cause: a typical sync of its log (disk), the mean wait for its event loop (event-loop), or the round-trip time in which it reaches a majority of the voters (network).';
+const slowHelp =
+  '1 if a delay of the member has been much longer than that of the other members for three election timeouts, and 0 otherwise. The label cause names the delay.';
