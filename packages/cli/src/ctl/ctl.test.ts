@@ -328,3 +328,9 @@ test('a person is told which permission is missing', async () => {
   assert.match(await hint('user', 'list'), /: user grant-role ann root\n$/);
   await output(['--user=root:secret', 'auth', 'disable']);
 });
+
+test('role revoke-permission prints the end of the range as text', async () => {
+  for (const line of ['role add ops', 'role grant-permission ops read app/ --prefix']) await output(line.split(' '));
+  const text = await output(['role', 'revoke-permission', 'ops', 'app/', '--prefix']);
+  assert.equal(text, 'Permission of range [app/, app0) is revoked from role ops\n');
+});

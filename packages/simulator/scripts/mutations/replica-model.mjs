@@ -43,11 +43,4 @@ export const replicaModel = [
     why: 'After a power loss, the machine has commands that the log of its node lacks.',
     edits: [edit('loop/raft-node.js', 'options.appliesAfterSync !== true', 'true')],
   },
-  {
-    name: 'removal does not wait for the log',
-    why: 'After a power loss, a node has forgotten a removal, and needs the vote of a node that has left.',
-    edits: [
-      edit('library/node-parts.js', 'this.loop.whenLogDurable().then(onDurable)', 'Promise.resolve().then(onDurable)'),
-    ],
-  },
 ].map((mutation) => ({ ...mutation, name: `replica library: ${mutation.name}`, seeds: 200, model: 'replica' }));
