@@ -4,7 +4,16 @@ import { concatBytes, SeededRandom, silentLogger } from '@quorate/base';
 import { ManualClock } from '@quorate/base/testing';
 import { FrameFlag, FrameType, Http2Code } from '../http2/constants.ts';
 import { CapturedStream } from '../testing/captured-stream.ts';
-import { frame, headerBlock, headerFrames, message, parseFrames, type RawFrame, word } from '../testing/raw-frames.ts';
+import {
+  frame,
+  headerBlock,
+  headerFrames,
+  headersFrame,
+  message,
+  parseFrames,
+  type RawFrame,
+  word,
+} from '../testing/raw-frames.ts';
 import type { GrpcClientSettings } from './client-options.ts';
 import { GrpcClient } from './grpc-client.ts';
 
@@ -78,13 +87,8 @@ class ClientHarness {
   }
 
   respond(id: number, body: Uint8Array = new Uint8Array(0)): void {
-    this.last.feed(
-      concatBytes([
-        frame(FrameType.headers, FrameFlag.endHeaders, id, okHeaders),
-        frame(FrameType.data, 0, id, message(body)),
-        frame(FrameType.headers, FrameFlag.endHeaders | FrameFlag.endStream, id, okTrailers),
-      ]),
-    );
+    const data = frame(FrameType.data, 0, id, message(body));
+    this.last.feed(concatBytes([headersFrame(id, okHeaders), data, headersFrame(id, okTrailers, true)]));
   }
 
   call(options: Parameters<GrpcClient['unaryCallback']>[2] = {}): void {
@@ -141,7 +145,7 @@ test('after a GOAWAY, unprocessed calls move to a new connection and the others 
     [':status', '200'],
     ['grpc-status', '5'],
   ]);
-  old.feed(frame(FrameType.headers, FrameFlag.endHeaders | FrameFlag.endStream, 1, notFound));
+  old.feed(headersFrame(1, notFound, true));
   harness.clock.settle();
   assert.deepEqual(harness.results, ['ok 7', '5 ']);
   assert.ok(old.closed);
@@ -182,34 +186,16 @@ test('a call fails if too many calls wait for a connection', () => {
 });
 
 test('a call fails if its response violates the protocol', () => {
+  const headers = headersFrame(1, okHeaders);
+  const trailers = headersFrame(1, okTrailers, true);
   const cases: [string, Uint8Array[], RegExp][] = [
-    [
-      'no trailers',
-      [frame(FrameType.headers, 4, 1, okHeaders), frame(FrameType.data, 1, 1, message(new Uint8Array(1)))],
-      /^13 /,
-    ],
-    ['not gRPC', [frame(FrameType.headers, 4, 1, headerBlock([[':status', '502']]))], /^14 .*502/],
-    [
-      'no message',
-      [frame(FrameType.headers, 4, 1, okHeaders), frame(FrameType.headers, 5, 1, okTrailers)],
-      /^13 .*no response/,
-    ],
-    [
-      'a cut message',
-      [
-        frame(FrameType.headers, 4, 1, okHeaders),
-        frame(FrameType.data, 0, 1, new Uint8Array(3)),
-        frame(FrameType.headers, 5, 1, okTrailers),
-      ],
-      /^13 unexpected EOF/,
-    ],
-    [
-      'a bad flag',
-      [frame(FrameType.headers, 4, 1, okHeaders), frame(FrameType.data, 0, 1, new Uint8Array([9, 0, 0, 0, 0]))],
-      /^13 /,
-    ],
+    ['no trailers', [headers, frame(FrameType.data, FrameFlag.endStream, 1, message(new Uint8Array(1)))], /^13 /],
+    ['not gRPC', [headersFrame(1, headerBlock([[':status', '502']]))], /^14 .*502/],
+    ['no message', [headers, trailers], /^13 .*no response/],
+    ['a cut message', [headers, frame(FrameType.data, 0, 1, new Uint8Array(3)), trailers], /^13 unexpected EOF/],
+    ['a bad flag', [headers, frame(FrameType.data, 0, 1, new Uint8Array([9, 0, 0, 0, 0]))], /^13 /],
     ['a reset', [frame(FrameType.rstStream, 0, 1, word(Http2Code.enhanceYourCalm))], /^8 /],
-    ['broken HPACK', [frame(FrameType.headers, 4, 1, new Uint8Array([0x80]))], /^14 bad header block/],
+    ['broken HPACK', [headersFrame(1, new Uint8Array([0x80]))], /^14 bad header block/],
   ];
   for (const [name, frames, expected] of cases) {
     const harness = startCall();

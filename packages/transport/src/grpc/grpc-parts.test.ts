@@ -51,21 +51,17 @@ test('a message reader returns the same messages for every split of the input', 
     );
     const whole = Buffer.concat(bodies.map((body) => message(body)));
     const reader = new MessageReader(100);
-    const seen: string[] = [];
+    const seen: Uint8Array[] = [];
     let position = 0;
     while (position < whole.length) {
       const end = Math.min(whole.length, position + 1 + nextBelow(random, 30));
       while (reader.read(whole, position, end) === ReadResult.message) {
-        seen.push(Buffer.from(reader.message).toString('hex'));
+        seen.push(Uint8Array.from(reader.message));
         position = reader.position;
       }
       position = end;
     }
-    assert.deepEqual(
-      seen,
-      bodies.map((body) => Buffer.from(body).toString('hex')),
-      `seed ${seed}`,
-    );
+    assert.deepEqual(seen, bodies, `seed ${seed}`);
     assert.ok(reader.isIdle);
   }
 });
@@ -81,17 +77,14 @@ test('a message reader rejects what exceeds its limits, and allocates memory onl
   assert.ok(incomplete.bufferedBytes <= 16_384, 'the reader does not trust the declared length');
 });
 
+function entryAt(deadlineMs: number, onDeadline: () => void): DeadlineEntry {
+  return { deadlineMs, wheelNext: null, wheelPrevious: null, wheelBucket: -1, onDeadline };
+}
+
 test('a deadline in the distant future sets no timer beyond one revolution of the wheel', () => {
   const clock = new ManualClock();
   const wheel = new DeadlineWheel(clock);
-  const entry: DeadlineEntry = {
-    deadlineMs: clock.nowMs() + 3e14,
-    wheelNext: null,
-    wheelPrevious: null,
-    wheelBucket: -1,
-    onDeadline: () => assert.fail('fired'),
-  };
-  wheel.add(entry);
+  wheel.add(entryAt(clock.nowMs() + 3e14, () => assert.fail('fired')));
   assert.ok(clock.nextTimerMs() <= 8192);
   clock.advance(100_000);
   assert.ok(clock.nextTimerMs() <= 8192);
@@ -104,17 +97,11 @@ test('every deadline fires in time, and those of removed entries never fire', ()
   const wheel = new DeadlineWheel(clock);
   let live = 0;
   const add = (delayMs: number) => {
-    const entry: DeadlineEntry = {
-      deadlineMs: clock.nowMs() + delayMs,
-      wheelNext: null,
-      wheelPrevious: null,
-      wheelBucket: -1,
-      onDeadline() {
-        live--;
-        const lateMs = clock.nowMs() - entry.deadlineMs;
-        assert.ok(lateMs >= 0 && lateMs <= 1, `seed ${seed}: late by ${lateMs}`);
-      },
-    };
+    const entry = entryAt(clock.nowMs() + delayMs, () => {
+      live--;
+      const lateMs = clock.nowMs() - entry.deadlineMs;
+      assert.ok(lateMs >= 0 && lateMs <= 1, `seed ${seed}: late by ${lateMs}`);
+    });
     wheel.add(entry);
     return entry;
   };

@@ -30,38 +30,27 @@ function table(decoder: HpackDecoder): string[] {
   return all;
 }
 
+/** The expected result of one header block. */
 interface Step {
-  readonly block: string;
   readonly fields: readonly string[];
   readonly table: readonly string[];
   readonly size: number;
 }
 
-const request1 = [':method: GET', ':scheme: http', ':path: /', ':authority: www.example.com'];
-const request2 = [...request1, 'cache-control: no-cache'];
-const request3 = [
-  ':method: GET',
-  ':scheme: https',
-  ':path: /index.html',
-  ':authority: www.example.com',
-  'custom-key: custom-value',
-];
-const tables = [
-  [':authority: www.example.com'],
-  ['cache-control: no-cache', ':authority: www.example.com'],
-  ['custom-key: custom-value', 'cache-control: no-cache', ':authority: www.example.com'],
-] as const;
+const authority = ':authority: www.example.com';
+const noCache = 'cache-control: no-cache';
+const customField = 'custom-key: custom-value';
 
-function steps(blocks: readonly [string, string, string]): Step[] {
-  const fields = [request1, request2, request3];
-  const sizes = [57, 110, 164];
-  return blocks.map((block, i) => ({
-    block,
-    fields: fields[i] as string[],
-    table: tables[i] as readonly string[],
-    size: sizes[i] as number,
-  }));
-}
+/** The three requests of RFC 7541 C.3 and C.4, with a table of 4096 bytes. */
+const requests: Step[] = [
+  { fields: [':method: GET', ':scheme: http', ':path: /', authority], table: [authority], size: 57 },
+  { fields: [':method: GET', ':scheme: http', ':path: /', authority, noCache], table: [noCache, authority], size: 110 },
+  {
+    fields: [':method: GET', ':scheme: https', ':path: /index.html', authority, customField],
+    table: [customField, noCache, authority],
+    size: 164,
+  },
+];
 
 const date1 = 'date: Mon, 21 Oct 2013 20:13:21 GMT';
 const date2 = 'date: Mon, 21 Oct 2013 20:13:22 GMT';
@@ -69,33 +58,28 @@ const location = 'location: https://www.example.com';
 const cookie = 'set-cookie: foo=ASDJKHQKBZXOQWEOPIUAXQWEOIU; max-age=3600; version=1';
 
 /** The three responses of RFC 7541 C.5 and C.6, with a table of 256 bytes. */
-function responses(blocks: readonly [string, string, string]): Step[] {
-  return [
-    {
-      block: blocks[0],
-      fields: [':status: 302', 'cache-control: private', date1, location],
-      table: [location, date1, 'cache-control: private', ':status: 302'],
-      size: 222,
-    },
-    {
-      block: blocks[1],
-      fields: [':status: 307', 'cache-control: private', date1, location],
-      table: [':status: 307', location, date1, 'cache-control: private'],
-      size: 222,
-    },
-    {
-      block: blocks[2],
-      fields: [':status: 200', 'cache-control: private', date2, location, 'content-encoding: gzip', cookie],
-      table: [cookie, 'content-encoding: gzip', date2],
-      size: 215,
-    },
-  ];
-}
+const responses: Step[] = [
+  {
+    fields: [':status: 302', 'cache-control: private', date1, location],
+    table: [location, date1, 'cache-control: private', ':status: 302'],
+    size: 222,
+  },
+  {
+    fields: [':status: 307', 'cache-control: private', date1, location],
+    table: [':status: 307', location, date1, 'cache-control: private'],
+    size: 222,
+  },
+  {
+    fields: [':status: 200', 'cache-control: private', date2, location, 'content-encoding: gzip', cookie],
+    table: [cookie, 'content-encoding: gzip', date2],
+    size: 215,
+  },
+];
 
-function run(allSteps: readonly Step[], tableBytes: number): void {
+function run(steps: readonly Step[], tableBytes: number, blocks: readonly [string, string, string]): void {
   const decoder = new HpackDecoder(tableBytes, 65_536);
-  for (const step of allSteps) {
-    assert.deepEqual(decode(decoder, hex(step.block)), step.fields);
+  for (const [i, step] of steps.entries()) {
+    assert.deepEqual(decode(decoder, hex(blocks[i] as string)), step.fields);
     assert.deepEqual(table(decoder), step.table);
     assert.equal(decoder.table.size, step.size);
   }
@@ -129,47 +113,35 @@ describe('the HPACK decoder reproduces the examples of RFC 7541 appendix C', () 
   });
 
   test('C.3 requests', () => {
-    run(
-      steps([
-        '8286 8441 0f77 7777 2e65 7861 6d70 6c65 2e63 6f6d',
-        '8286 84be 5808 6e6f 2d63 6163 6865',
-        '8287 85bf 400a 6375 7374 6f6d 2d6b 6579 0c63 7573 746f 6d2d 7661 6c75 65',
-      ]),
-      4096,
-    );
+    run(requests, 4096, [
+      '8286 8441 0f77 7777 2e65 7861 6d70 6c65 2e63 6f6d',
+      '8286 84be 5808 6e6f 2d63 6163 6865',
+      '8287 85bf 400a 6375 7374 6f6d 2d6b 6579 0c63 7573 746f 6d2d 7661 6c75 65',
+    ]);
   });
 
   test('C.4 requests with Huffman', () => {
-    run(
-      steps([
-        '8286 8441 8cf1 e3c2 e5f2 3a6b a0ab 90f4 ff',
-        '8286 84be 5886 a8eb 1064 9cbf',
-        '8287 85bf 4088 25a8 49e9 5ba9 7d7f 8925 a849 e95b b8e8 b4bf',
-      ]),
-      4096,
-    );
+    run(requests, 4096, [
+      '8286 8441 8cf1 e3c2 e5f2 3a6b a0ab 90f4 ff',
+      '8286 84be 5886 a8eb 1064 9cbf',
+      '8287 85bf 4088 25a8 49e9 5ba9 7d7f 8925 a849 e95b b8e8 b4bf',
+    ]);
   });
 
   test('C.5 responses, with evictions', () => {
-    run(
-      responses([
-        '4803 3330 3258 0770 7269 7661 7465 611d 4d6f 6e2c 2032 3120 4f63 7420 3230 3133 2032 303a 3133 3a32 3120 474d 546e 1768 7474 7073 3a2f 2f77 7777 2e65 7861 6d70 6c65 2e63 6f6d',
-        '4803 3330 37c1 c0bf',
-        '88c1 611d 4d6f 6e2c 2032 3120 4f63 7420 3230 3133 2032 303a 3133 3a32 3220 474d 54c0 5a04 677a 6970 7738 666f 6f3d 4153 444a 4b48 514b 425a 584f 5157 454f 5049 5541 5851 5745 4f49 553b 206d 6178 2d61 6765 3d33 3630 303b 2076 6572 7369 6f6e 3d31',
-      ]),
-      256,
-    );
+    run(responses, 256, [
+      '4803 3330 3258 0770 7269 7661 7465 611d 4d6f 6e2c 2032 3120 4f63 7420 3230 3133 2032 303a 3133 3a32 3120 474d 546e 1768 7474 7073 3a2f 2f77 7777 2e65 7861 6d70 6c65 2e63 6f6d',
+      '4803 3330 37c1 c0bf',
+      '88c1 611d 4d6f 6e2c 2032 3120 4f63 7420 3230 3133 2032 303a 3133 3a32 3220 474d 54c0 5a04 677a 6970 7738 666f 6f3d 4153 444a 4b48 514b 425a 584f 5157 454f 5049 5541 5851 5745 4f49 553b 206d 6178 2d61 6765 3d33 3630 303b 2076 6572 7369 6f6e 3d31',
+    ]);
   });
 
   test('C.6 responses with Huffman', () => {
-    run(
-      responses([
-        '4882 6402 5885 aec3 771a 4b61 96d0 7abe 9410 54d4 44a8 2005 9504 0b81 66e0 82a6 2d1b ff6e 919d 29ad 1718 63c7 8f0b 97c8 e9ae 82ae 43d3',
-        '4883 640e ffc1 c0bf',
-        '88c1 6196 d07a be94 1054 d444 a820 0595 040b 8166 e084 a62d 1bff c05a 839b d9ab 77ad 94e7 821d d7f2 e6c7 b335 dfdf cd5b 3960 d5af 2708 7f36 72c1 ab27 0fb5 291f 9587 3160 65c0 03ed 4ee5 b106 3d50 07',
-      ]),
-      256,
-    );
+    run(responses, 256, [
+      '4882 6402 5885 aec3 771a 4b61 96d0 7abe 9410 54d4 44a8 2005 9504 0b81 66e0 82a6 2d1b ff6e 919d 29ad 1718 63c7 8f0b 97c8 e9ae 82ae 43d3',
+      '4883 640e ffc1 c0bf',
+      '88c1 6196 d07a be94 1054 d444 a820 0595 040b 8166 e084 a62d 1bff c05a 839b d9ab 77ad 94e7 821d d7f2 e6c7 b335 dfdf cd5b 3960 d5af 2708 7f36 72c1 ab27 0fb5 291f 9587 3160 65c0 03ed 4ee5 b106 3d50 07',
+    ]);
   });
 });
 

@@ -15,9 +15,9 @@ let onCancelled = () => {};
 
 const identity = (value: Buffer) => value;
 
-function unary(path: string, message: Uint8Array, options: grpc.CallOptions = {}, metadata = new grpc.Metadata()) {
+function unary(path: string, message: Buffer, { options = {}, metadata = new grpc.Metadata(), caller = client } = {}) {
   return new Promise<Buffer>((resolve, reject) => {
-    client.makeUnaryRequest(path, identity, identity, Buffer.from(message), metadata, options, (error, value) => {
+    caller.makeUnaryRequest(path, identity, identity, message, metadata, options, (error, value) => {
       if (error) reject(error);
       else resolve(value as Buffer);
     });
@@ -97,9 +97,7 @@ test('grpc-js makes two hundred unary calls at once', async () => {
   const responses = await Promise.all(
     Array.from({ length: 200 }, (_, i) => unary('/test.Echo/Later', Buffer.from(`call ${i} `))),
   );
-  responses.forEach((response, i) => {
-    assert.equal(response.toString(), `call ${i} call ${i} `);
-  });
+  for (const [i, response] of responses.entries()) assert.equal(response.toString(), `call ${i} call ${i} `);
 });
 
 test('grpc-js receives a large response through flow control', async () => {
@@ -132,7 +130,8 @@ test('a deadline of grpc-js cancels the call of the handler', async () => {
   const seen = new Promise<void>((resolve) => {
     onCancelled = resolve;
   });
-  await assert.rejects(unary('/test.Echo/Never', Buffer.alloc(3), { deadline: Date.now() + 50 }), { code: 4 });
+  const options = { deadline: Date.now() + 50 };
+  await assert.rejects(unary('/test.Echo/Never', Buffer.alloc(3), { options }), { code: 4 });
   await seen;
   assert.ok(cancelled.includes('/test.Echo/Never'));
 });
@@ -160,7 +159,7 @@ test('the handler receives the metadata of grpc-js', async () => {
   const metadata = new grpc.Metadata();
   metadata.set('token', 'abc.123');
   for (let i = 0; i < 3; i++) {
-    assert.equal((await unary('/test.Echo/Token', Buffer.alloc(0), {}, metadata)).toString(), 'abc.123');
+    assert.equal((await unary('/test.Echo/Token', Buffer.alloc(0), { metadata })).toString(), 'abc.123');
   }
   assert.equal((await unary('/test.Echo/Token', Buffer.alloc(0))).toString(), '');
 });
@@ -171,13 +170,7 @@ test('the server decompresses gzip requests of grpc-js', async () => {
   });
   for (const size of [0, 1, 8000, 100_000, 1_900_000]) {
     const message = Buffer.alloc(size, 9);
-    const response = await new Promise<Buffer>((resolve, reject) => {
-      gzipClient.makeUnaryRequest('/test.Echo/Echo', identity, identity, message, (error, value) => {
-        if (error) reject(error);
-        else resolve(value as Buffer);
-      });
-    });
-    assert.deepEqual(response, message);
+    assert.deepEqual(await unary('/test.Echo/Echo', message, { caller: gzipClient }), message);
   }
   gzipClient.close();
 });
@@ -207,19 +200,12 @@ test('grpc-js receives a server stream with backpressure', async () => {
 test('grpc-js uses a bidirectional stream', async () => {
   const call = client.makeBidiStreamRequest('/test.Stream/Bidi', identity, identity);
   const seen: string[] = [];
-  const ended = new Promise<void>((resolve, reject) => {
-    call.on('data', (message: Buffer) => {
-      seen.push(message.toString());
-      if (seen.length === 50) call.end();
-      else call.write(Buffer.from(`message ${seen.length}`));
-    });
-    call.on('error', reject);
-    call.on('end', resolve);
-  });
+  const sent = Array.from({ length: 50 }, (_, i) => `message ${i}`);
   call.write(Buffer.from('message 0'));
-  await ended;
-  assert.deepEqual(
-    seen,
-    Array.from({ length: 50 }, (_, i) => `message ${i}`),
-  );
+  for await (const message of call) {
+    seen.push(String(message));
+    if (seen.length === sent.length) call.end();
+    else call.write(Buffer.from(`message ${seen.length}`));
+  }
+  assert.deepEqual(seen, sent);
 });

@@ -126,9 +126,7 @@ for (const [name, start] of [
       const responses = await Promise.all(
         Array.from({ length: 1000 }, (_, i) => client.unary('/test.Echo/Echo', Buffer.from(`call ${i}`))),
       );
-      responses.forEach((response, i) => {
-        assert.equal(Buffer.from(response).toString(), `call ${i}`);
-      });
+      for (const [i, response] of responses.entries()) assert.equal(Buffer.from(response).toString(), `call ${i}`);
     });
 
     test('errors carry their code and message', async () => {
@@ -144,13 +142,8 @@ for (const [name, start] of [
 
     test('the server receives metadata, repeated and different', async () => {
       const metadata = [['token', 'abc']] as const;
-      for (const value of [
-        metadata,
-        metadata,
-        [['token', 'x'.repeat(300)]] as const,
-        [['token', 'x'.repeat(50_000)]] as const,
-        undefined,
-      ]) {
+      const long = (length: number) => [['token', 'x'.repeat(length)]] as const;
+      for (const value of [metadata, metadata, long(300), long(50_000), undefined]) {
         const options = value === undefined ? {} : { metadata: value };
         const response = await client.unary('/test.Echo/Token', new Uint8Array(0), options);
         assert.equal(Buffer.from(response).toString(), value?.[0][1] ?? 'none');
@@ -167,12 +160,10 @@ for (const [name, start] of [
         if (seen.length === 20) stream.end();
       });
       const ended = new Promise<StreamStatus>((resolve) => stream.onEnd(resolve));
-      for (let i = 0; i < 20; i++) stream.write(Buffer.from(`message ${i}`));
+      const sent = Array.from({ length: 20 }, (_, i) => `message ${i}`);
+      for (const text of sent) stream.write(Buffer.from(text));
       assert.equal((await ended).code, 0);
-      assert.deepEqual(
-        seen,
-        Array.from({ length: 20 }, (_, i) => `message ${i}`),
-      );
+      assert.deepEqual(seen, sent);
     });
 
     test('a stream of large messages respects backpressure', async () => {

@@ -33,15 +33,7 @@ async function settle(clock: ManualClock): Promise<void> {
   }
 }
 
-function statusError(code: number, details: string | RegExp): (error: unknown) => boolean {
-  return (error) => {
-    assert.ok(error instanceof GrpcStatusError);
-    assert.equal(error.code, code);
-    if (typeof details === 'string') assert.equal(error.details, details);
-    else assert.match(error.details, details);
-    return true;
-  };
-}
+const statusError = (code: number, details: string | RegExp) => ({ constructor: GrpcStatusError, code, details });
 
 /** Records what the caller of a stream receives. */
 function listen(stream: LocalStream): { messages: number[][]; end: string | null; drains: number } {
@@ -95,11 +87,8 @@ describe('unary', () => {
     const { clock, server } = start({ limits: { messageBytesMax: 3 } });
     const fits = server.local.unary('/t.T/Echo', bytes(1, 2, 3));
     const large = server.local.unary('/t.T/Echo', bytes(1, 2, 3, 4));
-    await Promise.all([
-      fits,
-      assert.rejects(large, statusError(8, 'grpc: received message larger than max (4 vs. 3)')),
-      settle(clock),
-    ]);
+    const rejected = assert.rejects(large, statusError(8, 'grpc: received message larger than max (4 vs. 3)'));
+    await Promise.all([fits, rejected, settle(clock)]);
   });
 
   test('a deadline and a cancellation notify the caller and the handler', async () => {
@@ -272,15 +261,13 @@ test('drain waits for local calls', async () => {
   const { clock, server, pending } = start();
   const call = server.local.unary('/t.T/Hold', bytes());
   await settle(clock);
-  let drained = false;
-  const drain = server.drain(1000).then(() => {
-    drained = true;
-  });
+  let drained = 0;
+  const drain = server.drain(1000).then(() => drained++);
   await settle(clock);
-  assert.equal(drained, false);
+  assert.equal(drained, 0);
   pending[0]?.reply(bytes(1), 0, 1);
   await Promise.all([call, drain]);
-  assert.equal(drained, true);
+  assert.equal(drained, 1);
 });
 
 test('local calls count in the metrics like remote ones', async () => {
@@ -289,12 +276,8 @@ test('local calls count in the metrics like remote ones', async () => {
     ...noMetrics,
     counter: (name, _help, labels) => ({
       add: (amount) => {
-        const key = [
-          name.replace(/^(etcd_network_client_)?grpc_(server_)?/, ''),
-          labels?.grpc_method,
-          labels?.grpc_code,
-        ];
-        const text = key.filter((part) => part !== undefined).join(' ');
+        const shortName = name.replace(/^(etcd_network_client_)?grpc_(server_)?/, '');
+        const text = [shortName, labels?.grpc_method, labels?.grpc_code].filter((part) => part !== undefined).join(' ');
         counted.set(text, (counted.get(text) ?? 0) + amount);
       },
     }),

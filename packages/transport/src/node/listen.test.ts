@@ -18,7 +18,7 @@ import { createGrpcServer, type GrpcServer, type HttpFallback, type Peer } from 
 import { createGrpcClient, gunzip, type Listener, listen } from '@quorate/transport/node';
 
 const clock = new NodeClock();
-const run = promisify(execFile);
+const curl = async (...args: string[]) => (await promisify(execFile)('curl', ['-sS', ...args])).stdout;
 
 const noCurl = skipWithout(programOnPath('curl'));
 const noOpenssl = skipWithout(programOnPath('openssl'));
@@ -72,13 +72,7 @@ describe('a plain-text port', () => {
   });
 
   test('passes HTTP/1.1 to the HTTP server', async () => {
-    const request = httpRequest({
-      host: '127.0.0.1',
-      port: listener.port,
-      path: '/version',
-      method: 'PUT',
-      agent: false,
-    });
+    const request = httpRequest(`http://127.0.0.1:${listener.port}/version`, { method: 'PUT', agent: false });
     assert.equal(await bodyOf(request.end('hello')), 'h1 PUT /version');
   });
 
@@ -115,16 +109,9 @@ describe('a plain-text port', () => {
 
   test('serves curl --http2-prior-knowledge', { skip: noCurl }, async () => {
     const url = `http://127.0.0.1:${listener.port}/health`;
-    const { stdout } = await run('curl', [
-      '-sS',
-      '--http2-prior-knowledge',
-      '-w',
-      ' %{http_version} %{http_code}',
-      url,
-    ]);
-    assert.equal(stdout, 'h2 GET /health 0 2 200');
-    const { stdout: first } = await run('curl', ['-sS', '--http1.1', '-w', ' %{http_version}', url]);
-    assert.equal(first, 'h1 GET /health 1.1');
+    const second = await curl('--http2-prior-knowledge', '-w', ' %{http_version} %{http_code}', url);
+    assert.equal(second, 'h2 GET /health 0 2 200');
+    assert.equal(await curl('--http1.1', '-w', ' %{http_version}', url), 'h1 GET /health 1.1');
   });
 });
 
@@ -222,7 +209,6 @@ describe('one TLS port', { skip: noOpenssl }, () => {
 
   test('negotiates h2 with curl', { skip: noCurl }, async () => {
     const url = `https://127.0.0.1:${listener.port}/health`;
-    const { stdout } = await run('curl', ['-sS', '--cacert', files.cert, '-w', ' %{http_version}', url]);
-    assert.equal(stdout, 'h2 GET /health 0 2');
+    assert.equal(await curl('--cacert', files.cert, '-w', ' %{http_version}', url), 'h2 GET /health 0 2');
   });
 });

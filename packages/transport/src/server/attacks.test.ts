@@ -3,10 +3,13 @@ import { describe, test } from 'node:test';
 import { concatBytes } from '@quorate/base';
 import { FrameFlag, FrameType, Http2Code } from '../http2/constants.ts';
 import {
+  cancel,
   clientPreface,
   frame,
   grpcHeaders,
   headerBlock,
+  headersFrame,
+  lastData,
   message,
   noPayload,
   openCall,
@@ -39,11 +42,11 @@ function expectEnhanceYourCalm(harness: ServerHarness, what: string): void {
 }
 
 describe('the server ends a connection with ENHANCE_YOUR_CALM', () => {
+  const cancelledCall = (id: number) => concatBytes([unaryRequest(id, '/t.T/Hold'), cancel(id)]);
+
   test('after too many rapid resets', () => {
     const harness = ServerHarness.start({ limits: { resetsMax: 200 } });
-    const count = floodUntilClosed(harness, 1000, (i) =>
-      concatBytes([unaryRequest(i * 2 + 1, '/t.T/Hold'), frame(FrameType.rstStream, 0, i * 2 + 1, word(8))]),
-    );
+    const count = floodUntilClosed(harness, 1000, (i) => cancelledCall(i * 2 + 1));
     assert.ok(count >= 200 && count < 300, `${count}`);
     expectEnhanceYourCalm(harness, 'RST_STREAM');
   });
@@ -51,8 +54,7 @@ describe('the server ends a connection with ENHANCE_YOUR_CALM', () => {
   test('but not if as many resets take more time', () => {
     const harness = ServerHarness.start({ limits: { resetsMax: 200, floodWindowMs: 1000 } });
     for (let i = 0; i < 1000; i++) {
-      const id = i * 2 + 1;
-      harness.feed(concatBytes([unaryRequest(id, '/t.T/Hold'), frame(FrameType.rstStream, 0, id, word(8))]));
+      harness.feed(cancelledCall(i * 2 + 1));
       harness.clock.advance(6);
     }
     assert.ok(!harness.stream.closed);
@@ -61,34 +63,19 @@ describe('the server ends a connection with ENHANCE_YOUR_CALM', () => {
   test('after too many stream errors', () => {
     const harness = ServerHarness.start({ limits: { streamErrorsMax: 100 } });
     const block = headerBlock([[':method', 'POST']]);
-    floodUntilClosed(harness, 500, (i) => frame(FrameType.headers, FrameFlag.endHeaders, i * 2 + 1, block));
+    floodUntilClosed(harness, 500, (i) => headersFrame(i * 2 + 1, block));
     expectEnhanceYourCalm(harness, 'stream errors');
   });
 
+  const priority = frame(FrameType.priority, 0, 3, new Uint8Array(5));
+  const windowUpdate = frame(FrameType.windowUpdate, 0, 0, word(1));
+  const unknownFrame = frame(0xbb, 0, 0, new Uint8Array(3));
   const floods: [name: string, settings: GrpcServerSettings, countMax: number, bytes: Uint8Array, reason: string][] = [
     ['SETTINGS frames', { limits: { settingsMax: 100 } }, 500, frame(FrameType.settings, 0, 0), 'SETTINGS'],
     ['PING frames', { keepalive: { minTimeMs: 0 }, limits: { pingsMax: 500 } }, 2000, ping, 'PING'],
-    [
-      'PRIORITY frames',
-      { limits: { prioritiesMax: 500 } },
-      2000,
-      frame(FrameType.priority, 0, 3, new Uint8Array(5)),
-      'PRIORITY',
-    ],
-    [
-      'WINDOW_UPDATE frames',
-      { limits: { windowUpdatesMax: 500 } },
-      2000,
-      frame(FrameType.windowUpdate, 0, 0, word(1)),
-      'WINDOW_UPDATE',
-    ],
-    [
-      'frames of unknown types',
-      { limits: { unknownFramesMax: 100 } },
-      500,
-      frame(0xbb, 0, 0, new Uint8Array(3)),
-      'unknown',
-    ],
+    ['PRIORITY frames', { limits: { prioritiesMax: 500 } }, 2000, priority, 'PRIORITY'],
+    ['WINDOW_UPDATE frames', { limits: { windowUpdatesMax: 500 } }, 2000, windowUpdate, 'WINDOW_UPDATE'],
+    ['frames of unknown types', { limits: { unknownFramesMax: 100 } }, 500, unknownFrame, 'unknown'],
   ];
   for (const [name, settings, countMax, bytes, reason] of floods) {
     test(`after too many ${name}`, () => {
@@ -152,12 +139,9 @@ test('too many messages to paused streams end the connection with ENHANCE_YOUR_C
   const harness = new ServerHarness({ limits: { unfinishedBytesMax: 200_000 } });
   harness.server.registerStream('/t.T/Stream', (call) => call.pause());
   harness.connect();
-  const count = floodUntilClosed(harness, 100, (i) =>
-    concatBytes([
-      openCall(i * 2 + 1, '/t.T/Stream'),
-      frame(FrameType.data, 0, i * 2 + 1, message(new Uint8Array(9995))),
-    ]),
-  );
+  const body = message(new Uint8Array(9995));
+  const request = (id: number) => concatBytes([openCall(id, '/t.T/Stream'), frame(FrameType.data, 0, id, body)]);
+  const count = floodUntilClosed(harness, 100, (i) => request(i * 2 + 1));
   assert.equal(count, 20);
   expectEnhanceYourCalm(harness, 'unfinished');
 });
@@ -241,7 +225,7 @@ describe('limits of size', () => {
   test('a table size update above our setting is a compression error', () => {
     const harness = ServerHarness.start();
     const block = concatBytes([new Uint8Array([0x3f, 0xe2, 0x1f]), grpcHeaders('/t.T/Echo')]);
-    harness.feed(frame(FrameType.headers, FrameFlag.endHeaders, 1, block));
+    harness.feed(headersFrame(1, block));
     assert.equal(harness.goaway()?.code, Http2Code.compressionError);
   });
 
@@ -254,11 +238,8 @@ describe('limits of size', () => {
   test('a stream above the limit is refused, and the others continue', () => {
     const harness = ServerHarness.start({ limits: { streamsMax: 2 } });
     for (const id of [1, 3, 5]) harness.feed(unaryRequest(id, '/t.T/Hold'));
-    const refused = harness.frames();
-    assert.deepEqual(
-      refused.map((one) => [one.type, one.streamId, one.payload[3]]),
-      [[FrameType.rstStream, 5, Http2Code.refusedStream]],
-    );
+    const refused = harness.frames().map((one) => [one.type, one.streamId, one.payload[3]]);
+    assert.deepEqual(refused, [[FrameType.rstStream, 5, Http2Code.refusedStream]]);
     for (const call of harness.pending) call.reply(noPayload, 0, 0);
     harness.feed(unaryRequest(7, '/t.T/Hold'));
     harness.clock.settle();
@@ -268,11 +249,11 @@ describe('limits of size', () => {
   test('a call with large metadata is refused until other calls with large metadata end', () => {
     const harness = ServerHarness.start({ limits: { unfinishedBytesMax: 75_000 } });
     const block = grpcHeaders('/t.T/Watch', [['x-large', '~'.repeat(10_000)]]);
-    const open = (id: number) => harness.feed(frame(FrameType.headers, FrameFlag.endHeaders, id, block));
+    const open = (id: number) => harness.feed(headersFrame(id, block));
     for (const id of [1, 3, 5]) open(id);
     const [refused] = harness.frames();
     assert.deepEqual([refused?.streamId, refused?.payload[3], harness.watches.length], [5, Http2Code.refusedStream, 2]);
-    harness.feed(frame(FrameType.rstStream, 0, 1, word(8)));
+    harness.feed(cancel(1));
     open(7);
     assert.equal(harness.watches.length, 3);
   });
@@ -291,15 +272,14 @@ describe('limits of size', () => {
     const harness = ServerHarness.start();
     harness.feed(openCall(1, '/t.T/Echo'));
     const two = concatBytes([message(new Uint8Array(3)), message(new Uint8Array(3))]);
-    harness.feed(frame(FrameType.data, FrameFlag.endStream, 1, two));
+    harness.feed(lastData(1, two));
     assert.equal(harness.headers()[0]?.['grpc-status'], '13');
   });
 });
 
 describe('peers that stall', () => {
   test('a connection without a preface is closed after its time limit', () => {
-    const harness = new ServerHarness();
-    harness.connect(false);
+    const harness = new ServerHarness().connect(false);
     harness.feed(clientPreface().subarray(0, 10));
     harness.clock.advance(19_000);
     assert.ok(!harness.stream.closed);
@@ -309,8 +289,7 @@ describe('peers that stall', () => {
   });
 
   test('a preface that arrives in time but is read late is accepted', () => {
-    const harness = new ServerHarness();
-    harness.connect(false);
+    const harness = new ServerHarness().connect(false);
     // The event loop is blocked: the timer fires first, and then the socket is read.
     harness.clock.skip(25_000);
     harness.feed(clientPreface());
@@ -322,18 +301,14 @@ describe('peers that stall', () => {
     const harness = ServerHarness.start();
     harness.feed(openCall(1, '/t.T/Echo'));
     harness.feed(frame(FrameType.priority, 0, 1, new Uint8Array(4)));
-    const resets = harness.framesOf(FrameType.rstStream);
-    assert.deepEqual(
-      resets.map(({ streamId }) => streamId),
-      [1],
-    );
+    const resetIds = harness.framesOf(FrameType.rstStream).map(({ streamId }) => streamId);
+    assert.deepEqual(resetIds, [1]);
     harness.feed(frame(FrameType.priority, 0, 3, new Uint8Array(4)));
     assert.equal(harness.goaway()?.code, Http2Code.frameSizeError);
   });
 
   test('a wrong preface is a protocol error', () => {
-    const harness = new ServerHarness();
-    harness.connect(false);
+    const harness = new ServerHarness().connect(false);
     harness.feed(Buffer.from('GET / HTTP/1.1\r\n\r\n'));
     assert.equal(harness.goaway()?.code, Http2Code.protocolError);
   });

@@ -4,10 +4,12 @@ import { concatBytes, emptyBytes, nextBelow, SeededRandom } from '@quorate/base'
 import { GrpcStatus } from '../grpc/status.ts';
 import { FrameFlag, FrameType, Http2Code } from '../http2/constants.ts';
 import {
+  cancel,
   frame,
   grpcHeaders,
   headerFrames,
   httpHeaders,
+  lastData,
   message,
   openCall,
   unaryRequest,
@@ -38,31 +40,40 @@ describe('long requests that arrive all at once', () => {
   const limits = { receivedBytesMax: 400_000, unfinishedBytesMax: 800_000, connectionWindowBytes: 65_535 };
 
   /**
-   * Connects a client through a proxy whose buffer holds 65,535 bytes. `served` contains the lengths of the served
-   * messages.
+   * Connects a client to a server that responds at once. `served` contains the lengths of the served messages.
+   * @param bufferBytes the size of the buffer of a proxy between them
    */
-  function connectThroughProxy() {
+  function connect(bufferBytes?: number) {
     const harness = new ServerHarness({ limits });
     const served: number[] = [];
     harness.server.registerUnary('/t.T/Put', (call, bytes) => {
       served.push(bytes.length);
       call.reply(emptyBytes, 0, 0);
     });
-    return { harness, client: new WindowedClient(harness, 16_384, 65_535), served };
+    return { harness, client: new WindowedClient(harness, 16_384, bufferBytes), served };
+  }
+
+  /** Opens 100 calls to a server that does not respond before `replyToAll` is called. */
+  function connectToSlowServer() {
+    const harness = new ServerHarness({ limits });
+    const pending: UnaryCall[] = [];
+    harness.server.registerUnary('/t.T/Put', (call) => pending.push(call));
+    const client = new WindowedClient(harness);
+    for (let i = 0; i < 100; i++) openPut(client, 2 * i + 1);
+    const replyToAll = () => {
+      for (const call of pending) {
+        call.reply(emptyBytes, 0, 0);
+        client.run();
+      }
+    };
+    return { harness, client, pending, replyToAll };
   }
 
   test('are served one after the other, and afterwards the windows become large again', () => {
-    const harness = new ServerHarness({ limits });
-    let served = 0;
-    harness.server.registerUnary('/t.T/Put', (call, bytes) => {
-      assert.equal(bytes.length, 50_000);
-      served++;
-      call.reply(emptyBytes, 0, 0);
-    });
-    const client = new WindowedClient(harness);
+    const { harness, client, served } = connect();
     for (let i = 0; i < 200; i++) openPut(client, 2 * i + 1);
     client.run();
-    assert.deepEqual([served, client.unsent, completedCalls(client)], [200, 0, 200]);
+    assert.deepEqual([served, client.unsent, completedCalls(client)], [Array(200).fill(50_000), 0, 200]);
     assert.equal(client.windowChanges, 2);
     harness.clock.advance(2000);
     client.run();
@@ -70,22 +81,15 @@ describe('long requests that arrive all at once', () => {
   });
 
   test('wait while earlier ones are served', () => {
-    const harness = new ServerHarness({ limits });
-    const pending: UnaryCall[] = [];
-    harness.server.registerUnary('/t.T/Put', (call) => pending.push(call));
-    const client = new WindowedClient(harness);
-    for (let i = 0; i < 100; i++) openPut(client, 2 * i + 1);
+    const { client, pending, replyToAll } = connectToSlowServer();
     client.run();
     assert.ok(pending.length >= 4 && pending.length <= 8, `${pending.length} of 50,000 bytes each`);
-    for (const call of pending) {
-      call.reply(emptyBytes, 0, 0);
-      client.run();
-    }
+    replyToAll();
     assert.deepEqual([pending.length, completedCalls(client)], [100, 100]);
   });
 
   test('arrive through a proxy whose buffer is filled by waiting ones', () => {
-    const { harness, client, served } = connectThroughProxy();
+    const { harness, client, served } = connect(65_535);
     const sendPuts = (from: number) => {
       for (let i = from; i < from + 11; i++) openPut(client, 2 * i + 1);
       client.run();
@@ -100,7 +104,7 @@ describe('long requests that arrive all at once', () => {
   });
 
   test('are refused if nothing arrives and there is no capacity', () => {
-    const { harness, client, served } = connectThroughProxy();
+    const { harness, client, served } = connect(65_535);
     for (let i = 0; i < 100; i++) openPut(client, 2 * i + 1);
     client.run();
     for (let i = 0; i < 15; i++) {
@@ -131,7 +135,7 @@ describe('long requests that arrive all at once', () => {
     // Stream 3 gets the window for its whole message, but sends no more. Streams 5 and 7 wait.
     start(3, 5000);
     start(5, 5000);
-    harness.feed(frame(FrameType.data, FrameFlag.endStream, 7, start(7, 900)));
+    harness.feed(lastData(7, start(7, 900)));
     for (let i = 0; i < 15; i++) {
       harness.clock.advance(1000);
       client.run();
@@ -141,19 +145,12 @@ describe('long requests that arrive all at once', () => {
   });
 
   test('are not refused while the server itself is slow', () => {
-    const harness = new ServerHarness({ limits });
-    const pending: UnaryCall[] = [];
-    harness.server.registerUnary('/t.T/Put', (call) => pending.push(call));
-    const client = new WindowedClient(harness);
-    for (let i = 0; i < 100; i++) openPut(client, 2 * i + 1);
+    const { harness, client, replyToAll } = connectToSlowServer();
     for (let i = 0; i < 30; i++) {
       client.run();
       harness.clock.advance(1000);
     }
-    for (const call of pending) {
-      call.reply(emptyBytes, 0, 0);
-      client.run();
-    }
+    replyToAll();
     assert.equal(completedCalls(client), 100);
   });
 
@@ -247,25 +244,24 @@ describe('a busy client may often', () => {
     }
     return harness;
   }
-  const reset = (id: number) => frame(FrameType.rstStream, 0, id, word(8));
 
   test('create and cancel watches', () => {
     feedRepeatedly((id, harness) => {
       harness.feed(openCall(id, '/t.T/Watch'));
       harness.clock.advance(1);
-      return reset(id);
+      return cancel(id);
     });
   });
 
   test('cancel calls that took too long', () => {
     const harness = feedRepeatedly((id) => unaryRequest(id, '/t.T/Hold'));
     harness.clock.advance(150);
-    harness.feed(concatBytes(Array.from({ length: count }, (_, i) => reset(2 * i + 1))));
+    harness.feed(concatBytes(Array.from({ length: count }, (_, i) => cancel(2 * i + 1))));
     assert.ok(!harness.stream.closed);
   });
 
   test('reset a stream that the server has just completed', () => {
-    feedRepeatedly((id) => concatBytes([unaryRequest(id, '/t.T/Fail'), reset(id)]));
+    feedRepeatedly((id) => concatBytes([unaryRequest(id, '/t.T/Fail'), cancel(id)]));
   });
 
   test('send a PING, a PRIORITY and WINDOW_UPDATEs for each call, even if all calls fail', () => {
@@ -283,7 +279,7 @@ describe('a busy client may often', () => {
 
   test('send more requests than the server accepts at a time', () => {
     const harness = feedRepeatedly((id) => unaryRequest(id, '/t.T/Hold'), { limits: { streamsMax: 10 } });
-    harness.feed(reset(1));
+    harness.feed(cancel(1));
     harness.feed(unaryRequest(2 * count + 1, '/t.T/Fail'));
     assert.equal(harness.headers()[0]?.['grpc-status'], '5');
   });
@@ -293,9 +289,7 @@ describe('a busy client may often', () => {
     harness.connect();
     const ids = Array.from({ length: count }, (_, i) => 2 * i + 1);
     harness.feed(concatBytes(ids.map((id) => openCall(id, '/t.T/None'))));
-    harness.feed(
-      concatBytes(ids.map((id) => frame(FrameType.data, FrameFlag.endStream, id, message(new Uint8Array(9))))),
-    );
+    harness.feed(...ids.map((id) => lastData(id, message(new Uint8Array(9)))));
     assert.equal(harness.headers().length, count);
     assert.ok(!harness.stream.closed);
   });
@@ -330,8 +324,8 @@ describe('a busy client may often', () => {
       ['x-large', value],
       ['x-space', ' a '],
     ]);
-    const request = frame(FrameType.data, FrameFlag.endStream, 1, message(emptyBytes));
-    harness.feed(concatBytes([headerFrames(0, 1, block), request]));
+    const request = lastData(1, message(emptyBytes));
+    harness.feed(headerFrames(0, 1, block), request);
     assert.deepEqual(harness.headers()[1], { 'grpc-status': '0' });
     assert.deepEqual(values, [value, ' a ']);
   });
@@ -361,7 +355,7 @@ describe('a busy client may often', () => {
     }
     for (const id of ids) {
       harness.clock.advance(5000);
-      harness.feed(frame(FrameType.data, FrameFlag.endStream, id, body.subarray(500)));
+      harness.feed(lastData(id, body.subarray(500)));
     }
     assert.equal(completedCalls({ received: harness.frames() }), 20);
   });

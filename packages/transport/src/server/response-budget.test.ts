@@ -36,8 +36,11 @@ function sendRequests(harness: ServerHarness, count: number, path = '/t.T/Get'):
 const windowFor = (streamId: number, bytes: number): Uint8Array =>
   frame(FrameType.windowUpdate, 0, streamId, word(bytes));
 
-function resets(harness: ServerHarness): (readonly [number, number | undefined])[] {
-  return harness.framesOf(FrameType.rstStream).map((one) => [one.streamId, one.payload[3]] as const);
+/** Checks that the server has refused exactly these streams since the last look at its frames. */
+function expectRefused(harness: ServerHarness, ids: readonly number[]): void {
+  const resets = harness.framesOf(FrameType.rstStream).map((one) => [one.streamId, one.payload[3]]);
+  const refusals = ids.map((id) => [id, Http2Code.refusedStream]);
+  assert.deepEqual(resets, refusals);
 }
 
 describe('unread responses', () => {
@@ -50,13 +53,10 @@ describe('unread responses', () => {
     assert.deepEqual(served, ['0', '1', '2', '3', '4', '5']);
     for (let i = 1; i < 20; i++) harness.feed(windowFor(2 * i + 1, 100_000));
     const frames = harness.frames();
-    assert.deepEqual(
-      served,
-      Array.from({ length: 20 }, (_, i) => String(i)),
-    );
+    assert.deepEqual(served, [...Array(20).keys()].map(String));
     const ends = frames.filter((one) => one.type === FrameType.headers && (one.flags & FrameFlag.endStream) !== 0);
     assert.equal(ends.length, 20, 'all calls have ended');
-    assert.deepEqual(resets(harness), []);
+    expectRefused(harness, []);
   });
 
   test('do not delay pings, settings, resets and stream calls', () => {
@@ -91,20 +91,14 @@ describe('unread responses', () => {
     const { harness, served } = start({ waitingRequestsMax: 3 });
     sendRequests(harness, 20);
     assert.equal(served.length, 5);
-    assert.deepEqual(
-      resets(harness),
-      Array.from({ length: 12 }, (_, i) => [17 + 2 * i, Http2Code.refusedStream]),
-    );
+    expectRefused(harness, [17, 19, 21, 23, 25, 27, 29, 31, 33, 35, 37, 39]);
   });
 
   test('cause a refusal if the waiting requests are too large', () => {
     const { harness } = start({ unfinishedBytesMax: 10_000 });
     sendRequests(harness, 5);
     for (let id = 11; id <= 29; id += 2) harness.feed(unaryRequest(id, '/t.T/Get', new Uint8Array(3000)));
-    assert.deepEqual(
-      resets(harness).map(([id]) => id),
-      [17, 19, 21, 23, 25, 27, 29],
-    );
+    expectRefused(harness, [17, 19, 21, 23, 25, 27, 29]);
     assert.ok(!harness.stream.closed);
   });
 
@@ -257,10 +251,7 @@ describe('requests that are not gRPC', () => {
     harness.connect(true, [initialWindow, 0], (_request, response) => response.send(200, [], new Uint8Array(page)));
     const open = (id: number) => harness.feed(frame(FrameType.headers, endOfBlockAndStream, id, block));
     for (let id = 1; id <= 13; id += 2) open(id);
-    assert.deepEqual(
-      resets(harness),
-      [9, 11, 13].map((id) => [id, Http2Code.refusedStream]),
-    );
+    expectRefused(harness, [9, 11, 13]);
     harness.feed(windowFor(1, page));
     open(15);
     assert.ok(harness.frames().some((one) => one.type === FrameType.headers && one.streamId === 15));
@@ -268,20 +259,18 @@ describe('requests that are not gRPC', () => {
 
   test('limit the local calls that are made for them', async () => {
     const { harness } = start();
-    const budget = { callbacks: [] as (() => void)[], reservedBytes: 0 };
+    const budget = { callbacks: [] as (() => void)[], reserved: [] as number[] };
     const called = harness.server.local.unary('/t.T/Hold', new Uint8Array(1), {
       budget: {
         whenAvailable: (callback) => budget.callbacks.push(callback),
-        reserve: (bytes) => {
-          budget.reservedBytes = bytes;
-        },
+        reserve: (bytes) => budget.reserved.push(bytes),
       },
     });
     harness.clock.settle();
     const [call] = harness.pending as [UnaryCall];
     call.budget?.reserve(700);
     call.budget?.whenAvailable(() => call.reply(new Uint8Array(700), 0, 700));
-    assert.deepEqual([budget.reservedBytes, budget.callbacks.length], [700, 1]);
+    assert.deepEqual([budget.reserved.at(-1), budget.callbacks.length], [700, 1]);
     budget.callbacks[0]?.();
     assert.equal((await called).length, 700);
   });

@@ -4,11 +4,14 @@ import { concatBytes, type Metrics, nextBelow, noMetrics, SeededRandom } from '@
 import { GrpcStatus } from '../grpc/status.ts';
 import { FrameFlag, FrameType, Http2Code } from '../http2/constants.ts';
 import {
+  cancel,
   clientPreface,
   frame,
   grpcHeaders,
   headerBlock,
+  headersFrame,
   httpHeaders,
+  lastData,
   message,
   noPayload,
   openCall,
@@ -17,17 +20,9 @@ import {
   word,
 } from '../testing/raw-frames.ts';
 import { ServerHarness, startWatches } from '../testing/server-harness.ts';
-import type { StreamCall, UnaryCall } from './calls.ts';
+import type { StreamCall } from './calls.ts';
 import type { HttpRequest, HttpResponse } from './http-fallback.ts';
 import type { GrpcServerSettings, UnaryStats } from './server-options.ts';
-
-function openHeaders(streamId: number, block: Uint8Array, ended = false): Uint8Array {
-  return frame(FrameType.headers, FrameFlag.endHeaders | (ended ? FrameFlag.endStream : 0), streamId, block);
-}
-
-function ofType(frames: readonly RawFrame[], type: number): RawFrame[] {
-  return frames.filter((one) => one.type === type);
-}
 
 const payloadOf = (one: RawFrame | undefined) => Buffer.from(one?.payload ?? []);
 
@@ -49,14 +44,12 @@ describe('the server', () => {
       const writes = harness.stream.writes;
       const frames = harness.frames();
       assert.equal(harness.stream.writes, writes + 1);
-      assert.deepEqual(
-        frames.map((one) => [one.type, one.flags, one.streamId]),
-        [
-          [1, 4, id],
-          [0, 0, id],
-          [1, 5, id],
-        ],
-      );
+      const heads = frames.map((one) => `type ${one.type} flags ${one.flags} stream ${one.streamId}`);
+      assert.deepEqual(heads, [
+        `type 1 flags 4 stream ${id}`,
+        `type 0 flags 0 stream ${id}`,
+        `type 1 flags 5 stream ${id}`,
+      ]);
       assert.equal(payloadOf(frames[1]).toString('hex'), '00000000020708');
       blocks.push(`${payloadOf(frames[0]).toString('hex')} ${payloadOf(frames[2]).toString('hex')}`);
     }
@@ -104,8 +97,7 @@ describe('the server', () => {
     const reported: UnaryStats[] = [];
     const harness = ServerHarness.start({ slowUnary: { ms: 100, answered: (stats) => reported.push(stats) } });
     const calls = harness.pending;
-    const requests = [1, 3, 5].map((id) => unaryRequest(id, '/t.T/Hold'));
-    harness.feed(concatBytes(requests));
+    harness.feed(...[1, 3, 5].map((id) => unaryRequest(id, '/t.T/Hold')));
     harness.clock.advance(100);
     calls[0]?.reply(new Uint8Array(7), 0, 7);
     assert.deepEqual(reported, []);
@@ -124,20 +116,14 @@ describe('the server', () => {
   });
 
   test('accepts one response per call, and none after the client has disconnected', () => {
-    const calls: UnaryCall[] = [];
+    const harness = ServerHarness.start();
+    harness.feed(...[1, 3, 5].map((id) => unaryRequest(id, '/t.T/Hold')));
+    const calls = harness.pending;
     let cancelled = 0;
-    const harness = new ServerHarness();
-    harness.server.registerUnary('/t.T/Hold', (call) => {
-      calls.push(call);
-      call.onCancel(() => cancelled++);
-    });
-    harness.connect();
-    harness.feed(
-      concatBytes([unaryRequest(1, '/t.T/Hold'), unaryRequest(3, '/t.T/Hold'), unaryRequest(5, '/t.T/Hold')]),
-    );
+    for (const call of calls) call.onCancel(() => cancelled++);
     calls[0]?.reply(noPayload, 0, 0);
     calls[0]?.fail(GrpcStatus.notFound, 'too late');
-    harness.feed(frame(FrameType.rstStream, 0, 3, word(8)));
+    harness.feed(cancel(3));
     assert.equal(cancelled, 1);
     assert.equal(calls[1]?.cancelled, true);
     calls[1]?.reply(noPayload, 0, 0);
@@ -152,18 +138,11 @@ describe('the server', () => {
 });
 
 describe('the server rejects', () => {
+  const unimplemented = (text: string) => ({ 'grpc-status': '12', 'grpc-message': text });
   const cases: [string, readonly (readonly [string, string])[], Record<string, string>][] = [
-    [
-      'an unknown method',
-      [[':path', '/t.T/Nope']],
-      { 'grpc-status': '12', 'grpc-message': 'unknown method Nope for service t.T' },
-    ],
-    ['an unknown service', [[':path', '/t.U/Echo']], { 'grpc-status': '12', 'grpc-message': 'unknown service t.U' }],
-    [
-      'a malformed method',
-      [[':path', '/nothing']],
-      { 'grpc-status': '12', 'grpc-message': 'malformed method name: "/nothing"' },
-    ],
+    ['an unknown method', [[':path', '/t.T/Nope']], unimplemented('unknown method Nope for service t.T')],
+    ['an unknown service', [[':path', '/t.U/Echo']], unimplemented('unknown service t.U')],
+    ['a malformed method', [[':path', '/nothing']], unimplemented('malformed method name: "/nothing"')],
     ['another method than POST', [[':method', 'PUT']], { ':status': '405', 'grpc-status': '13' }],
     ['a content type that is not gRPC', [['content-type', 'application/grpcish']], { ':status': '415' }],
     ['no authority', [[':authority', '']], { ':status': '400', 'grpc-status': '13' }],
@@ -181,11 +160,11 @@ describe('the server rejects', () => {
         ...changes,
       ]);
       const harness = ServerHarness.start();
-      harness.feed(openHeaders(1, headerBlock([...fields])));
+      harness.feed(headersFrame(1, headerBlock([...fields])));
       const [response] = harness.headers();
       for (const [key, value] of Object.entries(expected)) assert.equal(response?.[key], value, key);
       // The server ignores the data that the client has sent before it received the response.
-      harness.feed(frame(FrameType.data, FrameFlag.endStream, 1, message(noPayload)));
+      harness.feed(lastData(1, message(noPayload)));
       assert.equal(harness.frames().length, 0);
     });
   }
@@ -197,9 +176,8 @@ describe('the server rejects', () => {
     ] as const) {
       const harness = ServerHarness.start();
       const hostFields = hosts.map((host) => ['host', host] as const);
-      harness.feed(
-        openHeaders(1, httpHeaders('POST', '/t.T/Echo', [['content-type', 'application/grpc'], ...hostFields])),
-      );
+      const block = httpHeaders('POST', '/t.T/Echo', [['content-type', 'application/grpc'], ...hostFields]);
+      harness.feed(headersFrame(1, block));
       assert.equal(harness.headers()[0]?.['grpc-status'], status);
       assert.ok(!harness.stream.closed);
     }
@@ -208,44 +186,38 @@ describe('the server rejects', () => {
   test('a compressed message without an encoding', () => {
     const harness = ServerHarness.start();
     harness.feed(openCall(1, '/t.T/Echo'));
-    harness.feed(frame(FrameType.data, FrameFlag.endStream, 1, message(new Uint8Array(4), 1)));
+    harness.feed(lastData(1, message(new Uint8Array(4), 1)));
     assert.equal(harness.headers()[0]?.['grpc-message'], 'grpc: compressed flag set with identity or empty encoding');
   });
 
   test('a unary request without a message', () => {
     const harness = ServerHarness.start();
-    harness.feed(openHeaders(1, grpcHeaders('/t.T/Echo'), true));
+    harness.feed(headersFrame(1, grpcHeaders('/t.T/Echo'), true));
     assert.equal(harness.headers()[0]?.['grpc-status'], '13');
   });
 });
 
 describe('deadlines', () => {
   test('a unary call ends with status 4 and is cancelled', () => {
-    const harness = new ServerHarness();
-    let cancelled = false;
-    let deadlineMs = 0;
-    harness.server.registerUnary('/t.T/Hold', (call) => {
-      deadlineMs = call.deadlineMs;
-      call.onCancel(() => {
-        cancelled = true;
-      });
-    });
-    harness.connect();
+    const harness = ServerHarness.start();
     const nowMs = harness.clock.nowMs();
-    harness.feed(openHeaders(1, grpcHeaders('/t.T/Hold', [['grpc-timeout', '100m']])));
-    harness.feed(frame(FrameType.data, FrameFlag.endStream, 1, message(noPayload)));
-    assert.equal(deadlineMs, nowMs + 100);
+    harness.feed(headersFrame(1, grpcHeaders('/t.T/Hold', [['grpc-timeout', '100m']])));
+    harness.feed(lastData(1, message(noPayload)));
+    const [call] = harness.pending;
+    let cancelled = 0;
+    call?.onCancel(() => cancelled++);
+    assert.equal(call?.deadlineMs, nowMs + 100);
     harness.clock.advance(99);
     assert.equal(harness.frames().length, 0);
     harness.clock.advance(2);
-    assert.deepEqual([harness.headers()[0]?.['grpc-status'], cancelled], ['4', true]);
+    assert.deepEqual([harness.headers()[0]?.['grpc-status'], cancelled], ['4', 1]);
   });
 
   test('a stream with queued data is reset', () => {
     const harness = new ServerHarness();
     harness.server.registerStream('/t.T/Watch', (call) => call.write(new Uint8Array(100)));
     harness.connect(true, [4, 10]);
-    harness.feed(openHeaders(1, grpcHeaders('/t.T/Watch', [['grpc-timeout', '1S']])));
+    harness.feed(headersFrame(1, grpcHeaders('/t.T/Watch', [['grpc-timeout', '1S']])));
     harness.clock.advance(1001);
     const reset = harness.framesOf(FrameType.rstStream)[0];
     assert.equal(reset?.payload[3], Http2Code.cancel);
@@ -293,13 +265,10 @@ describe('streams', () => {
     call.end();
     harness.feed(frame(FrameType.windowUpdate, 0, 1, word(500)));
     const frames = harness.frames();
-    const data = concatBytes(ofType(frames, FrameType.data).map((one) => one.payload));
+    const data = concatBytes(frames.filter((one) => one.type === FrameType.data).map((one) => one.payload));
     assert.equal(data.length, 1410);
-    const last = frames.at(-2);
-    assert.deepEqual(
-      [last?.type, (last?.flags ?? 0) & 1, frames.at(-1)?.type],
-      [FrameType.headers, 1, FrameType.rstStream],
-    );
+    const [last, reset] = frames.slice(-2);
+    assert.deepEqual([last?.type, (last?.flags ?? 0) & 1, reset?.type], [FrameType.headers, 1, FrameType.rstStream]);
   });
 
   test('streams share the connection window in turns', () => {
@@ -311,10 +280,8 @@ describe('streams', () => {
     for (const one of harness.framesOf(FrameType.data)) {
       sent.set(one.streamId, (sent.get(one.streamId) ?? 0) + one.payload.length);
     }
-    assert.equal(
-      [...sent.values()].reduce((a, b) => a + b, 0),
-      200_000,
-    );
+    const sentBytes = [...sent.values()].reduce((a, b) => a + b, 0);
+    assert.equal(sentBytes, 200_000);
     for (const id of [1, 3, 5]) assert.ok((sent.get(id) ?? 0) > 40_000, `stream ${id}: ${sent.get(id)}`);
   });
 
@@ -325,18 +292,16 @@ describe('streams', () => {
       seen.push(bytes[0] as number);
       if (bytes[0] === 1) call.pause();
     });
-    let ended = false;
-    call.onEnd(() => {
-      ended = true;
-    });
+    let ends = 0;
+    call.onEnd(() => ends++);
     const body = (value: number) => message(new Uint8Array(15_000).fill(value));
     for (const value of [1, 2, 3]) harness.feed(frame(FrameType.data, 0, 1, body(value)));
-    harness.feed(frame(FrameType.data, FrameFlag.endStream, 1, body(4)));
-    assert.deepEqual([seen, ended], [[1], false]);
+    harness.feed(lastData(1, body(4)));
+    assert.deepEqual([seen, ends], [[1], 0]);
     assert.equal(harness.framesOf(FrameType.windowUpdate).length, 0);
     call.resume();
     harness.clock.settle();
-    assert.deepEqual([seen, ended], [[1, 2, 3, 4], true]);
+    assert.deepEqual([seen, ends], [[1, 2, 3, 4], 1]);
   });
 
   test('buffered messages are delivered in parts, and another pause takes effect between them', () => {
@@ -354,7 +319,7 @@ describe('streams', () => {
     harness.clock.settle();
     assert.equal(seen, before);
     call.resume();
-    harness.feed(frame(FrameType.data, FrameFlag.endStream, 1, message(new Uint8Array(1))));
+    harness.feed(lastData(1, message(new Uint8Array(1))));
     harness.clock.settle();
     assert.equal(seen, count + 1);
   });
@@ -423,11 +388,11 @@ test('the fallback serves requests that are not gRPC', () => {
     });
   });
   const fields = (method: string) => httpHeaders(method, '/health?x=1', [['x-a', 'b']]);
-  harness.feed(openHeaders(1, fields('POST')));
-  harness.feed(frame(FrameType.data, FrameFlag.endStream, 1, new Uint8Array(9)));
+  harness.feed(headersFrame(1, fields('POST')));
+  harness.feed(lastData(1, new Uint8Array(9)));
   let frames = harness.frames();
   assert.equal(payloadOf(frames[1]).toString(), 'POST /health?x=1 b 9');
-  harness.feed(openHeaders(3, fields('HEAD'), true));
+  harness.feed(headersFrame(3, fields('HEAD'), true));
   frames = harness.frames();
   assert.deepEqual([frames.length, (frames[0]?.flags ?? 0) & 1], [1, 1]);
 });
@@ -479,7 +444,7 @@ test('the fallback can send a response in parts', () => {
     writers.push(response);
   });
   const block = httpHeaders('GET', '/v3/watch');
-  harness.feed(openHeaders(1, block, true));
+  harness.feed(headersFrame(1, block, true));
   assert.deepEqual(harness.headers(), [{ ':status': '200' }]);
   let drained = 0;
   writers[0]?.onDrain(() => drained++);
@@ -491,10 +456,10 @@ test('the fallback can send a response in parts', () => {
   const data = harness.framesOf(FrameType.data);
   assert.equal(concatBytes(data.map((one) => one.payload)).length, 55);
   assert.equal(data.at(-1)?.flags, FrameFlag.endStream);
-  harness.feed(openHeaders(3, block, true));
+  harness.feed(headersFrame(3, block, true));
   let cancelled = 0;
   writers[1]?.onCancel(() => cancelled++);
-  harness.feed(frame(FrameType.rstStream, 0, 3, word(8)));
+  harness.feed(cancel(3));
   assert.equal(cancelled, 1);
 });
 
@@ -509,7 +474,7 @@ test('the body of an HTTP request arrives in parts, and waits while its reader i
   });
   const block = httpHeaders('POST', '/v3/watch');
   const data = (text: string, flags = 0) => frame(FrameType.data, flags, 1, Buffer.from(text));
-  harness.feed(openHeaders(1, block));
+  harness.feed(headersFrame(1, block));
   harness.feed(data('a'));
   assert.deepEqual(seen, ['a']);
   requests[0]?.pause();

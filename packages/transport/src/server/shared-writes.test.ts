@@ -83,12 +83,9 @@ test('flow control may split prefix, head and body at any position', () => {
       assert.equal(calls[0]?.queuedBytes, whole.length - second);
       harness.feed(frame(FrameType.windowUpdate, 0, 1, word(1000)));
       sent.push(...dataOf(harness, 1));
-      const cuts = [whole.slice(0, first), whole.slice(first, second), whole.slice(second)];
-      assert.deepEqual(
-        sent,
-        cuts.filter((cut) => cut.length > 0),
-        `cuts at ${first} and ${second}`,
-      );
+      const parts = [whole.slice(0, first), whole.slice(first, second), whole.slice(second)];
+      const expected = parts.filter((part) => part.length > 0);
+      assert.deepEqual(sent, expected, `cuts at ${first} and ${second}`);
     }
   }
 });

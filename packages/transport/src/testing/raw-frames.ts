@@ -1,6 +1,6 @@
 import { concatBytes, readUint32BE, utf8ToBytes, writeUint32BE } from '@quorate/base';
 import { writeLiteralField } from '../hpack/hpack-encoder.ts';
-import { clientPrefaceText, defaultFrameBytesMax, FrameFlag, FrameType } from '../http2/constants.ts';
+import { clientPrefaceText, defaultFrameBytesMax, FrameFlag, FrameType, Http2Code } from '../http2/constants.ts';
 import { writeFrameHeader } from '../http2/frame-writer.ts';
 
 export interface RawFrame {
@@ -80,14 +80,26 @@ export function message(bytes: Uint8Array, compressed = 0): Uint8Array {
   return whole;
 }
 
+/** Returns a HEADERS frame with a whole header block. */
+export function headersFrame(streamId: number, block: Uint8Array, endsStream = false): Uint8Array {
+  return frame(FrameType.headers, FrameFlag.endHeaders | (endsStream ? FrameFlag.endStream : 0), streamId, block);
+}
+
+/** Returns a DATA frame that ends its stream. */
+export const lastData = (streamId: number, bytes: Uint8Array) =>
+  frame(FrameType.data, FrameFlag.endStream, streamId, bytes);
+
+/** Returns the RST_STREAM frame with which a client cancels a call. */
+export const cancel = (streamId: number) => frame(FrameType.rstStream, 0, streamId, word(Http2Code.cancel));
+
 /** Returns the HEADERS frame that begins a call. */
 export function openCall(streamId: number, path: string): Uint8Array {
-  return frame(FrameType.headers, FrameFlag.endHeaders, streamId, grpcHeaders(path));
+  return headersFrame(streamId, grpcHeaders(path));
 }
 
 /** Returns a whole unary request. */
 export function unaryRequest(streamId: number, path: string, bytes: Uint8Array = noPayload): Uint8Array {
-  return concatBytes([openCall(streamId, path), frame(FrameType.data, FrameFlag.endStream, streamId, message(bytes))]);
+  return concatBytes([openCall(streamId, path), lastData(streamId, message(bytes))]);
 }
 
 /** Splits bytes into frames. The last frame must be complete. */

@@ -1,4 +1,12 @@
-import { assert, latin1FromBytes, type Metrics, noMetrics, readUint32BE, silentLogger } from '@quorate/base';
+import {
+  assert,
+  concatBytes,
+  latin1FromBytes,
+  type Metrics,
+  noMetrics,
+  readUint32BE,
+  silentLogger,
+} from '@quorate/base';
 import { ManualClock } from '@quorate/base/testing';
 import type { HeaderField } from '../hpack/header-field.ts';
 import { HpackDecoder } from '../hpack/hpack-decoder.ts';
@@ -47,8 +55,9 @@ export class ServerHarness {
     return this;
   }
 
-  feed(bytes: Uint8Array): void {
-    this.stream.feed(bytes);
+  /** Delivers the frames to the server in one chunk. */
+  feed(...frames: readonly Uint8Array[]): void {
+    this.stream.feed(concatBytes(frames));
   }
 
   /** Ends the turn and returns the frames that the server has sent. */
