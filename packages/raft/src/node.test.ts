@@ -22,6 +22,7 @@ import { bytesOf } from './testing/bytes-of.ts';
 
 const base = { electionTick: 3, heartbeatTick: 1, maxInflightMsgs: 8, random: () => 0 };
 const confState = createConfState({ voters: [1n, 2n] });
+const withCode = (code: string) => (error: unknown) => error instanceof RaftError && error.code === code;
 
 function makeNode(onLog: (text: string) => void = () => {}) {
   const storage = new MemoryStorage();
@@ -57,10 +58,7 @@ test('proposals wait for a leader and are then committed in order', async () => 
   await done;
   assert.deepEqual(applied, ['one', 'two', '!']);
   assert.deepEqual(lines, ['raft.node: 1 elected leader 1 at term 2']);
-  await assert.rejects(
-    node.propose(bytesOf('x')),
-    (error) => error instanceof RaftError && error.code === 'raft/stopped',
-  );
+  await assert.rejects(node.propose(bytesOf('x')), withCode('raft/stopped'));
 });
 
 test('a waiting proposal can be aborted, and fails when the node stops', async () => {
@@ -69,9 +67,9 @@ test('a waiting proposal can be aborted, and fails when the node stops', async (
   const aborted = node.propose(bytesOf('a'), controller.signal);
   const stopped = node.propose(bytesOf('b'));
   controller.abort();
-  await assert.rejects(aborted, (error) => error instanceof RaftError && error.code === 'raft/aborted');
+  await assert.rejects(aborted, withCode('raft/aborted'));
   node.stop();
-  await assert.rejects(stopped, (error) => error instanceof RaftError && error.code === 'raft/stopped');
+  await assert.rejects(stopped, withCode('raft/stopped'));
   await done;
 });
 
@@ -119,13 +117,8 @@ test('after a node has applied its own removal, proposals wait until it knows an
   run();
   const { messages }: Ready = (await ready).value;
   const proposals = messages.filter(({ type }) => type === MessageType.MsgProp);
-  assert.deepEqual(
-    proposals.map(({ to, entries }) => [to, String.fromCharCode(...(entries[0]?.data ?? []))]),
-    [
-      [1n, 'forwarded'],
-      [3n, 'kept'],
-    ],
-  );
+  const sent = proposals.map(({ to, entries }) => `${String.fromCharCode(...(entries[0]?.data ?? []))} to ${to}`);
+  assert.deepEqual(sent, ['forwarded to 1', 'kept to 3']);
 });
 
 test('startNode() rejects missing peers, and logs a warning when the storage is not empty', () => {

@@ -26,6 +26,7 @@ import {
 } from './index.ts';
 import { bytesOf } from './testing/bytes-of.ts';
 import { LocalCluster } from './testing/local-cluster.ts';
+import { indexesOf, receiversOf } from './testing/paper/peer.ts';
 
 const base = { electionTick: 10, heartbeatTick: 1, maxInflightMsgs: 256, random: () => 0 };
 const code = (error: RaftError | undefined) => error?.code;
@@ -43,14 +44,8 @@ test('inspect() shows an entry as unstable until its Ready is done', () => {
   const { unstableOffset } = raw.inspect();
   raw.propose(bytesOf('a'));
   const proposed = raw.inspect();
-  assert.deepEqual(
-    proposed.unstableEntries.map(({ index }) => index),
-    [unstableOffset],
-  );
-  assert.deepEqual(
-    proposed.messages.map(({ to }) => to),
-    [2n, 3n, 1n],
-  );
+  assert.deepEqual(indexesOf(proposed.unstableEntries), [unstableOffset]);
+  assert.deepEqual(receiversOf(proposed.messages), [2n, 3n, 1n]);
   cluster.settle();
   const settled = raw.inspect();
   assert.deepEqual([settled.unstableOffset, settled.unstableEntries, settled.messages], [unstableOffset + 1, [], []]);
@@ -125,10 +120,7 @@ test('entries that were applied before a restart are not returned again', () => 
   storage.append([2, 3, 4].map((index) => ({ term: 1, index, type: EntryType.Normal, data: bytesOf(String(index)) })));
   storage.setHardState({ term: 1, vote: 1n, commit: 4 });
   const raw = new RawNode({ ...base, id: 1n, storage, applied: 3 });
-  assert.deepEqual(
-    raw.ready().committedEntries.map(({ index }) => index),
-    [4],
-  );
+  assert.deepEqual(indexesOf(raw.ready().committedEntries), [4]);
 });
 
 test('step() rejects messages that must not come from outside', () => {
@@ -138,10 +130,8 @@ test('step() rejects messages that must not come from outside', () => {
   assert.equal(code(raw.step({ type: MessageType.MsgHeartbeat, from: 2n, term: 2 ** 60 })), 'raft/invalid-message');
   assert.equal(code(raw.step({ type: MessageType.MsgReadIndex, from: 2n })), 'raft/invalid-message');
   const gap = [{ term: 2, index: 9, type: EntryType.Normal, data: bytesOf('') }];
-  assert.equal(
-    code(raw.step({ type: MessageType.MsgApp, from: 2n, term: 2, index: 3, logTerm: 2, entries: gap })),
-    'raft/invalid-message',
-  );
+  const append = { type: MessageType.MsgApp, from: 2n, term: 2, index: 3, logTerm: 2, entries: gap };
+  assert.equal(code(raw.step(append)), 'raft/invalid-message');
 });
 
 test('proposals are forwarded to the leader unless forwarding is disabled, and dropped without a leader', () => {

@@ -1,6 +1,5 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { RaftConfig } from './core/config.ts';
 import {
   emptySnapshot,
   MemoryStorage,
@@ -57,27 +56,29 @@ test('after the limit of bytes in flight is exceeded, the leader sends nothing u
 
 /**
  * Creates a cluster whose leader must send node 2 a snapshot up to index 3, because its log is compacted. Node 2 gets
- * no messages.
+ * no messages. `lines` is the debug log.
  */
-function withSnapshotUnderWay(options: Partial<RaftConfig> = {}): LocalCluster {
-  const cluster = new LocalCluster(3, options);
+function withCompactedLog() {
+  const lines: string[] = [];
+  const cluster = new LocalCluster(3, { logger: { debug: (text) => lines.push(text) } });
   const { raw, storage } = cluster.elect(1n);
   cluster.filter = ({ to }) => to === 2n;
   raw.propose(bytesOf('x'));
   cluster.settle();
   storage.createSnapshot(3, undefined, bytesOf('state'));
   storage.compact(3);
-  raw.reportUnreachable(2n);
-  raw.propose(bytesOf('y'));
-  cluster.settle();
-  return cluster;
+  const requestSnapshot = () => {
+    raw.reportUnreachable(2n);
+    raw.propose(bytesOf('y'));
+  };
+  return { cluster, raw, storage, lines, requestSnapshot };
 }
 
 test('after a snapshot has arrived, probing continues after it with the acknowledgement or a heartbeat', () => {
-  const lines: string[] = [];
-  const cluster = withSnapshotUnderWay({ logger: { debug: (text) => lines.push(text) } });
+  const { cluster, raw, lines, requestSnapshot } = withCompactedLog();
+  requestSnapshot();
+  cluster.settle();
   assert.equal(progressOf(cluster, 2n), 'StateSnapshot match=2 next=4 paused pendingSnap=3');
-  const { raw } = cluster.node(1n);
   raw.reportSnapshot(2n, 'finished');
   assert.equal(progressOf(cluster, 2n), 'StateProbe match=2 next=4 paused');
   assert.equal(
@@ -92,9 +93,9 @@ test('after a snapshot has arrived, probing continues after it with the acknowle
 });
 
 test('a failed snapshot is sent again after a heartbeat', () => {
-  const lines: string[] = [];
-  const cluster = withSnapshotUnderWay({ logger: { debug: (text) => lines.push(text) } });
-  const { raw } = cluster.node(1n);
+  const { cluster, raw, lines, requestSnapshot } = withCompactedLog();
+  requestSnapshot();
+  cluster.settle();
   raw.reportSnapshot(2n, 'failed');
   assert.equal(progressOf(cluster, 2n), 'StateProbe match=2 next=3 paused');
   assert.equal(
@@ -109,21 +110,13 @@ test('a failed snapshot is sent again after a heartbeat', () => {
 });
 
 test('the leader tries again later when a snapshot is not ready', () => {
-  const lines: string[] = [];
-  const cluster = new LocalCluster(3, { logger: { debug: (text) => lines.push(text) } });
-  const { raw, storage } = cluster.elect(1n);
-  cluster.filter = ({ to }) => to === 2n;
-  raw.propose(bytesOf('x'));
-  cluster.settle();
+  const { cluster, raw, storage, lines, requestSnapshot } = withCompactedLog();
   cluster.filtered.length = 0;
-  storage.createSnapshot(3, undefined, bytesOf('state'));
-  storage.compact(3);
   const snapshot = storage.snapshot.bind(storage);
   storage.snapshot = () => {
     throw snapshotTemporarilyUnavailable();
   };
-  raw.reportUnreachable(2n);
-  raw.propose(bytesOf('y'));
+  requestSnapshot();
   assert.equal(lines.at(-1), '1 failed to send snapshot to 2 because snapshot is temporarily unavailable');
   assert.equal(progressOf(cluster, 2n), 'StateProbe match=2 next=3');
   storage.snapshot = snapshot;

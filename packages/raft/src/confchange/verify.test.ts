@@ -6,18 +6,10 @@ import { Progress } from '../tracker/progress.ts';
 import { verifyConfiguration } from './verify.ts';
 
 type Ids = readonly bigint[];
+type Shape = Partial<Record<'incoming' | 'outgoing' | 'learners' | 'learnersNext', Ids> & { autoLeave: boolean }>;
 
-function verify(
-  {
-    incoming = [],
-    outgoing = [],
-    learners = [],
-    learnersNext = [],
-    autoLeave = false,
-  }: Partial<Record<'incoming' | 'outgoing' | 'learners' | 'learnersNext', Ids> & { autoLeave: boolean }>,
-  asVoters: Ids,
-  asLearners: Ids = [],
-): void {
+function verify(shape: Shape, asVoters: Ids, asLearners: Ids = []): void {
+  const { incoming, outgoing, learners, learnersNext, autoLeave = false } = shape;
   const node = (isLearner: boolean) => (id: bigint) =>
     [id, new Progress(id, 0, 1, isLearner, new Inflights(1))] as const;
   verifyConfiguration({

@@ -28,16 +28,16 @@ quiet
 subtest end
 `;
 
+const summaryOf = (cases: ReturnType<typeof parseScenario>['cases']) =>
+  cases.map(({ command, line, input, expected }) => ({ command, line, input, expected }));
+
 test('a scenario file is parsed into commands, arguments, input and both forms of output', () => {
   const { cases } = parseScenario(file);
-  assert.deepEqual(
-    cases.map(({ command, line, input, expected }) => ({ command, line, input, expected })),
-    [
-      { command: 'echo', line: 2, input: 'input a\ninput b', expected: 'out\n' },
-      { command: 'blank', line: 10, input: '', expected: 'first\n----\nlast\n\n' },
-      { command: 'quiet', line: 21, input: '', expected: '' },
-    ],
-  );
+  assert.deepEqual(summaryOf(cases), [
+    { command: 'echo', line: 2, input: 'input a\ninput b', expected: 'out\n' },
+    { command: 'blank', line: 10, input: '', expected: 'first\n----\nlast\n\n' },
+    { command: 'quiet', line: 21, input: '', expected: '' },
+  ]);
   assert.deepEqual(cases[0]?.args, [
     { key: 'one', values: undefined },
     { key: 'key', values: ['value'] },
@@ -50,13 +50,10 @@ test('a file is parsed in the same way with CRLF, without its last newline, with
   assert.deepEqual(parseScenario(file.replaceAll('\n', '\r\n')), parseScenario(file));
   const dense = 'a\n\n  x\n\n----\n----\n1\n\n2\n----\n----\nb  \\\n c\n----\n3';
   const { cases } = parseScenario(dense);
-  assert.deepEqual(
-    cases.map(({ command, line, input, expected }) => ({ command, line, input, expected })),
-    [
-      { command: 'a', line: 1, input: 'x', expected: '1\n\n2\n' },
-      { command: 'b', line: 12, input: '', expected: '3\n' },
-    ],
-  );
+  assert.deepEqual(summaryOf(cases), [
+    { command: 'a', line: 1, input: 'x', expected: '1\n\n2\n' },
+    { command: 'b', line: 12, input: '', expected: '3\n' },
+  ]);
   assert.deepEqual(cases[1]?.args, [{ key: 'c', values: undefined }]);
 });
 
@@ -65,13 +62,8 @@ test('a wrong output is reported, and a rewrite corrects it', () => {
   const handle = ({ command }: { command: string }) => outputs[command] ?? '';
   const { cases, failures } = runScenario(file, handle);
   assert.equal(cases, 3);
-  assert.deepEqual(
-    failures.map(({ line, actual }) => ({ line, actual })),
-    [
-      { line: 2, actual: 'a\n\nb\n' },
-      { line: 10, actual: 'c\n' },
-    ],
-  );
+  const reports = failures.map(({ line, actual }) => `${line}: ${actual}`);
+  assert.deepEqual(reports, ['2: a\n\nb\n', '10: c\n']);
   for (const text of [file, file.replaceAll('\n', '\r\n')]) {
     const rewritten = rewriteScenario(text, handle);
     assert.deepEqual(runScenario(rewritten, handle), { cases: 3, failures: [] });

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import { raftpb } from '@quorate/api';
 import { hexFromBytes, SeededRandom } from '@quorate/base';
-import { createEntry, createMessage, type Message, MessageType } from '@quorate/raft';
+import { createConfState, createEntry, createMessage, type Message, MessageType } from '@quorate/raft';
 import { randomRaftMessage } from '../testing/random-raft-message.ts';
 import { decodeMessage, encodeMessage, messageLength } from './message-codec.ts';
 import { isLinkHeartbeat, messageStreamEncoder } from './message-stream-codec.ts';
@@ -24,23 +24,22 @@ function varint(value: bigint): string {
   return text + rest.toString(16).padStart(2, '0');
 }
 
+/** The fields that the votes of all versions begin with. */
+const voteHead = `0805 10${varint(to)} 18${varint(from)} 2002 2801 3002`;
+
 describe('messages have the encoding of etcd (docs/spec/peer-protocol.md#raft-messages)', () => {
   const vote = createMessage({ type: MessageType.MsgVote, to, from, term: 2, logTerm: 1, index: 2 });
 
   test('the decoder reads MsgVote of 3.4 and 3.5, which has an empty snapshot', () => {
-    const seen = `0805 10${varint(to)} 18${varint(from)} 2002 2801 3002 4000 4a0a12080a0228001000180050005800`;
-    assert.deepEqual(decodeMessage(bytes(seen)), vote);
+    assert.deepEqual(decodeMessage(bytes(`${voteHead} 4000 4a0a12080a0228001000180050005800`)), vote);
   });
 
   test('the decoder reads MsgVote of 3.6, which has the field vote and no snapshot', () => {
-    assert.deepEqual(
-      decodeMessage(bytes(`0805 10${varint(to)} 18${varint(from)} 2002 2801 3002 4000 5000 5800 6800`)),
-      vote,
-    );
+    assert.deepEqual(decodeMessage(bytes(`${voteHead} 4000 5000 5800 6800`)), vote);
   });
 
   test('the decoder reads MsgVote of 3.7, which has only fields that are not zero', () => {
-    assert.deepEqual(decodeMessage(bytes(`0805 10${varint(to)} 18${varint(from)} 2002 2801 3002`)), vote);
+    assert.deepEqual(decodeMessage(bytes(voteHead)), vote);
   });
 
   test('the encoder writes every scalar, but no snapshot, vote or responses', () => {
@@ -78,14 +77,8 @@ describe('messages have the encoding of etcd (docs/spec/peer-protocol.md#raft-me
   });
 
   test('a snapshot has its configuration in single fields, and the decoder also reads packed ones', () => {
-    const snapshot = {
-      data: Uint8Array.of(0x7b, 0x7d),
-      metadata: {
-        confState: { voters: [1n, 2n], learners: [3n], votersOutgoing: [], learnersNext: [], autoLeave: false },
-        index: 300,
-        term: 4,
-      },
-    };
+    const confState = createConfState({ voters: [1n, 2n], learners: [3n] });
+    const snapshot = { data: Uint8Array.of(0x7b, 0x7d), metadata: { confState, index: 300, term: 4 } };
     const message = createMessage({ type: MessageType.MsgSnap, to: 1n, from: 2n, term: 4, snapshot });
     const before = '0807 1001 1802 2004 2800 3000 4000';
     const ours = `${before} 4a15 0a027b7d 120f 0a08 080108021003 2800 10ac02 1804 5000 5800`;
@@ -115,28 +108,16 @@ test('the generated codec reads our messages, and we read its messages', () => {
 });
 
 function asGenerated(message: Message): Parameters<typeof raftpb.Message.create>[0] {
-  const { snapshot } = message;
-  return {
-    ...message,
-    entries: message.entries.map((entry) => raftpb.Entry.create(entry)),
-    responses: [],
-    snapshot:
-      snapshot &&
-      raftpb.Snapshot.create({
-        data: snapshot.data,
-        metadata: raftpb.SnapshotMetadata.create({
-          index: snapshot.metadata.index,
-          term: snapshot.metadata.term,
-          confState: raftpb.ConfState.create({
-            voters: [...snapshot.metadata.confState.voters],
-            learners: [...snapshot.metadata.confState.learners],
-            votersOutgoing: [...snapshot.metadata.confState.votersOutgoing],
-            learnersNext: [...snapshot.metadata.confState.learnersNext],
-            autoLeave: snapshot.metadata.confState.autoLeave,
-          }),
-        }),
-      }),
-  };
+  const entries = message.entries.map((entry) => raftpb.Entry.create(entry));
+  if (message.snapshot === undefined) return { ...message, entries, responses: [], snapshot: undefined };
+  const { data, metadata } = message.snapshot;
+  // The generated types differ only in that their lists are not read-only.
+  const confState = raftpb.ConfState.create(metadata.confState as raftpb.ConfState);
+  const snapshot = raftpb.Snapshot.create({
+    data,
+    metadata: raftpb.SnapshotMetadata.create({ ...metadata, confState }),
+  });
+  return { ...message, entries, responses: [], snapshot };
 }
 
 describe('invalid input is a typed error', () => {

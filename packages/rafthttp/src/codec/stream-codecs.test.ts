@@ -19,6 +19,7 @@ function decodeAll(decoder: StreamDecoder, chunks: readonly Uint8Array[]): Messa
     // A socket reuses its buffer, so the decoder must not keep a view of the chunk.
     const slab = chunk.slice();
     decoder.decode(slab, (message) => messages.push(message));
+    slab.fill(0xff);
   }
   return messages;
 }
@@ -43,13 +44,8 @@ describe('msgappv2 has the format of etcd (docs/spec/peer-protocol.md#append-str
     const encoder = new MsgAppEncoder();
     const first = concatBytes(encoder.encode(app(4, 2, [createEntry(2, 5, 0, new Uint8Array(0))])));
     assert.equal(first[0], 2);
-    assert.equal(
-      hexFromBytes(concatBytes(encoder.encode(app(5, 5, [entry])))),
-      `01 0000000000000001 0000000000000021 080010021806 2219 ${hexFromBytes(data)} 0000000000000005`.replaceAll(
-        ' ',
-        '',
-      ),
-    );
+    const record = `01 0000000000000001 0000000000000021 080010021806 2219 ${hexFromBytes(data)} 0000000000000005`;
+    assert.equal(hexFromBytes(concatBytes(encoder.encode(app(5, 5, [entry])))), record.replaceAll(' ', ''));
     assert.equal(hexFromBytes(concatBytes(encoder.encode(app(6, 6)))), '0100000000000000000000000000000006');
     assert.equal(hexFromBytes(encoder.encodeHeartbeat()), '00');
     assert.equal(encoder.encode(app(5, 6))[0]?.[0], 2, 'a message with an earlier index is complete');
@@ -73,14 +69,8 @@ describe('msgappv2 has the format of etcd (docs/spec/peer-protocol.md#append-str
     for (const size of [1, 40, 1000]) {
       const encoder = new MsgAppEncoder();
       const whole = concatBytes(messages.flatMap((message) => encoder.encode(message)));
-      const decoder = new MsgAppDecoder(1n, 2n);
-      const read: Message[] = [];
-      for (const chunk of split(whole, () => size)) {
-        const slab = chunk.slice();
-        decoder.decode(slab, (message) => read.push(message));
-        slab.fill(0xff);
-      }
-      assert.deepEqual(read, messages);
+      const chunks = split(whole, () => size);
+      assert.deepEqual(decodeAll(new MsgAppDecoder(1n, 2n), chunks), messages);
     }
   });
 
@@ -99,12 +89,8 @@ describe('msgappv2 has the format of etcd (docs/spec/peer-protocol.md#append-str
   });
 
   test('unknown records, and counts and sizes above the limits, are errors', () => {
-    for (const hex of [
-      '03',
-      '02 ffffffffffffffff',
-      `02 ${(messageBytesMax + 1).toString(16).padStart(16, '0')}`,
-      '01 0020000000000000',
-    ]) {
+    const aboveLimit = (messageBytesMax + 1).toString(16).padStart(16, '0');
+    for (const hex of ['03', '02 ffffffffffffffff', `02 ${aboveLimit}`, '01 0020000000000000']) {
       assert.throws(() => decodeAll(new MsgAppDecoder(1n, 2n), [bytes(hex)]), badMessage, hex);
     }
     const brokenEntry = bytes('01 0000000000000001 0000000000000002 0809 0000000000000000');
@@ -148,12 +134,8 @@ describe('the stream of all messages has the format of etcd (docs/spec/peer-prot
     const random = new SeededRandom(3);
     for (let round = 0; round < 40; round++) {
       const messages = Array.from({ length: 20 }, () => randomRaftMessage(random));
-      const whole = concatBytes(
-        messages.flatMap((message) => [
-          messageStreamEncoder.encodeHeartbeat(),
-          ...messageStreamEncoder.encode(message),
-        ]),
-      );
+      const { encode, encodeHeartbeat } = messageStreamEncoder;
+      const whole = concatBytes(messages.flatMap((message) => [encodeHeartbeat(), ...encode(message)]));
       const sizeMax = [3, 50, 5000, 100_000][nextBelow(random, 4)] as number;
       const chunks = split(whole, () => 1 + nextBelow(random, sizeMax));
       assert.deepEqual(decodeAll(new MessageStreamDecoder(), chunks), messages, `round ${round}`);

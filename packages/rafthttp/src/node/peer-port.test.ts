@@ -1,7 +1,14 @@
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
-import { Agent, request as httpRequest, type IncomingHttpHeaders } from 'node:http';
+import {
+  Agent,
+  type ClientRequest,
+  request as httpRequest,
+  type IncomingHttpHeaders,
+  type IncomingMessage,
+} from 'node:http';
 import { connect } from 'node:net';
+import { text as textOf } from 'node:stream/consumers';
 import { after, before, beforeEach, describe, test } from 'node:test';
 import { etcdserverpb, leasepb } from '@quorate/api';
 import { CodedError, noMetrics, silentLogger, utf8ToBytes } from '@quorate/base';
@@ -43,6 +50,9 @@ const validHeaders = {
 const plain = { 'content-type': 'text/plain; charset=utf-8', 'x-content-type-options': 'nosniff' };
 const withCluster = { 'x-etcd-cluster-id': cluster };
 const onStream = { ...withCluster, 'x-server-version': '3.7.1' };
+const plainError = { ...plain, ...withCluster };
+const json = { 'content-type': 'application/json' };
+const jsonResult = { ...withCluster, ...json };
 
 const clock = new NodeClock();
 const agent = new Agent({ keepAlive: true });
@@ -75,25 +85,19 @@ after(async () => {
   await listener.close();
 });
 
-function sendRequest({ method = 'GET', path, headers = {}, body }: TestRequest): Promise<TestResponse> {
-  return new Promise((resolve, reject) => {
-    const length = body === undefined ? {} : { 'Content-Length': String(Buffer.byteLength(body)) };
-    const sent = httpRequest(
-      { agent, host: '127.0.0.1', port, method, path, headers: { ...headers, ...length } },
-      (response) => {
-        const chunks: Buffer[] = [];
-        response.on('data', (chunk: Buffer) => chunks.push(chunk));
-        response.on('error', reject);
-        response.on('end', () => {
-          const text = Buffer.concat(chunks).toString('latin1');
-          resolve({ status: response.statusCode ?? 0, headers: response.headers, body: text });
-        });
-      },
-    );
-    sent.on('error', reject);
-    sent.end(body);
-  });
+async function sendRequest({ method = 'GET', path, headers = {}, body }: TestRequest): Promise<TestResponse> {
+  const length = body === undefined ? {} : { 'Content-Length': String(Buffer.byteLength(body)) };
+  const sent = httpRequest({ agent, host: '127.0.0.1', port, method, path, headers: { ...headers, ...length } });
+  const response = await responseTo(sent.end(body));
+  return {
+    status: response.statusCode ?? 0,
+    headers: response.headers,
+    body: await textOf(response.setEncoding('latin1')),
+  };
 }
+
+const responseTo = (request: ClientRequest) =>
+  new Promise<IncomingMessage>((resolve, reject) => request.on('response', resolve).on('error', reject));
 
 /** Sends a request and checks the response, which has these headers and only date and length in addition. */
 async function expectResponse(request: TestRequest, status: number, headers: Record<string, string>, body: string) {
@@ -129,15 +133,8 @@ describe('methods and paths', () => {
 
   test('an application that is not etcd serves only the paths for raft', async () => {
     listener.serve(makePeerTransport(deps, options, source).handler);
-    for (const path of [
-      '/members',
-      '/members/hashkv',
-      '/members/promote/5',
-      '/version',
-      '/leases',
-      '/downgrade/enabled',
-    ])
-      await expectResponse({ path }, 404, plain, '404 page not found\n');
+    const paths = ['/members', '/members/hashkv', '/members/promote/5', '/version', '/leases', '/downgrade/enabled'];
+    for (const path of paths) await expectResponse({ path }, 404, plain, '404 page not found\n');
     assert.equal((await sendRequest({ path: '/raft/probing' })).status, 200);
     await expectResponse({ path: '/raft' }, 405, { ...plain, allow: 'POST' }, 'Method Not Allowed\n');
   });
@@ -175,9 +172,8 @@ describe('the checks of requests for raft have the order of etcd', () => {
       }
     });
     test(`${path} closes the connection for an invalid version`, async () => {
-      await assert.rejects(sendRequest({ method, path, headers: { ...validHeaders, 'X-Server-Version': '3.5' } }), {
-        code: 'ECONNRESET',
-      });
+      const headers = { ...validHeaders, 'X-Server-Version': '3.5' };
+      await assert.rejects(sendRequest({ method, path, headers }), { code: 'ECONNRESET' });
     });
     test(`${path} rejects requests of another cluster`, async () => {
       for (const id of ['c2', 'C1', '0c1', '']) {
@@ -240,7 +236,7 @@ describe('POST /raft', () => {
   });
 
   test('an invalid message is rejected', async () => {
-    await expectResponse(post('\x0a'), 400, { ...plain, ...withCluster }, 'error unmarshalling raft message\n');
+    await expectResponse(post('\x0a'), 400, plainError, 'error unmarshalling raft message\n');
   });
 
   test('a message that raft must not receive is dropped', async () => {
@@ -251,46 +247,31 @@ describe('POST /raft', () => {
   test('a message for another member or from a removed one gets status 500, never 403, and the connection is closed', async () => {
     source.removed.add(0xdn);
     for (const wrong of [message({ to: 0xcn }), message({ from: 0xdn })]) {
-      const headers = { ...plain, ...withCluster, connection: 'close' };
+      const headers = { ...plainError, connection: 'close' };
       await expectResponse(post(encodeMessage(wrong)), 500, headers, 'error processing raft message\n');
     }
     assert.deepEqual(source.messages, []);
   });
 
   test('a body that stops arriving is an error', async () => {
-    const response = await new Promise<TestResponse>((resolve, reject) => {
-      const headers = { ...validHeaders, 'Content-Length': '100' };
-      const sent = httpRequest({ host: '127.0.0.1', port, method: 'POST', path: '/raft', headers, agent: false });
-      sent.on('response', (response) => {
-        let body = '';
-        response.on('data', (chunk: Buffer) => {
-          body += chunk.toString();
-        });
-        response.on('end', () => resolve({ status: response.statusCode ?? 0, headers: response.headers, body }));
-      });
-      sent.on('error', reject);
-      sent.write('half');
-    });
-    assert.deepEqual([response.status, response.body], [400, 'error reading raft message\n']);
+    const headers = { ...validHeaders, 'Content-Length': '100' };
+    const sent = httpRequest({ host: '127.0.0.1', port, method: 'POST', path: '/raft', headers, agent: false });
+    sent.write('half');
+    const response = await responseTo(sent);
+    assert.deepEqual([response.statusCode, await textOf(response)], [400, 'error reading raft message\n']);
   });
 
   test('invalid URLs of a sender are ignored', async () => {
-    for (const urls of ['://', 'http://[::1', ',', '\xff\xfe', 'http://x:1,nonsense'])
-      assert.equal(
-        (await sendRequest(post(encodeMessage(message()), { 'X-Server-From': 'e', 'X-PeerURLs': urls }))).status,
-        204,
-      );
+    for (const urls of ['://', 'http://[::1', ',', '\xff\xfe', 'http://x:1,nonsense']) {
+      const request = post(encodeMessage(message()), { 'X-Server-From': 'e', 'X-PeerURLs': urls });
+      assert.equal((await sendRequest(request)).status, 204);
+    }
   });
 });
 
 describe('POST /raft/snapshot', () => {
-  const snapshotHeaders = { ...plain, ...withCluster, connection: 'close' };
-  const post = (body: Uint8Array | string): TestRequest => ({
-    method: 'POST',
-    path: '/raft/snapshot',
-    headers: validHeaders,
-    body,
-  });
+  const snapshotHeaders = { ...plainError, connection: 'close' };
+  const post = (body: Uint8Array | string) => ({ method: 'POST', path: '/raft/snapshot', headers: validHeaders, body });
   const confState = { voters: [peerId, localId], learners: [], votersOutgoing: [], learnersNext: [], autoLeave: false };
   const snapshot = createMessage({
     type: MessageType.MsgSnap,
@@ -301,12 +282,8 @@ describe('POST /raft/snapshot', () => {
   });
 
   test('the response is sent when the database is received', async () => {
-    await expectResponse(
-      post(Buffer.concat([encodeSizedMessage(snapshot), Buffer.alloc(100_000)])),
-      204,
-      withCluster,
-      '',
-    );
+    const body = Buffer.concat([encodeSizedMessage(snapshot), Buffer.alloc(100_000)]);
+    await expectResponse(post(body), 204, withCluster, '');
     assert.equal(source.databaseBytes, 100_000);
   });
 
@@ -336,68 +313,42 @@ describe('POST /raft/snapshot', () => {
 
 describe('the other requests between members', () => {
   test('GET /members returns the members', async () => {
+    const b = { id: 2_825_987_797_056_917_605n, peerUrls: ['http://127.0.0.1:23802'], name: 'b' };
+    const unnamed = { id: 14_627_081_221_937_520_288n, peerUrls: ['http://127.0.0.1:23801'], name: '' };
     source.memberList = [
-      {
-        id: 2_825_987_797_056_917_605n,
-        peerUrls: ['http://127.0.0.1:23802'],
-        name: 'b',
-        clientUrls: [],
-        isLearner: false,
-      },
-      {
-        id: 14_627_081_221_937_520_288n,
-        peerUrls: ['http://127.0.0.1:23801'],
-        name: '',
-        clientUrls: ['http://127.0.0.1:23791'],
-        isLearner: true,
-      },
+      { ...b, clientUrls: [], isLearner: false },
+      { ...unnamed, clientUrls: ['http://127.0.0.1:23791'], isLearner: true },
     ];
     await expectResponse(
       { path: '/members' },
       200,
-      { ...withCluster, 'content-type': 'application/json' },
+      jsonResult,
       '[{"id":2825987797056917605,"peerURLs":["http://127.0.0.1:23802"],"name":"b"},' +
         '{"id":14627081221937520288,"peerURLs":["http://127.0.0.1:23801"],"isLearner":true,"clientURLs":["http://127.0.0.1:23791"]}]\n',
     );
   });
 
   test('GET /version returns the versions, decided or not', async () => {
-    const headers = { 'content-type': 'application/json' };
     const path = '/version';
-    await expectResponse({ path }, 200, headers, '{"etcdserver":"3.7.1","etcdcluster":"3.7.0","storage":"3.7.0"}');
+    await expectResponse({ path }, 200, json, '{"etcdserver":"3.7.1","etcdcluster":"3.7.0","storage":"3.7.0"}');
     source.version = undefined;
-    await expectResponse(
-      { path },
-      200,
-      headers,
-      '{"etcdserver":"3.7.1","etcdcluster":"not_decided","storage":"unknown"}',
-    );
+    await expectResponse({ path }, 200, json, '{"etcdserver":"3.7.1","etcdcluster":"not_decided","storage":"unknown"}');
   });
 
   test('POST /members/promote promotes a learner', async () => {
-    const post = (id: string): TestRequest => ({
+    const post = (id: string) => ({
       method: 'POST',
       path: `/members/promote/${id}`,
       headers: { Authorization: 't.1' },
     });
-    const headersOfError = { ...plain, ...withCluster };
     const requests: string[] = [];
+    const notInSync = 'etcdserver: can only promote a learner member which is in sync with leader\n';
     const outcomes = [
-      [{ kind: 'not-found' }, 404, headersOfError, 'membership: ID not found\n'],
-      [
-        { kind: 'not-ready' },
-        412,
-        headersOfError,
-        'etcdserver: can only promote a learner member which is in sync with leader\n',
-      ],
-      [{ kind: 'not-learner' }, 412, headersOfError, 'membership: can only promote a learner member\n'],
-      [{ kind: 'promoted', members: [] }, 200, { ...withCluster, 'content-type': 'application/json' }, '[]\n'],
-      [
-        { kind: 'retry', reason: 'no leader' },
-        500,
-        { ...withCluster, 'content-type': 'application/json' },
-        '{"message":"Internal Server Error"}',
-      ],
+      [{ kind: 'not-found' }, 404, plainError, 'membership: ID not found\n'],
+      [{ kind: 'not-ready' }, 412, plainError, notInSync],
+      [{ kind: 'not-learner' }, 412, plainError, 'membership: can only promote a learner member\n'],
+      [{ kind: 'promoted', members: [] }, 200, jsonResult, '[]\n'],
+      [{ kind: 'retry', reason: 'no leader' }, 500, jsonResult, '{"message":"Internal Server Error"}'],
     ] as const;
     for (const [outcome, status, headers, body] of outcomes) {
       source.promotion = async (id, authorization) => {
@@ -408,24 +359,15 @@ describe('the other requests between members', () => {
     }
     assert.deepEqual(new Set(requests), new Set(['18446744073709551615 t.1']));
     for (const id of ['xx', '', '-1', '18446744073709551616', 'a/b'])
-      await expectResponse(post(id), 404, headersOfError, `member ${id} not found in cluster\n`);
+      await expectResponse(post(id), 404, plainError, `member ${id} not found in cluster\n`);
   });
 
   test('GET /members/hashkv accepts a body and returns a hash', async () => {
     const get = (body: string, headers: Record<string, string> = {}) => ({ path: '/members/hashkv', headers, body });
-    source.hash = async (revision) => ({
-      currentRevision: 2,
-      revision,
-      hash: 3_305_255_506,
-      compactRevision: -1,
-      hashRevision: 2,
-    });
-    await expectResponse(
-      get('{"revision":2}'),
-      200,
-      { ...withCluster, 'content-type': 'application/json' },
-      '{"header":{"revision":2},"hash":3305255506,"compact_revision":-1,"hash_revision":2}',
-    );
+    const hashed = { currentRevision: 2, hash: 3_305_255_506, compactRevision: -1, hashRevision: 2 };
+    source.hash = async (revision) => ({ ...hashed, revision });
+    const expected = '{"header":{"revision":2},"hash":3305255506,"compact_revision":-1,"hash_revision":2}';
+    await expectResponse(get('{"revision":2}'), 200, jsonResult, expected);
     assert.equal((await sendRequest(get('{}', { 'X-Etcd-Cluster-ID': cluster }))).status, 200);
     await expectResponse(get('{}', { 'X-Etcd-Cluster-ID': '5' }), 412, plain, 'cluster ID mismatch\n');
     for (const body of ['x', '', '[]', '{"revision":"x"}'])
@@ -440,12 +382,7 @@ describe('the other requests between members', () => {
     source.downgrade = async () => true;
     await expectResponse({ path }, 200, { ...withCluster, 'content-type': 'text/plain' }, 'true');
     source.downgrade = () => Promise.reject(new Error('etcdserver: no leader'));
-    await expectResponse(
-      { path },
-      500,
-      { ...plain, ...withCluster },
-      'failed linearized read: etcdserver: no leader\n',
-    );
+    await expectResponse({ path }, 500, plainError, 'failed linearized read: etcdserver: no leader\n');
   });
 
   const protobuf = { 'content-type': 'application/protobuf' };
@@ -523,16 +460,10 @@ describe('the other requests between members', () => {
 test('requests that arrive before the member can respond wait for it', async () => {
   const early = await listenPeers(['http://127.0.0.1:0'], { logger: silentLogger });
   const earlyPort = Number(new URL(early.urls[0] as string).port);
-  const agent = new Agent({ keepAlive: false });
+  const sent = httpRequest({ agent: false, host: '127.0.0.1', port: earlyPort, path: '/version' });
   let status = 0;
-  const responded = new Promise<void>((resolve, reject) => {
-    const sent = httpRequest({ agent, host: '127.0.0.1', port: earlyPort, path: '/version' }, (response) => {
-      response.resume();
-      status = response.statusCode ?? 0;
-      resolve();
-    });
-    sent.on('error', reject);
-    sent.end();
+  const responded = responseTo(sent.end()).then((response) => {
+    status = response.resume().statusCode ?? 0;
   });
   // Invalid HTTP gets a response at once, after the earlier requests were read.
   const stray = connect(earlyPort, '127.0.0.1');

@@ -73,11 +73,13 @@ async function startMember(source: RecordingSource, options: MemberOptions = {})
   return member;
 }
 
-async function pair(options: MemberOptions = {}, other: MemberOptions = options): Promise<[TestMember, TestMember]> {
-  const ends: [TestMember, TestMember] = [
-    await startMember(new RecordingSource(a, 1n), options),
-    await startMember(new RecordingSource(b, 1n), other),
-  ];
+const startBoth = async (options: MemberOptions = {}, other = options): Promise<[TestMember, TestMember]> => [
+  await startMember(new RecordingSource(a, 1n), options),
+  await startMember(new RecordingSource(b, 1n), other),
+];
+
+async function pair(options: MemberOptions = {}, other = options): Promise<[TestMember, TestMember]> {
+  const ends = await startBoth(options, other);
   ends[0].transport.setPeer(b, [ends[1].url]);
   ends[1].transport.setPeer(a, [ends[0].url]);
   return ends;
@@ -159,21 +161,15 @@ describe('over loopback', { timeout: 60_000 }, () => {
     for (let i = 0; i < 500; i += 10) ends[0].transport.send([...appends.slice(i, i + 10), ...votes.slice(i, i + 10)]);
     const { messages } = ends[1].source;
     await waitUntil('all are there', 20_000, () => messages.length === 1000);
-    assert.deepEqual(
-      messages.filter((message) => message.type === MessageType.MsgVote),
-      votes,
-    );
-    assert.deepEqual(
-      messages.filter((message) => message.type === MessageType.MsgApp),
-      appends,
-    );
+    const ofType = (type: MessageType) => messages.filter((message) => message.type === type);
+    assert.deepEqual(ofType(MessageType.MsgVote), votes);
+    assert.deepEqual(ofType(MessageType.MsgApp), appends);
     assert.deepEqual(ends[0].source.unreachable, []);
   });
 
   test('lost connections are opened again, and POSTs replace them meanwhile', async () => {
-    const one = await startMember(new RecordingSource(a, 1n));
-    const two = await startMember(new RecordingSource(b, 1n));
-    const ends: [TestMember, TestMember] = [one, two];
+    const ends = await startBoth();
+    const [one, two] = ends;
     const [forth, back] = [new Relay(two.url), new Relay(one.url)];
     one.transport.setPeer(b, [await forth.listen()]);
     two.transport.setPeer(a, [await back.listen()]);
@@ -196,8 +192,7 @@ describe('over loopback', { timeout: 60_000 }, () => {
   });
 
   test('a member is reported as refusing only when no stream from or to it is left', async () => {
-    const one = await startMember(new RecordingSource(a, 1n));
-    const two = await startMember(new RecordingSource(b, 1n));
+    const [one, two] = await startBoth();
     const forth = new Relay(two.url);
     one.transport.setPeer(b, [await forth.listen()]);
     two.transport.setPeer(a, [one.url]);
@@ -232,10 +227,8 @@ describe('over loopback', { timeout: 60_000 }, () => {
     });
     await once(server.listen(0, '127.0.0.1'), 'listening');
     const dialer = new NodePeerDialer({ dialTimeoutMs: 1000 });
-    closers.push(
-      () => dialer.close(),
-      () => void server.close(),
-    );
+    closers.push(() => dialer.close());
+    closers.push(() => void server.close());
     const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
     for (let i = 1; i <= 3; i++) {
       const reply = await dialer.request({ method: 'GET', url, path: '/', headers: {} }).reply;
@@ -361,10 +354,8 @@ describe('snapshots over loopback', { timeout: 120_000 }, () => {
 
   test('a receiver that fails in the middle stops the sender', async () => {
     const ends = await pair();
-    const outgoing = countedSnapshot(
-      message,
-      Array.from({ length: 200 }, () => Buffer.alloc(mebibyte / 4)),
-    );
+    const parts = Array.from({ length: 200 }, () => Buffer.alloc(mebibyte / 4));
+    const outgoing = countedSnapshot(message, parts);
     ends[0].source.snapshotOf = async () => outgoing;
     ends[1].source.onSnapshot = async (_, database) => {
       let chunks = 0;
@@ -477,11 +468,8 @@ describe('over TLS', { timeout: 60_000 }, () => {
 
   test('members with self-signed certificates do not verify each other', async () => {
     const own = async (name: string) => {
-      const made = await selfSignedFiles(silentLogger, {
-        folder: join(files.path, name),
-        hosts: ['10.9.8.7'],
-        validityYears: 1,
-      });
+      const request = { folder: join(files.path, name), hosts: ['10.9.8.7'], validityYears: 1 };
+      const made = await selfSignedFiles(silentLogger, request);
       const settings = tlsSettings({ ...made, autoTls: true, skipClientSanVerification: true });
       return TlsMaterial.open(silentLogger, settings, { dials: true });
     };

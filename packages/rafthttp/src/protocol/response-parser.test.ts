@@ -48,11 +48,7 @@ describe('the parser of responses', () => {
       `${chunked}fffffffffffffff\r\n`,
       `HTTP/1.1 200 OK\r\nX: ${'x'.repeat(70_000)}`,
     ];
-    for (const text of texts)
-      assert.throws(
-        () => parse(text),
-        (error) => hasCode(error, 'peer/bad-message'),
-        text,
-      );
+    const isBadMessage = (error: unknown) => hasCode(error, 'peer/bad-message');
+    for (const text of texts) assert.throws(() => parse(text), isBadMessage, text);
   });
 });

@@ -150,12 +150,7 @@ describe('the channel of a message', () => {
   test('never delivers messages that raft must not receive', async () => {
     const [, two] = await connected();
     const stream = streamTo('message');
-    const forged = createMessage({
-      type: MessageType.MsgStorageAppendResp,
-      from: 0xffff_ffff_ffff_ffffn,
-      to: b,
-      index: 99,
-    });
+    const forged = message(MessageType.MsgStorageAppendResp, { from: 0xffff_ffff_ffff_ffffn, term: 0, index: 99 });
     const misled = message(MessageType.MsgHeartbeat, { to: unknownId });
     const local = message(MessageType.MsgHup);
     const future = message(40 as MessageType);
@@ -469,10 +464,7 @@ describe('the connection state of a peer', () => {
     one.transport.removePeer(b);
     await clock.settleAsync();
     assert.equal(one.transport.activeSince(b), undefined);
-    assert.equal(
-      network.openStreams('/raft/stream/msgapp/b').length + network.openStreams('/raft/stream/msgapp/a').length,
-      0,
-    );
+    for (const id of ['a', 'b']) assert.deepEqual(network.openStreams(`/raft/stream/msgapp/${id}`), []);
     assert.equal(value(one, 'etcd_network_known_peers{Local="a",Remote="b"}'), '0');
     assert.equal(value(one, 'etcd_network_active_peers{Local="a",Remote="b"}'), '0');
   });

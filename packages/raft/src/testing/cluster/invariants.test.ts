@@ -54,15 +54,11 @@ test('a node gives one durable vote in a term, and a term has one leader', () =>
   assert.throws(() => elections.beforeSendingVote(vote(1n), { term: 2, vote: 0n, commit: 0 }), /vote not durable/);
   const leader = (id: bigint, term: number) => ({ id, term, role: { state: StateType.Leader } }) as unknown as Raft;
   const config = { voters: [1n, 3n], votersOutgoing: [] };
-  assert.equal(elections.checkLeader(leader(1n, 2), config, { term: 2, vote: 1n, commit: 0 }), true);
-  assert.throws(
-    () => elections.checkLeader(leader(3n, 2), config, { term: 2, vote: 3n, commit: 0 }),
-    /election safety/,
-  );
-  assert.throws(
-    () => elections.checkLeader(leader(1n, 3), config, { term: 3, vote: 1n, commit: 0 }),
-    /election without quorum/,
-  );
+  const becomesLeader = (id: bigint, term: number) => () =>
+    elections.checkLeader(leader(id, term), config, { term, vote: id, commit: 0 });
+  assert.equal(becomesLeader(1n, 2)(), true);
+  assert.throws(becomesLeader(3n, 2), /election safety/);
+  assert.throws(becomesLeader(1n, 3), /election without quorum/);
 });
 
 test('a node must follow a higher term and the leader of its own term', () => {
@@ -71,16 +67,9 @@ test('a node must follow a higher term and the leader of its own term', () => {
     checkFigure2(candidate as unknown as Raft, createMessage({ type, from: 2n, term }), 2, 1n);
   assert.throws(after(MessageType.MsgAppResp, 3), /higher term ignored/);
   assert.throws(after(MessageType.MsgApp, 2), /leader ignored/);
-  assert.throws(
-    () =>
-      checkFigure2(
-        { ...candidate, term: 3 } as unknown as Raft,
-        createMessage({ type: MessageType.MsgPreVote }),
-        2,
-        1n,
-      ),
-    /pre-vote binds/,
-  );
+  const inNextTerm = { ...candidate, term: 3 } as unknown as Raft;
+  const preVote = createMessage({ type: MessageType.MsgPreVote });
+  assert.throws(() => checkFigure2(inNextTerm, preVote, 2, 1n), /pre-vote binds/);
   after(MessageType.MsgApp, 1)();
 });
 
@@ -100,10 +89,8 @@ test('committed entries must not change, and must be applied unchanged', () => {
   log.entriesReturned(raftWith(1, 1), [entry(1, 2), entry(1, 3)]);
   assert.equal(log.commitMoved(raftWith(3, 2), 1), true);
   assert.equal(log.commitMoved(raftWith(3, 2), 1), false);
-  assert.throws(
-    () => log.commitMoved({ ...raftWith(3, 2), log: { committed: 2, term: () => 2 } } as never, 1),
-    /safety/,
-  );
+  const withOtherTerm = { ...raftWith(3, 2), log: { committed: 2, term: () => 2 } };
+  assert.throws(() => log.commitMoved(withOtherTerm as never, 1), /safety/);
   log.beforeApplying(entry(1, 2), disk);
   assert.throws(() => log.beforeApplying(entry(1, 2, 7), disk), /state machine safety/);
   assert.throws(() => log.beforeApplying(entry(1, 3), disk), /applied early/);

@@ -217,14 +217,10 @@ test('Figure 2, RequestVote 2, as etcd does: a server that knows the leader of a
 
 test('Figure 2, RequestVote, arguments: the request contains the new term and the last entry', () => {
   const candidate = new Peer(1n, { log: [1, 2, 2] });
-  const requests = candidate
-    .campaign()
-    .map(({ type, to, term, index, logTerm }) => ({ type, to, term, index, logTerm }));
-  const request = { type: MessageType.MsgVote, term: 3, index: 3, logTerm: 2 };
-  assert.deepEqual(requests, [
-    { ...request, to: 2n },
-    { ...request, to: 3n },
-  ]);
+  const requests = candidate.campaign();
+  assert.deepEqual(receiversOf(requests), [2n, 3n]);
+  for (const { type, term, index, logTerm } of requests)
+    assert.deepEqual({ type, term, index, logTerm }, { type: MessageType.MsgVote, term: 3, index: 3, logTerm: 2 });
 });
 
 // Rules for Servers
@@ -329,36 +325,25 @@ test('Figure 2, candidates 4: when the timeout ends without a winner, the next e
   server.campaign();
   const requests = server.tick(ELECTION_TICK);
   assert.deepEqual([server.state, server.term], ['StateCandidate', 2]);
-  assert.deepEqual(
-    requests.map(({ to, term }) => [to, term]),
-    [
-      [2n, 2],
-      [3n, 2],
-    ],
-  );
+  assert.deepEqual(receiversOf(requests), [2n, 3n]);
+  for (const { term } of requests) assert.equal(term, 2);
 });
 
 test('Figure 2, leaders 1, as etcd does: the first message of a new leader contains one entry without data, instead of no entries', () => {
   const server = new Peer(1n, { log: [1] });
   server.campaign();
   const requests = server.receive(grantVote(2n, 2));
-  assert.deepEqual(
-    requests.map(({ type, to, entries }) => [type, to, entries.map(({ term, data }) => [term, data.length])]),
-    [
-      [MessageType.MsgApp, 2n, [[2, 0]]],
-      [MessageType.MsgApp, 3n, [[2, 0]]],
-    ],
-  );
+  assert.deepEqual(receiversOf(requests), [2n, 3n]);
+  for (const { type, entries } of requests)
+    assert.deepEqual([type, entries.map(({ term, data }) => [term, data.length])], [MessageType.MsgApp, [[2, 0]]]);
 });
 
 test('Figure 2, leaders 1: a leader sends heartbeats while it has nothing else to send', () => {
   const server = new Peer(1n).lead();
   for (let i = 0; i < 3; i++) {
-    const types = server.tick().map(({ type, to }) => [type, to]);
-    assert.deepEqual(types, [
-      [MessageType.MsgHeartbeat, 2n],
-      [MessageType.MsgHeartbeat, 3n],
-    ]);
+    const sent = server.tick();
+    assert.deepEqual(receiversOf(sent), [2n, 3n]);
+    assert.deepEqual(typesOf(sent), [MessageType.MsgHeartbeat, MessageType.MsgHeartbeat]);
   }
 });
 

@@ -5,8 +5,7 @@ import { test } from 'node:test';
 import { ConfChangeTransition } from '../../conf-change.ts';
 import { type Message, MessageType } from '../../message.ts';
 import { emptyLogs, PaperCluster, type PaperClusterInit } from './paper-cluster.ts';
-import type { Peer } from './peer.ts';
-import { receiversOf } from './peer.ts';
+import { type Peer, receiversOf } from './peer.ts';
 
 const { JointExplicit, JointImplicit } = ConfChangeTransition;
 
@@ -20,18 +19,13 @@ function joint(options: PaperClusterInit['options'] = {}): PaperCluster {
   const cluster = start(options);
   cluster.change(1n, 'r1 r2 v4 v5', JointExplicit);
   cluster.tick();
-  for (const server of cluster.all) {
-    assert.deepEqual(halves(server), [
-      [3n, 4n, 5n],
-      [1n, 2n, 3n],
-    ]);
-  }
+  for (const server of cluster.all) assert.deepEqual(halves(server), { new: [3n, 4n, 5n], old: [1n, 2n, 3n] });
   return cluster;
 }
 
-function halves(server: Peer): bigint[][] {
+function halves(server: Peer): { new: bigint[]; old: bigint[] } {
   const { incoming, outgoing } = server.raw.status().config;
-  return [[...incoming].sort(), [...outgoing].sort()];
+  return { new: [...incoming].sort(), old: [...outgoing].sort() };
 }
 
 function leave(cluster: PaperCluster, id: bigint): void {
@@ -48,10 +42,7 @@ test('Section 6, figure 10: a change of several voters always uses a joint confi
   const cluster = start();
   cluster.filter = ({ type, entries }) => type === MessageType.MsgApp && entries.some(({ index }) => index > 2);
   cluster.change(1n, 'v4 v5');
-  assert.deepEqual(halves(cluster.node(1n)), [
-    [1n, 2n, 3n, 4n, 5n],
-    [1n, 2n, 3n],
-  ]);
+  assert.deepEqual(halves(cluster.node(1n)), { new: [1n, 2n, 3n, 4n, 5n], old: [1n, 2n, 3n] });
 });
 
 test('Section 6, figure 10: servers with only the old configuration and servers with the new configuration can never decide independently of each other', () => {
@@ -61,15 +52,9 @@ test('Section 6, figure 10: servers with only the old configuration and servers 
   // Server 1 does not get the change, and server 2 does not learn that it is committed.
   cluster.filter = ({ to, commit }) => to === 1n || (to === 2n && commit > 1);
   cluster.change(3n, 'v4 v5', JointExplicit);
-  const knowing = [3n, 4n, 5n].map((id) => halves(cluster.node(id)));
-  assert.deepEqual(
-    knowing,
-    Array(3).fill([
-      [1n, 2n, 3n, 4n, 5n],
-      [1n, 2n, 3n],
-    ]),
-  );
-  assert.deepEqual(halves(cluster.node(2n)), [[1n, 2n, 3n], []]);
+  for (const id of [3n, 4n, 5n])
+    assert.deepEqual(halves(cluster.node(id)), { new: [1n, 2n, 3n, 4n, 5n], old: [1n, 2n, 3n] });
+  assert.deepEqual(halves(cluster.node(2n)), { new: [1n, 2n, 3n], old: [] });
   // Now 1 and 2 are a majority of the old servers, and 3, 4 and 5 are one of the new servers.
   cluster.filter = () => false;
   cluster.partition([1n, 2n], [3n, 4n, 5n]);
@@ -85,29 +70,22 @@ test('Section 6, figure 10: servers with only the old configuration and servers 
 
 test('Section 6: the servers of the old and of the new configuration get the entries', () => {
   const cluster = joint();
-  cluster.node(1n).propose('x');
-  const receivers = cluster
-    .node(1n)
-    .work()
-    .filter(({ type }) => type === MessageType.MsgApp);
-  assert.deepEqual(receiversOf(receivers), [2n, 3n, 4n, 5n]);
+  const leader = cluster.node(1n);
+  leader.propose('x');
+  const appends = leader.work().filter(({ type }) => type === MessageType.MsgApp);
+  assert.deepEqual(receiversOf(appends), [2n, 3n, 4n, 5n]);
 });
 
 test('Section 6: an entry needs majorities of the old and of the new servers to be committed', () => {
-  const onlyOld = joint();
-  onlyAcknowledge(onlyOld, [2n, 3n]);
-  onlyOld.propose(1n, 'x');
-  assert.deepEqual(onlyOld.node(1n).applied, [], '1, 2 and 3 have it, that is all of the old');
-
-  const onlyNew = joint();
-  onlyAcknowledge(onlyNew, [4n, 5n]);
-  onlyNew.propose(1n, 'x');
-  assert.deepEqual(onlyNew.node(1n).applied, [], '1, 4 and 5 have it, that is one of the old');
-
-  const both = joint();
-  onlyAcknowledge(both, [3n, 4n]);
-  both.propose(1n, 'x');
-  assert.deepEqual(both.node(1n).applied, ['x'], '1 and 3 of the old, 3 and 4 of the new');
+  const appliedWith = (ids: readonly bigint[]) => {
+    const cluster = joint();
+    onlyAcknowledge(cluster, ids);
+    cluster.propose(1n, 'x');
+    return cluster.node(1n).applied;
+  };
+  assert.deepEqual(appliedWith([2n, 3n]), [], '1, 2 and 3 have it, that is all of the old');
+  assert.deepEqual(appliedWith([4n, 5n]), [], '1, 4 and 5 have it, that is one of the old');
+  assert.deepEqual(appliedWith([3n, 4n]), ['x'], '1 and 3 of the old, 3 and 4 of the new');
 });
 
 test('Section 6: a candidate needs majorities of the old and of the new servers to win', () => {
@@ -143,7 +121,7 @@ test('Section 6: the new configuration needs only the new majority, and the old 
   cluster.node(1n).raw.transferLeader(3n);
   cluster.settle();
   leave(cluster, 3n);
-  assert.deepEqual(halves(cluster.node(3n)), [[3n, 4n, 5n], []]);
+  assert.deepEqual(halves(cluster.node(3n)), { new: [3n, 4n, 5n], old: [] });
   cluster.crash(1n);
   cluster.crash(2n);
   cluster.crash(5n);
@@ -156,7 +134,7 @@ test('Section 6: the joint configuration itself needs only the old majority to b
   cluster.partition([1n, 2n]);
   cluster.change(1n, 'r1 r2 v4 v5', JointExplicit);
   assert.equal(cluster.node(1n).raw.basicStatus().applied, 2);
-  assert.deepEqual(halves(cluster.node(1n))[0], [3n, 4n, 5n]);
+  assert.deepEqual(halves(cluster.node(1n)).new, [3n, 4n, 5n]);
 });
 
 test('Section 6, as etcd does: a configuration takes effect when its entry is applied, and not when its entry is appended', () => {
@@ -164,25 +142,25 @@ test('Section 6, as etcd does: a configuration takes effect when its entry is ap
   onlyAcknowledge(cluster, []);
   cluster.change(1n, 'r1 r2 v4 v5', JointExplicit);
   assert.deepEqual(cluster.node(1n).log.length, 2, 'it is in the log');
-  assert.deepEqual(halves(cluster.node(1n)), [[1n, 2n, 3n], []]);
+  assert.deepEqual(halves(cluster.node(1n)), { new: [1n, 2n, 3n], old: [] });
   cluster.release(({ from }) => from === 2n);
-  assert.deepEqual(halves(cluster.node(1n))[1], [1n, 2n, 3n]);
+  assert.deepEqual(halves(cluster.node(1n)).old, [1n, 2n, 3n]);
 });
 
 test('Section 6: leaving the joint configuration needs both majorities', () => {
   const cluster = joint();
   onlyAcknowledge(cluster, [4n, 5n]);
   cluster.change(1n, '');
-  assert.deepEqual(halves(cluster.node(1n))[1], [1n, 2n, 3n], 'not with the new majority alone');
+  assert.deepEqual(halves(cluster.node(1n)).old, [1n, 2n, 3n], 'not with the new majority alone');
   cluster.release(({ from }) => from === 3n);
-  assert.deepEqual(halves(cluster.node(3n)), [[3n, 4n, 5n], []]);
+  assert.deepEqual(halves(cluster.node(3n)), { new: [3n, 4n, 5n], old: [] });
 });
 
 test('Section 6: the leader automatically continues to the new configuration when the joint configuration is applied', () => {
   const cluster = start();
   cluster.change(1n, 'r2 v4 v5', JointImplicit);
   cluster.tick();
-  for (const id of [1n, 3n, 4n, 5n]) assert.deepEqual(halves(cluster.node(id)), [[1n, 3n, 4n, 5n], []]);
+  for (const id of [1n, 3n, 4n, 5n]) assert.deepEqual(halves(cluster.node(id)), { new: [1n, 3n, 4n, 5n], old: [] });
 });
 
 test('Section 6: when the leader crashes in a joint configuration, the next leader continues to the new configuration', () => {
@@ -191,15 +169,12 @@ test('Section 6: when the leader crashes in a joint configuration, the next lead
   cluster.filter = ({ type, entries }) => type === MessageType.MsgApp && entries.some(({ index }) => index > 2);
   cluster.change(1n, 'r1 v4', JointImplicit);
   cluster.tick(1, [1n]);
-  assert.deepEqual(halves(cluster.node(3n)), [
-    [2n, 3n, 4n],
-    [1n, 2n, 3n],
-  ]);
+  assert.deepEqual(halves(cluster.node(3n)), { new: [2n, 3n, 4n], old: [1n, 2n, 3n] });
   cluster.crash(1n);
   cluster.filter = () => false;
   cluster.elect(3n);
   cluster.tick();
-  assert.deepEqual(halves(cluster.node(3n)), [[2n, 3n, 4n], []]);
+  assert.deepEqual(halves(cluster.node(3n)), { new: [2n, 3n, 4n], old: [] });
 });
 
 test('Section 6: a leader that is not in the new configuration continues to lead, but does not count itself for a majority', () => {
@@ -234,12 +209,9 @@ test('Thesis 4.3: no other change begins while the configuration is joint', () =
   const cluster = joint();
   cluster.change(1n, 'v1');
   cluster.tick();
-  assert.deepEqual(halves(cluster.node(1n)), [
-    [3n, 4n, 5n],
-    [1n, 2n, 3n],
-  ]);
+  assert.deepEqual(halves(cluster.node(1n)), { new: [3n, 4n, 5n], old: [1n, 2n, 3n] });
   leave(cluster, 1n);
-  assert.deepEqual(halves(cluster.node(3n)), [[3n, 4n, 5n], []]);
+  assert.deepEqual(halves(cluster.node(3n)), { new: [3n, 4n, 5n], old: [] });
 });
 
 test('Thesis 4.3: a voter that will become a learner votes as a part of the old configuration until the joint configuration ends', () => {

@@ -148,11 +148,7 @@ test('Thesis 6.4, step 3: a read is confirmed only by responses to heartbeats th
     return leader.work().find(isHeartbeat)?.context;
   });
   leader.receive(heartbeatResponse(2n, 1, first), heartbeatResponse(3n, 1, second));
-  assert.equal(
-    confirmedReads(leader).includes('second@1'),
-    false,
-    'of five members, two have responded since the read',
-  );
+  assert.ok(!confirmedReads(leader).includes('second@1'), 'of five members, two have responded since the read');
   leader.receive(heartbeatResponse(4n, 1, second));
   assert.deepEqual(confirmedReads(leader), ['first@1', 'second@1']);
 });

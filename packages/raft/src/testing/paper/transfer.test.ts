@@ -64,14 +64,9 @@ test('Thesis 3.10: the higher term of the target makes the old leader step down,
   const cluster = settled();
   cluster.node(1n).raw.transferLeader(3n);
   cluster.settle();
-  assert.deepEqual(
-    cluster.all.map(({ state, term, leader }) => [state, term, leader]),
-    [
-      ['StateFollower', 2, 3n],
-      ['StateFollower', 2, 3n],
-      ['StateLeader', 2, 3n],
-    ],
-  );
+  const states = cluster.all.map(({ state }) => state);
+  assert.deepEqual(states, ['StateFollower', 'StateFollower', 'StateLeader']);
+  for (const { term, leader } of cluster.all) assert.deepEqual([term, leader], [2, 3n]);
   assert.equal(cluster.propose(3n, 'y'), undefined);
   assert.deepEqual(cluster.node(1n).applied, ['x', 'y']);
 });
