@@ -20,13 +20,17 @@ const modes: readonly CrashMode[] = ['synced', 'torn', 'process'];
 
 /** Makes the machine stop at the n-th of the following writes and syncs. */
 function stopAt(disk: MemoryDisk, countdown: number): void {
-  let remaining = countdown;
-  disk.onOperation = (operation) => {
-    if (operation !== 'write' && operation !== 'datasync' && operation !== 'sync' && operation !== 'sync-directory')
-      return undefined;
-    remaining -= 1;
-    return remaining === 0 ? 'crash' : undefined;
-  };
+  const counted = ['write', 'datasync', 'sync', 'sync-directory'];
+  let count = 0;
+  disk.onOperation = (operation) => (counted.includes(operation) && ++count === countdown ? 'crash' : undefined);
+}
+
+/** Makes a random change in one of three top-level buckets. */
+function changeBucket(random: SeededRandom, transaction: ReturnType<Database['beginWrite']>, model: ModelBucket): void {
+  const name = `top-${nextBelow(random, 3)}`;
+  const inner = model.items.get(name) ?? new ModelBucket();
+  model.items.set(name, inner);
+  changeBoth(random, workload, transaction.createBucketIfMissing(Buffer.from(name)), inner as ModelBucket);
 }
 
 function hasContentOf(database: Database, model: ModelBucket): boolean {
@@ -55,12 +59,7 @@ async function crashRepeatedly(seed: number, options: DatabaseOptions, mode: Cra
       for (let commits = 0; commits < 12; commits++) {
         const transaction = database.beginWrite();
         next = model.clone();
-        for (let i = nextBelow(random, 120); i >= 0; i--) {
-          const name = Buffer.from(`top-${nextBelow(random, 3)}`);
-          const inner = next.items.get(name.toString('latin1')) ?? new ModelBucket();
-          next.items.set(name.toString('latin1'), inner);
-          changeBoth(random, workload, transaction.createBucketIfMissing(name), inner as ModelBucket);
-        }
+        for (let i = nextBelow(random, 120); i >= 0; i--) changeBucket(random, transaction, next);
         await transaction.commit();
         model = next;
       }
@@ -109,44 +108,29 @@ for (const mode of modes) {
       const disk = new MemoryDisk();
       const model = new ModelBucket();
       const database = await Database.open({ disk, clock }, path, { pageSize: 1024 });
-      for (const commit of ['first', 'second']) {
-        const before = model.clone();
-        const transaction = database.beginWrite();
-        for (let i = 0; i < 60; i++) {
-          const name = Buffer.from(`top-${nextBelow(random, 3)}`);
-          const inner = model.items.get(name.toString('latin1')) ?? new ModelBucket();
-          model.items.set(name.toString('latin1'), inner);
-          changeBoth(random, workload, transaction.createBucketIfMissing(name), inner as ModelBucket);
-        }
-        if (commit === 'first') {
-          await transaction.commit();
-          continue;
-        }
-        stopAt(disk, n);
-        const isWhole = await transaction.commit().then(
-          () => true,
-          () => false,
-        );
-        disk.onOperation = undefined;
-        disk.stop();
-        disk.crash(random, mode);
-        const again = await Database.open({ disk, clock }, path, { pageSize: 1024 });
-        const isNew = hasContentOf(again, model);
-        assert.ok(
-          isNew || (!isWhole && hasContentOf(again, before)),
-          `operation ${n}: neither the old nor the new content`,
-        );
-        const report = await again.check();
-        assert.deepEqual([...report.errors, ...report.warnings], [], `operation ${n}`);
-        await again.close();
-        if (isWhole) {
-          // The machine has crashed at every operation of the commit, which are at least: pages, sync, meta page, sync.
-          assert.ok(stopped >= 4, `only ${stopped} operations`);
-          return;
-        }
-        stopped++;
-      }
+      const first = database.beginWrite();
+      for (let i = 0; i < 60; i++) changeBucket(random, first, model);
+      await first.commit();
+      const before = model.clone();
+      const second = database.beginWrite();
+      for (let i = 0; i < 60; i++) changeBucket(random, second, model);
+      stopAt(disk, n);
+      const [commit] = await Promise.allSettled([second.commit()]);
+      const isWhole = commit.status === 'fulfilled';
+      disk.onOperation = undefined;
+      disk.stop();
+      disk.crash(random, mode);
+      const again = await Database.open({ disk, clock }, path, { pageSize: 1024 });
+      const isValid = hasContentOf(again, model) || (!isWhole && hasContentOf(again, before));
+      assert.ok(isValid, `operation ${n}: neither the old nor the new content`);
+      const report = await again.check();
+      assert.deepEqual([...report.errors, ...report.warnings], [], `operation ${n}`);
+      await again.close();
+      if (isWhole) break;
+      stopped++;
     }
+    // The machine has crashed at every operation of the commit, which are at least: pages, sync, meta page, sync.
+    assert.ok(stopped >= 4, `only ${stopped} operations`);
   });
 }
 
@@ -160,12 +144,10 @@ for (const operation of ['write', 'datasync'] as const) {
     disk.onOperation = (kind) => (kind === operation ? 'fail' : undefined);
     const second = database.beginWrite();
     second.bucket(Buffer.from('b'))?.put(Buffer.from('k'), Buffer.from('new'));
-    await assert.rejects(second.commit(), (error) => hasCode(error, 'bbolt/failed'));
+    const isFailed = (error: unknown) => hasCode(error, 'bbolt/failed');
+    await assert.rejects(second.commit(), isFailed);
     disk.onOperation = undefined;
-    assert.throws(
-      () => database.beginWrite(),
-      (error) => hasCode(error, 'bbolt/failed'),
-    );
+    assert.throws(() => database.beginWrite(), isFailed);
     const read = database.beginRead();
     assert.equal(Buffer.from(read.bucket(Buffer.from('b'))?.get(Buffer.from('k')) ?? []).toString(), 'old');
     read.close();

@@ -26,6 +26,8 @@ function read(result: etcdserverpb.RangeResponse | string): string {
   return `[${keys}] count ${result.count}${result.more ? ' more' : ''} rev ${result.header?.revision}`;
 }
 
+const descending = { ...all, sortOrder: SortOrder.DESCEND };
+const byValue = { ...all, sortTarget: SortTarget.VALUE };
 const rangeRows: [string, Partial<etcdserverpb.RangeRequest>, string][] = [
   ['an empty key', { key: bytes('') }, 'ErrGRPCEmptyKey'],
   ['all keys', all, '[a=3 b=2 c=1] count 3 rev 4'],
@@ -39,26 +41,18 @@ const rangeRows: [string, Partial<etcdserverpb.RangeRequest>, string][] = [
   ['count_only and keys_only', { ...all, countOnly: true, keysOnly: true }, '[] count 3 rev 4'],
   [
     'a descending order by equal versions',
-    { ...all, sortOrder: SortOrder.DESCEND, sortTarget: SortTarget.VERSION },
+    { ...descending, sortTarget: SortTarget.VERSION },
     '[a=3 b=2 c=1] count 3 rev 4',
   ],
   ['no sort order and the target CREATE', { ...all, sortTarget: SortTarget.CREATE }, '[a=3 b=2 c=1] count 3 rev 4'],
-  [
-    'no sort order, the target VALUE and a limit',
-    { ...all, sortTarget: SortTarget.VALUE, limit: 1 },
-    '[b=2] count 3 more rev 4',
-  ],
+  ['no sort order, the target VALUE and a limit', { ...byValue, limit: 1 }, '[b=2] count 3 more rev 4'],
   ['an unknown sort target', { ...all, sortTarget: 100 }, 'ErrGRPCInvalidSortOption'],
   ['an unknown sort order', { ...all, sortOrder: -1 }, 'ErrGRPCInvalidSortOption'],
   ['a future revision', { ...all, revision: 5 }, 'ErrGRPCFutureRev'],
   ['revision -1', { ...all, revision: -1 }, '[a=3 b=2 c=1] count 3 rev 4'],
   ['an old revision', { ...all, revision: 3 }, '[a=3 b=2] count 2 rev 4'],
   ['keys_only', { ...all, keysOnly: true }, '[a= b= c=] count 3 rev 4'],
-  [
-    'a descending order and a limit',
-    { ...all, sortOrder: SortOrder.DESCEND, limit: 2 },
-    '[c=1 b=2] count 3 more rev 4',
-  ],
+  ['a descending order and a limit', { ...descending, limit: 2 }, '[c=1 b=2] count 3 more rev 4'],
   ['one key', { key: bytes('b') }, '[b=2] count 1 rev 4'],
   ['one key and a filter', { key: bytes('b'), maxModRevision: 2 }, '[] count 1 rev 4'],
   ['a missing key', { key: bytes('bb') }, '[] count 0 rev 4'],
@@ -132,6 +126,11 @@ test('a delete of a missing key keeps the revision, and one of a range returns t
 });
 
 const ops = (count: number) => Array.from({ length: count }, (_, i) => putOp(`key ${i}`));
+const nested = (...success: etcdserverpb.RequestOp[]) => txnOp({ success });
+const nestedPut = nested(putOp('a'));
+const nestedDelete = nested(deleteOp('a'));
+const putInBoth = txnOp({ success: [putOp('a')], failure: [putOp('a')] });
+const duplicate = 'ErrGRPCDuplicateKey';
 const checkRows: [string, Partial<etcdserverpb.TxnRequest>, string][] = [
   ['129 compares', { compare: Array.from({ length: 129 }, () => compare('a', {})) }, 'ErrGRPCTooManyOps'],
   ['129 operations in the success branch', { success: ops(129) }, 'ErrGRPCTooManyOps'],
@@ -139,57 +138,29 @@ const checkRows: [string, Partial<etcdserverpb.TxnRequest>, string][] = [
   ['128 operations', { success: ops(128) }, 'ok'],
   [
     '127 operations, of which one has two nested ones,',
-    { success: [...ops(126), txnOp({ success: [putOp('x'), putOp('y')] })] },
+    { success: [...ops(126), nested(putOp('x'), putOp('y'))] },
     'ErrGRPCTooManyOps',
   ],
-  [
-    '127 operations, of which one has one nested one,',
-    { success: [...ops(126), txnOp({ success: [putOp('x')] })] },
-    'ok',
-  ],
-  ['two puts of one key', { success: [putOp('a'), putOp('a')] }, 'ErrGRPCDuplicateKey'],
-  ['a put inside a later delete', { success: [putOp('abc'), deleteOp('a', 'b')] }, 'ErrGRPCDuplicateKey'],
-  ['a put inside an earlier delete', { failure: [deleteOp('a', 'b'), putOp('abc')] }, 'ErrGRPCDuplicateKey'],
+  ['127 operations, of which one has one nested one,', { success: [...ops(126), nested(putOp('x'))] }, 'ok'],
+  ['two puts of one key', { success: [putOp('a'), putOp('a')] }, duplicate],
+  ['a put inside a later delete', { success: [putOp('abc'), deleteOp('a', 'b')] }, duplicate],
+  ['a put inside an earlier delete', { failure: [deleteOp('a', 'b'), putOp('abc')] }, duplicate],
   ['a put after the end of a delete', { success: [putOp('abc'), deleteOp('abb', 'abc')] }, 'ok'],
-  [
-    'a put and a nested delete of its key',
-    { success: [putOp('a'), txnOp({ success: [deleteOp('a')] })] },
-    'ErrGRPCDuplicateKey',
-  ],
-  [
-    'a put of one key in both branches of a nested transaction',
-    { success: [txnOp({ success: [putOp('a')], failure: [putOp('a')] })] },
-    'ok',
-  ],
-  [
-    'a put of one key in two nested transactions',
-    { success: [txnOp({ success: [putOp('a')], failure: [putOp('a')] }), txnOp({ success: [putOp('a')] })] },
-    'ErrGRPCDuplicateKey',
-  ],
-  [
-    'a nested put and a later nested delete',
-    { success: [txnOp({ success: [putOp('a')] }), txnOp({ success: [deleteOp('a')] })] },
-    'ok',
-  ],
-  [
-    'a nested delete and a later nested put',
-    { success: [txnOp({ success: [deleteOp('a')] }), txnOp({ success: [putOp('a')] })] },
-    'ErrGRPCDuplicateKey',
-  ],
+  ['a put and a nested delete of its key', { success: [putOp('a'), nestedDelete] }, duplicate],
+  ['a put of one key in both branches of a nested transaction', { success: [putInBoth] }, 'ok'],
+  ['a put of one key in two nested transactions', { success: [putInBoth, nestedPut] }, duplicate],
+  ['a nested put and a later nested delete', { success: [nestedPut, nestedDelete] }, 'ok'],
+  ['a nested delete and a later nested put', { success: [nestedDelete, nestedPut] }, duplicate],
   ['an empty operation', { failure: [etcdserverpb.RequestOp.create()] }, 'ErrGRPCKeyNotFound'],
   ['a compare without a key', { compare: [compare('', {})] }, 'ErrGRPCEmptyKey'],
   ['a range without a key', { success: [rangeOp('')] }, 'ErrGRPCEmptyKey'],
-  [
-    'a nested put inside a delete',
-    { success: [deleteOp('a', 'c'), txnOp({ failure: [putOp('b')] })] },
-    'ErrGRPCDuplicateKey',
-  ],
+  ['a nested put inside a delete', { success: [deleteOp('a', 'c'), txnOp({ failure: [putOp('b')] })] }, duplicate],
   ['overlapping deletes', { success: [deleteOp('a', 'c'), deleteOp('b')] }, 'ok'],
   ['a put inside a delete without an end', { success: [putOp('b'), deleteOp('a', '\0')] }, 'ok'],
   [
     'a put with ignore_value inside a delete without an end',
     { success: [deleteOp('a', '\0'), putOp('b', '', { ignoreValue: true })] },
-    'ErrGRPCDuplicateKey',
+    duplicate,
   ],
 ];
 

@@ -25,18 +25,17 @@ function start({ revokes = true, checkpoints = false } = {}) {
     },
     ...(checkpoints ? { checkpoint } : {}),
   });
-  return { clock, lessor, expiry, proposed, saved };
+  const remainingSeconds = (id: bigint) => expiry.remainingSeconds(lessor.get(id) ?? assert.fail(`no lease ${id}`));
+  return { clock, lessor, expiry, proposed, saved, remainingSeconds };
 }
 
 test('a member that is not the primary neither expires nor renews leases', () => {
-  const { clock, lessor, expiry, proposed } = start();
+  const { clock, lessor, expiry, proposed, remainingSeconds } = start();
   lessor.grant(1n, 2);
   clock.advance(60_000);
   assert.equal(proposed.length, 0);
   assert.equal(expiry.renew(1n), renewError.notPrimary);
-  const lease = lessor.get(1n);
-  assert.ok(lease);
-  assert.equal(expiry.remainingSeconds(lease), undefined);
+  assert.equal(remainingSeconds(1n), undefined);
 });
 
 test('a lease is revoked within one scan interval after its expiry and never before it', () => {
@@ -47,25 +46,20 @@ test('a lease is revoked within one scan interval after its expiry and never bef
   clock.advance(2999);
   assert.equal(proposed.length, 0);
   clock.advance(501);
-  assert.deepEqual(
-    proposed.map((each) => each.ids),
-    [[1n]],
-  );
+  assert.deepEqual([proposed.length, proposed[0]?.ids], [1, [1n]]);
   assert.equal(lessor.has(1n), false);
 });
 
 test('a renewal extends the lease, and the remaining time shows it', () => {
-  const { clock, lessor, expiry, proposed } = start();
+  const { clock, lessor, expiry, proposed, remainingSeconds } = start();
   expiry.promote(0);
   lessor.grant(1n, 10);
-  const lease = lessor.get(1n);
-  assert.ok(lease);
   clock.advance(3500);
-  assert.equal(expiry.remainingSeconds(lease), 6);
+  assert.equal(remainingSeconds(1n), 6);
   assert.equal(expiry.renew(1n), 10);
-  assert.equal(expiry.remainingSeconds(lease), 10);
+  assert.equal(remainingSeconds(1n), 10);
   clock.advance(9999);
-  assert.equal(expiry.remainingSeconds(lease), 0);
+  assert.equal(remainingSeconds(1n), 0);
   assert.equal(proposed.length, 0);
   clock.advance(1000);
   assert.equal(proposed.length, 1);
@@ -74,14 +68,12 @@ test('a renewal extends the lease, and the remaining time shows it', () => {
 });
 
 test('the renewal of an expired lease waits for the revocation and does not revive the lease', async () => {
-  const { clock, lessor, expiry, proposed } = start({ revokes: false });
+  const { clock, lessor, expiry, proposed, remainingSeconds } = start({ revokes: false });
   expiry.promote(0);
   lessor.grant(1n, 2);
   clock.advance(4000);
   assert.equal(proposed.length, 1);
-  const lease = lessor.get(1n);
-  assert.ok(lease);
-  assert.equal(expiry.remainingSeconds(lease), -2);
+  assert.equal(remainingSeconds(1n), -2);
   const renewal = expiry.renew(1n);
   assert.ok(renewal instanceof Promise);
   lessor.revoke(1n);
@@ -114,24 +106,18 @@ test('one scan proposes at most 500 revocations', () => {
   expiry.promote(0);
   for (let i = 1n; i <= 1200n; i++) lessor.grant(i, 2);
   clock.advance(3100);
-  assert.deepEqual(
-    proposed.map((each) => [each.atMs, each.ids.length]),
-    [
-      [2000, 500],
-      [2500, 500],
-      [3000, 200],
-    ],
-  );
+  const scans = proposed.map((each) => `${each.ids.length} at ${each.atMs}`);
+  assert.deepEqual(scans, ['500 at 2000', '500 at 2500', '200 at 3000']);
 });
 
 test('a new primary gives each lease its full or checkpointed TTL plus the extension', () => {
-  const { clock, lessor, expiry } = start();
+  const { clock, lessor, expiry, remainingSeconds } = start();
   lessor.grant(1n, 10);
   lessor.grant(2n, 1000);
   lessor.checkpoint(2n, 5);
   clock.advance(50_000);
   expiry.promote(1000);
-  const seconds = () => [1n, 2n].map((id) => expiry.remainingSeconds(lessor.get(id) as never));
+  const seconds = () => [1n, 2n].map(remainingSeconds);
   assert.deepEqual(seconds(), [11, 6]);
   clock.advance(3000);
   expiry.demote();
@@ -150,22 +136,14 @@ test('many leases with the same expiry are spread to at most 750 per second, and
   for (const lease of lessor.all()) assert.ok(lease.expiryMs >= (lease.ttlSeconds + 1) * 1000);
   assert.ok((expiries.at(-1) as number) < 19_000);
   clock.advance(20_000);
-  assert.equal(
-    proposed.reduce((sum, each) => sum + each.ids.length, 0),
-    5000,
-  );
+  assert.equal(proposed.flatMap((each) => each.ids).length, 5000);
 });
 
 test('leases are listed by remaining time and then in the order of grant', () => {
   const { clock, lessor, expiry } = start();
   expiry.promote(0);
-  for (const [id, ttl] of [
-    [5n, 60],
-    [3n, 10],
-    [4n, 10],
-    [1n, 10],
-  ] as const)
-    lessor.grant(id, ttl);
+  lessor.grant(5n, 60);
+  for (const id of [3n, 4n, 1n]) lessor.grant(id, 10);
   assert.deepEqual(expiry.list(), [3n, 4n, 1n, 5n]);
   clock.advance(1000);
   expiry.renew(3n);

@@ -32,22 +32,15 @@ for (const { urls, token, seconds, id } of ids) {
 }
 
 test('the member id does not depend on the order of the URLs', () => {
-  assert.equal(
-    makeMemberId(sha1, ['http://b:1', 'http://a:1'], 't'),
-    makeMemberId(sha1, ['http://a:1', 'http://b:1'], 't'),
-  );
+  const urls = ['http://a:1', 'http://b:1'];
+  assert.equal(makeMemberId(sha1, urls.toReversed(), 't'), makeMemberId(sha1, urls, 't'));
 });
 
 test('a new cluster has the ids of etcd, and its first entries are sorted by member id', () => {
   assert.equal(makeClusterId(sha1, [0x4036b1db24775ea0n, 0x2737ecedbf2a9065n]), 0xa70b7b723c713c11n);
-  const bootstrap = makeBootstrap(
-    sha1,
-    [
-      { name: 'a', peerUrls: ['http://127.0.0.1:23801'] },
-      { name: 'b', peerUrls: ['http://127.0.0.1:23802'] },
-    ],
-    'tok',
-  );
+  const named = (name: string, url: string) => ({ name, peerUrls: [url] });
+  const initial = [named('a', 'http://127.0.0.1:23801'), named('b', 'http://127.0.0.1:23802')];
+  const bootstrap = makeBootstrap(sha1, initial, 'tok');
   assert.equal(bootstrap.clusterId, 0xa70b7b723c713c11n);
   assert.deepEqual(
     bootstrap.changes.map((each) => utf8FromBytes(each.context)),
@@ -56,10 +49,7 @@ test('a new cluster has the ids of etcd, and its first entries are sorted by mem
       '{"id":4627081221937520288,"peerURLs":["http://127.0.0.1:23801"],"name":"a"}',
     ],
   );
-  const twice = [
-    { name: 'a', peerUrls: ['http://a:1'] },
-    { name: 'b', peerUrls: ['http://a:1'] },
-  ];
+  const twice = [named('a', 'http://a:1'), named('b', 'http://a:1')];
   assert.throws(() => makeBootstrap(sha1, twice, 'tok'), { code: 'membership/duplicate-id' });
 });
 
@@ -73,7 +63,7 @@ test('a decoded member list is equal to the encoded one', () => {
   assert.equal(utf8FromBytes(encodePromotion(5n)), '{"id":5,"peerURLs":null,"isPromote":true}');
 });
 
-for (const bad of [
+const malformed = [
   '',
   '{',
   '[{"id":-1}]',
@@ -82,7 +72,8 @@ for (const bad of [
   '{}',
   '[3]',
   '[{"name":1}]',
-]) {
+];
+for (const bad of malformed) {
   test(`a malformed member list is rejected: ${bad}`, () => {
     assert.throws(() => decodeMembers(utf8ToBytes(bad)), { code: 'membership/bad-json' });
   });
@@ -123,21 +114,9 @@ function members(kinds: string): MemberInfo[] {
 }
 
 test('a change is allowed only if enough members are started', () => {
-  const mayAdd = {
-    S: true,
-    v: false,
-    SS: true,
-    Sv: false,
-    SSS: true,
-    SSv: false,
-    SSSS: true,
-    SSSv: true,
-    SSvv: false,
-    SL: true,
-  };
-  for (const [kinds, expected] of Object.entries(mayAdd)) {
-    assert.equal(isReadyToAddVoter(members(kinds)), expected, `add to ${kinds}`);
-  }
+  for (const kinds of ['S', 'SS', 'SSS', 'SSSS', 'SSSv', 'SL'])
+    assert.equal(isReadyToAddVoter(members(kinds)), true, kinds);
+  for (const kinds of ['v', 'Sv', 'SSv', 'SSvv']) assert.equal(isReadyToAddVoter(members(kinds)), false, kinds);
   const mayPromote = { SL: true, SvL: true, SvvL: false, SSvL: true, SSL: true };
   for (const [kinds, expected] of Object.entries(mayPromote)) {
     assert.equal(isReadyToPromote(members(kinds)), expected, `promote in ${kinds}`);

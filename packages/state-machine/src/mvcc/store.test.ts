@@ -39,16 +39,9 @@ function inside(key: string, rangeEnd: string): (other: string) => boolean {
 function encodeNaive(record: NaiveRecord): Uint8Array {
   const key = latin1ToBytes(record.key);
   if (record.tombstone) return mvccpb.KeyValue.encode(mvccpb.KeyValue.create({ key }));
-  return mvccpb.KeyValue.encode(
-    mvccpb.KeyValue.create({
-      key,
-      createRevision: record.create,
-      modRevision: record.main,
-      version: record.version,
-      value: latin1ToBytes(record.value),
-      lease: record.lease,
-    }),
-  );
+  const { create: createRevision, main: modRevision, version, lease } = record;
+  const value = latin1ToBytes(record.value);
+  return mvccpb.KeyValue.encode(mvccpb.KeyValue.create({ key, createRevision, modRevision, version, value, lease }));
 }
 
 function text(bytes: Uint8Array | undefined): string | undefined {

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { concatBytes, SeededRandom } from '@quorate/base';
+import { concatBytes, latin1FromBytes, SeededRandom } from '@quorate/base';
 import { ManualClock } from '@quorate/base/testing';
 import { makeHeaderWriter } from './response-header.ts';
 import { NaiveStore } from './testing/naive-store.ts';
@@ -14,6 +14,7 @@ import {
 } from './testing/watch-response.ts';
 import { WatchHub } from './watch-hub.ts';
 import type { WatchHubOptions } from './watch-hub-options.ts';
+import type { WatchOutput } from './watch-output.ts';
 import type { StreamOptions } from './watch-stream.ts';
 
 interface Setup {
@@ -25,10 +26,8 @@ interface Setup {
 function start({ options = {}, stream: streamOptions = {}, capacity }: Setup = {}) {
   const store = new NaiveStore();
   const clock = new ManualClock();
-  const hub = new WatchHub(
-    { history: store, clock, random: new SeededRandom(1), writeHeader: makeHeaderWriter(1n, 2n, () => 3) },
-    options,
-  );
+  const writeHeader = makeHeaderWriter(1n, 2n, () => 3);
+  const hub = new WatchHub({ history: store, clock, random: new SeededRandom(1), writeHeader }, options);
   store.setObserver(hub);
   const output = new TestOutput(capacity);
   const stream = hub.openStream(output, streamOptions);
@@ -55,6 +54,16 @@ function summarize(response: DecodedResponse): string {
 const received = (output: TestOutput) => output.read().map(summarize);
 
 const countEvents = (output: TestOutput) => output.read().reduce((sum, each) => sum + each.events.length, 0);
+
+/** Returns an output that is never full. */
+const outputTo = (record: (head: Uint8Array, body: Uint8Array) => void): WatchOutput => ({
+  send(head, body) {
+    record(head, body);
+    return true;
+  },
+  hasCapacity: () => true,
+  onDrain() {},
+});
 
 const compactedText = 'etcdserver: mvcc: required revision has been compacted';
 
@@ -161,13 +170,8 @@ test('1001 events of the history arrive as 1000 and 1 with the same header revis
   stream.create(createRequest({ startRevision: 2 }));
   clock.settle();
   const responses = output.read().slice(1);
-  assert.deepEqual(
-    responses.map((each) => [each.revision, each.events.length]),
-    [
-      [1002, 1000],
-      [1002, 1],
-    ],
-  );
+  const sizes = responses.map((each) => `${each.events.length} at ${each.revision}`);
+  assert.deepEqual(sizes, ['1000 at 1002', '1 at 1002']);
 });
 
 test('a transaction arrives as one response with its events in order', () => {
@@ -223,14 +227,11 @@ test('filters remove puts or deletes, and unknown filters are ignored', () => {
 test('a rejected watch has the reason, and the permission check receives the range end as the client sent it', () => {
   const checked: string[] = [];
   const reason = 'rpc error: code = PermissionDenied desc = etcdserver: permission denied';
-  const { output, stream } = start({
-    stream: {
-      authorize: (key, rangeEnd) => {
-        checked.push(`${Buffer.from(key).toString('latin1')}..${Buffer.from(rangeEnd).toString('latin1')}`);
-        return rangeEnd.length > 0 ? reason : undefined;
-      },
-    },
-  });
+  const authorize = (key: Uint8Array, rangeEnd: Uint8Array) => {
+    checked.push(`${latin1FromBytes(key)}..${latin1FromBytes(rangeEnd)}`);
+    return rangeEnd.length > 0 ? reason : undefined;
+  };
+  const { output, stream } = start({ stream: { authorize } });
   stream.create(createRequest({ rangeEnd: '\0' }));
   stream.create(createRequest());
   // An empty key stands for the smallest key, and the check receives that one.
@@ -368,10 +369,7 @@ test('responses that wait for a full output keep their order, and many of them s
   const ids: number[] = [];
   for (let responses = output.read(); responses.length > 0; responses = output.read())
     ids.push(...responses.map((each) => each.watchId));
-  assert.deepEqual(
-    ids,
-    Array.from({ length: 129 }, (_, i) => i),
-  );
+  assert.deepEqual(ids, [...Array(129).keys()]);
   assert.equal(stream.isBacklogged, false);
 });
 
@@ -385,10 +383,8 @@ test('a closed stream sends nothing and leaves no watchers in the hub', () => {
   store.put('foo');
   clock.advance(1000);
   assert.deepEqual(received(output), []);
-  assert.deepEqual(
-    JSON.stringify(hub, ['watcherCount', 'syncedCount', 'unsyncedCount']),
-    '{"watcherCount":0,"syncedCount":0,"unsyncedCount":0}',
-  );
+  const counts = JSON.stringify(hub, ['watcherCount', 'syncedCount', 'unsyncedCount']);
+  assert.equal(counts, '{"watcherCount":0,"syncedCount":0,"unsyncedCount":0}');
 });
 
 test('watchers resume where they stopped after the snapshot of a leader', () => {
@@ -443,9 +439,7 @@ test('watchers that need the same history share one scan of it', () => {
   });
   clock.settle();
   assert.ok(visits <= 510, `${visits} visits`);
-  outputs.forEach((output, i) => {
-    assert.equal(countEvents(output), 500 - i);
-  });
+  for (const [i, output] of outputs.entries()) assert.equal(countEvents(output), 500 - i);
 });
 
 test('a slice of catch-up ends when its time is over', () => {
@@ -472,15 +466,10 @@ test('a response to many streams is encoded once', () => {
   const heads = new Set<Uint8Array>();
   const bodies = new Set<Uint8Array>();
   for (let i = 0; i < 50; i++) {
-    const output = {
-      send(head: Uint8Array, body: Uint8Array) {
-        heads.add(head);
-        bodies.add(body);
-        return true;
-      },
-      hasCapacity: () => true,
-      onDrain() {},
-    };
+    const output = outputTo((head, body) => {
+      heads.add(head);
+      bodies.add(body);
+    });
     hub.openStream(output).create(createRequest());
   }
   heads.clear();
@@ -502,15 +491,10 @@ for (const [name, startRevision] of [
     if (startRevision !== 0) write();
     const requests: CreateFields[] = [{}, { rangeEnd: 'fop' }, { rangeEnd: 'g' }, { prevKv: true }, { fragment: true }];
     for (const each of requests) {
-      const output = {
-        send(head: Uint8Array, body: Uint8Array) {
-          if (body.length > 0) bodies.add(body);
-          responses.push(decodeResponse(concatBytes([head, body])));
-          return true;
-        },
-        hasCapacity: () => true,
-        onDrain() {},
-      };
+      const output = outputTo((head, body) => {
+        if (body.length > 0) bodies.add(body);
+        responses.push(decodeResponse(concatBytes([head, body])));
+      });
       hub.openStream(output).create(createRequest({ ...each, startRevision }));
     }
     if (startRevision === 0) write();

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
-import { test } from 'node:test';
+import { buffer } from 'node:stream/consumers';
+import { mock, test } from 'node:test';
 import { type Disk, hasCode, MemoryDisk, nextBelow, nextTurn, type Random, SeededRandom } from '@quorate/base';
 import { NodeClock } from '@quorate/base/node';
 import { ManualClock } from '@quorate/base/testing';
@@ -13,6 +14,7 @@ const clock = new NodeClock();
 const rounds = Number(process.env.QUORATE_ROUNDS ?? 1);
 const path = '/db';
 const isFailed = (error: unknown) => hasCode(error, 'backend/failed');
+const isClosed = (error: unknown) => hasCode(error, 'backend/closed');
 
 function open(disk: Disk, options: Partial<BackendOptions> = {}): Promise<Backend> {
   return openBackend({ disk, clock }, path, { onFatal: () => {}, cacheBytesMax: 256 * 1024, ...options });
@@ -102,9 +104,8 @@ class BackendAndModel {
   }
 
   private plain(): void {
-    const bucket = ([BucketId.lease, BucketId.meta, BucketId.auth] as const)[
-      nextBelow(this.random, 3)
-    ] as PlainBucketId;
+    const buckets = [BucketId.lease, BucketId.meta, BucketId.auth];
+    const bucket = buckets[nextBelow(this.random, 3)] as PlainBucketId;
     const key = `k${nextBelow(this.random, 40)}`;
     const value = bytes(String(nextBelow(this.random, 1e9)));
     if (nextBelow(this.random, 3) === 0) this.each((backend) => backend.delete(bucket, bytes(key)));
@@ -179,21 +180,22 @@ for (const [index, options] of optionSets.entries()) {
   });
 }
 
+/** Writes a snapshot to a file of this disk, and closes the snapshot. */
+async function saveImage(snapshot: Awaited<ReturnType<Backend['snapshot']>>, disk: Disk, name: string): Promise<void> {
+  const image = await buffer(snapshot.chunks());
+  snapshot.close();
+  assert.equal(image.length, snapshot.sizeBytes);
+  const file = await disk.open(name, { write: true, create: true });
+  await file.write([image], 0);
+  await file.close();
+}
+
 /**
  * Checks that the model's image opens as a database file, and that a model loaded from this file has the same content.
  */
 async function assertSameImage(both: BackendAndModel): Promise<void> {
-  const snapshot = await both.model.snapshot();
   const disk = new MemoryDisk();
-  const file = await disk.open(path, { write: true, create: true });
-  let position = 0;
-  for await (const chunk of snapshot.chunks()) {
-    await file.write([chunk], position);
-    position += chunk.length;
-  }
-  snapshot.close();
-  await file.close();
-  assert.equal(position, snapshot.sizeBytes);
+  await saveImage(await both.model.snapshot(), disk, path);
   assert.deepEqual((await stored(disk)).content, contentOf(both.model));
   const loaded = await loadMemoryBackend({ clock }, disk, path);
   assert.deepEqual(contentOf(loaded), contentOf(both.model));
@@ -230,14 +232,7 @@ test('a view and a snapshot do not change with later commits', async () => {
   assert.equal(view.consistentIndex, 498);
   view.close();
 
-  const image: Uint8Array[] = [];
-  for await (const chunk of snapshot.chunks()) image.push(chunk);
-  snapshot.close();
-  const whole = Buffer.concat(image);
-  assert.equal(whole.length, snapshot.sizeBytes);
-  const file = await disk.open('/copy', { write: true, create: true });
-  await file.write([whole], 0);
-  await file.close();
+  await saveImage(snapshot, disk, '/copy');
   const copy = await openBackend({ disk, clock }, '/copy', { onFatal: () => {} });
   assert.deepEqual(contentOf(copy), before);
   assert.equal(copy.consistentIndex, 498);
@@ -305,10 +300,7 @@ test('a failed commit makes the backend unusable and calls onFatal once', async 
   assert.throws(() => backend.putRevision(4, 0, false, bytes('')), isFailed);
   assert.equal(fatalErrors, 1);
   await backend.close();
-  assert.throws(
-    () => backend.getRevision(2, 0),
-    (error) => hasCode(error, 'backend/closed'),
-  );
+  assert.throws(() => backend.getRevision(2, 0), isClosed);
 });
 
 /** Opens a backend whose timer fires only when the test advances the clock. */
@@ -410,7 +402,7 @@ test('a retired database does not take its file name back', async () => {
   await first;
   assert.ok(isDone);
   await disk.rename('/other', path);
-  await assert.rejects(backend.defragment(), (error) => hasCode(error, 'backend/closed'));
+  await assert.rejects(backend.defragment(), isClosed);
   backend.abandon();
   await backend.close();
   assert.deepEqual((await stored(disk)).content, ['7/0=6e6577']);
@@ -427,18 +419,13 @@ test('a part of an entry is not committed, neither by a waiting call nor by clos
     backend.holdBatch();
     const snapshot = backend.snapshot();
     const view = backend.openView();
-    let isCommitted = false;
-    const waiting = backend.commit().then(
-      () => {
-        isCommitted = true;
-      },
-      () => {},
-    );
+    const onCommit = mock.fn();
+    const waiting = backend.commit().then(onCommit, () => {});
     for (let sub = 1; sub < 10; sub++) {
       backend.putRevision(3, sub, false, bytes('b'));
       await nextTurn(clock);
     }
-    assert.equal(isCommitted, false);
+    assert.equal(onCommit.mock.callCount(), 0);
     if (isWhole) {
       backend.setConsistentIndex(11, 1);
       backend.releaseBatch();

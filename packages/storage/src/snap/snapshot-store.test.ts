@@ -26,13 +26,8 @@ async function start(): Promise<{ disk: MemoryDisk; deps: SnapshotStoreDeps; sto
 }
 
 function snapshotAt(index: number, term: number, data = `data ${index}`): Snapshot {
-  const confState = {
-    voters: [0xc437c30fb21fc940n],
-    learners: [],
-    votersOutgoing: [],
-    learnersNext: [],
-    autoLeave: false,
-  };
+  const voters = [0xc437c30fb21fc940n];
+  const confState = { voters, learners: [], votersOutgoing: [], learnersNext: [], autoLeave: false };
   return { data: utf8ToBytes(data), metadata: { confState, index, term } };
 }
 
@@ -62,34 +57,19 @@ test('checksums of every length are encoded correctly', () => {
 });
 
 test('each kind of damage has its error code', () => {
-  const codeOf = (bytes: Uint8Array): string => {
-    try {
-      decodeSnapshotFile(bytes);
-      return 'none';
-    } catch (error) {
-      return (error as { code: string }).code;
-    }
-  };
+  const rejects = (damaged: Uint8Array, code: string) => assert.throws(() => decodeSnapshotFile(damaged), { code });
   const bytes = encodeSnapshotFile(snapshotAt(5, 1));
-  assert.equal(codeOf(new Uint8Array(0)), 'snap/empty');
-  assert.equal(codeOf(Uint8Array.of(8, 0, 0x12, 1, 0)), 'snap/empty');
-  assert.equal(codeOf(bytes.subarray(0, 4)), 'snap/corrupt');
-  const flipped = Uint8Array.from(bytes);
-  flipped[flipped.length - 1] = 9;
-  assert.equal(codeOf(flipped), 'snap/crc-mismatch');
+  rejects(new Uint8Array(0), 'snap/empty');
+  rejects(Uint8Array.of(8, 0, 0x12, 1, 0), 'snap/empty');
+  rejects(bytes.subarray(0, 4), 'snap/corrupt');
+  rejects(bytes.with(-1, 9), 'snap/crc-mismatch');
 });
 
 test('loadNewest() returns the newest snapshot that the log has recorded, and renames a broken one', async () => {
   const { disk, store } = await start();
   await store.save(snapshotAt(0, 1));
   assert.equal(await store.loadNewest(), undefined);
-  for (const [index, term] of [
-    [10, 1],
-    [20, 1],
-    [15, 2],
-  ] as const) {
-    await store.save(snapshotAt(index, term));
-  }
+  for (const snapshot of [snapshotAt(10, 1), snapshotAt(20, 1), snapshotAt(15, 2)]) await store.save(snapshot);
   assert.deepEqual(await store.names(), [
     '0000000000000001-000000000000000a.snap',
     '0000000000000001-0000000000000014.snap',

@@ -5,15 +5,13 @@ import {
   crc32c,
   type DiskOperation,
   hasCode,
-  MemoryDisk,
+  type MemoryDisk,
   nextBelow,
-  noMetrics,
   type Random,
   SeededRandom,
-  silentLogger,
 } from '@quorate/base';
-import { NodeClock } from '@quorate/base/node';
 import { validSnapshotEntries, walExists } from './read-wal.ts';
+import { newDisk } from './testing/new-disk.ts';
 import type { Entry, WalDeps } from './types.ts';
 import { Wal, type WalOptions } from './wal.ts';
 
@@ -34,16 +32,9 @@ interface Written {
   acknowledgedTerm: number;
 }
 
-async function start(): Promise<{ disk: MemoryDisk; deps: WalDeps }> {
-  const disk = new MemoryDisk();
-  await disk.makeDirectory('/member');
-  await disk.syncDirectory('/');
-  return { disk, deps: { disk, clock: new NodeClock(), logger: silentLogger, metrics: noMetrics } };
-}
-
 /** Stops the machine at the n-th operation that changes the disk. */
 function stopAt(disk: MemoryDisk, n: number): void {
-  const changing = new Set<DiskOperation>([
+  const changing: DiskOperation[] = [
     'create',
     'write',
     'truncate',
@@ -52,9 +43,9 @@ function stopAt(disk: MemoryDisk, n: number): void {
     'rename',
     'remove',
     'sync-directory',
-  ]);
+  ];
   let count = 0;
-  disk.onOperation = (operation) => (changing.has(operation) && ++count === n ? 'crash' : undefined);
+  disk.onOperation = (operation) => (changing.includes(operation) && ++count === n ? 'crash' : undefined);
 }
 
 async function crash(disk: MemoryDisk, random: Random, mode: CrashMode): Promise<void> {
@@ -109,7 +100,7 @@ async function work(deps: WalDeps, options: WalOptions, written: Written, random
 
 async function crashRun(seed: number, n: number, mode: CrashMode): Promise<boolean> {
   const random = new SeededRandom(seed);
-  const { disk, deps } = await start();
+  const { disk, deps } = await newDisk();
   const options: WalOptions = {
     directory,
     segmentBytes: 2048 + nextBelow(random, 8000),
@@ -170,7 +161,7 @@ function plainEntry(index: number): Entry {
 /** Does what a member does: it saves snapshots and purges the segments that they cover. */
 async function snapshotRun(seed: number, n: number, mode: CrashMode): Promise<boolean> {
   const random = new SeededRandom(seed);
-  const { disk, deps } = await start();
+  const { disk, deps } = await newDisk();
   const options: WalOptions = { directory, segmentBytes: 1500, sharesEntryData: true };
   const acknowledged = { last: 0, snapshot: 0 };
   const where = `seed ${seed}, operation ${n}, ${mode}`;
@@ -210,11 +201,8 @@ async function snapshotRun(seed: number, n: number, mode: CrashMode): Promise<bo
   assert.ok(newest.index >= acknowledged.snapshot, `${where}: lost the snapshot record`);
   const { wal, content } = await Wal.open(deps, options, newest);
   assert.ok(wal.lastIndex >= acknowledged.last, `${where}: lost entries`);
-  assert.deepEqual(
-    textOf(content.entries),
-    textOf(content.entries.map((_, i) => plainEntry(newest.index + 1 + i))),
-    where,
-  );
+  const expected = content.entries.map((_, i) => plainEntry(newest.index + 1 + i));
+  assert.equal(textOf(content.entries), textOf(expected), where);
   // A member treats everything that it read as durable, including what a killed process had not synced.
   await crash(disk, random, 'synced');
   const again = await Wal.open(deps, options, newest);

@@ -2,33 +2,25 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import {
   type Disk,
-  type DiskFile,
   equalBytes,
   hasCode,
   hexFromBytes,
   latin1FromBytes,
   MemoryDisk,
-  noMetrics,
   SeededRandom,
-  silentLogger,
   utf8ToBytes,
 } from '@quorate/base';
-import { NodeClock } from '@quorate/base/node';
 import { decodeWalMetadata, encodeWalMetadata } from './raft-codec.ts';
 import { readWal, repairWal, validSnapshotEntries, verifyWal, walExists } from './read-wal.ts';
-import { type Entry, type HardState, type WalDeps, zeroSnapshot } from './types.ts';
+import { newDisk } from './testing/new-disk.ts';
+import { type Entry, type HardState, zeroSnapshot } from './types.ts';
 import { Wal, type WalOptions } from './wal.ts';
 
 const directory = '/member/wal';
-const metadata = encodeWalMetadata({ nodeId: 0xc437c30fb21fc940n, clusterId: 0x1801409957a4e74cn });
+const ids = { nodeId: 0xc437c30fb21fc940n, clusterId: 0x1801409957a4e74cn };
+const metadata = encodeWalMetadata(ids);
 /** These are the options of the server, except for the size of segments. */
 const options: WalOptions = { directory, segmentBytes: 8192, sharesEntryData: true };
-
-async function newDisk(disk = new MemoryDisk()): Promise<{ disk: MemoryDisk; deps: WalDeps }> {
-  await disk.makeDirectory('/member');
-  await disk.syncDirectory('/');
-  return { disk, deps: { disk, clock: new NodeClock(), logger: silentLogger, metrics: noMetrics } };
-}
 
 async function newWal(ownOptions: Partial<WalOptions> = {}) {
   const { disk, deps } = await newDisk();
@@ -95,10 +87,7 @@ test('reading a log returns the synced entries and the last hard state', async (
   const opened = await Wal.open(deps, options);
   assert.deepEqual(plain(opened.content.entries), plain([...range(1, 3), ...range(3, 6, 3, 0)]));
   assert.deepEqual(opened.content.hardState, { term: 3, vote: 0n, commit: 4 });
-  assert.deepEqual(decodeWalMetadata(opened.wal.metadata), {
-    nodeId: 0xc437c30fb21fc940n,
-    clusterId: 0x1801409957a4e74cn,
-  });
+  assert.deepEqual(decodeWalMetadata(opened.wal.metadata), ids);
   assert.equal(opened.wal.lastIndex, 5);
   await opened.wal.close();
   const read = await readWal(deps, directory, zeroSnapshot);
@@ -128,10 +117,7 @@ test('a new segment has its name and its first records, and a finished one is cu
   assert.equal(hexFromBytes(second.subarray(8, 11)), '080410');
   await assert.rejects(Wal.open(deps, options), { code: 'wal/locked' });
   await wal.close();
-  assert.deepEqual(
-    (await disk.list(directory)).filter((name) => name.endsWith('.tmp')),
-    [],
-  );
+  for (const name of await disk.list(directory)) assert.ok(!name.endsWith('.tmp'), name);
   const { wal: again, content } = await Wal.open(deps, options);
   assert.deepEqual(plain(content.entries), plain(range(1, next, 2, 500)));
   again.append(undefined, [entry(next, 3)]);
@@ -159,9 +145,7 @@ test('entries appended during a sync are written by the next one, and each calle
   const disk = new MemoryDisk({
     settle: (operation, path) =>
       operation === 'datasync' && path.endsWith('.wal') && isBlocked
-        ? new Promise((resolve) => {
-            waiting.push(resolve);
-          })
+        ? new Promise((resolve) => waiting.push(resolve))
         : undefined,
   });
   let isBlocked = false;
@@ -192,13 +176,8 @@ test('entries appended during a sync are written by the next one, and each calle
 
 test('the log is read from a snapshot record, and rejects a snapshot with another term or without a record', async () => {
   const { deps, wal } = await newWal();
-  const confState = {
-    voters: [1n, 2n ** 64n - 1n],
-    learners: [3n],
-    votersOutgoing: [],
-    learnersNext: [],
-    autoLeave: false,
-  };
+  const voters = [1n, 2n ** 64n - 1n];
+  const confState = { voters, learners: [3n], votersOutgoing: [], learnersNext: [], autoLeave: false };
   wal.append({ term: 1, vote: 1n, commit: 9 }, range(1, 30, 1, 700));
   await wal.saveSnapshot({ index: 5, term: 1, confState });
   await wal.saveSnapshot({ index: 25, term: 1 });
@@ -295,7 +274,7 @@ test('purge() keeps a segment that another process has locked, and all later one
   for (let i = 20; i < 60; i++) wal.append(undefined, [entry(i, 1, 1000)]);
   await wal.sync();
   await wal.release(59);
-  const reader: DiskFile = await disk.open(`${directory}/${(await disk.list(directory))[1]}`);
+  const reader = await disk.open(`${directory}/${(await disk.list(directory))[1]}`);
   assert.equal(await reader.tryLock('shared'), true);
   assert.equal((await wal.purge(1)).length, 1);
   await reader.close();
@@ -505,12 +484,8 @@ test('after random appends and restarts the log contains the same entries as a p
     const draw = (bound: number): number => random.nextUint32() % bound;
     const { deps } = await newDisk();
     const preallocation = draw(2) === 0 ? 'zeros' : 'sparse';
-    const own: WalOptions = {
-      directory,
-      segmentBytes: 4096 + draw(20_000),
-      preallocation,
-      sharesEntryData: draw(2) === 0,
-    };
+    const segmentBytes = 4096 + draw(20_000);
+    const own: WalOptions = { directory, segmentBytes, preallocation, sharesEntryData: draw(2) === 0 };
     let wal = await Wal.create(deps, own, metadata);
     let log: Entry[] = [];
     let state: HardState = { term: 0, vote: 0n, commit: 0 };

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { compareBytes, latin1FromBytes, latin1ToBytes, nextBelow, SeededRandom } from '@quorate/base';
-import { KeyIndex, openEnd, restoreBatchMax } from './key-index.ts';
+import { type KeyEnd, KeyIndex, openEnd, restoreBatchMax } from './key-index.ts';
 
 interface Revision {
   main: number;
@@ -42,6 +42,19 @@ function randomKey(random: SeededRandom, space: number): string {
   return number % 3 === 0 ? String.fromCharCode(number % 256, (number >> 2) % 256) : `key/${number}`;
 }
 
+/** Returns the keys that a scan visits. It asks the scan to stop after `limit` keys. */
+function visit(
+  index: KeyIndex,
+  scan: 'scan' | 'scanBackward',
+  start = '',
+  end: KeyEnd = openEnd,
+  limit = Infinity,
+): string[] {
+  const keys: string[] = [];
+  index[scan](latin1ToBytes(start), end, (id) => keys.push(index.keyText(id)) < limit);
+  return keys;
+}
+
 function checkAll(
   index: KeyIndex,
   reference: ReferenceIndex,
@@ -52,34 +65,20 @@ function checkAll(
   index.verify();
   const sorted = [...reference.keys.keys()].sort();
   assert.equal(index.keyCount, sorted.length);
-  const scanned: string[] = [];
-  index.scan(new Uint8Array(0), openEnd, (id) => scanned.push(index.keyText(id)) > 0);
-  assert.deepEqual(scanned, sorted);
-  const scannedBack: string[] = [];
-  index.scanBackward(new Uint8Array(0), openEnd, (id) => scannedBack.push(index.keyText(id)) > 0);
-  assert.deepEqual(scannedBack.reverse(), sorted);
+  assert.deepEqual(visit(index, 'scan'), sorted);
+  assert.deepEqual(visit(index, 'scanBackward').reverse(), sorted);
+  const countLive = (keys: string[]) => keys.filter((key) => reference.at(key, current) !== undefined).length;
   for (let i = 0; i < 20; i++) {
     const start = randomKey(random, 500);
     const end = randomKey(random, 500);
-    const inside = sorted.filter((key) => key >= start && key < end && reference.at(key, current) !== undefined);
-    assert.equal(index.countLive(latin1ToBytes(start), latin1ToBytes(end)), inside.length);
+    const endBytes = latin1ToBytes(end);
     const from = sorted.filter((key) => key >= start);
-    assert.equal(
-      index.countLive(latin1ToBytes(start), openEnd),
-      from.filter((key) => reference.at(key, current) !== undefined).length,
-    );
-    const visited: string[] = [];
-    index.scan(latin1ToBytes(start), latin1ToBytes(end), (id) => visited.push(index.keyText(id)) > 0);
-    assert.deepEqual(
-      visited,
-      sorted.filter((key) => key >= start && key < end),
-    );
-    const back: string[] = [];
-    index.scanBackward(latin1ToBytes(start), latin1ToBytes(end), (id) => back.push(index.keyText(id)) < visited.length);
-    assert.deepEqual(back.reverse(), visited);
-    const tail: string[] = [];
-    index.scanBackward(latin1ToBytes(start), openEnd, (id) => tail.push(index.keyText(id)) < 3);
-    assert.deepEqual(tail.reverse(), from.slice(-3));
+    const inside = from.filter((key) => key < end);
+    assert.equal(index.countLive(latin1ToBytes(start), endBytes), countLive(inside));
+    assert.equal(index.countLive(latin1ToBytes(start), openEnd), countLive(from));
+    assert.deepEqual(visit(index, 'scan', start, endBytes), inside);
+    assert.deepEqual(visit(index, 'scanBackward', start, endBytes, inside.length).reverse(), inside);
+    assert.deepEqual(visit(index, 'scanBackward', start, openEnd, 3).reverse(), from.slice(-3));
   }
   for (const key of sorted) {
     const id = index.find(latin1ToBytes(key));
@@ -127,11 +126,7 @@ function runRandom(seed: number, steps: number, space: number): void {
     } else if (kind < 998) {
       compacted = Math.max(compacted, Math.max(1, current - nextBelow(random, 200)));
       const dropped: Revision[] = [];
-      const sink = {
-        drop(main: number, sub: number, tombstone: boolean) {
-          dropped.push({ main, sub, tombstone });
-        },
-      };
+      const sink = { drop: (main: number, sub: number, tombstone: boolean) => dropped.push({ main, sub, tombstone }) };
       for (let from = 1; from !== 0; ) from = index.compactIds(from, 7, compacted, sink, () => {});
       while (!index.releaseDropped(3, sink));
       const order = (a: Revision, b: Revision) => a.main - b.main || a.sub - b.sub;
@@ -262,7 +257,5 @@ test('restored keys are in order, whatever their bytes are', () => {
   for (const _ of index.restoreOrder());
   index.verify();
   assert.equal(index.liveCount, live.size);
-  const scanned: string[] = [];
-  index.scan(new Uint8Array(0), openEnd, (id) => scanned.push(index.keyText(id)) > 0);
-  assert.deepEqual(scanned, [...keys].sort());
+  assert.deepEqual(visit(index, 'scan'), [...keys].sort());
 });
