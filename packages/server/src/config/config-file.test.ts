@@ -2,57 +2,42 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { makeConfig } from './config.ts';
 import { settingsFromFile } from './config-file.ts';
-import { UsageError } from './parse.ts';
+import { usageErrorOf } from './testing/usage-error.ts';
 
-function refusal(tree: unknown): string {
-  try {
-    makeConfig(settingsFromFile(tree));
-  } catch (error) {
-    assert.ok(error instanceof UsageError, String(error));
-    return error.message;
-  }
-  assert.fail('was accepted');
-}
+const refusal = (tree: unknown) => usageErrorOf(() => makeConfig(settingsFromFile(tree))).message;
 
 test('a value of the wrong type is rejected with the name of its field and both types', () => {
-  const field = 'error unmarshaling JSON: while decoding JSON: json: cannot unmarshal';
+  const prefix = 'error unmarshaling JSON: while decoding JSON: json: cannot unmarshal';
+  for (const [key, value, found, type] of [
+    ['name', [5], 'array', 'string'],
+    ['snapshot-count', -1, 'number -1', 'uint64'],
+    ['max-wals', 'five', 'string', 'uint'],
+    ['max-wals', 1.5, 'number 1.5', 'uint'],
+    ['pre-vote', 1, 'number', 'bool'],
+    ['corrupt-check-time', '5 apples', 'string', 'time.Duration'],
+    ['log-outputs', 'stderr', 'string', '[]string'],
+    ['socket-options', 1, 'number', 'transport.SocketOpts'],
+  ] as const) {
+    const text = `${found} into Go struct field configYAML.Config.${key} of type ${type}`;
+    assert.equal(refusal({ [key]: value }), `${prefix} ${text}`);
+  }
   for (const [tree, text] of [
-    [{ name: [5] }, 'array into Go struct field configYAML.Config.name of type string'],
-    [{ 'snapshot-count': -1 }, 'number -1 into Go struct field configYAML.Config.snapshot-count of type uint64'],
-    [{ 'max-wals': 'five' }, 'string into Go struct field configYAML.Config.max-wals of type uint'],
-    [{ 'max-wals': 1.5 }, 'number 1.5 into Go struct field configYAML.Config.max-wals of type uint'],
-    [{ 'pre-vote': 1 }, 'number into Go struct field configYAML.Config.pre-vote of type bool'],
-    [
-      { 'corrupt-check-time': '5 apples' },
-      'string into Go struct field configYAML.Config.corrupt-check-time of type time.Duration',
-    ],
-    [{ 'log-outputs': 'stderr' }, 'string into Go struct field configYAML.Config.log-outputs of type []string'],
     [{ 'listen-peer-urls': [] }, 'array into Go struct field configYAML.configJSON.listen-peer-urls of type string'],
     [
       { 'peer-transport-security': { 'cert-file': {} } },
       'object into Go struct field securityConfig.configJSON.peer-transport-security.cert-file of type string',
     ],
-    [
-      { 'socket-options': 1 },
-      'number into Go struct field configYAML.Config.socket-options of type transport.SocketOpts',
-    ],
     [[], 'array into Go value of type embed.configYAML'],
   ] as const) {
-    assert.equal(refusal(tree), `${field} ${text}`);
+    assert.equal(refusal(tree), `${prefix} ${text}`);
   }
 });
 
 test('a rejected value is reported with its line and the values that the setting accepts', () => {
   const source = { at: () => ({ line: 7 }) };
-  assert.throws(
-    () => settingsFromFile({ 'max-request-bytes': 'much' }, source),
-    (error: unknown) => {
-      assert.ok(error instanceof UsageError);
-      const hint = 'line 7: max-request-bytes takes a whole number of bytes, or a size such as 8GiB';
-      assert.deepEqual(error.data?.fields, { hint });
-      return true;
-    },
-  );
+  const { data } = usageErrorOf(() => settingsFromFile({ 'max-request-bytes': 'much' }, source));
+  const hint = 'line 7: max-request-bytes takes a whole number of bytes, or a size such as 8GiB';
+  assert.deepEqual(data?.fields, { hint });
 });
 
 test('numbers, sizes and durations may be quoted, and a text setting keeps a number as it is written', () => {
@@ -79,32 +64,23 @@ test('numbers, sizes and durations may be quoted, and a text setting keeps a num
 });
 
 test('an unknown key in a configuration file gets a warning with the nearest known key', () => {
-  const tree = {
-    'hearbeat-interval': 200,
-    quota_backend_bytes: 1,
-    'client-cert-auth': true,
-    'experimental-set-member-localaddr': true,
-    'experimental-max-wals': 1,
-    'client-crl-file': 'x',
-    'peer-transport-security': { certfile: 'x' },
-    zzz: 1,
-    '//': 'a comment',
-  };
+  const cases: [key: string, value: unknown, hint: string | undefined][] = [
+    ['hearbeat-interval', 200, 'did you mean heartbeat-interval?'],
+    ['quota_backend_bytes', 1, 'use quota-backend-bytes instead'],
+    ['client-cert-auth', true, 'use client-cert-auth below client-transport-security instead'],
+    ['experimental-set-member-localaddr', true, 'use feature-gates: SetMemberLocalAddr=true instead'],
+    ['experimental-max-wals', 1, 'use max-wals instead'],
+    ['client-crl-file', 'x', '--client-crl-file can only be set on the command line'],
+    ['zzz', 1, undefined],
+  ];
+  const tree = { ...Object.fromEntries(cases), 'peer-transport-security': { certfile: 'x' }, '//': 'a comment' };
   const { notes, values } = settingsFromFile(tree, { at: () => ({ line: 3 }) });
   assert.equal(values.size, 0);
-  assert.deepEqual(
-    notes.map(({ fields }) => [fields?.key, fields?.line, fields?.hint]),
-    [
-      ['hearbeat-interval', 3, 'did you mean heartbeat-interval?'],
-      ['quota_backend_bytes', 3, 'use quota-backend-bytes instead'],
-      ['client-cert-auth', 3, 'use client-cert-auth below client-transport-security instead'],
-      ['experimental-set-member-localaddr', 3, 'use feature-gates: SetMemberLocalAddr=true instead'],
-      ['experimental-max-wals', 3, 'use max-wals instead'],
-      ['client-crl-file', 3, '--client-crl-file can only be set on the command line'],
-      ['peer-transport-security.certfile', 3, 'did you mean cert-file below peer-transport-security?'],
-      ['zzz', 3, undefined],
-    ],
-  );
+  const warnings = notes.map(({ fields }) => [fields?.key, fields?.line, fields?.hint]);
+  assert.deepEqual(warnings, [
+    ...cases.map(([key, , hint]) => [key, 3, hint]),
+    ['peer-transport-security.certfile', 3, 'did you mean cert-file below peer-transport-security?'],
+  ]);
 });
 
 test('an invalid URL is rejected with the name of its key, except for one key that etcd names wrongly', () => {
@@ -116,12 +92,8 @@ test('an invalid URL is rejected with the name of its key, except for one key th
 });
 
 test('of several keys that differ only in case, the last one in byte order takes effect', () => {
-  for (const tree of [
-    { name: 'a', NAME: 'b' },
-    { NAME: 'b', name: 'a' },
-  ]) {
-    assert.equal(settingsFromFile(tree).values.get('name'), 'a');
-  }
+  assert.equal(settingsFromFile({ name: 'a', NAME: 'b' }).values.get('name'), 'a');
+  assert.equal(settingsFromFile({ NAME: 'b', name: 'a' }).values.get('name'), 'a');
 });
 
 test('the case of keys is ignored, null counts as unset, and an empty list of URLs keeps the default', () => {

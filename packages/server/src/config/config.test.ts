@@ -5,20 +5,12 @@ import { type MemberConfig, makeConfig } from './config.ts';
 import { settingsFromFile } from './config-file.ts';
 import { addEnvironment } from './environment.ts';
 import { readLogConfig } from './log-config.ts';
-import { parseArguments, UsageError } from './parse.ts';
+import { parseArguments } from './parse.ts';
 import { shownArguments } from './secrets.ts';
+import { usageErrorOf } from './testing/usage-error.ts';
 
 const config = (...args: string[]): MemberConfig => makeConfig(parseArguments(args));
-
-function refusal(run: () => unknown): { text: string; exitCode: number | undefined } {
-  try {
-    run();
-  } catch (error) {
-    assert.ok(error instanceof UsageError, String(error));
-    return { text: error.message, exitCode: error.data?.exitCode };
-  }
-  assert.fail('was accepted');
-}
+const refusal = (...args: string[]): string => usageErrorOf(() => config(...args)).message;
 
 test('defaults are those of etcd 3.7', () => {
   const made = config();
@@ -34,13 +26,7 @@ test('defaults are those of etcd 3.7', () => {
 
 test('a flag has one dash or two, its value follows after = or as the next word, and a boolean value needs =', () => {
   const made = config(
-    '-name',
-    'a',
-    '--pre-vote=false',
-    '--data-dir=/x',
-    '-heartbeat-interval=50',
-    '--election-timeout',
-    '500',
+    ...'-name a --pre-vote=false --data-dir=/x -heartbeat-interval=50 --election-timeout 500'.split(' '),
   );
   assert.equal(made.name, 'a');
   assert.equal(made.preVote, false);
@@ -56,32 +42,27 @@ test('invalid flags are rejected with the message and exit code of etcd', () => 
     ['--snapshot-count=x', 'invalid value "x" for flag -snapshot-count: parse error', 2],
     ['word', '"word" is not a valid flag', 1],
   ] as const) {
-    assert.deepEqual(
-      refusal(() => config(argument)),
-      { text, exitCode },
-    );
+    const { message, data } = usageErrorOf(() => config(argument));
+    assert.deepEqual([message, data?.exitCode], [text, exitCode]);
   }
-  assert.match(refusal(() => config('--election-timeout=400')).text, /should be at least as 5 times as/);
-  assert.match(
-    refusal(() => config('--listen-client-urls=http://127.0.0.1:1')).text,
-    /--advertise-client-urls is required/,
-  );
-  assert.match(refusal(() => config('--feature-gates=Nope=true')).text, /unrecognized feature gate: Nope/);
-  assert.match(refusal(() => config('--listen-peer-urls=http://example.org:1')).text, /expected IP in URL for binding/);
+  assert.match(refusal('--election-timeout=400'), /should be at least as 5 times as/);
+  assert.match(refusal('--listen-client-urls=http://127.0.0.1:1'), /--advertise-client-urls is required/);
+  assert.match(refusal('--feature-gates=Nope=true'), /unrecognized feature gate: Nope/);
+  assert.match(refusal('--listen-peer-urls=http://example.org:1'), /expected IP in URL for binding/);
 });
 
 test('an advertised URL without a host is rejected, and so is an unknown state of the initial cluster', () => {
   assert.equal(
-    refusal(() => config('--initial-advertise-peer-urls=http://:2380')).text,
+    refusal('--initial-advertise-peer-urls=http://:2380'),
     '--initial-advertise-peer-urls "http://:2380" must be "host:port" (unexpected empty host (http://:2380))',
   );
   assert.equal(
-    refusal(() => config('--advertise-client-urls=http://:2379,http://h:1')).text,
+    refusal('--advertise-client-urls=http://:2379,http://h:1'),
     '--advertise-client-urls "http://:2379,http://h:1" must be in the format "host:port", "unix:/path/to/socket" or ' +
       '"unixs:/path/to/socket" (unexpected empty host (http://:2379))',
   );
   assert.equal(
-    refusal(() => makeConfig(settingsFromFile({ 'initial-cluster-state': 'old' }))).text,
+    usageErrorOf(() => makeConfig(settingsFromFile({ 'initial-cluster-state': 'old' }))).message,
     'unexpected clusterState "old"',
   );
 });
@@ -101,7 +82,10 @@ test('an environment variable takes effect unless its flag is set too', () => {
       'unrecognized environment variable',
     ],
   );
-  assert.match(refusal(() => addEnvironment(parseArguments(['--name=f']), { ETCD_NAME: 'e' })).text, /shadowed by/);
+  assert.match(
+    usageErrorOf(() => addEnvironment(parseArguments(['--name=f']), { ETCD_NAME: 'e' })).message,
+    /shadowed by/,
+  );
 });
 
 test('quotes and line ends around an environment variable are ignored unless a directory has them in its name', () => {
@@ -127,13 +111,8 @@ test('passwords do not appear in the log, whether the variable is a setting or n
   const notes = JSON.stringify(settings.notes);
   assert.doesNotMatch(notes, /pw[12]/);
   assert.match(notes, /ETCD_HEARBEAT_INTERVAL=5","hint":"did you mean ETCD_HEARTBEAT_INTERVAL\?"/);
-  assert.deepEqual(shownArguments(['--discovery-password=pw', '--discovery-password', 'pw', '--name=a', 'x']), [
-    '--discovery-password=***',
-    '--discovery-password',
-    '***',
-    '--name=a',
-    'x',
-  ]);
+  const shown = shownArguments(['--discovery-password=pw', '--discovery-password', 'pw', '--name=a', 'x']);
+  assert.deepEqual(shown, ['--discovery-password=***', '--discovery-password', '***', '--name=a', 'x']);
 });
 
 test('an unknown flag is rejected with the nearest known flag', () => {
@@ -143,10 +122,7 @@ test('an unknown flag is rejected with the nearest known flag', () => {
     ['experimental-max-wals', 'use --max-wals instead'],
     ['nonsense', undefined],
   ] as const) {
-    assert.throws(
-      () => parseArguments([`--${flag}`]),
-      (error: unknown) => error instanceof UsageError && error.data?.fields?.hint === hint,
-    );
+    assert.equal(usageErrorOf(() => parseArguments([`--${flag}`])).data?.fields?.hint, hint);
   }
 });
 
@@ -162,7 +138,7 @@ test('a configuration file may have nanoseconds, lists and nested keys', () => {
   assert.equal(made.backendBatchIntervalMs, 50);
   assert.equal(made.clientTls.certFile, 'c');
   assert.deepEqual(readLogConfig(settings).outputs, ['stderr', '/var/log/etcd.log']);
-  assert.match(refusal(() => settingsFromFile({ name: { a: 1 } })).text, /error unmarshaling JSON/);
+  assert.match(usageErrorOf(() => settingsFromFile({ name: { a: 1 } })).message, /error unmarshaling JSON/);
 });
 
 test('a URL that is listed twice counts once, but each URL with port 0 gets a port of its own', () => {
@@ -179,14 +155,17 @@ test('a URL that is listed twice counts once, but each URL with port 0 gets a po
 test('log levels have the names that zap accepts', () => {
   const level = (text: string) => readLogConfig(parseArguments([`--log-level=${text}`])).level;
   assert.deepEqual(['warning', 'WARNING', 'Warn', 'error', ''].map(level), ['warn', 'warn', 'warn', 'error', 'info']);
-  assert.equal(refusal(() => level('trace')).text, 'panic: unrecognized level: "trace"');
+  assert.equal(usageErrorOf(() => level('trace')).message, 'panic: unrecognized level: "trace"');
 });
 
 test('CORS origins are URLs, or * for all', () => {
   assert.deepEqual(makeConfig(parseArguments(['--cors=*'])).corsOrigins, ['*']);
   const listed = makeConfig(parseArguments(['--cors=http://b:1,https://a:2']));
   assert.deepEqual(listed.corsOrigins, ['http://b:1', 'https://a:2']);
-  assert.match(refusal(() => parseArguments(['--cors=http://a'])).text, /for flag -cors: .*"host:port": http:\/\/a/);
+  assert.match(
+    usageErrorOf(() => parseArguments(['--cors=http://a'])).message,
+    /for flag -cors: .*"host:port": http:\/\/a/,
+  );
 });
 
 test('the retention of automatic compaction is a duration, a number of hours or a number of revisions', () => {
@@ -209,7 +188,7 @@ test('the retention of automatic compaction is a duration, a number of hours or 
     const wrong = config('--auto-compaction-mode=revision', `--auto-compaction-retention=${text}`);
     assert.deepEqual([wrong.autoCompaction, wrong.autoCompactionProblem], [undefined, `time: ${problem}`]);
   }
-  assert.equal(refusal(() => config('--auto-compaction-mode=x')).text, 'unknown auto-compaction-mode "x"');
+  assert.equal(refusal('--auto-compaction-mode=x'), 'unknown auto-compaction-mode "x"');
 });
 
 test('durations are read and printed as Go does', () => {
@@ -232,6 +211,6 @@ test('--leader-priority is a whole number that is 1 by default, and needs --auto
   const priorityOf = (...args: string[]) => config('--autopilot', ...args).autopilot?.leaderPriority;
   assert.deepEqual([priorityOf(), priorityOf('--leader-priority=0'), priorityOf('--leader-priority=5')], [1, 0, 5]);
   for (const value of ['-1', '1.5', 'high'])
-    assert.match(refusal(() => priorityOf(`--leader-priority=${value}`)).text, /leader-priority/);
-  assert.match(refusal(() => config('--leader-priority=2')).text, /--leader-priority needs --autopilot/);
+    assert.match(usageErrorOf(() => priorityOf(`--leader-priority=${value}`)).message, /leader-priority/);
+  assert.match(refusal('--leader-priority=2'), /--leader-priority needs --autopilot/);
 });

@@ -10,13 +10,8 @@ import { readLogConfig } from './log-config.ts';
 import { emptySettings, parseArguments, type RawSettings } from './parse.ts';
 
 const effectOf = (settings: RawSettings) => [readLogConfig(settings), makeConfig(settings)];
-const fromFlags = (line: string) =>
-  parseArguments(
-    line
-      .split(' ')
-      .filter(Boolean)
-      .map((flag) => `--${flag}`),
-  );
+const flagsIn = (line: string) => line.split(' ').filter(Boolean);
+const fromFlags = (line: string) => parseArguments(flagsIn(line).map((flag) => `--${flag}`));
 const warningsOf = ({ warnings }: RawSettings) => warnings.filter(({ fields }) => fields?.setting !== undefined);
 
 /** Returns `name=value` as a flag, as a variable and as a key of the file. */

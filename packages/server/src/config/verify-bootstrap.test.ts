@@ -51,41 +51,25 @@ const advertising = (host: string) => [
   '--initial-cluster=default=http://10.0.0.1:1',
 ];
 
-async function refusal(deps: UrlMatcherDeps, ...args: string[]): Promise<string> {
-  try {
-    await verifyNewCluster(deps, config(...args));
-  } catch (error) {
-    return (error as Error).message;
-  }
-  assert.fail('was accepted');
-}
+const expectRefusal = (deps: UrlMatcherDeps, args: string[], message: string | RegExp) =>
+  assert.rejects(async () => verifyNewCluster(deps, config(...args)), { message });
 
 test('a new cluster must contain this member with exactly the URLs that it advertises, and no URL twice', async () => {
   const deps = depsWith();
   await verifyNewCluster(deps, config());
   await verifyNewCluster(deps, config('--name=a'));
-  assert.equal(
-    await refusal(deps, '--name=a', '--initial-cluster=b=http://localhost:2380'),
-    `couldn't find local name "a" in the initial cluster configuration`,
-  );
-  assert.equal(
-    await refusal(deps, '--initial-advertise-peer-urls=http://localhost:9'),
-    '--initial-cluster has default=http://localhost:2380 but missing from --initial-advertise-peer-urls=http://localhost:9 ' +
+  const refusals = {
+    '--name=a --initial-cluster=b=http://localhost:2380': `couldn't find local name "a" in the initial cluster configuration`,
+    '--initial-advertise-peer-urls=http://localhost:9':
+      '--initial-cluster has default=http://localhost:2380 but missing from --initial-advertise-peer-urls=http://localhost:9 ' +
       '(resolved urls: "http://localhost:9" != "http://localhost:2380")',
-  );
-  assert.equal(
-    await refusal(
-      deps,
-      '--initial-advertise-peer-urls=http://localhost:2380,http://localhost:9',
-      '--initial-cluster=default=http://localhost:2380',
-    ),
-    '--initial-advertise-peer-urls has http://localhost:9 but missing from ' +
+    '--initial-advertise-peer-urls=http://localhost:2380,http://localhost:9 --initial-cluster=default=http://localhost:2380':
+      '--initial-advertise-peer-urls has http://localhost:9 but missing from ' +
       '--initial-cluster=default=http://localhost:2380,default=http://localhost:9',
-  );
-  assert.equal(
-    await refusal(deps, '--initial-cluster=default=http://localhost:2380,b=http://localhost:2380'),
-    'initial cluster b=http://localhost:2380,default=http://localhost:2380 has duplicate url',
-  );
+    '--initial-cluster=default=http://localhost:2380,b=http://localhost:2380':
+      'initial cluster b=http://localhost:2380,default=http://localhost:2380 has duplicate url',
+  };
+  for (const [flags, message] of Object.entries(refusals)) await expectRefusal(deps, flags.split(' '), message);
   assert.equal(deps.lookups, 0);
 });
 
@@ -93,10 +77,8 @@ test('URLs match if their host names have the same IP address, and a failed look
   const deps = depsWith(3);
   await verifyNewCluster(deps, config(...advertising('a.example')));
   assert.deepEqual([deps.lookups, deps.clock.nowMs()], [4, 3_000]);
-  assert.match(
-    await refusal(deps, ...advertising('b.example')),
-    /missing from .* \(resolved urls: "http:\/\/10\.0\.0\.2:1" != "http:\/\/10\.0\.0\.1:1"\)$/,
-  );
+  const mismatch = /missing from .* \(resolved urls: "http:\/\/10\.0\.0\.2:1" != "http:\/\/10\.0\.0\.1:1"\)$/;
+  await expectRefusal(deps, advertising('b.example'), mismatch);
 });
 
 test('an IP address matches in all its spellings', async () => {
@@ -119,10 +101,8 @@ test('an IP address matches in all its spellings', async () => {
 
 test('lookups fail after 30 seconds', async () => {
   const deps = depsWith();
-  assert.match(
-    await refusal(deps, ...advertising('c.example')),
-    /\(failed to resolve "http:\/\/c\.example:1" \(lookup c\.example: no such host\)\)$/,
-  );
+  const unresolved = /\(failed to resolve "http:\/\/c\.example:1" \(lookup c\.example: no such host\)\)$/;
+  await expectRefusal(deps, advertising('c.example'), unresolved);
   assert.deepEqual([deps.lookups, deps.clock.nowMs()], [31, 30_000]);
 });
 

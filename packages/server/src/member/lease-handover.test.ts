@@ -33,16 +33,8 @@ function start(leases = 1) {
     const expiry = new LeaseExpiry({ clock, lessor, revoke: (ids) => revoked.push(...ids) });
     const replica = { predecessor: undefined as bigint | undefined, term: 2 };
     const cluster = { member: (id: bigint) => ({ peerUrls: [String(id)] }) } as unknown as Cluster;
-    const deps = {
-      clock,
-      logger: silentLogger,
-      peerClient: { leaseTimes },
-      memberId,
-      cluster,
-      lessor,
-      expiry,
-      replica,
-    };
+    const leasing = { lessor, expiry, peerClient: { leaseTimes } };
+    const deps = { clock, logger: silentLogger, memberId, cluster, replica, ...leasing };
     const handover = new LeaseHandover(deps, electionMs);
     /** Applies the first entry of a term. */
     const enter = (term: number, leader: bigint, predecessor?: bigint) => {
@@ -110,10 +102,8 @@ test('the times of many leases arrive in several responses', async () => {
   await clock.advanceAsync(7_000);
   elect(3, 2n, 1n);
   await clock.advanceAsync(2 * latencyMs);
-  assert.deepEqual(
-    [network.requests, [...members[1].lessor.all()].filter(({ expiryMs }) => expiryMs > 7_000 + 8_000)],
-    [2, []],
-  );
+  const restarted = [...members[1].lessor.all()].filter(({ expiryMs }) => expiryMs > 7_000 + 8_000);
+  assert.deepEqual([network.requests, restarted], [2, []]);
 });
 
 test('a second transfer during the handover of the first one does not restart the TTLs', async () => {
@@ -163,10 +153,7 @@ test('leases start with their full TTL after an unplanned election, and if the m
 
 test('an invalid request for the times is rejected', () => {
   const [{ handover }] = start().members;
+  const isBadMessage = (error: unknown) => hasCode(error, 'peer/bad-message');
   for (const text of ['', 'null', '{"leader":"1","term":0,"offset":0}', '{"leader":"1","term":2,"offset":-1}'])
-    assert.throws(
-      () => handover.handle(text),
-      (error) => hasCode(error, 'peer/bad-message'),
-      text,
-    );
+    assert.throws(() => handover.handle(text), isBadMessage, text);
 });

@@ -53,7 +53,8 @@ function setUp({ clientCertAuth = false } = {}) {
     committedIndex = appliedIndex + entries;
     return appliedIndex;
   };
-  return { access, proposed, enable, authenticate, addUser, commit };
+  const identities = () => proposed.map(({ identity }) => identity);
+  return { access, proposed, identities, enable, authenticate, addUser, commit };
 }
 
 interface FakeCall extends Call {
@@ -80,19 +81,16 @@ function callWith(metadata: Record<string, string>, commonName?: string, verifie
 /** Returns the identity that `admit` accepts, or the error that it fails the call with. */
 function identityOrError(access: Access, call: FakeCall): string {
   let accepted = '';
-  access.admit(
-    call,
-    (identity) => {
-      accepted = identity === anonymous ? 'nobody' : `${identity.username} at ${identity.authRevision}`;
-      return undefined;
-    },
-    () => {},
-  );
+  const check = (identity: Identity) => {
+    accepted = identity === anonymous ? 'nobody' : `${identity.username} at ${identity.authRevision}`;
+    return undefined;
+  };
+  access.admit(call, check, () => {});
   return call.failures[0] ?? accepted;
 }
 
 test('while authentication is disabled all calls are served and entries carry no identity', () => {
-  const { access, proposed } = setUp();
+  const { access, identities } = setUp();
   const call = callWith({ token: 'forged.1' });
   let served = 0;
   access.asAdmin(call, () => served++);
@@ -100,10 +98,7 @@ test('while authentication is disabled all calls are served and entries carry no
   access.propose(call, 4, utf8ToBytes('a'), outcome, access.checkAdmin);
   access.propose(call, 4, utf8ToBytes('b'), outcome);
   assert.equal(served, 2);
-  assert.deepEqual(
-    proposed.map(({ identity }) => identity),
-    [undefined, undefined],
-  );
+  assert.deepEqual(identities(), [undefined, undefined]);
   assert.equal(access.refuseAdmin('forged.1'), undefined);
 });
 
@@ -131,7 +126,7 @@ test('a client certificate identifies a user only when client-cert-auth is enabl
 });
 
 test('a proposal carries the identity of its caller and a copy of the request', () => {
-  const { access, enable, authenticate, proposed } = setUp();
+  const { access, enable, authenticate, identities } = setUp();
   enable();
   authenticate('alice', 'a');
   const bytes = utf8ToBytes('x');
@@ -143,10 +138,7 @@ test('a proposal carries the identity of its caller and a copy of the request', 
   const denied = callWith({ token: 'a.4' });
   access.propose(denied, 4, bytes, outcome, access.checkAdmin);
   const alice = { username: 'alice', authRevision: 4 };
-  assert.deepEqual(
-    proposed.map(({ identity }) => identity),
-    [alice, anonymous, alice],
-  );
+  assert.deepEqual(identities(), [alice, anonymous, alice]);
   assert.deepEqual(withoutToken.failures, [errors.ErrGRPCUserEmpty.message]);
   assert.deepEqual(denied.failures, [errors.ErrGRPCPermissionDenied.message]);
 });

@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict';
+import { EventEmitter } from 'node:events';
 import { test } from 'node:test';
 import { etcdserverpb } from '@quorate/api';
 import type { StreamCall } from '@quorate/transport';
@@ -10,8 +11,7 @@ const found = (lease: number): LeaseResult<number> => ({ kind: 'found', lease })
 
 /** Creates a stream. Renewals of leases with an id below 10 complete at once, others when `complete` is called. */
 function makeStream() {
-  let onMessage: (bytes: Uint8Array) => void = () => {};
-  let onEnd: () => void = () => {};
+  const events = new EventEmitter();
   const log: string[] = [];
   const pending = new Map<bigint, (result: LeaseResult<number>) => void>();
   const call = {
@@ -19,12 +19,8 @@ function makeStream() {
     cancelled: false,
     onDrain() {},
     onCancel() {},
-    onMessage: (callback: typeof onMessage) => {
-      onMessage = callback;
-    },
-    onEnd: (callback: typeof onEnd) => {
-      onEnd = callback;
-    },
+    onMessage: (callback: (bytes: Uint8Array) => void) => events.on('message', callback),
+    onEnd: (callback: () => void) => events.on('end', callback),
     sendHeaders() {},
     pause: () => log.push('pause'),
     resume() {},
@@ -56,8 +52,9 @@ function makeStream() {
   return {
     log,
     streams,
-    send: (id: bigint) => onMessage(LeaseKeepAliveRequest.encode(LeaseKeepAliveRequest.create({ id })).slice()),
-    halfClose: () => onEnd(),
+    send: (id: bigint) =>
+      events.emit('message', LeaseKeepAliveRequest.encode(LeaseKeepAliveRequest.create({ id })).slice()),
+    halfClose: () => events.emit('end'),
     complete: async (id: bigint, result: LeaseResult<number>) => {
       pending.get(id)?.(result);
       await new Promise(setImmediate);

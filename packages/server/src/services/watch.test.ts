@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict';
+import { EventEmitter } from 'node:events';
 import { type TestContext, test } from 'node:test';
 import { etcdserverpb, services } from '@quorate/api';
 import { emptyBytes, SeededRandom, silentLogger, utf8FromBytes, utf8ToBytes } from '@quorate/base';
@@ -86,38 +87,27 @@ async function sendOverSocket(t: TestContext, keys: readonly string[]) {
 
 /** Opens a stream on a mock of the transport. */
 function openStream() {
-  let handle: StreamHandler = () => {};
-  const server = {
-    registerStream: (_path: string, handler: StreamHandler) => {
-      handle = handler;
-    },
-  };
+  const handlers: StreamHandler[] = [];
+  const server = { registerStream: (_path: string, handler: StreamHandler) => handlers.push(handler) };
   const { log, streams, apply } = serveWatches(server as unknown as GrpcServer);
-  let drain: () => void = () => {};
-  let send: (bytes: Uint8Array) => void = () => {};
-  let cancel: () => void = () => {};
+  const events = new EventEmitter();
+  const send = (bytes: Uint8Array) => events.emit('message', bytes);
   const call = {
     metadata: new Map(),
-    onDrain: (callback: typeof drain) => {
-      drain = callback;
-    },
+    onDrain: (callback: () => void) => events.on('drain', callback),
     onEnd() {},
-    onMessage: (callback: typeof send) => {
-      send = callback;
-    },
-    onCancel: (callback: typeof cancel) => {
-      cancel = callback;
-    },
+    onMessage: (callback: typeof send) => events.on('message', callback),
+    onCancel: (callback: () => void) => events.on('cancel', callback),
     sendHeaders() {},
     pause: () => log.push('pause'),
     resume: () => log.push('resume'),
     fail: (_code: number, message: string) => log.push(`fail ${message}`),
   };
-  handle(call as unknown as StreamCall);
+  handlers[0]?.(call as unknown as StreamCall);
   return {
     log,
     streams,
-    cancel: () => cancel(),
+    cancel: () => events.emit('cancel'),
     create: (key: string) => {
       const bytes = encodeCreate(key);
       send(bytes);
@@ -129,7 +119,7 @@ function openStream() {
       send(etcdserverpb.WatchRequest.encode(etcdserverpb.WatchRequest.create({ progressRequest })));
     },
     apply,
-    drain: () => drain(),
+    drain: () => events.emit('drain'),
   };
 }
 

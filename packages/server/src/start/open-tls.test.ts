@@ -19,6 +19,7 @@ const other = new Authority().issueFiles(files);
 
 const secureClients = ['--listen-client-urls=https://127.0.0.1:0', '--advertise-client-urls=https://127.0.0.1:0'];
 const securePeers = ['--listen-peer-urls=https://127.0.0.1:0'];
+const keyPair = [`--cert-file=${certFile}`, `--key-file=${keyFile}`];
 
 function openClients(args: readonly string[], logger: Logger = silentLogger): Promise<TlsMaterial | undefined> {
   const config = makeConfig(parseArguments([...secureClients, ...args]));
@@ -53,14 +54,11 @@ test('invalid certificate settings are rejected with the messages of etcd', asyn
     [['--cert-file=c'], 'KeyFile and CertFile must both be present[key: , cert: c]'],
     [['--key-file=k'], 'KeyFile and CertFile must both be present[key: k, cert: ]'],
     [
-      [`--cert-file=${certFile}`, `--key-file=${keyFile}`, '--client-cert-file=c'],
+      [...keyPair, '--client-cert-file=c'],
       'ClientKeyFile and ClientCertFile must both be present or both absent: key: , cert: c]',
     ],
     [[`--cert-file=${none}`, `--key-file=${keyFile}`], `open ${none}: no such file or directory`],
-    [
-      [`--cert-file=${certFile}`, `--key-file=${keyFile}`, `--trusted-ca-file=${none}`],
-      `open ${none}: no such file or directory`,
-    ],
+    [[...keyPair, `--trusted-ca-file=${none}`], `open ${none}: no such file or directory`],
     [['--cipher-suites=TLS_AES_128_GCM_SHA256,nonsense'], 'unexpected TLS cipher suite "nonsense"'],
   ] as const) {
     assert.equal(await refusal(openClients(args)), text);
@@ -92,49 +90,37 @@ test('a file that cannot be used is reported with its path and the problem', asy
   const encrypted = files.write(createPrivateKey(key).export({ type: 'pkcs8', format: 'pem', ...passphrase }));
   const noPem = 'tls: failed to find any PEM data in certificate input';
   const noKey = 'tls: failed to parse private key';
-  for (const [cert, keyPath, text] of [
-    [truncated, keyFile, `${noPem}: the certificate in ${truncated} is cut or damaged`],
-    [empty, keyFile, `${noPem}: ${empty} is empty`],
-    [
-      binary,
-      keyFile,
-      `${noPem}: ${binary} is in DER form; convert it by: openssl x509 -inform der -in ${binary} -out NEW_FILE`,
-    ],
-    [
-      keyFile,
-      certFile,
-      `tls: failed to find certificate PEM data in certificate input, but did find a private key: ${keyFile} must hold the certificate`,
-    ],
-    [
-      certFile,
-      certFile,
-      `tls: failed to find any PEM data in key input: ${certFile} holds a certificate instead of a private key`,
-    ],
-    [certFile, truncatedKey, `${noKey}: the key in ${truncatedKey} is cut or damaged`],
-    [
-      certFile,
-      encrypted,
-      `${noKey}: ${encrypted} is encrypted with a passphrase; write it without one by: openssl pkey -in ${encrypted} -out NEW_FILE`,
-    ],
-    [
-      certFile,
-      other.keyFile,
-      `tls: private key does not match public key: ${other.keyFile} is not the key of the certificate in ${certFile}`,
-    ],
-    [files.path, keyFile, `read ${files.path}: is a directory`],
+  const withCertificate = (path: string, keyPath = keyFile) =>
+    refusal(openClients([`--cert-file=${path}`, `--key-file=${keyPath}`]));
+  for (const [path, text] of [
+    [truncated, `${noPem}: the certificate in ${truncated} is cut or damaged`],
+    [empty, `${noPem}: ${empty} is empty`],
+    [binary, `${noPem}: ${binary} is in DER form; convert it by: openssl x509 -inform der -in ${binary} -out NEW_FILE`],
+    [files.path, `read ${files.path}: is a directory`],
   ] as const) {
-    assert.equal(await refusal(openClients([`--cert-file=${cert}`, `--key-file=${keyPath}`])), text);
+    assert.equal(await withCertificate(path), text);
   }
+  const badKeys = {
+    [certFile]: `tls: failed to find any PEM data in key input: ${certFile} holds a certificate instead of a private key`,
+    [truncatedKey]: `${noKey}: the key in ${truncatedKey} is cut or damaged`,
+    [encrypted]: `${noKey}: ${encrypted} is encrypted with a passphrase; write it without one by: openssl pkey -in ${encrypted} -out NEW_FILE`,
+    [other.keyFile]: `tls: private key does not match public key: ${other.keyFile} is not the key of the certificate in ${certFile}`,
+  };
+  for (const [path, text] of Object.entries(badKeys)) assert.equal(await withCertificate(certFile, path), text);
+  assert.equal(
+    await withCertificate(keyFile, certFile),
+    `tls: failed to find certificate PEM data in certificate input, but did find a private key: ${keyFile} must hold the certificate`,
+  );
   const short = generateKeyPairSync('rsa', { modulusLength: 512 });
   const shortKey = files.write(short.privateKey.export({ type: 'pkcs1', format: 'pem' }));
   const shortPair = new Authority().issue({ publicKey: short.publicKey });
   assert.equal(
-    await refusal(openClients([`--cert-file=${files.write(shortPair.cert)}`, `--key-file=${shortKey}`])),
+    await withCertificate(files.write(shortPair.cert), shortKey),
     `tls: the RSA key in ${shortKey} has 512 bits, and at least 1024 are needed`,
   );
   const damaged = files.write(`${certificate}${certificate.replace('MII', 'MIJ')}`);
   assert.equal(
-    await refusal(openClients([`--cert-file=${certFile}`, `--key-file=${keyFile}`, `--trusted-ca-file=${damaged}`])),
+    await refusal(openClients([...keyPair, `--trusted-ca-file=${damaged}`])),
     `certificate 2 of 2 in ${damaged} is damaged`,
   );
 });
@@ -162,33 +148,29 @@ test('metrics over TLS need the certificate for clients, even if no client URL u
     await refusal(openClientTls(silentLogger, none, none.listenClientUrls, metrics)),
     'client TLS key/cert (--cert-file, --key-file) must be provided for metrics secure url',
   );
-  const config = makeConfig(parseArguments([`--cert-file=${certFile}`, `--key-file=${keyFile}`]));
+  const config = makeConfig(parseArguments(keyPair));
   assert.ok(await openClientTls(silentLogger, config, config.listenClientUrls, metrics));
 });
 
 test('TLS versions are checked before the member starts', () => {
   const unknown = (version: string) => `unexpected TLS version "${version}" (must be one of: TLS1.2, TLS1.3)`;
-  for (const [args, message] of [
-    [['--tls-min-version=TLS1.1'], unknown('TLS1.1')],
-    [['--tls-max-version=1.3'], unknown('1.3')],
+  for (const [line, message] of [
+    ['--tls-min-version=TLS1.1', unknown('TLS1.1')],
+    ['--tls-max-version=1.3', unknown('1.3')],
+    ['--tls-min-version=TLS1.3 --tls-max-version=TLS1.2', 'min version (TLS1.3) is greater than max version (TLS1.2)'],
     [
-      ['--tls-min-version=TLS1.3', '--tls-max-version=TLS1.2'],
-      'min version (TLS1.3) is greater than max version (TLS1.2)',
-    ],
-    [
-      ['--tls-min-version=TLS1.3', '--cipher-suites=nonsense'],
+      '--tls-min-version=TLS1.3 --cipher-suites=nonsense',
       'cipher suites cannot be configured when only TLS1.3 is enabled',
     ],
   ] as const) {
-    assert.throws(() => makeConfig(parseArguments(args)), { message });
+    assert.throws(() => makeConfig(parseArguments(line.split(' '))), { message });
   }
   makeConfig(parseArguments(['--tls-min-version=', '--tls-max-version=']));
 });
 
 test('certificates have no effect on plain URLs, which a warning reports', async () => {
   const { logger, logged } = recording();
-  const args = [`--cert-file=${certFile}`, `--key-file=${keyFile}`, '--client-cert-auth'];
-  const config = makeConfig(parseArguments(args));
+  const config = makeConfig(parseArguments([...keyPair, '--client-cert-auth']));
   assert.equal(await openClientTls(logger, config, config.listenClientUrls), undefined);
   assert.deepEqual(logged, [
     'scheme is http or unix while key and cert files are present; ignoring key and cert files: http://localhost:2379',
@@ -206,8 +188,7 @@ test('generated certificates are in the data directory, and configured certifica
   assert.equal(peers?.clientOptions.rejectUnauthorized, false);
   assert.ok(existsSync(join(data, 'fixtures', 'peer', 'key.pem')));
   logged.length = 0;
-  const given = [`--cert-file=${certFile}`, `--key-file=${keyFile}`];
-  assert.equal((await openClients(['--auto-tls', ...given], logger))?.settings.certFile, certFile);
+  assert.equal((await openClients(['--auto-tls', ...keyPair], logger))?.settings.certFile, certFile);
   assert.deepEqual(logged, ['ignoring client auto TLS since certs given', 'starting with client TLS']);
 });
 

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { type ClientHttp2Stream, connect } from 'node:http2';
+import { buffer } from 'node:stream/consumers';
 import { test } from 'node:test';
 import { etcdserverpb, services } from '@quorate/api';
 import { utf8ToBytes } from '@quorate/base';
@@ -16,22 +17,14 @@ const responsesMax = 7;
 
 const range = RangeRequest.create({ key: utf8ToBytes('k'), rangeEnd: utf8ToBytes('l') });
 const put = PutRequest.create({ key: utf8ToBytes('a') });
+const readOp = RequestOp.create({ requestRange: range });
+const encodeTxn = (...success: etcdserverpb.RequestOp[]) => TxnRequest.encode(TxnRequest.create({ success }));
 const requests: Readonly<Record<string, [string, Uint8Array]>> = {
   'linearizable ranges': [methods.Range.path, RangeRequest.encode(range)],
   'ranges with an order': [methods.Range.path, RangeRequest.encode({ ...range, sortOrder: 2, sortTarget: 4 })],
   'serializable ranges': [methods.Range.path, RangeRequest.encode({ ...range, serializable: true })],
-  'transactions that only read': [
-    methods.Txn.path,
-    TxnRequest.encode(TxnRequest.create({ success: [RequestOp.create({ requestRange: range })] })),
-  ],
-  'transactions that write': [
-    methods.Txn.path,
-    TxnRequest.encode(
-      TxnRequest.create({
-        success: [RequestOp.create({ requestPut: put }), RequestOp.create({ requestRange: range })],
-      }),
-    ),
-  ],
+  'transactions that only read': [methods.Txn.path, encodeTxn(readOp)],
+  'transactions that write': [methods.Txn.path, encodeTxn(RequestOp.create({ requestPut: put }), readOp)],
 };
 
 test('a client that does not read its responses gets them only as it reads, and does not delay others', async (t) => {
@@ -53,14 +46,8 @@ test('a client that does not read its responses gets them only as it reads, and 
     // During so many calls of another client the server could send all responses.
     for (let i = 0; i < 50 || responseCount === 0; i++) await call(client, methods.Put, put);
     assert.ok(responseCount <= responsesMax, `${name}: ${responseCount} responses`);
-    const lengths = await Promise.all(
-      streams.map(async (stream) => {
-        let length = 0;
-        for await (const chunk of stream) length += (chunk as Uint8Array).length;
-        return length;
-      }),
-    );
+    const bodies = await Promise.all(streams.map((stream) => buffer(stream)));
     session.close();
-    for (const length of lengths) assert.ok(length > values * valueBytes, `${name}: ${length} bytes`);
+    for (const { length } of bodies) assert.ok(length > values * valueBytes, `${name}: ${length} bytes`);
   }
 });

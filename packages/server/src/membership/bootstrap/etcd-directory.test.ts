@@ -24,13 +24,15 @@ import { memberDeps } from '../../testing/member-deps.ts';
 import { openMemberStorage } from './open-storage.ts';
 
 /** Tests that Quorate opens the data directories of real etcd members, and that etcd opens them again afterwards. */
-const skip34 = skipWithout(serverProgram('etcd34'), toolProgram('etcdctl', '3.4'));
-const skip37 = skipWithout(serverProgram('etcd37'), toolProgram('etcdctl', '3.7'), toolProgram('etcdutl', '3.7'));
+const with34 = { skip: skipWithout(serverProgram('etcd34'), toolProgram('etcdctl', '3.4')), timeout: 60_000 };
+const programs37 = [serverProgram('etcd37'), toolProgram('etcdctl', '3.7'), toolProgram('etcdutl', '3.7')];
+const with37 = { skip: skipWithout(...programs37), timeout: 60_000 };
 const root = scratchDir('directories');
 
 type Etcd = Awaited<ReturnType<typeof startEtcd>>;
 
-async function startEtcd(version: ClientVersion, dataDir: string, peerUrl: string) {
+async function startEtcd(version: ClientVersion, dataDir: string, knownPeerUrl?: string) {
+  const peerUrl = knownPeerUrl ?? (await newPeerUrl());
   const server = await launch(
     await prepareServer(referenceOf(version), {
       dataDir,
@@ -55,11 +57,7 @@ function configOf(directory: string, ...flags: string[]): MemberConfig {
 }
 
 /** Runs a Quorate member without a network on the directory until `use` is done. */
-async function withQuorate(
-  directory: string,
-  use: (member: Member) => Promise<void>,
-  ...flags: string[]
-): Promise<void> {
+async function withQuorate(directory: string, use: (member: Member) => Promise<void>, flags: string[] = []) {
   const member = await Member.open(depsOf(), configOf(directory, ...flags));
   try {
     await member.start();
@@ -103,44 +101,42 @@ const membersOf = (etcd: Etcd): string[] =>
     .split('\n')
     .map((line) => line.split(', ').slice(1).join(' '));
 
-test('a directory of 3.4 with snapshots, a learner and a rejected learner opens here, and again in 3.4', {
-  skip: skip34,
-  timeout: 60_000,
-}, async () => {
-  const directory = join(root, 'learner');
-  const etcd = await startEtcd('3.4', directory, await newPeerUrl());
-  await fill(etcd, 30, 'theirs');
-  addLearners(etcd);
-  await etcd.stop();
-  const start = await startOf(directory);
-  assert.ok(start.index > 20);
-  assert.deepEqual(start, { index: start.index, voters: 1, learners: 1, members: 2 });
-  for (let run = 0; run < 3; run++) {
-    await withQuorate(directory, async (member) => {
-      assert.deepEqual(member.cluster.members.map((each) => [each.name, each.isLearner]).sort(), [
-        ['', true],
-        ['a', false],
-      ]);
-      assert.equal(member.cluster.version, '3.4.0');
-      assert.equal(await read(member, 'k29'), run === 0 ? 'theirs' : `ours ${run - 1}`);
-      for (let i = 0; i < 30; i++) await put(member, `k${i}`, `ours ${run}`);
-      // The learner does not respond, so the cluster version stays, and writes have the format of 3.4.
-      assert.equal(member.storageVersion(), '3.5.0');
-    });
-  }
-  const again = await startEtcd('3.4', directory, etcd.peerUrl);
-  assert.equal(again.control('get', 'k29', '--print-value-only').trim(), 'ours 2');
-  assert.equal(membersOf(again).length, 2);
-  again.control('put', 'last', '1');
-  await again.stop();
-});
+test(
+  'a directory of 3.4 with snapshots, a learner and a rejected learner opens here, and again in 3.4',
+  with34,
+  async () => {
+    const directory = join(root, 'learner');
+    const etcd = await startEtcd('3.4', directory);
+    await fill(etcd, 30, 'theirs');
+    addLearners(etcd);
+    await etcd.stop();
+    const start = await startOf(directory);
+    assert.ok(start.index > 20);
+    assert.deepEqual(start, { index: start.index, voters: 1, learners: 1, members: 2 });
+    for (let run = 0; run < 3; run++) {
+      await withQuorate(directory, async (member) => {
+        assert.deepEqual(member.cluster.members.map((each) => [each.name, each.isLearner]).sort(), [
+          ['', true],
+          ['a', false],
+        ]);
+        assert.equal(member.cluster.version, '3.4.0');
+        assert.equal(await read(member, 'k29'), run === 0 ? 'theirs' : `ours ${run - 1}`);
+        for (let i = 0; i < 30; i++) await put(member, `k${i}`, `ours ${run}`);
+        // The learner does not respond, so the cluster version stays, and writes have the format of 3.4.
+        assert.equal(member.storageVersion(), '3.5.0');
+      });
+    }
+    const again = await startEtcd('3.4', directory, etcd.peerUrl);
+    assert.equal(again.control('get', 'k29', '--print-value-only').trim(), 'ours 2');
+    assert.equal(membersOf(again).length, 2);
+    again.control('put', 'last', '1');
+    await again.stop();
+  },
+);
 
-test('the members of a 3.4 directory without snapshots are read from the log alone', {
-  skip: skip34,
-  timeout: 60_000,
-}, async () => {
+test('the members of a 3.4 directory without snapshots are read from the log alone', with34, async () => {
   const directory = join(root, 'log');
-  const etcd = await startEtcd('3.4', directory, await newPeerUrl());
+  const etcd = await startEtcd('3.4', directory);
   addLearners(etcd);
   await etcd.stop();
   const expected = { index: 0, voters: 1, learners: 1, members: 2 };
@@ -158,28 +154,26 @@ test('the members of a 3.4 directory without snapshots are read from the log alo
   assert.deepEqual(await startOf(directory), expected);
 });
 
-test('a directory of a single 3.4 member without snapshots opens, and the cluster version is raised', {
-  skip: skip34,
-  timeout: 60_000,
-}, async () => {
-  const directory = join(root, 'alone');
-  const etcd = await startEtcd('3.4', directory, await newPeerUrl());
-  await fill(etcd, 3, 'theirs');
-  await etcd.stop();
-  await withQuorate(directory, async (member) => {
-    assert.equal(await read(member, 'k2'), 'theirs');
-    await until(() => member.cluster.version === '3.7.0');
-    assert.equal(member.storageVersion(), '3.7.0');
-  });
-  await withQuorate(directory, async (member) => assert.equal(member.cluster.members.length, 1));
-});
+test(
+  'a directory of a single 3.4 member without snapshots opens, and the cluster version is raised',
+  with34,
+  async () => {
+    const directory = join(root, 'alone');
+    const etcd = await startEtcd('3.4', directory);
+    await fill(etcd, 3, 'theirs');
+    await etcd.stop();
+    await withQuorate(directory, async (member) => {
+      assert.equal(await read(member, 'k2'), 'theirs');
+      await until(() => member.cluster.version === '3.7.0');
+      assert.equal(member.storageVersion(), '3.7.0');
+    });
+    await withQuorate(directory, async (member) => assert.equal(member.cluster.members.length, 1));
+  },
+);
 
-test('a directory of a 3.4 member that crashed before its first write opens', {
-  skip: skip34,
-  timeout: 60_000,
-}, async () => {
+test('a directory of a 3.4 member that crashed before its first write opens', with34, async () => {
   const directory = join(root, 'empty');
-  const etcd = await startEtcd('3.4', directory, await newPeerUrl());
+  const etcd = await startEtcd('3.4', directory);
   await etcd.kill();
   await withQuorate(directory, async (member) => {
     assert.equal(member.cluster.members[0]?.name, 'a');
@@ -187,37 +181,28 @@ test('a directory of a 3.4 member that crashed before its first write opens', {
   });
 });
 
-test('a 3.4 directory that starts with --force-new-cluster has a single member', {
-  skip: skip34,
-  timeout: 60_000,
-}, async () => {
+test('a 3.4 directory that starts with --force-new-cluster has a single member', with34, async () => {
   const directory = join(root, 'forced');
-  const etcd = await startEtcd('3.4', directory, await newPeerUrl());
+  const etcd = await startEtcd('3.4', directory);
   await fill(etcd, 30, 'theirs');
   etcd.control('member', 'add', 'b', '--peer-urls=http://127.0.0.1:1');
   // The cluster has no quorum any more.
   await etcd.kill();
-  await withQuorate(
-    directory,
-    async (member) => {
-      assert.deepEqual(
-        member.cluster.members.map((each) => each.name),
-        ['a'],
-      );
-      assert.equal(member.cluster.removedIds.length, 1);
-      await put(member, 'k', 'ours');
-    },
-    '--force-new-cluster',
-  );
+  const checkAlone = async (member: Member) => {
+    const names = member.cluster.members.map((each) => each.name);
+    assert.deepEqual([names, member.cluster.removedIds.length], [['a'], 1]);
+    await put(member, 'k', 'ours');
+  };
+  await withQuorate(directory, checkAlone, ['--force-new-cluster']);
   await withQuorate(directory, async (member) => {
     assert.equal(member.cluster.members.length, 1);
     assert.equal(await read(member, 'k'), 'ours');
   });
 });
 
-test('a directory that etcdctl 3.4 restored starts', { skip: skip34, timeout: 60_000 }, async () => {
+test('a directory that etcdctl 3.4 restored starts', with34, async () => {
   const directory = join(root, 'backup-34');
-  const etcd = await startEtcd('3.4', directory, await newPeerUrl());
+  const etcd = await startEtcd('3.4', directory);
   await fill(etcd, 30, 'theirs');
   etcd.control('snapshot', 'save', join(root, 'old.snapshot'));
   const restored = join(root, 'restored-34');
@@ -232,38 +217,36 @@ test('a directory that etcdctl 3.4 restored starts', { skip: skip34, timeout: 60
   await withQuorate(restored, async (member) => assert.equal(member.cluster.members.length, 1));
 });
 
-test('a directory of 3.7 with snapshots, a learner and a rejected learner opens here, and again in 3.7', {
-  skip: skip37,
-  timeout: 60_000,
-}, async () => {
-  const directory = join(root, 'newest');
-  const etcd = await startEtcd('3.7', directory, await newPeerUrl());
-  await fill(etcd, 30, 'theirs');
-  addLearners(etcd);
-  await etcd.stop();
-  const start = await startOf(directory);
-  assert.ok(start.index > 20);
-  assert.deepEqual(start, { index: start.index, voters: 1, learners: 1, members: 2 });
-  for (let run = 0; run < 2; run++) {
-    await withQuorate(directory, async (member) => {
-      assert.equal(await read(member, 'k29'), run === 0 ? 'theirs' : 'ours 0');
-      assert.equal(member.cluster.members.length, 2);
-      assert.deepEqual([member.cluster.version, member.storageVersion()], ['3.7.0', '3.7.0']);
-      for (let i = 0; i < 30; i++) await put(member, `k${i}`, `ours ${run}`);
-    });
-  }
-  const again = await startEtcd('3.7', directory, etcd.peerUrl);
-  assert.equal(again.control('get', 'k29', '--print-value-only').trim(), 'ours 1');
-  assert.equal(membersOf(again).length, 2);
-  await again.stop();
-});
+test(
+  'a directory of 3.7 with snapshots, a learner and a rejected learner opens here, and again in 3.7',
+  with37,
+  async () => {
+    const directory = join(root, 'newest');
+    const etcd = await startEtcd('3.7', directory);
+    await fill(etcd, 30, 'theirs');
+    addLearners(etcd);
+    await etcd.stop();
+    const start = await startOf(directory);
+    assert.ok(start.index > 20);
+    assert.deepEqual(start, { index: start.index, voters: 1, learners: 1, members: 2 });
+    for (let run = 0; run < 2; run++) {
+      await withQuorate(directory, async (member) => {
+        assert.equal(await read(member, 'k29'), run === 0 ? 'theirs' : 'ours 0');
+        assert.equal(member.cluster.members.length, 2);
+        assert.deepEqual([member.cluster.version, member.storageVersion()], ['3.7.0', '3.7.0']);
+        for (let i = 0; i < 30; i++) await put(member, `k${i}`, `ours ${run}`);
+      });
+    }
+    const again = await startEtcd('3.7', directory, etcd.peerUrl);
+    assert.equal(again.control('get', 'k29', '--print-value-only').trim(), 'ours 1');
+    assert.equal(membersOf(again).length, 2);
+    await again.stop();
+  },
+);
 
-test('a directory that etcdutl 3.7 restored starts, with its new members only', {
-  skip: skip37,
-  timeout: 60_000,
-}, async () => {
+test('a directory that etcdutl 3.7 restored starts, with its new members only', with37, async () => {
   const directory = join(root, 'backup-37');
-  const etcd = await startEtcd('3.7', directory, await newPeerUrl());
+  const etcd = await startEtcd('3.7', directory);
   etcd.control('member', 'add', 'b', '--learner', '--peer-urls=http://127.0.0.1:1');
   await fill(etcd, 30, 'theirs');
   etcd.control('snapshot', 'save', join(root, 'new.snapshot'));

@@ -22,14 +22,9 @@ test('a new cluster gets the same ids as in etcd, and the first start asks the o
   const peers = new FakePeers({});
   const first = await start(peers);
   assert.deepEqual([first.memberId, first.clusterId], [idOfA, 0xa70b7b723c713c11n]);
-  assert.deepEqual(
-    first.firstPeers.map((member) => member.id),
-    [idOfB],
-  );
-  assert.deepEqual(
-    first.bootstrap?.changes.map((change) => change.nodeId),
-    [idOfB, idOfA],
-  );
+  const peerIds = first.firstPeers.map((member) => member.id);
+  const addedIds = first.bootstrap?.changes.map((change) => change.nodeId);
+  assert.deepEqual({ peerIds, addedIds }, { peerIds: [idOfB], addedIds: [idOfB, idOfA] });
   assert.deepEqual(peers.requests, [`members ${b} 1000`]);
 });
 
@@ -88,32 +83,24 @@ test('joining requires all members of the cluster in the configuration', async (
       'error validating peerURLs {ClusterID:1 Members:[&{ID:5 RaftAttributes:{PeerURLs:[http://127.0.0.1:23802] IsLearner:false} ' +
       'Attributes:{Name:x ClientURLs:[]}}] RemovedMemberIDs:[]}: member count is unequal',
   });
-  await assert.rejects(
-    start(new FakePeers({ [b]: listing(listed(5n, b), listed(6n, c)) }), existing),
-    (error: Error) => {
-      const why = `PeerURLs: no match found for existing member (6, [${c}]), last resolver error (resolved urls: "${c}" != "${b}")`;
-      return error.message.endsWith(`RemovedMemberIDs:[]}: ${why}`);
-    },
+  const moved = new FakePeers({ [b]: listing(listed(5n, b), listed(6n, c)) });
+  const why = `PeerURLs: no match found for existing member (6, [${c}]), last resolver error (resolved urls: "${c}" != "${b}")`;
+  await assert.rejects(start(moved, existing), ({ message }: Error) =>
+    message.endsWith(`RemovedMemberIDs:[]}: ${why}`),
   );
 });
 
+const current = { version: { server: '3.7.1', cluster: '3.7.0' } };
+const newer = { version: { server: '3.8.0', cluster: '3.8.0' } };
 const versions: readonly [what: string, responses: PeerResponses, isJoined: boolean][] = [
-  ["this release's", { version: { server: '3.7.1', cluster: '3.7.0' } }, true],
+  ["this release's", current, true],
   ['older', { version: { server: '3.4.23', cluster: '3.0.0' } }, true],
-  ['newer', { version: { server: '3.8.0', cluster: '3.8.0' } }, false],
+  ['newer', newer, false],
   ['older than 3.0', { version: { server: '3.0.0', cluster: '2.3.0' } }, false],
   ['not decided', { version: { server: '3.7.1', cluster: undefined } }, false],
   ['unreachable', {}, false],
-  [
-    'being downgraded to this release',
-    { version: { server: '3.8.0', cluster: '3.8.0' }, isDowngradeEnabled: true },
-    true,
-  ],
-  [
-    'being downgraded to an older release',
-    { version: { server: '3.7.1', cluster: '3.7.0' }, isDowngradeEnabled: true },
-    false,
-  ],
+  ['being downgraded to this release', { ...newer, isDowngradeEnabled: true }, true],
+  ['being downgraded to an older release', { ...current, isDowngradeEnabled: true }, false],
 ];
 for (const [what, responses, isJoined] of versions) {
   test(`a cluster whose version is ${what} is ${isJoined ? 'joined' : 'not joined'}`, async () => {

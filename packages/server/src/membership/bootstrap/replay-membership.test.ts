@@ -23,13 +23,10 @@ function entriesOf(...makers: ((index: number) => Entry)[]): Entry[] {
   return makers.map((make, i) => make(i + 1));
 }
 
-const change = (type: ConfChangeType, nodeId: bigint, context?: Uint8Array) => (index: number) =>
-  createEntry(
-    1,
-    index,
-    EntryType.ConfChange,
-    encodeConfChange(createConfChange({ type, nodeId, ...(context ? { context } : {}) })),
-  );
+const change = (type: ConfChangeType, nodeId: bigint, context?: Uint8Array) => (index: number) => {
+  const data = encodeConfChange(createConfChange({ type, nodeId, ...(context ? { context } : {}) }));
+  return createEntry(1, index, EntryType.ConfChange, data);
+};
 const add = (id: bigint, url: string) => change(AddNode, id, encodeMember(listed(id, url)));
 const learn = (id: bigint, url: string) =>
   change(AddLearnerNode, id, encodeMember(listed(id, url, { isLearner: true })));
@@ -46,25 +43,22 @@ test('replaying the log gives the membership, with both entry formats and with t
     memberAttributes: attributes,
   });
   const put = etcdserverpb.PutRequest.create({ key: new Uint8Array(3), value: new Uint8Array(70) });
-  const { state, confState } = replayMembership(
-    noMembers,
-    entriesOf(
-      add(1n, 'http://a:1'),
-      add(2n, 'http://b:1'),
-      normal(new Uint8Array(0)),
-      normal(encodeV2Attributes(7n, 1n, 'a', ['http://a:9'])),
-      normal(encodeV2Version(8n, '3.4.0')),
-      request({ clusterMemberAttrSet: memberAttributes }),
-      request({ put }),
-      add(3n, 'http://a:1'),
-      learn(4n, 'http://d:1'),
-      learn(5n, 'http://e:1'),
-      change(RemoveNode, 2n),
-      add(2n, 'http://b:2'),
-      setVersion('3.5.0'),
-    ),
-    1,
+  const log = entriesOf(
+    add(1n, 'http://a:1'),
+    add(2n, 'http://b:1'),
+    normal(new Uint8Array(0)),
+    normal(encodeV2Attributes(7n, 1n, 'a', ['http://a:9'])),
+    normal(encodeV2Version(8n, '3.4.0')),
+    request({ clusterMemberAttrSet: memberAttributes }),
+    request({ put }),
+    add(3n, 'http://a:1'),
+    learn(4n, 'http://d:1'),
+    learn(5n, 'http://e:1'),
+    change(RemoveNode, 2n),
+    add(2n, 'http://b:2'),
+    setVersion('3.5.0'),
   );
+  const { state, confState } = replayMembership(noMembers, log, 1);
   assert.deepEqual(state, {
     members: [
       listed(1n, 'http://a:1', { name: 'a', clientUrls: ['http://a:9'] }),
@@ -113,16 +107,9 @@ const summaryOf = (entries: readonly Entry[]) =>
   });
 
 test('forceNewCluster keeps the entries after the commit index and removes all other members', () => {
-  const log = {
-    hardState: { term: 3, vote: 2n, commit: 4 },
-    entries: entriesOf(
-      add(1n, 'http://a:1'),
-      add(2n, 'http://b:1'),
-      add(3n, 'http://c:1'),
-      learn(4n, 'http://d:1'),
-      add(5n, 'http://e:1'),
-    ),
-  };
+  const voters = [add(1n, 'http://a:1'), add(2n, 'http://b:1'), add(3n, 'http://c:1')];
+  const entries = entriesOf(...voters, learn(4n, 'http://d:1'), add(5n, 'http://e:1'));
+  const log = { hardState: { term: 3, vote: 2n, commit: 4 }, entries };
   const confState = createConfState({ voters: [1n, 2n] });
   const forced = forceNewCluster(2n, log, { consistentIndex: 2, confState });
   assert.deepEqual(summaryOf(forced.added), ['3/6 1 1', '3/7 1 3', '3/8 1 4', '3/9 1 5']);
@@ -134,10 +121,8 @@ test('forceNewCluster keeps the entries after the commit index and removes all o
 });
 
 test('forceNewCluster treats the entries in the database as committed', () => {
-  const log = {
-    hardState: { term: 1, vote: 0n, commit: 1 },
-    entries: entriesOf(add(1n, 'http://a:1'), add(2n, 'http://b:1')),
-  };
+  const entries = entriesOf(add(1n, 'http://a:1'), add(2n, 'http://b:1'));
+  const log = { hardState: { term: 1, vote: 0n, commit: 1 }, entries };
   const confState = createConfState({ voters: [1n, 2n] });
   assert.deepEqual(summaryOf(forceNewCluster(1n, log, { consistentIndex: 2, confState }).added), ['1/3 1 2']);
 });

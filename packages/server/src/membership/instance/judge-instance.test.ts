@@ -26,12 +26,8 @@ function isOther(
     ...details,
   };
   assert.deepEqual(decodeInstanceReport(encodeInstanceMessage(report)), report);
-  return (
-    findOtherHistory(
-      { instance: instanceFromText(own) as Instance, hasServed, hasFollowed, appliedIndex: 50 },
-      report,
-    ) !== undefined
-  );
+  const self = { instance: instanceFromText(own) as Instance, hasServed, hasFollowed, appliedIndex: 50 };
+  return findOtherHistory(self, report) !== undefined;
 }
 
 test('members with different ids, or with different beginnings, have different histories', () => {

@@ -59,21 +59,11 @@ test('a call is logged as one line with its user, address, method, keys, sizes, 
   const request = PutRequest.encode(PutRequest.create({ key: bytes('k'), value: bytes('secret') }));
   await server.local.unary(putPath, request, asAlice);
   const [line] = lines;
-  const { took_ms, ...rest } = line as Line;
+  const { took_ms, ts: _, ...rest } = line as Line & { ts: unknown };
   assert.ok(took_ms >= 0);
-  assert.deepEqual(
-    { ...rest, ts: undefined },
-    {
-      ts: undefined,
-      user: 'alice',
-      address: 'in-process',
-      method: putPath,
-      keys: [{ key: 'k' }],
-      request_bytes: request.length,
-      response_bytes: 7,
-      code: 'OK',
-    },
-  );
+  const caller = { user: 'alice', address: 'in-process' };
+  const sizes = { request_bytes: request.length, response_bytes: 7 };
+  assert.deepEqual(rest, { ...caller, method: putPath, keys: [{ key: 'k' }], ...sizes, code: 'OK' });
 });
 
 test("a call that came over HTTP is logged with the client's address", async () => {

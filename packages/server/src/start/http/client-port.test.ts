@@ -1,8 +1,9 @@
 import assert from 'node:assert/strict';
-import { once } from 'node:events';
+import { on, once } from 'node:events';
 import { request as httpRequest, type IncomingMessage } from 'node:http';
 import * as http2 from 'node:http2';
 import { connect } from 'node:net';
+import { createInterface } from 'node:readline';
 import type { Readable } from 'node:stream';
 import { after, before, describe, test } from 'node:test';
 import { Authority, CertificateFolder } from '@quorate/tls/testing';
@@ -11,33 +12,18 @@ import type { RunningMember } from '../start-member.ts';
 import { startQuorate } from '../start-quorate.ts';
 
 const watchFoo = '{"create_request":{"key":"Zm9v"}}';
-const waitMs = 10_000;
+const limited = { timeout: 10_000 };
 
-/** Collects the lines of a stream. */
-class Lines {
-  private text = '';
-  private waiting: (() => void) | null = null;
+interface WatchResult {
+  readonly created?: boolean;
+  readonly canceled?: boolean;
+  readonly events: { kv: { value: string } }[];
+}
 
-  add(text: string): void {
-    this.text += text;
-    this.waiting?.();
-  }
-
-  async next(): Promise<Record<string, unknown>> {
-    while (!this.text.includes('\n')) {
-      await new Promise<void>((resolve, reject) => {
-        const timer = setTimeout(() => reject(new Error('no line came')), waitMs);
-        this.waiting = () => {
-          clearTimeout(timer);
-          resolve();
-        };
-      });
-    }
-    const end = this.text.indexOf('\n');
-    const line = this.text.slice(0, end);
-    this.text = this.text.slice(end + 1);
-    return JSON.parse(line) as Record<string, unknown>;
-  }
+/** Returns a function that waits for the next response of a watch. Each line or frame contains one response. */
+function resultsOf(source: Readable | WebSocket): () => Promise<WatchResult> {
+  const texts = source instanceof WebSocket ? on(source, 'message') : on(createInterface(source), 'line');
+  return async () => JSON.parse(String((await texts.next()).value[0])).result;
 }
 
 /** Resolves when the stream is closed, with or without an error. */
@@ -51,11 +37,7 @@ async function put(url: string, value: string, key = 'foo'): Promise<void> {
   assert.equal((await fetch(`${url}/v3/kv/put`, { method: 'POST', body })).status, 200);
 }
 
-/** Returns the value of the first event in a line. */
-function firstValue(line: Record<string, unknown>): string {
-  const { events } = line.result as { events: { kv: { value: string } }[] };
-  return Buffer.from(events[0]?.kv.value ?? '', 'base64').toString();
-}
+const firstValue = ({ events }: WatchResult) => atob(events[0]?.kv.value ?? '');
 
 describe('a client port without TLS', () => {
   let member: RunningMember;
@@ -67,20 +49,17 @@ describe('a client port without TLS', () => {
   });
   after(() => member.stop());
 
-  test('a watch sends responses while its request is open, and accepts further requests', {
-    timeout: waitMs,
-  }, async () => {
+  test('a watch sends responses while its request is open, and accepts further requests', limited, async () => {
     const request = httpRequest(`${url}/v3/watch`, { method: 'POST' });
     request.write(watchFoo);
     const [response] = (await once(request, 'response')) as [IncomingMessage];
     assert.equal(response.headers['grpc-metadata-content-type'], 'application/grpc');
-    const lines = new Lines();
-    response.on('data', (chunk) => lines.add(String(chunk)));
-    assert.equal((await lines.next()).result && true, true);
+    const next = resultsOf(response);
+    assert.ok(await next());
     await put(url, 'one');
-    assert.equal(firstValue(await lines.next()), 'one');
+    assert.equal(firstValue(await next()), 'one');
     request.write('{"cancel_request":{"watch_id":0}}');
-    assert.equal(((await lines.next()).result as { canceled: boolean }).canceled, true);
+    assert.equal((await next()).canceled, true);
     const closed = whenClosed(response);
     request.destroy();
     await closed;
@@ -101,25 +80,24 @@ describe('a client port without TLS', () => {
     socket.destroy();
   });
 
-  test('a WebSocket has one frame for each request and each response', { timeout: waitMs }, async () => {
+  test('a WebSocket has one frame for each request and each response', limited, async () => {
     const socket = new WebSocket(`${url.replace('http', 'ws')}/v3/watch`, ['Bearer', 'some-token']);
-    const lines = new Lines();
-    socket.on('message', (frame) => lines.add(`${String(frame)}\n`));
+    const next = resultsOf(socket);
     await once(socket, 'open');
     assert.equal(socket.protocol, 'Bearer');
     socket.send(watchFoo);
-    assert.equal(((await lines.next()).result as { created: boolean }).created, true);
+    assert.equal((await next()).created, true);
     await put(url, 'two');
-    assert.equal(firstValue(await lines.next()), 'two');
+    assert.equal(firstValue(await next()), 'two');
     // A malformed request half-closes the call, like the end of a body.
     socket.send('x');
     await put(url, 'three');
-    assert.equal(firstValue(await lines.next()), 'three');
+    assert.equal(firstValue(await next()), 'three');
     socket.close();
     await once(socket, 'close');
   });
 
-  test('a large response arrives completely', { timeout: waitMs }, async () => {
+  test('a large response arrives completely', limited, async () => {
     for (let i = 0; i < 3; i++) await put(url, 'x'.repeat(100_000), `large${i}`);
     const range = JSON.stringify({ key: btoa('large'), range_end: btoa('largf') });
     const response = await fetch(`${url}/v3/kv/range`, { method: 'POST', body: range });
@@ -132,15 +110,12 @@ describe('a client port without TLS', () => {
     );
   });
 
-  test('a client that does not read its WebSocket makes its watch slow, and loses no event', {
-    timeout: waitMs,
-  }, async () => {
+  test('a client that does not read its WebSocket makes its watch slow, and loses no event', limited, async () => {
     const socket = new WebSocket(`${url.replace('http', 'ws')}/v3/watch`);
-    const lines = new Lines();
-    socket.on('message', (frame) => lines.add(`${String(frame)}\n`));
+    const next = resultsOf(socket);
     await once(socket, 'open');
     socket.send(watchFoo);
-    await lines.next();
+    await next();
     socket.pause();
     const isSlow = async () =>
       /^etcd_debugging_mvcc_slow_watcher_total 1$/m.test(await (await fetch(`${url}/metrics`)).text());
@@ -151,14 +126,13 @@ describe('a client port without TLS', () => {
     }
     socket.resume();
     for (let seen = 0; seen < written; ) {
-      const { events } = (await lines.next()).result as { events: { kv: { value: string } }[] };
-      for (const { kv } of events)
-        assert.equal(Buffer.from(kv.value, 'base64').toString().split(' ')[0], String(++seen));
+      const { events } = await next();
+      for (const { kv } of events) assert.equal(atob(kv.value).split(' ')[0], String(++seen));
     }
     socket.terminate();
   });
 
-  test('a WebSocket receives errors as lines and ends without a close frame', { timeout: waitMs }, async () => {
+  test('a WebSocket receives errors as lines and ends without a close frame', limited, async () => {
     const socket = new WebSocket(`${url.replace('http', 'ws')}/v3/nothing`);
     const closed = once(socket, 'close');
     const [frame] = await once(socket, 'message');
@@ -181,7 +155,7 @@ describe('a client port without TLS', () => {
   });
 });
 
-test('open streams and idle connections do not delay a stop', { timeout: waitMs }, async () => {
+test('open streams and idle connections do not delay a stop', limited, async () => {
   const member = await startQuorate({ inMemory: true });
   const url = member.clientUrls[0] as string;
   const idle = connect(Number(new URL(url).port), '127.0.0.1');
@@ -198,7 +172,7 @@ test('open streams and idle connections do not delay a stop', { timeout: waitMs 
   await Promise.all(closed);
 });
 
-test('HTTP/2 over TLS serves the gateway and gRPC on one port', { timeout: waitMs }, async (t) => {
+test('HTTP/2 over TLS serves the gateway and gRPC on one port', limited, async (t) => {
   const files = new CertificateFolder();
   t.after(() => files.remove());
   const { certFile, keyFile } = new Authority().issueFiles(files);
@@ -211,17 +185,16 @@ test('HTTP/2 over TLS serves the gateway and gRPC on one port', { timeout: waitM
   });
   const post = (path: string) => session.request({ ':method': 'POST', ':path': path });
   const watch = post('/v3/watch');
-  const lines = new Lines();
-  watch.on('data', (chunk) => lines.add(String(chunk)));
+  const next = resultsOf(watch);
   watch.write(watchFoo);
-  await lines.next();
+  await next();
   const putting = post('/v3/kv/put');
   putting.end('{"key":"Zm9v","value":"YQ=="}');
   const [headers] = await once(putting, 'response');
   assert.deepEqual([headers[':status'], headers['access-control-allow-origin']], [200, '*']);
-  assert.equal(firstValue(await lines.next()), 'a');
+  assert.equal(firstValue(await next()), 'a');
   watch.write('{"cancel_request":{}}');
-  assert.equal(((await lines.next()).result as { canceled: boolean }).canceled, true);
+  assert.equal((await next()).canceled, true);
   const large = { key: 'Zg==', value: Buffer.alloc(200_000).toString('base64') };
   const putLarge = post('/v3/kv/put');
   putLarge.end(JSON.stringify(large));
