@@ -15,17 +15,9 @@ globalThis.Buffer = keptBuffer;
 
 test('text is encoded and decoded in the same way without Buffer', () => {
   assert.notEqual(utf8.decodeUtf8, withBuffer.decodeUtf8);
-  for (const text of [
-    '',
-    'a',
-    'é',
-    'x'.repeat(60),
-    'é한😀'.repeat(20),
-    '\ufeffbom',
-    '\ufffd',
-    'a\ud800b',
-    '\ud800'.repeat(30),
-  ]) {
+  const valid = ['', 'a', 'é', 'x'.repeat(60), 'é한😀'.repeat(20), '\ufeffbom', '\ufffd'];
+  const withLoneSurrogates = ['a\ud800b', '\ud800'.repeat(30)];
+  for (const text of [...valid, ...withLoneSurrogates]) {
     const expected = Buffer.from(text);
     assert.equal(utf8.utf8Length(text), expected.length);
     const target = new Uint8Array(expected.length + 1);

@@ -155,33 +155,24 @@ test('decoded bytes are views, and invalid strings and numbers are rejected', ()
   assert.equal(etcdserverpb.RangeRequest.decode(bytes('18ffffffffffffff0f')).limit, Number.MAX_SAFE_INTEGER);
   assert.equal(etcdserverpb.RangeRequest.decode(bytes('18ffffffffffffffffff01')).limit, -1);
   assert.throws(() => etcdserverpb.PutRequest.decode(input, 2, 8), RangeError);
-  const error = (() => {
-    try {
-      return etcdserverpb.RangeResponse.decode(bytes('12030a0561'));
-    } catch (thrown) {
-      return thrown;
-    }
-  })();
-  assert.ok(error instanceof DecodeError);
-  assert.equal(error.message, 'etcdserverpb.RangeResponse: truncated at byte 3');
+  const message = 'etcdserverpb.RangeResponse: truncated at byte 3';
+  assert.throws(() => etcdserverpb.RangeResponse.decode(bytes('12030a0561')), { constructor: DecodeError, message });
 });
 
 test('numbers in client requests saturate, but numbers in responses and ids do not', () => {
   const largest = 'ffffffffffffffff7f';
   const smallest = '80808080808080808001';
   const { MAX_SAFE_INTEGER, MIN_SAFE_INTEGER } = Number;
-  for (const [value, nearest] of [
-    [largest, MAX_SAFE_INTEGER],
-    [smallest, MIN_SAFE_INTEGER],
+  for (const [value, exact, nearest] of [
+    [largest, 2n ** 63n - 1n, MAX_SAFE_INTEGER],
+    [smallest, -(2n ** 63n), MIN_SAFE_INTEGER],
   ] as const) {
     const range = etcdserverpb.RangeRequest.decode(
       bytes(`18${value} 20${value} 50${value} 58${value} 60${value} 68${value}`),
     );
-    assert.deepEqual([range.limit, range.revision, range.minModRevision], [nearest, nearest, nearest]);
-    assert.deepEqual(
-      [range.maxModRevision, range.minCreateRevision, range.maxCreateRevision],
-      [nearest, nearest, nearest],
-    );
+    const { limit, revision, minModRevision, maxModRevision, minCreateRevision, maxCreateRevision } = range;
+    for (const number of [limit, revision, minModRevision, maxModRevision, minCreateRevision, maxCreateRevision])
+      assert.equal(number, nearest);
     assert.equal(etcdserverpb.CompactionRequest.decode(bytes(`08${value}`)).revision, nearest);
     assert.equal(etcdserverpb.HashKVRequest.decode(bytes(`08${value}`)).revision, nearest);
     assert.equal(etcdserverpb.LeaseGrantRequest.decode(bytes(`08${value}`)).ttl, nearest);
@@ -190,13 +181,7 @@ test('numbers in client requests saturate, but numbers in responses and ids do n
       const { version, createRevision, modRevision } = etcdserverpb.Compare.decode(bytes(tag + value));
       assert.equal(version ?? createRevision ?? modRevision, nearest);
     }
-    assert.equal(
-      fromJsonText(
-        etcdserverpb.RangeRequest,
-        `{"limit":"${BigInt.asIntN(64, value === largest ? 2n ** 63n - 1n : 2n ** 63n)}"}`,
-      ).limit,
-      nearest,
-    );
+    assert.equal(fromJsonText(etcdserverpb.RangeRequest, `{"limit":"${exact}"}`).limit, nearest);
     // A changed watch id would belong to another watch.
     fails('out-of-range', () => etcdserverpb.WatchCreateRequest.decode(bytes(`38${value}`)));
     fails('out-of-range', () => etcdserverpb.WatchCancelRequest.decode(bytes(`08${value}`)));
@@ -215,13 +200,8 @@ test('booleans of the v2 API can be undefined, false or true', () => {
 
 test('in a map the last value of a key is valid, and missing keys and values get defaults', () => {
   const { statuses } = healthpb.HealthListResponse.decode(bytes('0a050a01611200 0a070a016112020801 0a00'));
-  assert.deepEqual(
-    [...statuses].map(([key, { status }]) => [key, status]),
-    [
-      ['a', 1],
-      ['', 0],
-    ],
-  );
+  const entries = [...statuses].map(([key, { status }]) => `${key}=${status}`);
+  assert.deepEqual(entries, ['a=1', '=0']);
 });
 
 test('transactions can be nested up to the limit', () => {
@@ -261,12 +241,8 @@ test('input designed to be slow is decoded in linear time', () => {
 });
 
 test('nested duplicates of sub-messages are rejected before they double the work with each level', () => {
-  const field = (tag: number, content: Uint8Array): number[] => [
-    tag,
-    0x80 | (content.length & 0x7f),
-    content.length >> 7,
-    ...content,
-  ];
+  const lengthOf = ({ length }: Uint8Array) => [0x80 | (length & 0x7f), length >> 7];
+  const field = (tag: number, content: Uint8Array): number[] => [tag, ...lengthOf(content), ...content];
   let operation = Uint8Array.of();
   for (let levels = 1; levels <= 40; levels++) {
     operation = Uint8Array.from([...field(0x22, Uint8Array.from(field(0x12, operation))), 0x22, 0]);

@@ -20,21 +20,8 @@ for (const text of [
     assert.deepEqual(plain(parseGoJson(text)), JSON.parse(text));
   });
 }
-for (const text of [
-  '01',
-  '1.',
-  '+1',
-  '[1,]',
-  '{"a":1,}',
-  '"a',
-  '"\n"',
-  'nul',
-  '[',
-  '{"a"}',
-  '1 2',
-  '{1:2}',
-  '['.repeat(99),
-]) {
+const malformed = ['01', '1.', '+1', '[1,]', '{"a":1,}', '"a', '"\n"', 'nul', '[', '{"a"}', '1 2', '{1:2}'];
+for (const text of [...malformed, '['.repeat(99)]) {
   test(`parseGoJson rejects ${JSON.stringify(text.slice(0, 20))}`, () => {
     assert.throws(() => parseGoJson(text), { name: 'JsonError' });
   });

@@ -83,23 +83,10 @@ test('invalid JSON input is rejected', () => {
   for (const text of ['', '  ', 'null', '[]', '3', '"a"', '{', '{"key"}', "{'key':1}", '{"key":"AA==",}', '{key:1}']) {
     refused(RangeRequest, text);
   }
-  for (const limit of [
-    '1.5',
-    '"1 "',
-    '" 1"',
-    '""',
-    '"0x10"',
-    '01',
-    'true',
-    '9223372036854775808',
-    '1e400',
-    '{}',
-    '[1]',
-    '+1',
-    '.5',
-  ]) {
-    refused(RangeRequest, `{"limit":${limit}}`);
-  }
+  const malformed = ['"1 "', '" 1"', '""', '"0x10"', '01', '+1', '.5'];
+  const outOfRange = ['9223372036854775808', '1e400'];
+  const otherTypes = ['1.5', 'true', '{}', '[1]'];
+  for (const limit of [...malformed, ...outOfRange, ...otherTypes]) refused(RangeRequest, `{"limit":${limit}}`);
   refused(LeaseGrantRequest, '{"ID":"9223372036854775808"}');
   refused(etcdserverpb.WatchCancelRequest, '{"watch_id":"9007199254740992"}');
   refused(AlarmRequest, '{"memberID":-1}');
@@ -130,20 +117,10 @@ test('the values of a sequence are read one by one, and the error of an incomple
   assert.deepEqual(ends, [text.indexOf('['), text.lastIndexOf('{'), text.length]);
   assert.equal(parseJson(' \n'), undefined);
   const complete = '{"a":["\\u0041\\"",-1.5,true,null]}';
-  for (let length = 1; length < complete.length; length++) {
-    assert.throws(
-      () => parseJson(complete.slice(0, length)),
-      (error) => error instanceof JsonError && error.incomplete,
-      complete.slice(0, length),
-    );
-  }
-  for (const broken of ['{"a":trux', '{"a":"\\q', '{"a":1 2', '{"a":-x', '{"a":"\\u00g']) {
-    assert.throws(
-      () => parseJson(broken),
-      (error) => error instanceof JsonError && !error.incomplete,
-      broken,
-    );
-  }
+  const rejects = (input: string, incomplete: boolean) =>
+    assert.throws(() => parseJson(input), { constructor: JsonError, incomplete }, input);
+  for (let length = 1; length < complete.length; length++) rejects(complete.slice(0, length), true);
+  for (const broken of ['{"a":trux', '{"a":"\\q', '{"a":1 2', '{"a":-x', '{"a":"\\u00g']) rejects(broken, false);
 });
 
 test('the parser accepts the same texts as JSON.parse', () => {
@@ -186,11 +163,8 @@ test('invalid base64 is rejected in short and in long texts', () => {
     const good = 'A'.repeat(length);
     for (const bad of ['*', ' ', '=', '\u0141', 'é', '\0']) {
       for (const at of [0, 5, length - 3]) {
-        assert.equal(
-          decodeBase64(good.slice(0, at) + bad + good.slice(at + 1)),
-          undefined,
-          `${bad} at ${at} of ${length}`,
-        );
+        const damaged = good.slice(0, at) + bad + good.slice(at + 1);
+        assert.equal(decodeBase64(damaged), undefined, `${bad} at ${at} of ${length}`);
       }
     }
     assert.equal(decodeBase64(`${good}A`), undefined);

@@ -91,32 +91,15 @@ test('the messages and enums are the same as in the specification table', { skip
     const field = type.fields[seen.length];
     assert.ok(field, `${name}.${row.name}`);
     seen.push(row.name as string);
-    assert.deepEqual(
-      {
-        name: field.name,
-        number: field.number,
-        type: typeText(field),
-        oneof: field.oneof ?? '-',
-        jsonName: field.jsonName,
-        since: field.since ?? type.since ?? '-',
-      },
-      {
-        name: row.name,
-        number: Number(row.number),
-        type: (row.type as string).replace(/^optional /, ''),
-        oneof: row.oneof,
-        jsonName: row.json_name,
-        since: row.since,
-      },
-      `${name}.${row.name}`,
-    );
+    const where = `${name}.${row.name}`;
+    assert.deepEqual([field.name, field.jsonName, field.number], [row.name, row.json_name, Number(row.number)], where);
+    assert.equal(typeText(field), (row.type as string).replace(/^optional /, ''), where);
+    assert.equal(field.oneof ?? '-', row.oneof, where);
+    assert.equal(field.since ?? type.since ?? '-', row.since, where);
   }
   for (const [name, type] of allTypes) {
-    assert.deepEqual(
-      type.fields.map((field) => field.name),
-      fieldsSeen.get(name),
-      name,
-    );
+    const fieldNames = type.fields.map((field) => field.name);
+    assert.deepEqual(fieldNames, fieldsSeen.get(name), name);
     for (const field of type.fields) {
       if (field.enumName) assert.deepEqual(field.values, enumsSeen.get(field.enumName), field.enumName);
     }

@@ -82,17 +82,8 @@ test('number varints are exact for safe integers, and other values are rejected'
 });
 
 test('a varint that is truncated or longer than 64 bits is rejected', () => {
-  const readers = [
-    readUint,
-    readInt,
-    readIntSaturated,
-    readUint32,
-    readEnum,
-    readBool,
-    readUint64,
-    readInt64,
-    readLength,
-  ];
+  const numberReaders = [readUint, readInt, readIntSaturated, readUint32, readEnum, readLength];
+  const readers = [...numberReaders, readBool, readUint64, readInt64];
   for (const read of readers) {
     for (let length = 0; length < 10; length++) {
       fails('truncated', () => read(new Uint8Array(20).fill(0x80), 3, 3 + length));
@@ -150,19 +141,9 @@ test('values of every wire type are skipped', () => {
 });
 
 test('strings are encoded as UTF-8, and invalid UTF-8 is rejected', () => {
-  const texts = [
-    '',
-    'a',
-    'é',
-    'x'.repeat(24),
-    'x'.repeat(25),
-    'é'.repeat(30),
-    '한😀'.repeat(9),
-    '\ufeffbom',
-    '\ufffd',
-    '\0',
-  ];
-  for (const text of texts) {
+  const ascii = ['', 'a', '\0', 'x'.repeat(24), 'x'.repeat(25)];
+  const multiByte = ['é', 'é'.repeat(30), '한😀'.repeat(9), '\ufeffbom', '\ufffd'];
+  for (const text of [...ascii, ...multiByte]) {
     const expected = Buffer.from(text);
     assert.equal(utf8Length(text), expected.length);
     const target = new Uint8Array(expected.length + 2);

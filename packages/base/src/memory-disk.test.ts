@@ -98,21 +98,16 @@ test('a lock belongs to the file, ends with the handle and survives a rename', a
 });
 
 test('a sync covers the data written before its start, not the data written during it', async () => {
-  let release = () => {};
+  const waiting: (() => void)[] = [];
   const disk = new MemoryDisk({
-    settle: (operation) =>
-      operation === 'datasync'
-        ? new Promise((resolve) => {
-            release = resolve;
-          })
-        : undefined,
+    settle: (operation) => (operation === 'datasync' ? new Promise((resolve) => waiting.push(resolve)) : undefined),
   });
   const file = await disk.open('/a', create);
   await disk.syncDirectory('/');
   await file.write([utf8ToBytes('ab')], 0);
   const syncing = file.datasync();
   await file.write([utf8ToBytes('XY')], 1);
-  release();
+  waiting.shift()?.();
   await syncing;
   assert.equal(utf8FromBytes(await disk.readFile('/a')), 'aXY');
   disk.crash(random, 'synced');

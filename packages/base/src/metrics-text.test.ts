@@ -4,19 +4,12 @@ import { bucketsOf, parseMetrics, quantileBetween } from './metrics-text.ts';
 
 test('wanted metrics are read with their labels', () => {
   const text = '# HELP a b\na{x="1",y="q\\"}\\n"} 2.5 1700000000\nb 1e+06\na +Inf\nabc 3\n';
-  assert.deepEqual(
-    parseMetrics(text, new Set(['a', 'b'])),
-    new Map([
-      [
-        'a',
-        [
-          { labels: { x: '1', y: 'q"}\n' }, value: 2.5 },
-          { labels: {}, value: Number.POSITIVE_INFINITY },
-        ],
-      ],
-      ['b', [{ labels: {}, value: 1e6 }]],
-    ]),
-  );
+  const a = [
+    { labels: { x: '1', y: 'q"}\n' }, value: 2.5 },
+    { labels: {}, value: Number.POSITIVE_INFINITY },
+  ];
+  const b = [{ labels: {}, value: 1e6 }];
+  assert.deepEqual(parseMetrics(text, new Set(['a', 'b'])), new Map(Object.entries({ a, b })));
 });
 
 test('a quantile counts only what was observed between two readings', () => {

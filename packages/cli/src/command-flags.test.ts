@@ -65,7 +65,7 @@ test('an invalid command line is rejected with the message of etcd and the neare
   ] as const) {
     assert.throws(
       () => readCommandLine(treeOf(group), line.split(' ')),
-      (error: unknown) => error instanceof CommandUsageError && message.test(error.message),
+      { constructor: CommandUsageError, message },
       line,
     );
   }

@@ -35,13 +35,8 @@ test('a file is decoded by its byte order mark and may have any line ends', () =
   const text = 'name: Zürich\r\ndata-dir: d\r\n';
   const littleEndian = Buffer.from(`\uFEFF${text}`, 'utf16le');
   const values = { name: 'Zürich', 'data-dir': 'd' };
-  for (const content of [
-    text,
-    `\uFEFF${text}`,
-    littleEndian,
-    Buffer.from(littleEndian).swap16(),
-    text.replaceAll('\r\n', '\r'),
-  ]) {
+  const bigEndian = Buffer.from(littleEndian).swap16();
+  for (const content of [text, `\uFEFF${text}`, littleEndian, bigEndian, text.replaceAll('\r\n', '\r')]) {
     assert.deepEqual(valuesOf(content), values);
   }
 });

@@ -7,22 +7,10 @@ const secure = '_etcd-client-ssl._tcp.example.org';
 const plain = '_etcd-client._tcp.example.org';
 const at = (target: string, port: number) => ({ target, port, priority: 1, weight: 2 });
 
-function discover(
-  records: Readonly<Record<string, ReturnType<typeof at>[]>>,
-  overrides: Partial<DiscoveryOptions> = {},
-) {
+function discover(known: Record<string, ReturnType<typeof at>[]>, overrides: Partial<DiscoveryOptions> = {}) {
   const options = { discoveryDomain: 'example.org', discoverySuffix: '', acceptsInsecure: false, trustedCaFile: '' };
-  return discoverServers(
-    silentLogger,
-    { ...options, ...overrides },
-    {
-      records: async (name) => {
-        const found = records[name];
-        if (found === undefined) throw new Error(`lookup ${name}: no such host`);
-        return found;
-      },
-    },
-  );
+  const records = async (name: string) => known[name] ?? Promise.reject(new Error(`lookup ${name}: no such host`));
+  return discoverServers(silentLogger, { ...options, ...overrides }, { records });
 }
 
 test('servers with TLS are found, and others only if they are accepted', async () => {

@@ -228,11 +228,8 @@ test('every call rejects null as its options and a controller as its signal', as
   ];
   for (const call of calls) {
     await assert.rejects(async () => call(null as never), { ...invalid, message: /not null/ }, String(call));
-    await assert.rejects(
-      async () => call({ signal: new AbortController() } as never),
-      { ...invalid, message: /AbortSignal/ },
-      String(call),
-    );
+    const wrongSignal = { signal: new AbortController() } as never;
+    await assert.rejects(async () => call(wrongSignal), { ...invalid, message: /AbortSignal/ }, String(call));
   }
 });
 

@@ -1,5 +1,6 @@
 // Measures how fast the page loads, and how it does with many keys:
 // node packages/dashboard/scripts/measure.mjs [KEYS]
+import assert from 'node:assert/strict';
 import { startTestCluster } from '@quorate/testing';
 import { findChromium, launchChromium } from '../dist/testing/browser.js';
 
@@ -11,11 +12,7 @@ const writers = 500;
 const mebibyte = 1_048_576;
 const rounds = 5;
 
-const executable = findChromium();
-if (executable === undefined) {
-  console.error('no Chromium on PATH');
-  process.exit(1);
-}
+const executable = findChromium() ?? assert.fail('no Chromium on PATH');
 
 /** @param {readonly number[]} values */
 const median = (values) => [...values].sort((a, b) => a - b)[Math.floor(values.length / 2)] ?? Number.NaN;

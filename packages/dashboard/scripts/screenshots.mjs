@@ -1,6 +1,7 @@
 // Makes pictures of the views with sample content. Without arguments it makes those of docs/dashboard.md; with a
 // folder, all views in both themes and at two widths:
 // node packages/dashboard/scripts/screenshots.mjs [FOLDER [NAME]…]
+import assert from 'node:assert/strict';
 import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
@@ -20,23 +21,7 @@ async function measure(page, minutes = 60) {
   const add = (/** @type {RegExp} */ pattern, /** @type {number} */ count) => {
     text = text.replace(pattern, (_, name, value) => `${name} ${Number(value) + Math.round(count)}`);
   };
-  const bounds = [
-    0.001,
-    0.002,
-    0.004,
-    0.008,
-    0.016,
-    0.032,
-    0.064,
-    0.128,
-    0.256,
-    0.512,
-    1.024,
-    2.048,
-    4.096,
-    8.192,
-    '\\+Inf',
-  ];
+  const bounds = [...Array.from({ length: 14 }, (_, i) => 0.001 * 2 ** i), '\\+Inf'];
   await page.route('**/metrics', (route) => route.fulfill({ body: text }));
   for (let minute = 0; minute < minutes; minute++) {
     const load = 3_000 + 1_500 * Math.sin(minute / 7) + 600 * Math.random();
@@ -132,11 +117,7 @@ const docsFolder = fileURLToPath(new URL('../../../docs/images', import.meta.url
 
 const isForDocs = process.argv.length === 2;
 const [folder = docsFolder, ...names] = isForDocs ? [docsFolder, ...documented] : process.argv.slice(2);
-const executable = findChromium();
-if (executable === undefined) {
-  console.error('no Chromium on PATH');
-  process.exit(1);
-}
+const executable = findChromium() ?? assert.fail('no Chromium on PATH');
 mkdirSync(folder, { recursive: true });
 const cluster = await startTestCluster({ members: 3, flags: { 'election-timeout': 2_000 } });
 const { endpoint } = await cluster.leader();

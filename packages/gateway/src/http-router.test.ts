@@ -163,23 +163,15 @@ test('a request for an unclean path is redirected', async () => {
 test('CORS headers allow any origin or the listed ones', async () => {
   const from = (origin: string) => new FakeExchange('OPTIONS', '/anything', { origin });
   const any = await serveExchange(from('http://a:1'));
-  assert.deepEqual(
-    [any.status, any.body, any.headers],
-    [
-      200,
-      '',
-      {
-        'Access-Control-Allow-Headers': 'accept, content-type, authorization',
-        'Access-Control-Allow-Methods': 'POST, GET, OPTIONS, PUT, DELETE',
-        'Access-Control-Allow-Origin': '*',
-      },
-    ],
-  );
+  assert.deepEqual([any.status, any.body], [200, '']);
+  assert.deepEqual(any.headers, {
+    'Access-Control-Allow-Headers': 'accept, content-type, authorization',
+    'Access-Control-Allow-Methods': 'POST, GET, OPTIONS, PUT, DELETE',
+    'Access-Control-Allow-Origin': '*',
+  });
   const corsOrigins = ['http://a:1'];
-  assert.equal(
-    (await serveExchange(from('http://a:1'), { corsOrigins })).headers['Access-Control-Allow-Origin'],
-    'http://a:1',
-  );
+  const listed = await serveExchange(from('http://a:1'), { corsOrigins });
+  assert.equal(listed.headers['Access-Control-Allow-Origin'], 'http://a:1');
   for (const origin of ['http://b:1', '*', '']) {
     const other = await serveExchange(from(origin), { corsOrigins });
     assert.deepEqual([other.status, other.headers], [200, {}], origin);

@@ -22,11 +22,8 @@ const admit: AdmitRequest = {
   peerUrls: ['http://m3:2380'],
   reason: 'empty',
 };
-const decide = (view: Partial<LeaderView>, request = admit) =>
-  decideChange(
-    { members: voters, learnersMax: 1, isRemoved: false, isSenderAtUrls: true, permanentIds: [], ...view },
-    request,
-  );
+const usualView = { members: voters, learnersMax: 1, isRemoved: false, isSenderAtUrls: true, permanentIds: [] };
+const decide = (view: Partial<LeaderView>, request = admit) => decideChange({ ...usualView, ...view }, request);
 
 test('a replacement removes the former self, and then adds the learner once', () => {
   assert.deepEqual(decide({}), { kind: 'remove', id: 3n });
@@ -70,15 +67,10 @@ test('a change needs the token, or a certificate that gives a client no way arou
   const signed = { ...admit, signature: joinToken.sign(signedText(admit)) };
   const accepts = (peerAccess: 'open' | 'shared-authority' | 'members', isAuthEnabled: boolean) =>
     refuseSender({}, { peerAccess, isAuthEnabled }, signed) === undefined;
-  assert.deepEqual(
-    [
-      accepts('open', false),
-      accepts('shared-authority', false),
-      accepts('shared-authority', true),
-      accepts('members', true),
-    ],
-    [false, true, false, true],
-  );
+  assert.equal(accepts('open', false), false);
+  assert.equal(accepts('shared-authority', false), true);
+  assert.equal(accepts('shared-authority', true), false);
+  assert.equal(accepts('members', true), true);
   const options = { peerAccess: 'members', isAuthEnabled: true } as const;
   assert.equal(refuseSender({ joinToken }, options, signed), undefined);
   for (const change of [{ signature: '' }, { replaces: 2n }, { peerUrls: ['http://other:2380'] }, { clusterId: 8n }])

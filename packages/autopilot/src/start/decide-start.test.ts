@@ -42,12 +42,9 @@ const decide = (peers: Peer[], view: Partial<StartView> = {}) =>
 
 test('a cluster is formed only by a founder without files, when every peer says that it has no data', () => {
   assert.equal(decide([empty, empty]).kind, 'form');
-  for (const other of [
-    silent,
-    { kind: 'damaged', url: 'u3', id: 3n },
-    { kind: 'starting', url: 'u3', id: 3n },
-  ] as const)
-    assert.equal(decide([empty, other]).kind, 'wait');
+  assert.equal(decide([empty, silent]).kind, 'wait');
+  for (const kind of ['damaged', 'starting'] as const)
+    assert.equal(decide([empty, { kind, url: 'u3', id: 3n }]).kind, 'wait');
   for (const view of [{ isFounder: false }, { damage }, { hasPast: true }])
     assert.equal(decide([empty], view).kind, 'wait');
 });
@@ -142,11 +139,8 @@ test('a process that differs from the former member in its name or in a token ne
   ];
   for (const [i, [peer, view]] of strangers.entries()) {
     const decision = decide([peer], view);
-    assert.match(
-      decision.kind === 'wait' ? decision.reason : decision.kind,
-      /not the one that the flags describe/,
-      `case ${i}`,
-    );
+    assert.ok(decision.kind === 'wait', `case ${i}: ${decision.kind}`);
+    assert.match(decision.reason, /not the one that the flags describe/, `case ${i}`);
   }
   const members: Partial<StartView>[] = [
     { namedUrls: [] },

@@ -55,7 +55,8 @@ function drawTimeline(id: string, shape: Shape): Timeline {
 }
 
 /** Returns the timelines after the retention of the job that writes the first one. */
-function pruned(shapes: readonly (readonly [string, Shape])[], retentionMs: number): Timeline[] {
+function pruned(shapesById: Readonly<Record<string, Shape>>, retentionMs: number): Timeline[] {
+  const shapes = Object.entries(shapesById);
   const timelines = shapes.map(([id, shape]) => drawTimeline(id, shape));
   const own = timelines[0] as Timeline;
   const plan = planRetention(new Succession(timelines), { own, runMs: own.runMs, retentionMs });
@@ -68,7 +69,7 @@ test('the retention keeps every moment since its limit, and no snapshot more tha
   for (let seed = 1; seed <= 200; seed++) {
     const retentionMs = (1 + (seed % 35)) * stepMs;
     const wallMsOf = (step: number) => yearMs + step * stepMs + (step > seed % 40 ? (1 - (seed % 3)) * yearMs : 0);
-    const [timeline] = pruned([[ownId, { seed, wallMsOf }]], retentionMs) as [Timeline];
+    const [timeline] = pruned({ [ownId]: { seed, wallMsOf } }, retentionMs) as [Timeline];
     const [period, ...others] = periodsOf(timeline);
     assert.deepEqual(others, [], `seed ${seed}`);
     assert.equal(period?.lastRevision, periodsOf(drawTimeline(ownId, { seed }))[0]?.lastRevision, `seed ${seed}`);
@@ -81,7 +82,7 @@ test('the retention keeps every moment since its limit, and no snapshot more tha
 
 test('a job that runs for a moment now and then prunes at twice the retention, and three jumps of the clock do not prune', () => {
   const left = (wallMsOf: (step: number) => number) =>
-    pruned([[ownId, { restarts: true, runStepMs: 10, wallMsOf }]], 10 * stepMs)[0]?.snapshots.length;
+    pruned({ [ownId]: { restarts: true, runStepMs: 10, wallMsOf } }, 10 * stepMs)[0]?.snapshots.length;
   const steady = left((step) => step * stepMs);
   const jumpingThreeTimes = left((step) => step * 10 + Math.floor(step / 10) * yearMs);
   const alternating = left((step) => step * 10 + (step % 2) * yearMs);
@@ -92,13 +93,7 @@ test('an ended timeline stays whole for a retention, and its last state until a 
   const earlier = drawTimeline(earlierId, {});
   const left = (entry: Partial<Predecessor> | undefined, retentionMs: number, own: Shape = {}) => {
     const predecessors = entry === undefined ? [] : [{ ...endOf(earlier), sinceRunMs: 0, pausedMs: 0, ...entry }];
-    const [, timeline] = pruned(
-      [
-        [ownId, { ...own, predecessors }],
-        [earlierId, {}],
-      ],
-      retentionMs,
-    );
+    const [, timeline] = pruned({ [ownId]: { ...own, predecessors }, [earlierId]: {} }, retentionMs);
     return periodsOf(timeline as Timeline).map(({ snapshots, lastRevision }) => [snapshots.length, lastRevision]);
   };
   const { revision } = endOf(earlier);
@@ -114,21 +109,11 @@ test('an ended timeline stays whole for a retention, and its last state until a 
 });
 
 test('the parts of a merged segment go a minute after it', () => {
+  const usual = { fromMs: 0, untilMs: 5, job: hex32(1) };
   const segment = (first: number, last: number) =>
-    segmentName(ownId, {
-      after: first,
-      last: last + 1,
-      fromMs: 0,
-      untilMs: 5,
-      job: hex32(1),
-      firstNumber: first,
-      lastNumber: last,
-    });
-  const names = [segment(1, 1), segment(2, 2), segment(1, 2), segment(3, 3)];
-  const own = timelineOf(
-    ownId,
-    names.map((name) => ({ name, bytes: 1 })),
-  );
+    segmentName(ownId, { ...usual, after: first, last: last + 1, firstNumber: first, lastNumber: last });
+  const files = [segment(1, 1), segment(2, 2), segment(1, 2), segment(3, 3)].map((name) => ({ name, bytes: 1 }));
+  const own = timelineOf(ownId, files);
   const removedAt = (runMs: number) =>
     planRetention(new Succession([own]), { own, runMs, retentionMs: 1e9 })[0]?.needless;
   assert.deepEqual(removedAt(50_000), []);

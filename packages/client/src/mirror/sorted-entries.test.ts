@@ -23,10 +23,8 @@ test('sorted entries behave like a map whose keys are sorted', () => {
       assert.equal(entries.size, expected.size);
     }
     const sorted = [...expected.keys()].sort();
-    assert.deepEqual(
-      [...entries.range()],
-      sorted.map((key) => expected.get(key)),
-    );
+    const valuesOf = (some: string[]) => some.map((key) => expected.get(key));
+    assert.deepEqual([...entries.range()], valuesOf(sorted));
     for (const [from, end] of [
       ['1', '3'],
       ['', '2'],
@@ -34,10 +32,7 @@ test('sorted entries behave like a map whose keys are sorted', () => {
       ['3', '3'],
     ] as const) {
       const inRange = sorted.filter((key) => key >= from && (end === undefined || key < end));
-      assert.deepEqual(
-        [...entries.range(from, end)],
-        inRange.map((key) => expected.get(key)),
-      );
+      assert.deepEqual([...entries.range(from, end)], valuesOf(inRange));
     }
     for (const key of sorted) assert.equal(entries.get(key), expected.get(key));
     assert.equal(entries.get('no such key'), undefined);

@@ -59,9 +59,14 @@ async function waitForCalls(): Promise<void> {
   for (let i = 0; i < 6; i++) await nextTurn();
 }
 
+function open({ gateway }: ReturnType<typeof start>, method: string, target: string, headers = {}): FakeExchange {
+  const exchange = new FakeExchange(method, target, headers);
+  gateway.serve(exchange.request, exchange);
+  return exchange;
+}
+
 async function post(setup: ReturnType<typeof start>, body: string, headers: Record<string, string> = {}) {
-  const exchange = new FakeExchange('POST', '/v3/kv/range', headers);
-  setup.gateway.serve(exchange.request, exchange);
+  const exchange = open(setup, 'POST', '/v3/kv/range', headers);
   if (body !== '') exchange.feed(body);
   exchange.endBody();
   await exchange.completed;
@@ -71,28 +76,16 @@ async function post(setup: ReturnType<typeof start>, body: string, headers: Reco
 test('a unary call returns its response as JSON', async () => {
   const setup = start();
   const exchange = await post(setup, '{"key":"Zm9v","limit":"3"} and what follows');
-  assert.deepEqual(
-    [exchange.status, exchange.headers, exchange.body],
-    [
-      200,
-      { 'Content-Type': 'application/json', 'Grpc-Metadata-Content-Type': 'application/grpc' },
-      '{"header":{},"count":"3"}',
-    ],
-  );
+  const headers = { 'Content-Type': 'application/json', 'Grpc-Metadata-Content-Type': 'application/grpc' };
+  assert.deepEqual([exchange.status, exchange.headers, exchange.body], [200, headers, '{"header":{},"count":"3"}']);
   assert.deepEqual(setup.rangeRequests[0]?.key, new TextEncoder().encode('foo'));
   assert.equal((await post(setup, '')).status, 200);
 });
 
 test('an error has its HTTP status, and a missing authentication has its challenge', async () => {
   const refused = await post(start(), '{"limit":9}');
-  assert.deepEqual(
-    [refused.status, refused.headers, refused.body],
-    [
-      401,
-      { 'Content-Type': 'application/json', 'WWW-Authenticate': 'who <are> you' },
-      '{"code":16,"message":"who <are> you"}',
-    ],
-  );
+  assert.deepEqual([refused.status, refused.body], [401, '{"code":16,"message":"who <are> you"}']);
+  assert.deepEqual(refused.headers, { 'Content-Type': 'application/json', 'WWW-Authenticate': 'who <are> you' });
 });
 
 test('a malformed or too large request is rejected before the call', async () => {
@@ -109,20 +102,18 @@ test('a malformed or too large request is rejected before the call', async () =>
 });
 
 test('an unknown path and a method other than POST are rejected, and every route of the API is known', async () => {
-  const { gateway } = start();
+  const setup = start();
   for (const [method, target, status, body] of [
     ['GET', '/v3/kv/range', 501, '{"code":12,"message":"Method Not Allowed"}'],
     ['POST', '/v3/kv/range/', 404, '{"code":5,"message":"Not Found"}'],
     ['POST', '/v3/', 404, '{"code":5,"message":"Not Found"}'],
   ] as const) {
-    const exchange = new FakeExchange(method, target);
-    gateway.serve(exchange.request, exchange);
+    const exchange = open(setup, method, target);
     assert.deepEqual([exchange.status, exchange.body], [status, body]);
   }
   // Unregistered methods respond with an error too. This only checks that each route has a method.
   for (const { path } of allMethods.flatMap((method) => method.http)) {
-    const exchange = new FakeExchange('POST', path);
-    gateway.serve(exchange.request, exchange);
+    const exchange = open(setup, 'POST', path);
     exchange.feed('{"x":1}').endBody();
     exchange.disconnect();
     await waitForCalls();
@@ -153,25 +144,16 @@ test('request headers become metadata of the call', async () => {
 
 test('a call ends at its deadline, and when the client disconnects', async () => {
   const setup = start();
-  assert.equal(
-    (await post(setup, '', { 'grpc-timeout': '1x' })).body,
-    '{"code":3,"message":"invalid grpc-timeout: 1x"}',
-  );
+  const invalid = await post(setup, '', { 'grpc-timeout': '1x' });
+  assert.equal(invalid.body, '{"code":3,"message":"invalid grpc-timeout: 1x"}');
   assert.equal((await post(setup, '', { 'grpc-timeout': '0n' })).status, 200);
   assert.equal((await post(setup, '', { 'grpc-timeout': '1n' })).status, 504);
-  const exchange = new FakeExchange('POST', '/v3/kv/put');
-  setup.gateway.serve(exchange.request, exchange);
+  const exchange = open(setup, 'POST', '/v3/kv/put');
   exchange.endBody();
   await waitForCalls();
   exchange.disconnect();
   assert.equal(setup.puts[0]?.cancelled, true);
 });
-
-function openWatch(setup: ReturnType<typeof start>): FakeExchange {
-  const exchange = new FakeExchange('POST', '/v3/watch');
-  setup.gateway.serve(exchange.request, exchange);
-  return exchange;
-}
 
 function sendCompacted(call: StreamCall | undefined, compactRevision: number): boolean | undefined {
   return call?.write(WatchResponse.encode(WatchResponse.create({ compactRevision })));
@@ -179,7 +161,7 @@ function sendCompacted(call: StreamCall | undefined, compactRevision: number): b
 
 test('a stream receives requests as they arrive and sends responses as lines', async () => {
   const setup = start();
-  const exchange = openWatch(setup);
+  const exchange = open(setup, 'POST', '/v3/watch');
   exchange.feed('{"create_request":{}}{"cancel_re');
   await waitForCalls();
   assert.deepEqual([setup.watchRequests, exchange.status], [['create'], 0]);
@@ -198,7 +180,7 @@ test('a stream receives requests as they arrive and sends responses as lines', a
 
 test('a stream that fails before its first message has the HTTP status of the error', async () => {
   const setup = start();
-  const exchange = openWatch(setup);
+  const exchange = open(setup, 'POST', '/v3/watch');
   await waitForCalls();
   setup.watches[0]?.fail(GrpcStatus.Unavailable, 'gone');
   await exchange.completed;
@@ -207,7 +189,7 @@ test('a stream that fails before its first message has the HTTP status of the er
 
 test('a stream that ends without a message has an empty response', async () => {
   const setup = start();
-  const exchange = openWatch(setup);
+  const exchange = open(setup, 'POST', '/v3/watch');
   await waitForCalls();
   setup.watches[0]?.end();
   await exchange.completed;
@@ -217,7 +199,7 @@ test('a stream that ends without a message has an empty response', async () => {
 test('a malformed request ends the requests of a stream', async () => {
   for (const broken of ['{"create_request":3}', 'null', 'x']) {
     const setup = start();
-    const exchange = openWatch(setup);
+    const exchange = open(setup, 'POST', '/v3/watch');
     exchange.feed(`{"create_request":{}}${broken}{"create_request":{}}`).feed('{"create_request":{}}');
     await waitForCalls();
     assert.deepEqual([setup.watchRequests, setup.watchEnded, exchange.status], [['create'], true, 0], broken);
@@ -226,7 +208,7 @@ test('a malformed request ends the requests of a stream', async () => {
 
 test('a slow client pauses the call, and a client that disconnects cancels it', async () => {
   const setup = start();
-  const exchange = openWatch(setup);
+  const exchange = open(setup, 'POST', '/v3/watch');
   await waitForCalls();
   const call = setup.watches[0];
   exchange.writeResult = false;
@@ -245,7 +227,7 @@ test('a slow client pauses the call, and a client that disconnects cancels it', 
 
 test('a slow handler pauses the body', async () => {
   const setup = start();
-  const exchange = openWatch(setup);
+  const exchange = open(setup, 'POST', '/v3/watch');
   await waitForCalls();
   setup.watches[0]?.pause();
   exchange.feed('{"create_request":{"key":"AAAA"}}'.repeat(20));

@@ -21,6 +21,8 @@ async function slicedText(type: AnyMessageCodec, bytes: Uint8Array): Promise<str
   return utf8FromBytes(concatBytes(await jsonPieces(type, bytes, new SliceScheduler(clock))));
 }
 
+const wholeText = (type: AnyMessageCodec, bytes: Uint8Array) => JSON.stringify(toJson(type, type.decode(bytes)));
+
 const keyValues = (count: number, valueBytes: number) =>
   Array.from({ length: count }, (_, i) =>
     KeyValue.create({ key: utf8ToBytes(`k${i}`), modRevision: i, value: new Uint8Array(valueBytes).fill(i) }),
@@ -29,28 +31,18 @@ const header = ResponseHeader.create({ revision: 7 });
 const large = RangeResponse.create({ header, kvs: keyValues(3000, 20), more: true, count: 3000 });
 const huge = KeyValue.create({ key: utf8ToBytes('k'), value: new Uint8Array(unslicedBytesMax * 3).fill(7) });
 
+const fewLarge = keyValues(5, unslicedBytesMax);
+const responses = [
+  ResponseOp.create({ responseRange: large }),
+  ResponseOp.create({ responsePut: { header } as never }),
+];
+const events = [Event.create({ type: 1, kv: huge }), Event.create({ kv: huge, prevKv: huge })];
+
 const cases: Readonly<Record<string, [AnyMessageCodec, object]>> = {
   'very many keys': [RangeResponse, large],
-  'a few large values': [
-    RangeResponse,
-    RangeResponse.create({ header, kvs: keyValues(5, unslicedBytesMax), count: 5 }),
-  ],
-  'a nested response': [
-    TxnResponse,
-    TxnResponse.create({
-      header,
-      succeeded: true,
-      responses: [ResponseOp.create({ responseRange: large }), ResponseOp.create({ responsePut: { header } as never })],
-    }),
-  ],
-  'a large single field': [
-    WatchResponse,
-    WatchResponse.create({
-      header,
-      cancelReason: 'a "b"',
-      events: [Event.create({ type: 1, kv: huge }), Event.create({ kv: huge, prevKv: huge })],
-    }),
-  ],
+  'a few large values': [RangeResponse, RangeResponse.create({ header, kvs: fewLarge, count: 5 })],
+  'a nested response': [TxnResponse, TxnResponse.create({ header, succeeded: true, responses })],
+  'a large single field': [WatchResponse, WatchResponse.create({ header, cancelReason: 'a "b"', events })],
   'a small message': [AlarmResponse, AlarmResponse.create({ alarms: [etcdserverpb.AlarmMember.create({ alarm: 1 })] })],
   'an empty message': [RangeResponse, RangeResponse.create()],
   'an empty field': [RangeResponse, RangeResponse.create({ header: ResponseHeader.create() })],
@@ -58,7 +50,7 @@ const cases: Readonly<Record<string, [AnyMessageCodec, object]>> = {
 for (const [name, [type, message]] of Object.entries(cases)) {
   test(`sliced JSON is equal to that of the whole message: ${name}`, async () => {
     const bytes = type.encode(message);
-    assert.equal(await slicedText(type, bytes), JSON.stringify(toJson(type, type.decode(bytes))));
+    assert.equal(await slicedText(type, bytes), wholeText(type, bytes));
   });
 }
 
@@ -72,10 +64,7 @@ test('fields may have any order, with unknown fields between them', async () => 
   // Field 100 is first a varint and then bytes.
   parts.splice(nextBelow(random, parts.length), 0, new Uint8Array([0xa0, 6, 1]), new Uint8Array([0xa2, 6, 2, 1, 2]));
   const bytes = concatBytes(parts);
-  assert.equal(
-    await slicedText(RangeResponse, bytes),
-    JSON.stringify(toJson(RangeResponse, RangeResponse.decode(bytes))),
-  );
+  assert.equal(await slicedText(RangeResponse, bytes), wholeText(RangeResponse, bytes));
 });
 
 test('an invalid message is an error, in slices as in one piece', async () => {
@@ -106,11 +95,8 @@ test('large messages do not block the event loop', async () => {
         setImmediate(callback);
       },
     };
-    const pieces = await jsonPieces(
-      RangeResponse,
-      RangeResponse.encode(message),
-      new SliceScheduler(clock, { turnMs: 2 }),
-    );
+    const slices = new SliceScheduler(clock, { turnMs: 2 });
+    const pieces = await jsonPieces(RangeResponse, RangeResponse.encode(message), slices);
     const { kvs } = JSON.parse(utf8FromBytes(concatBytes(pieces))) as { kvs: unknown[] };
     assert.equal(kvs.length, message.kvs.length);
     assert.ok(turns >= 10, `${turns} turns`);

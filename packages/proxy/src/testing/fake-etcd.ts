@@ -92,11 +92,8 @@ export class FakeEtcd {
       watcher = { call, key, rangeEnd };
       this.watchers.add(watcher);
       call.write(WatchResponse.encode(WatchResponse.create({ header, created: true })));
-      if (startRevision > 0)
-        this.sendEvents(
-          watcher,
-          this.history.filter((kv) => kv.modRevision >= startRevision),
-        );
+      const missed = this.history.filter((kv) => kv.modRevision >= startRevision);
+      if (startRevision > 0) this.sendEvents(watcher, missed);
     });
     call.onCancel(() => {
       if (watcher !== undefined) this.watchers.delete(watcher);

@@ -86,10 +86,8 @@ test('structuredCodec stores data types, cycles, shared objects and the values o
   assert.deepEqual(copy(structuredCodec, data), structuredClone(data));
   assert.deepEqual(copy(structuredCodec, [new Int8Array(new SharedArrayBuffer(1))]), [Int8Array.of(0)]);
   // This value has 2 ** 100 paths.
-  copy(
-    structuredCodec,
-    nested(100, (next) => [next, next]),
-  );
+  const branching = nested(100, (next) => [next, next]);
+  copy(structuredCodec, branching);
   assert.equal((copy(structuredCodec, new Array(2 ** 32 - 1)) as unknown[]).length, 2 ** 32 - 1);
 });
 

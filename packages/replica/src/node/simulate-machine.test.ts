@@ -87,45 +87,34 @@ test('the report names the first command after which nodes differ', async () => 
   }
 });
 
+const countsInField: Change = {
+  apply() {
+    this.total = (this.total ?? 0) + 1;
+    return this.total;
+  },
+};
+const yieldsLiveItems: Change = {
+  *snapshot() {
+    yield* this.items.values();
+  },
+};
+const changesInPlace: Change = {
+  apply(key) {
+    const item = this.items.get(key) ?? { key, count: 0 };
+    item.count++;
+    this.items.set(key, item);
+  },
+};
+const failsAtFifth: Change = { apply: (_, position) => assert.ok(position < 5, 'broken') };
+
 const faults: [string, Change, RegExp][] = [
   ['the time in a result', { apply: () => Date.now() }, /command 1, .*results differ/],
   ['state that machines share', { items: new Map() }, /outside of its machine/],
-  [
-    'a field that the snapshot omits',
-    {
-      apply() {
-        this.total = (this.total ?? 0) + 1;
-        return this.total;
-      },
-    },
-    /snapshot may omit/,
-  ],
+  ['a field that the snapshot omits', countsInField, /snapshot may omit/],
   ['a restore that keeps old items', { restore: Tally.prototype.addAll }, /restore must replace/],
-  [
-    'a generator without a copy',
-    {
-      *snapshot() {
-        yield* this.items.values();
-      },
-    },
-    /show later commands/,
-  ],
-  [
-    'items that change in place',
-    {
-      apply(key) {
-        const item = this.items.get(key) ?? { key, count: 0 };
-        item.count++;
-        this.items.set(key, item);
-      },
-    },
-    /show later commands/,
-  ],
-  [
-    'an apply that throws',
-    { apply: (_, position) => assert.ok(position < 5, 'broken') },
-    /command 5, .*apply has failed: broken/,
-  ],
+  ['a generator without a copy', yieldsLiveItems, /show later commands/],
+  ['items that change in place', changesInPlace, /show later commands/],
+  ['an apply that throws', failsAtFifth, /command 5, .*apply has failed: broken/],
   ['a snapshot that JSON cannot store', { snapshot: () => new Set() }, /before the first command.*type Set/],
 ];
 for (const [name, change, message] of faults) {

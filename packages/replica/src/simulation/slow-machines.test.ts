@@ -5,6 +5,8 @@ import { runSteps } from '@quorate/simulated-io/node';
 import type { Machine, Replica } from '../library/api.ts';
 import { type SimulatedHost, SimulatedReplicas } from './simulated-replicas.ts';
 
+const unchanged = () => ({});
+
 /** Runs a script against simulated nodes whose machines list their commands. */
 async function simulate(
   size: number,
@@ -25,11 +27,8 @@ async function simulate(
     return { ...machine, ...change(machine, clock, id) };
   };
   const onFailure = (_: SimulatedHost, error: unknown) => assert.ifError(error);
-  const cluster = new SimulatedReplicas(
-    { runSteps, machineOf, onFailure, onTrace: (line) => lines.push(line) },
-    1,
-    size,
-  );
+  const deps = { runSteps, machineOf, onFailure, onTrace: (line: string) => lines.push(line) };
+  const cluster = new SimulatedReplicas(deps, 1, size);
   const started = async (host: SimulatedHost | undefined) => {
     while (host?.replica === undefined) await cluster.scheduler.delay(10);
     return host.replica;
@@ -85,40 +84,32 @@ test('a restoring node says so in its status and its timeouts', async () => {
 });
 
 test('a node has applied all acknowledged commands when it reports the role leader', async () => {
-  await simulate(
-    3,
-    () => ({}),
-    async (cluster, started) => {
-      const nodes = await Promise.all(cluster.hosts.map(started));
-      await nodes[0]?.propose('a');
-      const leader = nodes.findIndex((node) => node.status().role === 'leader');
-      const position = new Promise((resolve) => {
-        for (const node of nodes.toSpliced(leader, 1))
-          node.on('role', (status) => status.role === 'leader' && resolve(status.position));
-      });
-      await nodes[leader]?.propose('b');
-      cluster.removeHost(cluster.hosts[leader] as SimulatedHost);
-      assert.equal(await position, 2);
-    },
-  );
+  await simulate(3, unchanged, async (cluster, started) => {
+    const nodes = await Promise.all(cluster.hosts.map(started));
+    await nodes[0]?.propose('a');
+    const leader = nodes.findIndex((node) => node.status().role === 'leader');
+    const position = new Promise((resolve) => {
+      for (const node of nodes.toSpliced(leader, 1))
+        node.on('role', (status) => status.role === 'leader' && resolve(status.position));
+    });
+    await nodes[leader]?.propose('b');
+    cluster.removeHost(cluster.hosts[leader] as SimulatedHost);
+    assert.equal(await position, 2);
+  });
 });
 
 test('only with chooseLeader does a leader pass its role to the node with the highest leaderPriority', async () => {
   for (const chooseLeader of [true, false]) {
-    const lines = await simulate(
-      3,
-      () => ({}),
-      async (cluster, started) => {
-        for (const host of cluster.hosts)
-          if (chooseLeader || host.id === '3')
-            host.choice = { chooseLeader: true, leaderPriority: host.id === '3' ? 2 : 1 };
-        const [first] = await Promise.all(cluster.hosts.map(started));
-        await first?.transferLeadership(1);
-        await cluster.scheduler.delay(2_000);
-        const roles = cluster.hosts.map(({ replica }) => replica?.status().role);
-        assert.equal(roles.indexOf('leader'), chooseLeader ? 2 : 0);
-      },
-    );
+    const lines = await simulate(3, unchanged, async (cluster, started) => {
+      for (const host of cluster.hosts)
+        if (chooseLeader || host.id === '3')
+          host.choice = { chooseLeader: true, leaderPriority: host.id === '3' ? 2 : 1 };
+      const [first] = await Promise.all(cluster.hosts.map(started));
+      await first?.transferLeadership(1);
+      await cluster.scheduler.delay(2_000);
+      const roles = cluster.hosts.map(({ replica }) => replica?.status().role);
+      assert.equal(roles.indexOf('leader'), chooseLeader ? 2 : 0);
+    });
     const transfers = lines.filter((line) =>
       line.includes('transfers the leadership the other member has a higher priority'),
     );

@@ -8,24 +8,11 @@ const electionMs = 1_000;
 type Figures = Parameters<typeof memberSpeed>[1];
 
 test('the delay of the network is the round trip to the nearest majority, by the lower measurement of each link', () => {
-  const trips: [bigint, number][][] = [
-    [
-      [2n, 400],
-      [3n, 50],
-    ],
-    [
-      [1n, 40],
-      [3n, 2],
-    ],
-    [],
-  ];
-  const reports = trips.map((own, i) => ({
-    id: BigInt(i + 1),
-    priority: 1,
-    diskMs: 0,
-    loopMs: 0,
-    roundTripsMs: new Map(own),
-  }));
+  const report = (id: bigint, trips: Record<number, number>) => {
+    const roundTripsMs = new Map(Object.entries(trips).map(([to, ms]) => [BigInt(to), ms]));
+    return { id, priority: 1, diskMs: 0, loopMs: 0, roundTripsMs };
+  };
+  const reports = [report(1n, { 2: 400, 3: 50 }), report(2n, { 1: 40, 3: 2 }), report(3n, {})];
   assert.deepEqual(speedsOf(reports, [1n, 2n, 3n]), [
     memberSpeed(1n, { network: 40 }),
     memberSpeed(2n, { network: 2 }),
@@ -65,12 +52,10 @@ test('a candidate is better by its connections, its speed or its priority', () =
     ['preferred, but slower', { disk: 20 }, { disk: 40, priority: 2 }],
     ['preferred to priority 0', { priority: 0 }, {}, 'priority'],
   ];
-  for (const [what, leader, candidate, reason] of cases)
-    assert.equal(
-      chooseLeader(memberSpeed(1n, leader), [memberSpeed(2n, candidate)], electionMs)[0]?.reason,
-      reason,
-      what,
-    );
+  for (const [what, leader, candidate, reason] of cases) {
+    const [choice] = chooseLeader(memberSpeed(1n, leader), [memberSpeed(2n, candidate)], electionMs);
+    assert.equal(choice?.reason, reason, what);
+  }
 });
 
 test('of two better candidates, the first has more connections, a higher priority or lower delays', () => {

@@ -31,15 +31,8 @@ test('a wildcard certificate matches the first name of an address in /etc/hosts'
   const files = new CertificateFolder();
   context.after(() => files.remove());
   // Only the child sees the mounted file, and it has no network.
-  const isolation = [
-    '--map-root-user',
-    '--mount',
-    '--net',
-    'sh',
-    '-c',
-    'mount --bind "$0" /etc/hosts && exec "$@"',
-    files.write(hosts),
-  ];
+  const mountHosts = ['sh', '-c', 'mount --bind "$0" /etc/hosts && exec "$@"', files.write(hosts)];
+  const isolation = ['--map-root-user', '--mount', '--net', ...mountHosts];
   if (spawnSync('unshare', [...isolation, 'true']).status !== 0) return context.skip('needs a mount namespace');
   const { cert } = new Authority().issue({ hosts: ['*.peers.example'] });
   const moduleUrl = (name: string) => JSON.stringify(new URL(`${name}.js`, import.meta.url));

@@ -20,6 +20,8 @@ import {
 
 const dayMs = 86_400_000;
 const unreadable = { problem: 'rejected' };
+const codesOf = (...input: Parameters<typeof examine>) => codes(examine(...input));
+const commandsOf = (...input: Parameters<typeof examine>) => commands(examine(...input));
 
 test('a healthy cluster gets one line', () => {
   assert.equal(
@@ -29,12 +31,12 @@ test('a healthy cluster gets one line', () => {
 });
 
 test('a member that cannot be reached is down only if its peers have lost it too', () => {
-  assert.deepEqual(codes(examine(all({}, [1n, 2n]))), ['note member-not-examined 3']);
-  assert.deepEqual(codes(examine(all({ metrics: unreadable }, [1n]))), [
+  assert.deepEqual(codesOf(all({}, [1n, 2n])), ['note member-not-examined 3']);
+  assert.deepEqual(codesOf(all({ metrics: unreadable }, [1n])), [
     'warning member-not-examined 2',
     'warning member-not-examined 3',
   ]);
-  assert.deepEqual(codes(examine(all({ connected: [1n, 2n] }, [1n, 2n]))), [
+  assert.deepEqual(codesOf(all({ connected: [1n, 2n] }, [1n, 2n])), [
     'warning member-down 3',
     'warning no-failure-tolerated 3',
   ]);
@@ -42,7 +44,7 @@ test('a member that cannot be reached is down only if its peers have lost it too
 
 test('a member that hangs is a warning before its peers notice, unlike one behind a firewall', () => {
   const silent = (hangs: boolean) =>
-    codes(examine(all({}, [1n, 2n]), { failed: [{ endpoint: 'http://c3:1', isGiven: false, problem: '', hangs }] }));
+    codesOf(all({}, [1n, 2n]), { failed: [{ endpoint: 'http://c3:1', isGiven: false, problem: '', hangs }] });
   assert.deepEqual(silent(true), ['warning member-hangs 3', 'warning no-failure-tolerated 3']);
   assert.deepEqual(silent(false), ['note member-not-examined 3']);
 });
@@ -50,17 +52,17 @@ test('a member that hangs is a warning before its peers notice, unlike one behin
 test('another cluster is critical at an endpoint of the user, but not at an advertised URL', () => {
   const foreign = (isGiven: boolean) =>
     responder(9n, { clusterId: 0xdn, committedIndex: 1e6, endpoint: 'http://c3:1', isGiven });
-  assert.equal(codes(examine([foreign(true), ...all({}, [1n, 2n])]))[0], 'critical cluster-id-mismatch 9');
+  assert.equal(codesOf([foreign(true), ...all({}, [1n, 2n])])[0], 'critical cluster-id-mismatch 9');
   const advertised = examine([foreign(false), ...all({}, [1n, 2n])]);
   assert.equal(advertised.status, 'healthy');
   assert.match(textOf(advertised), /c3:1 leads to another cluster/);
 });
 
 test('members that disagree are reported, except during an election', () => {
-  assert.deepEqual(codes(examine(withThird({ leader: 2n }))), ['warning leader-mismatch 3']);
-  assert.deepEqual(codes(examine(withThird({ leader: 2n }, { leader: 1n }))), []);
-  assert.deepEqual(codes(examine(withThird({ members: three.slice(1) }))), ['warning member-list-mismatch 3']);
-  assert.deepEqual(codes(examine(withThird({ leader: 0n }))), [
+  assert.deepEqual(codesOf(withThird({ leader: 2n })), ['warning leader-mismatch 3']);
+  assert.deepEqual(codesOf(withThird({ leader: 2n }, { leader: 1n })), []);
+  assert.deepEqual(codesOf(withThird({ members: three.slice(1) })), ['warning member-list-mismatch 3']);
+  assert.deepEqual(codesOf(withThird({ leader: 0n })), [
     'warning member-without-leader 3',
     'warning no-failure-tolerated 3',
   ]);
@@ -74,22 +76,18 @@ test('a majority without a leader gets no advice to force a new cluster', () => 
 
 test('a cluster that serves no linearizable read is critical, although its members name a leader', () => {
   const read = { problem: 'no response' };
-  assert.deepEqual(codes(examine(all({ read }))), ['critical reads-fail 1,2,3']);
-  assert.deepEqual(codes(examine(all({ read, connected: [] }, [2n]))), ['critical majority-lost 1,3']);
-  assert.deepEqual(codes(examine(all({ read, metrics: unreadable }, [2n]))), ['critical majority-lost 1,3']);
-  assert.deepEqual(codes(examine(withThird({ read }))), [
-    'warning member-fails-reads 3',
-    'warning no-failure-tolerated 3',
-  ]);
+  assert.deepEqual(codesOf(all({ read })), ['critical reads-fail 1,2,3']);
+  assert.deepEqual(codesOf(all({ read, connected: [] }, [2n])), ['critical majority-lost 1,3']);
+  assert.deepEqual(codesOf(all({ read, metrics: unreadable }, [2n])), ['critical majority-lost 1,3']);
+  assert.deepEqual(codesOf(withThird({ read })), ['warning member-fails-reads 3', 'warning no-failure-tolerated 3']);
 });
 
 test('a learner that remembers its leader does not hide a lost majority', () => {
   const lost = { members: [...three, listed(4n, { isLearner: true })], connected: [] };
   const learner = responder(4n, { ...lost, isLearner: true });
-  const alone = (connected: bigint[]) =>
-    codes(examine([responder(4n, { isLearner: true, members: unreadable, connected })]));
+  const alone = (connected: bigint[]) => codesOf([responder(4n, { isLearner: true, members: unreadable, connected })]);
   assert.deepEqual([alone([4n]), alone([1n, 4n])], [['critical no-leader 4'], ['critical cluster-unreachable 4']]);
-  assert.deepEqual(codes(examine([learner, responder(2n, { ...lost, leader: 0n })])), ['critical majority-lost 1,3']);
+  assert.deepEqual(codesOf([learner, responder(2n, { ...lost, leader: 0n })]), ['critical majority-lost 1,3']);
 });
 
 test('recovery starts from the voter with the newest log, and warns about unseen members', () => {
@@ -166,7 +164,7 @@ test('members that were added get the command that completes or undoes it', () =
 
 test('writes during the examination are no lag', () => {
   const busy = responder(1n, { committedIndex: 9_000, appliedIndex: 9_000 }, { committedIndex: 5_000 });
-  assert.deepEqual(codes(examine([busy, ...all({}, [2n, 3n])])), []);
+  assert.deepEqual(codesOf([busy, ...all({}, [2n, 3n])]), []);
 });
 
 test('hashes name the minority, and are compared only after the same compaction', () => {
@@ -179,21 +177,21 @@ test('hashes name the minority, and are compared only after the same compaction'
     'c2:1,c3:1 member add --learner --peer-urls=http://p1:1 m1',
   ]);
   assert.doesNotMatch(textOf(examine(all(), hashes({ hash: 2 }, { hash: 3 }, {}))), /member remove/);
-  assert.deepEqual(codes(examine(all(), hashes({ hash: 2, release: '3.5' }, {}, {}))), []);
+  assert.deepEqual(codesOf(all(), hashes({ hash: 2, release: '3.5' }, {}, {})), []);
   const compacted = examine(all(), hashes({ hash: 2, compactRevision: 9 }, {}, {}));
   assert.match(textOf(compacted), /^No problem found, but.*Skipped hashes: m1: no other member/s);
 });
 
 test('different revisions at one index are critical, unless the member is applying entries', () => {
-  assert.deepEqual(codes(examine(withThird({ revision: 2 }))), ['critical revision-mismatch 3']);
-  assert.deepEqual(codes(examine(withThird({ revision: 41 }, { revision: 40 }))), []);
+  assert.deepEqual(codesOf(withThird({ revision: 2 })), ['critical revision-mismatch 3']);
+  assert.deepEqual(codesOf(withThird({ revision: 41 }, { revision: 40 })), []);
 });
 
 test('a full database is compacted, defragmented with the leader last, and disarmed', () => {
   const full = { bytes: 1e9, alarms: [{ name: 'NOSPACE', memberId: 1n }] };
   const rest = ['c2:1,c3:1,c1:1 defrag', 'c1:1,c2:1,c3:1 alarm disarm'];
-  assert.deepEqual(commands(examine(all(full))), ['c1:1,c2:1,c3:1 compaction --physical 40', ...rest]);
-  assert.deepEqual(commands(examine(all({ ...full, compactRevision: 40 }))), rest);
+  assert.deepEqual(commandsOf(all(full)), ['c1:1,c2:1,c3:1 compaction --physical 40', ...rest]);
+  assert.deepEqual(commandsOf(all({ ...full, compactRevision: 40 })), rest);
 });
 
 const noSpace = { bytes: 1e9, bytesInUse: 1e9, alarms: [{ name: 'NOSPACE', memberId: 1n }] };
@@ -201,25 +199,25 @@ const liveData = (bytes: number) => ({ prefixes: { largest: [], keys: 10, bytes,
 
 test('keys are deleted first if they fill the database, and not their history', () => {
   const deletes = ['c1:1,c2:1,c3:1 del --prefix <prefix>', 'c1:1,c2:1,c3:1 doctor'];
-  assert.deepEqual(commands(examine(all(noSpace), liveData(9e8))), deletes);
-  assert.deepEqual(commands(examine(all({ ...noSpace, compactRevision: 40 }), { prefixes: unreadable })), deletes);
-  assert.deepEqual(commands(examine(all({ bytes: 9e8, bytesInUse: 9e8 }), liveData(8.5e8))), deletes);
-  assert.match(String(commands(examine(all({ ...noSpace, compactRevision: 40 }), liveData(1e8)))), /defrag.*disarm$/);
-  assert.match(String(commands(examine(all(noSpace), liveData(5e8)))), /compaction.*defrag.*disarm$/);
+  assert.deepEqual(commandsOf(all(noSpace), liveData(9e8)), deletes);
+  assert.deepEqual(commandsOf(all({ ...noSpace, compactRevision: 40 }), { prefixes: unreadable }), deletes);
+  assert.deepEqual(commandsOf(all({ bytes: 9e8, bytesInUse: 9e8 }), liveData(8.5e8)), deletes);
+  assert.match(String(commandsOf(all({ ...noSpace, compactRevision: 40 }), liveData(1e8))), /defrag.*disarm$/);
+  assert.match(String(commandsOf(all(noSpace), liveData(5e8))), /compaction.*defrag.*disarm$/);
 });
 
 test('the doctor leaves space to the autopilot, except for what that does not do', () => {
-  assert.deepEqual(commands(examine(all({ ...noSpace, ...piloted }), liveData(6e8))), [
+  assert.deepEqual(commandsOf(all({ ...noSpace, ...piloted }), liveData(6e8)), [
     'c1:1,c2:1,c3:1 del --prefix <prefix>',
   ]);
-  assert.deepEqual(commands(examine(all({ ...noSpace, ...piloted, bytesInUse: 1e6 }))), []);
-  assert.deepEqual(commands(examine(all({ ...noSpace, autopilot: { compacts: false } }))), [
+  assert.deepEqual(commandsOf(all({ ...noSpace, ...piloted, bytesInUse: 1e6 })), []);
+  assert.deepEqual(commandsOf(all({ ...noSpace, autopilot: { compacts: false } })), [
     'c1:1,c2:1,c3:1 compaction --physical 40',
   ]);
   const mixed = [responder(1n, noSpace), ...all({ ...noSpace, ...piloted, bytesInUse: 1e6 }, [2n, 3n])];
-  assert.deepEqual(commands(examine(mixed))?.slice(1), ['c1:1 defrag', 'c1:1,c2:1,c3:1 alarm disarm']);
+  assert.deepEqual(commandsOf(mixed)?.slice(1), ['c1:1 defrag', 'c1:1,c2:1,c3:1 alarm disarm']);
   for (const state of [{ bytes: 1e9 }, { bytes: 8.2e8, bytesInUse: 8.2e8 }, { revision: 2e5, compactRevision: -1 }])
-    assert.deepEqual(codes(examine(all({ ...state, ...piloted }))), []);
+    assert.deepEqual(codesOf(all({ ...state, ...piloted })), []);
 });
 
 test('the doctor promises the end of NOSPACE only where an autopilot decides about that alarm', () => {
@@ -244,7 +242,7 @@ test('the doctor promises the end of CORRUPT only for a member that is or will b
 });
 
 test('the doctor leaves repairs and promotions to the autopilot', () => {
-  assert.deepEqual(commands(examine(all(piloted), hashes({}, {}, { hash: 2 }))), [
+  assert.deepEqual(commandsOf(all(piloted), hashes({}, {}, { hash: 2 })), [
     'quorate <its usual flags> --join=http://p1:1,http://p2:1',
   ]);
   assert.doesNotMatch(textOf(examine(all({ ...piloted, connected: [1n, 2n] }, [1n, 2n]))), /member add/);
@@ -276,11 +274,11 @@ test('no member with disputed data is chosen to lead, to get a vote or to recove
 });
 
 test('space is reported before it runs out', () => {
-  assert.deepEqual(codes(examine(withThird({ bytes: 8e8 }))), ['warning quota-near 3']);
-  assert.deepEqual(codes(examine(withThird({ bytes: 9.6e8 }))), ['critical quota-near 3']);
-  assert.deepEqual(commands(examine(withThird({ bytes: 3e8 }))), ['c3:1 defrag']);
-  assert.deepEqual(codes(examine(all({ revision: 2e5, compactRevision: -1 }))), ['warning never-compacted']);
-  assert.deepEqual(codes(examine(all({ revision: 2e5 }))), []);
+  assert.deepEqual(codesOf(withThird({ bytes: 8e8 })), ['warning quota-near 3']);
+  assert.deepEqual(codesOf(withThird({ bytes: 9.6e8 })), ['critical quota-near 3']);
+  assert.deepEqual(commandsOf(withThird({ bytes: 3e8 })), ['c3:1 defrag']);
+  assert.deepEqual(codesOf(all({ revision: 2e5, compactRevision: -1 })), ['warning never-compacted']);
+  assert.deepEqual(codesOf(all({ revision: 2e5 })), []);
 });
 
 test('a disk that has just become slow is found, and its leader is moved', () => {
@@ -295,9 +293,9 @@ test('a disk that has just become slow is found, and its leader is moved', () =>
     responder(1n, { walFsync: buckets(9) }, { walFsync: buckets(earlier) }),
     ...all({}, [2n, 3n]),
   ];
-  assert.deepEqual(codes(examine(leader(0))), ['warning disk-slow 1']);
-  assert.deepEqual(commands(examine(leader(0))), ['c1:1 move-leader 2']);
-  assert.deepEqual(codes(examine(leader(9))), []);
+  assert.deepEqual(codesOf(leader(0)), ['warning disk-slow 1']);
+  assert.deepEqual(commandsOf(leader(0)), ['c1:1 move-leader 2']);
+  assert.deepEqual(codesOf(leader(9)), []);
 });
 
 const slow = (member: number, cause: string, seconds: number) =>
@@ -308,7 +306,7 @@ test('a slow member is named once with its cause, also if only its peers report 
   const far = examine(all({ slowMembers: slow(3, 'network', 0.08) }));
   assert.deepEqual(codes(far), ['note member-slow 3']);
   assert.match(textOf(far), /m3 is much slower than the other members: a network round trip [^;]* 80 ms\./);
-  assert.deepEqual(codes(examine(all({ slowMembers: slow(3, 'disk', 0.3) }, [1n, 2n]))), [
+  assert.deepEqual(codesOf(all({ slowMembers: slow(3, 'disk', 0.3) }, [1n, 2n])), [
     'warning member-slow 3',
     'note member-not-examined 3',
   ]);
@@ -316,15 +314,15 @@ test('a slow member is named once with its cause, also if only its peers report 
 
 test('a slow leader is moved to a fast member, unless the autopilot chooses the leader', () => {
   const slowMembers = [...slow(1, 'event-loop', 0.05), ...slow(2, 'disk', 0.05)];
-  assert.deepEqual(codes(examine(all({ slowMembers }))), ['warning member-slow 1', 'note member-slow 2']);
-  assert.deepEqual(commands(examine(all({ slowMembers }))), ['c1:1 move-leader 3']);
-  assert.deepEqual(commands(examine(all({ slowMembers, ...piloted }))), []);
+  assert.deepEqual(codesOf(all({ slowMembers })), ['warning member-slow 1', 'note member-slow 2']);
+  assert.deepEqual(commandsOf(all({ slowMembers })), ['c1:1 move-leader 3']);
+  assert.deepEqual(commandsOf(all({ slowMembers, ...piloted })), []);
 });
 
 test('a certificate is reported near its end, relative to its lifetime', () => {
   const valid = (fromDay: number, toDay: number) => {
     const validity = { notBeforeMs: fromDay * dayMs, notAfterMs: toDay * dayMs };
-    return codes(examine(all(), { certificates: [{ endpoint: 'c2:1', subject: '', isIssuer: false, ...validity }] }));
+    return codesOf(all(), { certificates: [{ endpoint: 'c2:1', subject: '', isIssuer: false, ...validity }] });
   };
   assert.deepEqual([valid(-300, 31), valid(-1, 1)], [[], []]);
   assert.deepEqual(valid(-300, 29), ['warning certificate-expiring 2']);
@@ -335,9 +333,9 @@ test('a certificate is reported near its end, relative to its lifetime', () => {
 });
 
 test('versions may differ in their patch level', () => {
-  assert.deepEqual(codes(examine(withThird({ version: '3.7.1' }))), ['note version-skew 3']);
-  assert.deepEqual(codes(examine(withThird({ version: '3.6.0' }))), ['warning version-skew 3']);
-  assert.deepEqual(codes(examine(withThird({ version: '3.6.0', downgradeTarget: '3.6.0' }))), [
+  assert.deepEqual(codesOf(withThird({ version: '3.7.1' })), ['note version-skew 3']);
+  assert.deepEqual(codesOf(withThird({ version: '3.6.0' })), ['warning version-skew 3']);
+  assert.deepEqual(codesOf(withThird({ version: '3.6.0', downgradeTarget: '3.6.0' })), [
     'warning downgrade-in-progress',
   ]);
 });

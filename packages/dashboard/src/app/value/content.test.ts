@@ -41,26 +41,14 @@ test('a Kubernetes object is shown with its kind, name and namespace', () => {
   const content = contentOf(value);
   assert.ok(content.kind === 'kubernetes');
   const { apiVersion, kind, name, namespace } = content.object;
-  assert.deepEqual(
-    { apiVersion, kind, name, namespace },
-    {
-      apiVersion: 'apps/v1',
-      kind: 'Deployment',
-      name: 'web',
-      namespace: 'default',
-    },
-  );
+  assert.deepEqual([apiVersion, kind, name, namespace], ['apps/v1', 'Deployment', 'web', 'default']);
   assert.match(comparableText(value), /"3": "default"/);
   assert.equal(contentOf('k8s\0\xff').kind, 'bytes');
 });
 
 test('bytes are shown with their offsets', () => {
   assert.deepEqual(hexLines('0123456789abcdef\x01A', 0, 100), [
-    {
-      offset: '00000000',
-      digits: '30 31 32 33 34 35 36 37 38 39 61 62 63 64 65 66',
-      characters: '0123456789abcdef',
-    },
+    { offset: '00000000', digits: '30 31 32 33 34 35 36 37 38 39 61 62 63 64 65 66', characters: '0123456789abcdef' },
     { offset: '00000010', digits: '01 41', characters: '·A' },
   ]);
 });

@@ -64,10 +64,7 @@ test('keys without a folder count under their first letters, as in the log of th
 });
 
 test('the search ends at its limit, and still accounts for all keys', async () => {
-  const { lines, isPartial, requests } = await survey(
-    keysOf(1_000, (i) => `users/${i}/name`),
-    10,
-    20,
-  );
+  const users = keysOf(1_000, (i) => `users/${i}/name`);
+  const { lines, isPartial, requests } = await survey(users, 10, 20);
   assert.deepEqual({ lines, isPartial, requests }, { lines: ['users/ 1000 ~100000'], isPartial: true, requests: 20 });
 });
