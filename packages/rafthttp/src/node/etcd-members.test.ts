@@ -268,11 +268,8 @@ for (const version of ['3.4', '3.7'] as const) {
         assert.deepEqual(await client.renewLease(url, BigInt(lease), 5000), { kind: 'found', lease: 60 });
         await pair.etcd.post('kv/put', { key: btoa('leased'), lease });
         const ttl = await client.leaseTimeToLive(url, BigInt(lease), true, 5000);
-        assert.equal(ttl.kind, 'found');
-        assert.deepEqual(ttl.kind === 'found' && [ttl.lease.grantedTtlSeconds, ttl.lease.keys.map(utf8FromBytes)], [
-          60,
-          ['leased'],
-        ]);
+        assert.ok(ttl.kind === 'found');
+        assert.deepEqual([ttl.lease.grantedTtlSeconds, ttl.lease.keys.map(utf8FromBytes)], [60, ['leased']]);
         assert.deepEqual(await client.renewLease(url, 5n, 5000), { kind: 'not-found' });
         assert.deepEqual(await client.promote(url, id, '', 5000), { kind: 'not-learner' });
       });

@@ -19,11 +19,9 @@ test('a new cluster continues a backup, with its positions and idempotency keys'
   await nodes[0].propose('later');
   await old.stopAll();
   const { peers, pathOf, startThree } = await listCluster(t, 3);
-  for (const id of [1, 2, 3]) await recoverReplica({ ...common(), from, id, peers, dataDir: pathOf(id) });
-  await assert.rejects(
-    recoverReplica({ ...common(), from, id: 1, peers, dataDir: pathOf(1) }),
-    /has the files of a node/,
-  );
+  const recover = (id: number) => recoverReplica({ ...common(), from, id, peers, dataDir: pathOf(id) });
+  for (const id of [1, 2, 3]) await recover(id);
+  await assert.rejects(recover(1), /has the files of a node/);
   const [first, second] = await startThree();
   assert.equal(await first.propose('a', { clientId: 'key' }), 1);
   await first.propose('c');
@@ -84,13 +82,8 @@ test('the copy of a running node names the way out, and can be recovered whichev
     rmSync(`${pathOf(older)}/replica/${older}`, { recursive: true });
     copy('early', older, older);
     await assert.rejects(start(1, { dataDir: pathOf(older) }), /is damaged: .* recoverReplica saves what it can/);
-    const recovered = await recoverReplica({
-      ...common(),
-      id: 1,
-      peers,
-      dataDir: pathOf(`${older}-new`),
-      from: pathOf(older),
-    });
+    const paths = { dataDir: pathOf(`${older}-new`), from: pathOf(older) };
+    const recovered = await recoverReplica({ ...common(), id: 1, peers, ...paths });
     assert.ok(recovered.position >= position, `${older}: ${recovered.position}`);
   }
 });

@@ -185,12 +185,9 @@ describe('a member in memory with authentication', { timeout: 60_000 }, () => {
   });
 
   test('GHSA-rfx7-8w68-q57q and GHSA-xg4h-6gfc-h4m8: transactions and watches need permission for all their keys', async () => {
-    const range = etcdserverpb.RequestOp.create({
-      requestRange: etcdserverpb.RangeRequest.create({ key: bytes('secret') }),
-    });
-    const nested = etcdserverpb.RequestOp.create({
-      requestTxn: etcdserverpb.TxnRequest.create({ failure: [range] }),
-    });
+    const { RangeRequest, RequestOp, TxnRequest } = etcdserverpb;
+    const range = RequestOp.create({ requestRange: RangeRequest.create({ key: bytes('secret') }) });
+    const nested = RequestOp.create({ requestTxn: TxnRequest.create({ failure: [range] }) });
     assert.equal(await textOf(client.call(KV.methods.Txn, { success: [range] }, alice)), denied);
     assert.equal(await textOf(client.call(KV.methods.Txn, { success: [nested] }, alice)), denied);
     assert.equal(await textOf(client.call(KV.methods.Txn, { success: [nested] }, root)), 'ok');
@@ -228,17 +225,10 @@ describe('a member in memory with authentication', { timeout: 60_000 }, () => {
     assert.equal(await range('a', '\0', root), 'ok');
     assert.equal(await textOf(client.call(KV.methods.Put, { key: bytes('b') }, alice)), 'ok');
     assert.equal(await textOf(client.call(KV.methods.Put, { key: bytes('d') }, alice)), denied);
-    for (const value of [alice, `Bearer ${alice}`]) {
-      assert.equal(
-        await textOf(client.callWith(KV.methods.Range, { key: bytes('d') }, [['authorization', value]])),
-        'ok',
-      );
-    }
-    const both: [string, string][] = [
-      ['authorization', root],
-      ['token', 'forged.1'],
-    ];
-    assert.equal(await textOf(client.callWith(KV.methods.Range, { key: bytes('d') }, both)), invalid);
+    const rangeWith = (...metadata: [string, string][]) =>
+      textOf(client.callWith(KV.methods.Range, { key: bytes('d') }, metadata));
+    for (const value of [alice, `Bearer ${alice}`]) assert.equal(await rangeWith(['authorization', value]), 'ok');
+    assert.equal(await rangeWith(['authorization', root], ['token', 'forged.1']), invalid);
     assert.equal(await client.first(KV.methods.RangeStream, { key: bytes('d'), rangeEnd: bytes('f') }, alice), denied);
     assert.notEqual(typeof (await client.first(KV.methods.RangeStream, { key: bytes('d') }, alice)), 'string');
   });

@@ -79,17 +79,11 @@ interface Connection {
 }
 
 /** Connects, and waits for `hello` or the end of the connection. */
-function connectTo(
-  { port }: TestServer,
-  pair: PairFiles | undefined,
-  options: ConnectionOptions = {},
-): Promise<Connection> {
+function connectTo({ port }: TestServer, pair?: PairFiles, options: ConnectionOptions = {}): Promise<Connection> {
   const certificate = pair && { cert: readFileSync(pair.certFile), key: readFileSync(pair.keyFile) };
   const socket = connect({ host: '127.0.0.1', port, ca: readFileSync(ca), ...certificate, ...options });
   closers.push(() => socket.destroy());
-  const session = new Promise<Buffer>((resolve) => {
-    socket.once('session', resolve);
-  });
+  const session = new Promise<Buffer>((resolve) => socket.once('session', resolve));
   return new Promise((resolve) => {
     socket.on('error', () => {});
     socket.once('data', () => resolve({ isServed: true, socket, session }));
@@ -168,10 +162,8 @@ describe('a TLS server', () => {
     const { socket } = await connectTo(old, undefined);
     assert.deepEqual([socket.getProtocol(), socket.getCipher().name], ['TLSv1.2', 'ECDHE-ECDSA-AES256-GCM-SHA384']);
     assert.equal(await isServed(old, undefined, { ciphers: 'ECDHE-ECDSA-AES128-GCM-SHA256' }), false);
-    assert.deepEqual(
-      [...modern.logger.rejections, ...old.logger.rejections],
-      ['tls: client offered only unsupported versions', 'tls: no cipher suite supported by both client and server'],
-    );
+    assert.deepEqual(modern.logger.rejections, ['tls: client offered only unsupported versions']);
+    assert.deepEqual(old.logger.rejections, ['tls: no cipher suite supported by both client and server']);
   });
 
   test('rejects clients that do not use TLS or close the connection', async () => {

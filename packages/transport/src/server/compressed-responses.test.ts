@@ -4,7 +4,7 @@ import { concatBytes, emptyBytes } from '@quorate/base';
 import type { Compress } from '../grpc/compression.ts';
 import { GrpcStatus } from '../grpc/status.ts';
 import { FrameFlag, FrameType } from '../http2/constants.ts';
-import { frame, grpcHeaders, message, openCall, word } from '../testing/raw-frames.ts';
+import { cancel, frame, grpcHeaders, headersFrame, lastData, message, openCall, word } from '../testing/raw-frames.ts';
 import { ServerHarness } from '../testing/server-harness.ts';
 import type { StreamCall } from './calls.ts';
 
@@ -34,8 +34,8 @@ function start(): { harness: ServerHarness; slow: (() => void)[]; calls: StreamC
 }
 
 function sendRequest(harness: ServerHarness, id: number, bytes: Uint8Array, headers = gzipHeaders('/t.T/Echo')): void {
-  harness.feed(frame(FrameType.headers, FrameFlag.endHeaders, id, headers));
-  harness.feed(frame(FrameType.data, FrameFlag.endStream, id, message(bytes, 1)));
+  harness.feed(headersFrame(id, headers));
+  harness.feed(lastData(id, message(bytes, 1)));
 }
 
 /** Returns the bodies of all streams, one after the other. */
@@ -70,14 +70,14 @@ describe('a client that compresses its requests', () => {
   test('may cancel the call during the compression', () => {
     const { harness, slow } = start();
     sendRequest(harness, 1, Uint8Array.of(9));
-    harness.feed(frame(FrameType.rstStream, 0, 1, word(8)));
+    harness.feed(cancel(1));
     slow[0]?.();
     assert.deepEqual(harness.frames(), []);
   });
 
   test('gets the messages of a stream in order, and then the end', () => {
     const { harness, slow, calls } = start();
-    harness.feed(frame(FrameType.headers, FrameFlag.endHeaders, 1, gzipHeaders('/t.T/Stream')));
+    harness.feed(headersFrame(1, gzipHeaders('/t.T/Stream')));
     const [call] = calls as [StreamCall];
     let drained = 0;
     call.onDrain(() => drained++);
@@ -96,20 +96,19 @@ describe('a client that compresses its requests', () => {
     call.write(Uint8Array.of(5));
     assert.deepEqual(harness.frames(), []);
     slow[1]?.();
-    const last = harness.frames().filter((one) => one.type !== FrameType.rstStream);
+    const [data, trailers, ...more] = harness.frames().filter((one) => one.type !== FrameType.rstStream);
+    assert.deepEqual([data?.type, (data?.flags ?? 0) & FrameFlag.endStream], [FrameType.data, 0]);
     assert.deepEqual(
-      last.map((one) => [one.type, one.flags & FrameFlag.endStream]),
-      [
-        [FrameType.data, 0],
-        [FrameType.headers, FrameFlag.endStream],
-      ],
+      [trailers?.type, (trailers?.flags ?? 0) & FrameFlag.endStream],
+      [FrameType.headers, FrameFlag.endStream],
     );
+    assert.deepEqual(more, []);
   });
 });
 
 test('a client that does not compress its requests gets uncompressed responses', () => {
   const { harness } = start();
   harness.feed(openCall(1, '/t.T/Echo'));
-  harness.feed(frame(FrameType.data, FrameFlag.endStream, 1, message(Uint8Array.of(1))));
+  harness.feed(lastData(1, message(Uint8Array.of(1))));
   assert.equal(bodies(harness), '000000000101');
 });

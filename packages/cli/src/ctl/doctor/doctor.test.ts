@@ -1,10 +1,9 @@
 import assert from 'node:assert/strict';
-import { mkdtemp, rm, writeFile } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
+import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { MemoryDisk } from '@quorate/base';
-import { freePorts } from '@quorate/harness';
+import { freePorts, scratchDir } from '@quorate/harness';
 import { startTestCluster } from '@quorate/testing';
 import { waitUntil } from '@quorate/testing/network';
 import { Authority, CertificateFolder } from '@quorate/tls/testing';
@@ -56,8 +55,7 @@ test('one endpoint leads to all members, and the survivor of a lost majority is 
 });
 
 test('data directories and their overviews name the member to recover from', async (t) => {
-  const folder = await mkdtemp(join(tmpdir(), 'quorate-doctor-'));
-  t.after(() => rm(folder, { recursive: true }));
+  const folder = scratchDir('doctor');
   const [dataDir, older, other] = [join(folder, 'data'), join(folder, 'older.json'), join(folder, 'other.json')];
   const member = await startQuorate({ dataDir, flags: { 'unsafe-no-fsync': true } });
   t.after(() => member.stop());

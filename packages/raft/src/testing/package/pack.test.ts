@@ -34,14 +34,7 @@ before(() => {
   for (const name of ['package.json', 'README.md', 'LICENSE', 'examples', 'src']) {
     cpSync(join(folder, name), join(clean, name), { recursive: true });
   }
-  const compilerOptions = { rootDir: 'src', outDir: 'dist', tsBuildInfoFile: 'dist/.tsbuildinfo' };
-  const config = {
-    extends: join(root, 'tsconfig.base.json'),
-    compilerOptions,
-    include: ['src'],
-    exclude: ['**/*.test.ts'],
-  };
-  writeFileSync(join(clean, 'tsconfig.json'), JSON.stringify(config));
+  writeFileSync(join(clean, 'tsconfig.json'), JSON.stringify({ extends: join(root, 'tsconfig.sources.json') }));
   run(clean, process.execPath, tsc, '-p', clean);
   const [tarball] = JSON.parse(run(clean, 'npm', 'pack', '--json', '--ignore-scripts', '--offline'));
   packed = new Set((tarball.files as { path: string }[]).map(({ path }) => path));

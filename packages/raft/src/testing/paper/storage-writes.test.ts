@@ -3,10 +3,20 @@
 // that it waits for.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { Entry } from '../../entry.ts';
 import { type Message, type MessageInit, MessageType } from '../../message.ts';
 import { LOCAL_APPEND_THREAD, LOCAL_APPLY_THREAD } from '../../state.ts';
-import { acknowledge, append, grantVote, heartbeat, Peer, type PeerInit, requestVote } from './peer.ts';
+import {
+  acknowledge,
+  append,
+  grantVote,
+  heartbeat,
+  indexesOf,
+  Peer,
+  type PeerInit,
+  receiversOf,
+  requestVote,
+  typesOf,
+} from './peer.ts';
 
 /** A server whose disk writes end only when the test completes them. */
 class SlowDisk {
@@ -52,11 +62,12 @@ class SlowDisk {
     return this.respond(work.responses);
   }
 
-  applied(): readonly Entry[] {
+  /** Applies the oldest batch and returns the indexes of its entries. */
+  applied(): number[] {
     const work = this.applies.shift();
     assert.ok(work, 'something is to be applied');
     this.respond(work.responses);
-    return work.entries;
+    return indexesOf(work.entries);
   }
 
   private respond(responses: readonly Message[]): Message[] {
@@ -75,8 +86,6 @@ function leader(init: PeerInit = {}): SlowDisk {
   return server;
 }
 
-const typesOf = (messages: readonly Message[]) => messages.map(({ type }) => type);
-
 // The leader.
 
 test('Thesis 10.2.1: a leader sends entries to its followers while it writes them itself', () => {
@@ -84,13 +93,8 @@ test('Thesis 10.2.1: a leader sends entries to its followers while it writes the
   server.receive(acknowledge(2n, 1, 1), acknowledge(3n, 1, 1));
   const sent = server.propose('x');
   assert.equal(server.writes.at(-1)?.entries[0]?.index, 2, 'the write has only begun');
-  assert.deepEqual(
-    sent.map(({ type, to }) => [type, to]),
-    [
-      [MessageType.MsgApp, 2n],
-      [MessageType.MsgApp, 3n],
-    ],
-  );
+  assert.deepEqual(typesOf(sent), [MessageType.MsgApp, MessageType.MsgApp]);
+  assert.deepEqual(receiversOf(sent), [2n, 3n]);
 });
 
 test('Thesis 10.2.1: a leader counts itself for a majority only when its own write is done', () => {
@@ -113,22 +117,16 @@ test('Thesis 10.2.1, as etcd does: no server applies an entry before it has writ
   server.receive(acknowledge(2n, 1, 1), acknowledge(3n, 1, 1));
   assert.equal(server.applies.length, 0);
   while (server.writes.length > 0) server.written();
-  assert.deepEqual(
-    server.applied().map(({ index }) => index),
-    [1],
-  );
+  assert.deepEqual(server.applied(), [1]);
 });
 
 test('Thesis 10.2.1, with applyUnstable: a server applies an entry once it is committed, and only once', () => {
   const server = leader({ options: { applyUnstable: true } });
   server.propose('x');
   server.receive(acknowledge(2n, 1, 2), acknowledge(3n, 1, 1));
-  assert.deepEqual(
-    server.applied().map(({ index }) => index),
-    [1],
-  );
+  assert.deepEqual(server.applied(), [1]);
   while (server.writes.length > 0) server.written();
-  assert.deepEqual([server.applied().map(({ index }) => index), server.applies], [[2], []]);
+  assert.deepEqual([server.applied(), server.applies], [[2], []]);
 });
 
 test('Thesis 10.2.1: with synchronous writes too, a leader counts itself for a majority only after it has stored the entry', () => {
@@ -283,13 +281,7 @@ test('Asynchronous writes: the next entries may be applied before the previous e
   server.receive(heartbeat(1n, 1, 2));
   assert.equal(server.applies.length, 2);
   assert.equal(server.peer.raw.basicStatus().applied, 0);
-  assert.deepEqual(
-    server.applied().map(({ index }) => index),
-    [1],
-  );
-  assert.deepEqual(
-    server.applied().map(({ index }) => index),
-    [2],
-  );
+  assert.deepEqual(server.applied(), [1]);
+  assert.deepEqual(server.applied(), [2]);
   assert.equal(server.peer.raw.basicStatus().applied, 2);
 });

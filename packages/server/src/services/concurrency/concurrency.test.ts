@@ -80,17 +80,15 @@ test('waiting clients get a lock in the order of their requests, and the fencing
   assert.equal(text(first.key), 'q/1');
   assert.equal(text((await client.call(Lock, { name, lease: 1n })).key), 'q/1');
   const order: string[] = [];
-  const waiting: Promise<number>[] = [];
-  for (const [i, lease] of [2n, 3n].entries()) {
-    const locked = client.call(Lock, { name, lease });
-    waiting.push(
-      locked.then(({ key, header }) => {
-        order.push(text(key));
-        return header?.revision ?? 0;
-      }),
-    );
-    await client.queued(i + 2);
-  }
+  const waitForLock = async (lease: bigint) => {
+    const { key, header } = await client.call(Lock, { name, lease });
+    order.push(text(key));
+    return header?.revision ?? 0;
+  };
+  const waiting = [waitForLock(2n)];
+  await client.queued(2);
+  waiting.push(waitForLock(3n));
+  await client.queued(3);
   assert.deepEqual(order, []);
   await client.call(Unlock, { key: first.key });
   const second = await (waiting[0] as Promise<number>);

@@ -1,4 +1,5 @@
-import { concatBytes, latin1FromBytes, latin1ToBytes, utf8FromBytes } from '@quorate/base';
+import { etcdserverpb, mvccpb } from '@quorate/api';
+import { concatBytes, emptyBytes, latin1FromBytes, latin1ToBytes } from '@quorate/base';
 import type { WatchOutput } from '../watch-output.ts';
 import type { WatchCreate } from '../watch-stream.ts';
 
@@ -9,102 +10,32 @@ export interface DecodedEvent {
 }
 
 /** Describes a WatchResponse as a client decodes it. */
-export interface DecodedResponse {
-  revision: number;
-  watchId: number;
-  created: boolean;
-  canceled: boolean;
-  compactRevision: number;
-  cancelReason: string;
-  fragment: boolean;
-  bytes: number;
+export interface DecodedResponse extends Omit<etcdserverpb.WatchResponseRaw, 'header' | 'events'> {
+  readonly revision: number;
+  readonly bytes: number;
   readonly events: DecodedEvent[];
 }
 
-interface Field {
-  readonly number: number;
-  readonly value: bigint;
-  readonly bytes: Uint8Array;
-}
-
-export function* fieldsOf(message: Uint8Array): Generator<Field> {
-  let at = 0;
-  const varint = () => {
-    let value = 0n;
-    for (let shift = 0n; ; shift += 7n) {
-      const byte = message[at++];
-      if (byte === undefined) throw new Error('cut varint');
-      value |= BigInt(byte & 0x7f) << shift;
-      if (byte < 0x80) return value;
-    }
-  };
-  while (at < message.length) {
-    const tag = Number(varint());
-    if ((tag & 7) === 0) {
-      yield { number: tag >> 3, value: varint(), bytes: new Uint8Array(0) };
-    } else if ((tag & 7) === 2) {
-      const length = Number(varint());
-      if (at + length > message.length) throw new Error('cut field');
-      yield { number: tag >> 3, value: 0n, bytes: message.slice(at, at + length) };
-      at += length;
-    } else throw new Error(`wire type of tag ${tag}`);
-  }
-}
-
+/** Decodes a response with the generated codec, and rejects unknown fields. */
 export function decodeResponse(message: Uint8Array): DecodedResponse {
-  const response: DecodedResponse = {
-    revision: 0,
-    watchId: 0,
-    created: false,
-    canceled: false,
-    compactRevision: 0,
-    cancelReason: '',
-    fragment: false,
-    bytes: message.length,
-    events: [],
-  };
-  for (const { number, value, bytes } of fieldsOf(message)) {
-    if (number === 1) {
-      for (const field of fieldsOf(bytes)) if (field.number === 3) response.revision = Number(field.value);
-    } else if (number === 2) response.watchId = Number(BigInt.asIntN(64, value));
-    else if (number === 3) response.created = value === 1n;
-    else if (number === 4) response.canceled = value === 1n;
-    else if (number === 5) response.compactRevision = Number(value);
-    else if (number === 6) response.cancelReason = utf8FromBytes(bytes);
-    else if (number === 7) response.fragment = value === 1n;
-    else if (number === 11) response.events.push(decodeEvent(bytes));
-    else throw new Error(`field ${number}`);
-  }
-  return response;
+  const { header = emptyBytes, events, ...fields } = etcdserverpb.WatchResponseRaw.decode(message);
+  if (fields.unknown !== undefined) throw new Error('the response has an unknown field');
+  const { revision } = etcdserverpb.ResponseHeader.decode(header);
+  return { ...fields, revision, bytes: message.length, events: events.map(decodeEvent) };
 }
 
 function decodeEvent(message: Uint8Array): DecodedEvent {
-  let type = 0;
-  let keyValue = new Uint8Array(0);
-  let previous: Uint8Array | undefined;
-  for (const { number, value, bytes } of fieldsOf(message)) {
-    if (number === 1) type = Number(value);
-    else if (number === 2) keyValue = bytes as Uint8Array<ArrayBuffer>;
-    else if (number === 3) previous = bytes;
-  }
-  return { type, keyValue, previous };
+  const { type, kv = emptyBytes, prevKv } = mvccpb.EventRaw.decode(message);
+  return { type, keyValue: kv, previous: prevKv };
 }
 
 /** Returns `key@mod_revision` of an encoded KeyValue. */
 export function nameOf(keyValue: Uint8Array): string {
-  let key = '';
-  let mod = 0;
-  for (const { number, value, bytes } of fieldsOf(keyValue)) {
-    if (number === 1) key = latin1FromBytes(bytes);
-    else if (number === 3) mod = Number(value);
-  }
-  return `${key}@${mod}`;
+  const { key, modRevision } = mvccpb.KeyValue.decode(keyValue);
+  return `${latin1FromBytes(key)}@${modRevision}`;
 }
 
-export function modRevisionOf(keyValue: Uint8Array): number {
-  for (const { number, value } of fieldsOf(keyValue)) if (number === 3) return Number(value);
-  return 0;
-}
+export const modRevisionOf = (keyValue: Uint8Array): number => mvccpb.KeyValue.decode(keyValue).modRevision;
 
 /** This output is full when it has `capacity` responses, until the test has read them all. */
 export class TestOutput implements WatchOutput {
