@@ -167,6 +167,15 @@ test('a damaged member does not serve when responses to its first three comparis
   }
 });
 
+test('a dispute at the start counts while the member repeats the comparison', async () => {
+  const fixture = new Fixture();
+  fixture.hashes = [2, 2];
+  fixture.lostRequests = 1;
+  fixture.getReady();
+  await fixture.advance(0);
+  assert.deepEqual([fixture.autopilot.isDisputed, fixture.isUsable, fixture.isInconsistent], [true, false, false]);
+});
+
 test('a member serves when no comparison has a result', async () => {
   const fixture = new Fixture();
   fixture.getReady();

@@ -74,6 +74,8 @@ export class HashComparison {
     // because of that.
     const isFirst = this.dueMs === Number.NEGATIVE_INFINITY;
     for (let attempt = 1; isFirst && verdict !== 'agrees' && attempt < firstAttemptsMax; attempt++) {
+      // A dispute stops the sending of snapshots at once.
+      this.verdict = verdict;
       const next = await this.check();
       if (next !== 'unknown') verdict = next;
     }
