@@ -15,7 +15,7 @@ function start(isSingleMember: boolean) {
   const leases = new LeaderLeases(
     {
       clock,
-      lessor: {} as Lessor,
+      lessor: { get: () => undefined } as unknown as Lessor,
       expiry: expiry as unknown as LeaseExpiry,
       cluster: {} as Cluster,
       peerClient: noPeerClient,
@@ -66,6 +66,18 @@ test('a leader that no quorum confirms renews nothing', async () => {
   readRequests[1]?.readable();
   assert.deepEqual(await demoted, notPrimary);
   assert.equal(expiry.renewals, 0);
+});
+
+test('a leader says that a lease does not exist only after a quorum has confirmed its leadership', async () => {
+  const { leases, readRequests, clock } = start(false);
+  const unconfirmed = leases.timeToLive(5n, false);
+  await clock.settleAsync();
+  readRequests.pop()?.failed('ErrGRPCLeaderChanged');
+  assert.deepEqual(await unconfirmed, { kind: 'failed', symbol: 'ErrGRPCLeaderChanged' });
+  const confirmed = leases.timeToLive(5n, false);
+  await clock.settleAsync();
+  readRequests.pop()?.readable();
+  assert.deepEqual(await confirmed, { kind: 'not-found' });
 });
 
 test('renewals share the check of the first one for a twentieth of the election timeout', async () => {

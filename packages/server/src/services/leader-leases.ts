@@ -134,8 +134,11 @@ export class LeaderLeases {
   }
 
   async timeToLiveAsLeader(id: bigint, wantsKeys: boolean): Promise<LeaseResult<PeerLease>> {
-    const { expiry, lessor } = this.deps;
+    const { expiry, lessor, replica } = this.deps;
     if (!(await waitForApplied(this.deps))) return lagging;
+    // A replaced leader does not know the grants and renewals of the new leader.
+    const needsCheck = expiry.isPrimary && !replica.isReadable() && !this.isRecentlyConfirmed();
+    if (needsCheck && !(await this.confirmLeadership())) return failed('ErrGRPCLeaderChanged');
     const lease = lessor.get(id);
     if (lease === undefined) return notFound;
     const ttlSeconds = expiry.remainingSeconds(lease);
