@@ -6,7 +6,7 @@ const pathFlag = (help: string) => ({ type: 'string', argument: 'path', help }) 
 export const soakFlags = {
   'fault-seconds': numberFlag(180, 'autopilot-soak: time between two faults'),
   'live-megabytes': numberFlag(80, 'autopilot-soak, leader-soak: size of the data'),
-  'quota-megabytes': numberFlag(200, 'autopilot-soak, leader-soak: quota of a member'),
+  'quota-megabytes': numberFlag(200, 'autopilot-soak: quota of a member'),
   quotas: numberFlag(50, 'autopilot-soak: writes n times the quota within --minutes, or within an hour'),
   etcd: pathFlag('autopilot-soak: runs this program instead, and tells when its cluster stops'),
   server: pathFlag('backup-soak, backup-kubernetes: backs up this program instead of the server under test'),
