@@ -172,7 +172,7 @@ export const durability = [
   {
     name: 'defragmentation loses the running batch',
     why: 'The new file lacks writes that are committed to the old file during the copy.',
-    seeds: 50,
+    seeds: 100,
     edits: [edit('backend/bbolt-backend.js', 'await this.frozenCommitted();\n            this.writable();', '')],
   },
   {

@@ -114,6 +114,15 @@ test('recovery starts from the voter with the newest log, and warns about unseen
   assert.equal(corrupt.findings[0]?.recoverFrom, 1n);
 });
 
+test('a member with a slow disk is the last choice for a recovery, because its disk may lack committed entries', () => {
+  const lost = { members: [...three, listed(4n), listed(5n)], leader: 0n, connected: [] };
+  const slowMembers = [{ id: 1n, cause: 'disk', delayMs: 8_000, text: '', advice: '' }] as const;
+  const reporter = responder(2n, { ...lost, isQuorate: true, slowMembers });
+  const diagnosis = examine([responder(1n, { ...lost, isQuorate: true, committedIndex: 5_001 }), reporter]);
+  assert.equal(diagnosis.findings[0]?.recoverFrom, 2n);
+  assert.match(textOf(diagnosis), /Compare the logs before you recover/);
+});
+
 test('the logs name the member to recover from if none responds', () => {
   const failed = [{ endpoint: 'c1:1', isGiven: true, problem: 'no response', hangs: true }];
   const offline = (...directories: Observations['directories']) => examine([], { failed, directories });

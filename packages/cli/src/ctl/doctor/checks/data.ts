@@ -8,6 +8,7 @@ import {
   hasAutopilot,
   isFailure,
   type ListedMember,
+  metricsOf,
   type Responder,
   statusOf,
 } from '../observations.ts';
@@ -101,6 +102,10 @@ export function successors(context: Context): Responder[] {
     (one) => isWorking(one) && !one.now.isLearner && !disputed.includes(one.now.id) && !isLagging(view, one),
   );
 }
+
+/** Tells whether any Quorate member reports that the disk of this member is slow. */
+export const hasSlowDisk = ({ view }: Context, id: bigint): boolean =>
+  view.responders.some(({ now }) => metricsOf(now)?.slowMembers.some((one) => one.id === id && one.cause === 'disk'));
 
 export function checkData(context: Context): Result[] {
   const difference = differenceOf(context);

@@ -3,7 +3,7 @@ import { idsOf } from '../cluster-view.ts';
 import { type Finding, type Result, step } from '../finding.ts';
 import { isFailure, metricsOf, type Responder } from '../observations.ts';
 import { type Context, skippedFor } from './context.ts';
-import { successors } from './data.ts';
+import { hasSlowDisk, successors } from './data.ts';
 
 /**
  * A note begins at the latency that etcd recommends to stay below. A warning begins where the default heartbeats are
@@ -60,7 +60,9 @@ function slowDisks(context: Context): Finding[] {
         .map(({ text }) => text)
         .join(' and ')}`,
   );
-  const successor = successors(context).find((one) => metricsOf(one.now) !== undefined && !slow.includes(one));
+  const successor = successors(context).find(
+    (one) => metricsOf(one.now) !== undefined && !slow.includes(one) && !hasSlowDisk(context, one.now.id),
+  );
   const steps = [step('Use a faster disk, or one that no other program writes to.')];
   if (view.leader !== undefined && slow.includes(view.leader) && successor !== undefined) {
     const move = command([view.leader.endpoint], `move-leader ${successor.now.id.toString(16)}`);

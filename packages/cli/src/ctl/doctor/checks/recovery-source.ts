@@ -1,6 +1,6 @@
 import { type Directory, isFailure, type ListedMember, metricsOf, type Responder } from '../observations.ts';
 import { type Context, shownPath } from './context.ts';
-import { disputedMembers } from './data.ts';
+import { disputedMembers, hasSlowDisk } from './data.ts';
 
 /** A member that has responded, or whose files were read, or both. */
 export interface Candidate {
@@ -46,7 +46,11 @@ export function compareMembers(context: Context): Comparison {
   // Only the log shows the last acknowledged writes. Quorate keeps all of it for a new cluster, but etcd only the
   // committed part.
   const isByLog = program !== 'etcd' && all.every(({ directory }) => directory !== undefined);
-  const candidates = all.sort((a, b) => (isByLog ? byLog(a, b) || byCommit(a, b) : byCommit(a, b) || byLog(a, b)));
+  // The commit index of a Quorate member includes entries that its disk does not have yet.
+  const doubtOf = ({ id, directory }: Candidate) => Number(directory === undefined && hasSlowDisk(context, id));
+  const candidates = all.sort((a, b) =>
+    isByLog ? byLog(a, b) || byCommit(a, b) : doubtOf(a) - doubtOf(b) || byCommit(a, b) || byLog(a, b),
+  );
   const [members = view.members] = candidates.flatMap(({ responder, directory }) => {
     const list = directory?.members ?? responder?.members;
     return list === undefined || isFailure(list) || list.length === 0 ? [] : [list];

@@ -96,6 +96,10 @@ function caveats(situation: Situation, source: Candidate): string[] {
     sentences.push(
       `The log of ${listed(longer.map(({ id }) => nameOf(situation, id)))} goes further, and may be newer. Compare all logs first.`,
     );
+  if (program === 'quorate' && directory === undefined && older.length > 0)
+    sentences.push(
+      'A disk can lack entries that its member reports as committed. Compare the logs before you recover.',
+    );
   if (directory !== undefined && directory.members === undefined && responder === undefined)
     sentences.push(
       `The database of ${nameOf(situation, source.id)} was not read. Stop the member, and inspect its data directory again.`,
