@@ -36,9 +36,10 @@ test('a leader drops the acknowledgement of entries that it has never had, and s
   assert.deepEqual(advice, ['choose']);
 });
 
-test('a member that has lost its log takes part in elections again only when the received entries are durable', async () => {
+/** Creates the guard of a member that has run in no term after 4. Its log now ends with an entry of `lastLogTerm`. */
+function recover(lastLogTerm: number) {
   const clock = new ManualClock();
-  let finishSync = () => {};
+  const sync = { finish: () => {} };
   const saved: unknown[] = [];
   const replica = {
     leader: 2n,
@@ -46,23 +47,46 @@ test('a member that has lost its log takes part in elections again only when the
     linearizableRead: (read: PendingRead<unknown>) => read.readable(),
     whenLogDurable: () =>
       new Promise<void>((resolve) => {
-        finishSync = resolve;
+        sync.finish = resolve;
       }),
   };
   const deps = {
     replica,
     clock,
     logger: silentLogger,
+    firstPeers: [],
+    members: () => [],
+    raftStorage: { lastIndex: () => 9, term: () => lastLogTerm },
     logStatus: { kind: 'recovering', lostTerm: 4 },
     logStatusFile: { save: async (status: unknown) => void saved.push(status) },
     onComplete() {},
     onFatal: assert.ifError,
   };
   const options = { peerUrls: [] as readonly string[] } as LostLogGuardOptions;
-  new LostLogGuard(deps as unknown as LostLogGuardDeps, options).entriesApplied();
-  await clock.settleAsync();
-  assert.deepEqual([saved, replica.mayCampaign], [[], false]);
-  finishSync();
-  await clock.settleAsync();
-  assert.deepEqual([saved, replica.mayCampaign], [[{ kind: 'complete' }], true]);
+  const guard = new LostLogGuard(deps as unknown as LostLogGuardDeps, options);
+  /** Checks that the member stays out of elections until its sync ends. Tells whether it takes part afterwards. */
+  const completesAfterSync = async (): Promise<boolean> => {
+    await clock.settleAsync();
+    assert.deepEqual([saved, replica.mayCampaign], [[], false]);
+    sync.finish();
+    await clock.settleAsync();
+    assert.deepEqual(saved, replica.mayCampaign ? [{ kind: 'complete' }] : []);
+    return replica.mayCampaign;
+  };
+  return { guard, completesAfterSync };
+}
+
+test('a member that has lost its log takes part in elections again only when the received entries are durable', async () => {
+  const { guard, completesAfterSync } = recover(5);
+  guard.entriesApplied();
+  assert.equal(await completesAfterSync(), true);
+});
+
+test('a member whose new leader has failed takes part in elections only if it has an entry of that leader', async () => {
+  const preVote = createMessage({ type: MessageType.MsgPreVote, from: 2n, to: 1n, term: 6, logTerm: 5, index: 8 });
+  for (const lastLogTerm of [4, 5]) {
+    const { guard, completesAfterSync } = recover(lastLogTerm);
+    guard.receive(preVote);
+    assert.equal(await completesAfterSync(), lastLogTerm === 5);
+  }
 });

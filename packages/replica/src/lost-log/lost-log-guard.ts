@@ -237,8 +237,12 @@ export class LostLogGuard {
   }
 
   private hasOnlyBootstrapEntries(): boolean {
+    return this.lastLogTerm() <= bootstrapTerm;
+  }
+
+  private lastLogTerm(): number {
     const { raftStorage } = this.deps;
-    return raftStorage.term(raftStorage.lastIndex()) <= bootstrapTerm;
+    return raftStorage.term(raftStorage.lastIndex());
   }
 
   private admitsRecovering(message: Message, lostTerm: number): boolean {
@@ -250,6 +254,8 @@ export class LostLogGuard {
     }
     if (!isVoteRequest(message))
       return type !== MsgTimeoutNow && !isVoteResponse(message) && !this.detectShortLog(message);
+    // The candidate may need this member, which may have entries that the last leader lost in a crash.
+    if (this.lastLogTerm() > lostTerm) this.completeAfterSync(this.status).catch(this.deps.onFatal);
     // Of two voters, each has all committed entries, and needs the vote of the other.
     const voters = this.lists.others().filter(({ isLearner }) => !isLearner);
     if (voters.length === 0 || voters.some(({ id }) => id !== from)) return false;
@@ -320,17 +326,22 @@ export class LostLogGuard {
     const { kind } = this.status;
     if (this.isReading || this.deps.replica.leader === 0n || (!this.isUnverified && kind !== 'recovering')) return;
     this.isReading = true;
-    this.complete().then(() => {
+    this.completeAfterRead().then(() => {
       this.isReading = false;
     }, this.deps.onFatal);
   }
 
-  /** After a linearizable read and a sync, the log has every entry that was committed before the read. */
-  private async complete(): Promise<void> {
+  /** After a linearizable read, the log has every entry that was committed before the read. */
+  private async completeAfterRead(): Promise<void> {
     const { status } = this;
+    if ((await readBarrier(this.deps.replica)) === undefined) await this.completeAfterSync(status);
+  }
+
+  /** Ends `status`, in which the log has received all entries that this member may have helped to commit. */
+  private async completeAfterSync(status: LogStatus): Promise<void> {
     const { replica, logStatusFile, logger, onComplete } = this.deps;
     const isCurrent = () => this.status === status && !this.isStopped;
-    if ((await readBarrier(replica)) !== undefined || !isCurrent()) return;
+    if (!isCurrent()) return;
     await replica.whenLogDurable();
     if (!isCurrent()) return;
     await logStatusFile.save({ kind: 'complete' });

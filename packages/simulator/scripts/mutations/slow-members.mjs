@@ -94,6 +94,12 @@ export const slowMembers = [
     edits: [edit('lost-log/lost-log-guard.js', 'await replica.whenLogDurable();', '')],
   },
   {
+    name: 'wiped member votes with the entries of its lost terms',
+    why: 'The log may lack later entries of those terms, which the member has helped to commit.',
+    test: 'replica/dist/lost-log/lost-log-guard.test.js',
+    edits: [edit('lost-log/lost-log-guard.js', 'this.lastLogTerm() > lostTerm', 'this.lastLogTerm() >= lostTerm')],
+  },
+  {
     name: 'renewed lease adopts its old time',
     why: 'The response of the former leader undoes a renewal by the new leader, so the lease ends early.',
     edits: [edit('lease/lease-expiry.js', 'if (lease.isExpiryEstimated)', 'if (true)')],
