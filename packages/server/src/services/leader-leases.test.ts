@@ -17,8 +17,8 @@ function start(isSingleMember: boolean) {
       clock,
       lessor: { get: () => undefined } as unknown as Lessor,
       expiry: expiry as unknown as LeaseExpiry,
-      cluster: {} as Cluster,
-      peerClient: noPeerClient,
+      cluster: { member: () => ({ peerUrls: ['http://leader'] }) } as unknown as Cluster,
+      peerClient: { ...noPeerClient, renewLease: async () => ({ kind: 'found', lease: 7 }) },
       replica: Object.assign(role, {
         leader: 1n,
         isReadable: () => isSingleMember,
@@ -65,6 +65,16 @@ test('a leader that no quorum confirms renews nothing', async () => {
   expiry.isPrimary = false;
   readRequests[1]?.readable();
   assert.deepEqual(await demoted, notPrimary);
+  assert.equal(expiry.renewals, 0);
+});
+
+test('a leader that is replaced during a renewal forwards the renewal to the new leader', async () => {
+  const { leases, expiry, readRequests, role } = start(false);
+  const renewal = leases.renew(5n, leases.leadershipChecks);
+  role.term++;
+  expiry.isPrimary = false;
+  readRequests[0]?.failed('ErrGRPCLeaderChanged');
+  assert.deepEqual(await renewal, renewed(7));
   assert.equal(expiry.renewals, 0);
 });
 

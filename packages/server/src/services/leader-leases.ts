@@ -98,7 +98,13 @@ export class LeaderLeases {
     const { expiry, replica } = this.deps;
     if (!expiry.isPrimary) return this.renewThroughLeader(id);
     const isConfirmed = replica.isReadable() || this.confirmedCheck > checksBefore || this.isRecentlyConfirmed();
-    return isConfirmed ? this.renewLocally(id) : this.renewAsLeader(id);
+    const renewed = isConfirmed ? this.renewLocally(id) : this.renewAsLeader(id);
+    if ('kind' in renewed) return renewed;
+    // A leader that is only cut off keeps its term. It fails the renewal, so that the client tries another member.
+    const { term } = replica;
+    return renewed.then((result) =>
+      result.kind === 'failed' && replica.term > term ? this.renewThroughLeader(id) : result,
+    );
   }
 
   /** Tells whether no other member can be the leader now, and everything committed is applied. */
