@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { randomInt } from 'node:crypto';
 import { type Client, connect } from '@quorate/client';
 import { sleep } from '@quorate/harness';
+import { errorText } from '../support/text.ts';
 import type { Machine } from './machine.ts';
 
 /** A cluster that acknowledges no put for this time has stopped. */
@@ -17,7 +18,8 @@ export class SoakLoad {
   private readonly liveKeys: number;
   private readonly acknowledged: string[] = [];
   private putsMs: number[] = [];
-  private failedPuts = 0;
+  /** The number of failed puts for each message. */
+  private readonly failures = new Map<string, number>();
   private lastSuccessMs = performance.now();
 
   constructor(machines: readonly Machine[], liveBytes: number, { valueBytes = 100_000, writers = 8 } = {}) {
@@ -60,7 +62,8 @@ export class SoakLoad {
       await this.client.put(key, text);
     } catch (error) {
       if (`${error}`.includes('space exceeded') || performance.now() - this.lastSuccessMs > silenceMsMax) throw error;
-      this.failedPuts++;
+      const reason = errorText(error);
+      this.failures.set(reason, (this.failures.get(reason) ?? 0) + 1);
       return false;
     }
     this.lastSuccessMs = performance.now();
@@ -83,6 +86,7 @@ export class SoakLoad {
     const sorted = Float64Array.from(this.putsMs).sort();
     const at = (share: number) => `${Math.round(sorted[Math.floor(share * (sorted.length - 1))] ?? 0)} ms`;
     const puts = `${sorted.length} puts: median ${at(0.5)}, p99 ${at(0.99)}, slowest ${at(1)}`;
-    return `all ${this.acknowledged.length} checked writes are on every member; ${puts}; ${this.failedPuts} more failed`;
+    const failures = [...this.failures].map(([reason, count]) => `; ${count} more failed with "${reason}"`).join('');
+    return `all ${this.acknowledged.length} checked writes are on every member; ${puts}${failures}`;
   }
 }

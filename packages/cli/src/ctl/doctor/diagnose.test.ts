@@ -305,6 +305,9 @@ test('a disk that has just become slow is found, and its leader is moved', () =>
   assert.deepEqual(codesOf(leader(0)), ['warning disk-slow 1']);
   assert.deepEqual(commandsOf(leader(0)), ['c1:1 move-leader 2']);
   assert.deepEqual(codesOf(leader(9)), []);
+  // A stalled disk ends no sync, so only the other members report it.
+  const besideStalled = [...leader(0).slice(0, 2), responder(3n, { slowMembers: slow(2, 'disk', 8) })];
+  assert.deepEqual(textOf(examine(besideStalled)).match(/move-leader \d/g), ['move-leader 3']);
 });
 
 const slow = (member: number, cause: string, seconds: number) =>

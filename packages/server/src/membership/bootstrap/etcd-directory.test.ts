@@ -101,18 +101,24 @@ const membersOf = (etcd: Etcd): string[] =>
     .split('\n')
     .map((line) => line.split(', ').slice(1).join(' '));
 
+/** Lets etcd write a directory whose last snapshot has one voter and one learner. */
+async function writeWithLearners(version: '3.4' | '3.7', directory: string): Promise<Etcd> {
+  const etcd = await startEtcd(version, directory);
+  await fill(etcd, 30, 'theirs');
+  addLearners(etcd);
+  await etcd.stop();
+  const start = await startOf(directory);
+  assert.ok(start.index > 20);
+  assert.deepEqual(start, { index: start.index, voters: 1, learners: 1, members: 2 });
+  return etcd;
+}
+
 test(
   'a directory of 3.4 with snapshots, a learner and a rejected learner opens here, and again in 3.4',
   with34,
   async () => {
     const directory = join(root, 'learner');
-    const etcd = await startEtcd('3.4', directory);
-    await fill(etcd, 30, 'theirs');
-    addLearners(etcd);
-    await etcd.stop();
-    const start = await startOf(directory);
-    assert.ok(start.index > 20);
-    assert.deepEqual(start, { index: start.index, voters: 1, learners: 1, members: 2 });
+    const etcd = await writeWithLearners('3.4', directory);
     for (let run = 0; run < 3; run++) {
       await withQuorate(directory, async (member) => {
         assert.deepEqual(member.cluster.members.map((each) => [each.name, each.isLearner]).sort(), [
@@ -222,13 +228,7 @@ test(
   with37,
   async () => {
     const directory = join(root, 'newest');
-    const etcd = await startEtcd('3.7', directory);
-    await fill(etcd, 30, 'theirs');
-    addLearners(etcd);
-    await etcd.stop();
-    const start = await startOf(directory);
-    assert.ok(start.index > 20);
-    assert.deepEqual(start, { index: start.index, voters: 1, learners: 1, members: 2 });
+    const etcd = await writeWithLearners('3.7', directory);
     for (let run = 0; run < 2; run++) {
       await withQuorate(directory, async (member) => {
         assert.equal(await read(member, 'k29'), run === 0 ? 'theirs' : 'ours 0');
