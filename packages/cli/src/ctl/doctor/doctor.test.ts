@@ -127,6 +127,10 @@ test('checks without permission are skipped, and the commands work without showi
   ]);
   assert.ok((await reasons(endpoints)).includes('alarms: authentication is on; name a user with --user'));
   assert.equal((await ctl(`${endpoints} --user=root:wrong doctor`)).code, 2);
+  const stranger = await startQuorate({ inMemory: true });
+  t.after(() => stranger.stop());
+  const mixed = await doctor(`--endpoints=${stranger.clientUrls},${member.clientUrls} --user=root:secret`);
+  assert.equal(codesOf(mixed)[0], 'history-mismatch');
 
   await ctl(
     `${endpoints} --user=root:secret member add new --learner --peer-urls=http://127.0.0.1:${await freePorts(1)}`,

@@ -61,20 +61,17 @@ export class Prober {
     const attempts = session.endpoints.map((endpoint) =>
       session
         .connect([endpoint], { credentials: undefined })
-        .call(Authenticate, request, { timeoutMs, policy: { ...policy, needsLeader: true } })
-        .catch((error: unknown) => {
-          if (error instanceof EtcdError && error.symbol === 'ErrGRPCAuthNotEnabled') return undefined;
-          throw error;
-        }),
+        .call(Authenticate, request, { timeoutMs, policy: { ...policy, needsLeader: true } }),
     );
     try {
-      const response = await Promise.any(attempts);
-      this.credentials = response && { token: response.token };
+      // An endpoint without authentication may belong to another cluster, so only a token ends the wait.
+      this.credentials = { token: (await Promise.any(attempts)).token };
     } catch (error) {
       const { errors } = error as AggregateError;
       const rejection = errors.find((one) => describeFailure(one).isLogin);
       if (rejection !== undefined) throw session.failure(rejection);
       const problems = errors.map((one) => this.problemOf(one));
+      if (problems.some(({ symbol }) => symbol === 'ErrGRPCAuthNotEnabled')) return;
       this.loginProblem = (problems.find(({ symbol }) => symbol !== undefined) ?? problems[0])?.problem;
     }
   }
