@@ -12,6 +12,9 @@ import type { HistorySize } from './space/history-size.ts';
 import { SpaceKeeper } from './space/space-keeper.ts';
 import { lostMajorityAdvice } from './start/decide-start.ts';
 
+const unsyncedWarning =
+  'This member has writes that its disk lacks, and a stop may lose them. Run "quorate ctl doctor" before you stop it';
+
 export interface RunningAutopilotDeps extends AutopilotDeps {
   readonly member: PilotedMember;
   readonly advice: Pick<Advice, 'choose'>;
@@ -155,7 +158,11 @@ export class Autopilot {
       foreign.length === 0
         ? lostMajorityAdvice
         : `Another cluster runs at ${foreign.join(', ')}, as after a restore of some members. ${this.deps.advice.choose(foreign)}`;
-    if (!this.isStopped) log.warn('waits for a majority', { entry: member.appliedIndex(), advice });
+    // A new cluster starts with what is on disk.
+    const entry = Math.min(member.appliedIndex(), member.raft.syncedIndex ?? Infinity);
+    const unsynced =
+      entry < member.appliedIndex() ? { 'entry-in-memory': member.appliedIndex(), warning: unsyncedWarning } : {};
+    if (!this.isStopped) log.warn('waits for a majority', { entry, advice, ...unsynced });
   }
 
   /** Asks at every peer URL. Each result has that URL if another cluster runs there, and is empty otherwise. */

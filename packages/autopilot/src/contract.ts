@@ -43,7 +43,12 @@ export interface PilotedMember {
   readonly memberId: bigint;
   readonly clusterId: bigint;
   readonly cluster: Pick<Cluster, 'members' | 'voters' | 'member' | 'isRemoved' | 'version'>;
-  readonly raft: { readonly leader: bigint; readonly isLeader: boolean; readonly term: number };
+  readonly raft: {
+    readonly leader: bigint;
+    readonly isLeader: boolean;
+    readonly term: number;
+    readonly syncedIndex?: number;
+  };
   /** Returns the current store. A snapshot from the leader replaces it. */
   store(): MvccStore;
   appliedIndex(): number;

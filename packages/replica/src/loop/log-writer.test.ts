@@ -29,10 +29,21 @@ async function slowFollower() {
     replica.receive(createMessage({ from: 2n, to: 1n, term: 2, index: 3, logTerm: 1, ...message }));
     return setup.clock.settleAsync();
   };
-  return { setup, receive, endSync: hangSyncs(member) };
+  return { setup, replica, receive, endSync: hangSyncs(member) };
 }
 
 const append = (term: number) => ({ type: MessageType.MsgApp, term, entries: [{ term, index: 4 }] });
+
+test('the synced index stays before the entries whose sync has not ended, also if they are committed', async () => {
+  const { replica, receive, endSync } = await slowFollower();
+  await receive({ ...append(2), commit: 4 });
+  await receive({ type: MessageType.MsgApp, index: 4, logTerm: 2, entries: [{ term: 2, index: 5 }], commit: 5 });
+  assert.deepEqual([replica.committedIndex, replica.syncedIndex], [5, 3]);
+  await endSync();
+  assert.equal(replica.syncedIndex, 4);
+  await endSync();
+  assert.equal(replica.syncedIndex, 5);
+});
 
 test('each member applies a put while the sync of one member hangs, but not while two syncs hang', async () => {
   for (const [slow, applied] of [

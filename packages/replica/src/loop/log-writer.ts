@@ -15,6 +15,8 @@ export interface LogWriterDeps {
 /** The records that one sync makes durable. */
 interface Batch {
   bytes: number;
+  /** The lowest index among the entries. */
+  firstIndex: number;
   readonly messages: Message[];
 }
 
@@ -35,12 +37,18 @@ export class LogWriter {
     this.deps = deps;
   }
 
+  /** The lowest index of an entry that is not durable yet. It is infinite if all entries are durable. */
+  get firstUnsyncedIndex(): number {
+    return Math.min(this.syncing?.firstIndex ?? Infinity, this.next?.firstIndex ?? Infinity);
+  }
+
   /** Appends the records of a `Ready`. Delivers the messages when these records and all earlier records are durable. */
   write({ hardState, entries, mustSync }: Ready, messages: readonly Message[]): void {
     if (hardState !== undefined || entries.length > 0) this.deps.log.append(hardState, entries);
     if (mustSync) {
       const bytes = entriesSize(entries);
-      this.next ??= { bytes: 0, messages: [] };
+      this.next ??= { bytes: 0, firstIndex: Infinity, messages: [] };
+      this.next.firstIndex = Math.min(this.next.firstIndex, entries[0]?.index ?? Infinity);
       this.next.bytes += bytes;
       this.unsyncedBytes += bytes;
     }

@@ -212,6 +212,11 @@ export class Replica<Result, Failure, Author = never> {
     return this.deps.node.lastIndex();
   }
 
+  /** The log is on disk up to this index. Committed and applied entries may follow. */
+  get syncedIndex(): number {
+    return Math.min(this.deps.raftStorage.lastIndex(), this.writer.firstUnsyncedIndex - 1);
+  }
+
   get isLeader(): boolean {
     return this.role.isLeader;
   }

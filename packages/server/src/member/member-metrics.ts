@@ -73,6 +73,11 @@ function gaugesOf(
       () => replica.committedIndex,
     ],
     [
+      'quorate_wal_synced_index',
+      'The index up to which the log of this member is on disk. With a slow disk, it is below the commit index.',
+      () => replica.syncedIndex,
+    ],
+    [
       'etcd_server_proposals_pending',
       'The current number of pending proposals to commit.',
       () => replica.pendingProposals,

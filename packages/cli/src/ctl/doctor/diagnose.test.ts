@@ -123,6 +123,25 @@ test('a member with a slow disk is the last choice for a recovery, because its d
   assert.match(textOf(diagnosis), /Compare the logs before you recover/);
 });
 
+test('a recovery starts from the disk with the most entries, and first saves the writes that are only in memory', () => {
+  const lost = { members: [...three, listed(4n), listed(5n)], leader: 0n, connected: [], isQuorate: true };
+  const survivor = (id: bigint, committedIndex: number, syncedIndex: number, changes: Changes = {}) =>
+    responder(id, { ...lost, committedIndex, syncedIndex, ...changes });
+  const advice = (...survivors: Responder[]) => {
+    const diagnosis = examine(survivors);
+    return [diagnosis.findings[0]?.recoverFrom, /Do not stop (\w+)/.exec(textOf(diagnosis))?.[1]];
+  };
+  assert.deepEqual(advice(survivor(1n, 57, 16), survivor(2n, 57, 58)), [2n, undefined]);
+  assert.deepEqual(advice(survivor(1n, 57, 16), survivor(2n, 40, 40)), [2n, 'm1']);
+  assert.deepEqual(advice(survivor(1n, 57, 16)), [1n, 'm1']);
+  // A slow disk may still be the most complete one.
+  assert.deepEqual(advice(survivor(1n, 57, 57), survivor(2n, 40, 40, { slowMembers: slow(1, 'disk', 1) })), [
+    1n,
+    undefined,
+  ]);
+  assert.equal(commandsOf([survivor(1n, 57, 16)])?.[0], 'c1:1 get "" --prefix --consistency=s -w json > keys.json');
+});
+
 test('the logs name the member to recover from if none responds', () => {
   const failed = [{ endpoint: 'c1:1', isGiven: true, problem: 'no response', hangs: true }];
   const offline = (...directories: Observations['directories']) => examine([], { failed, directories });

@@ -60,6 +60,8 @@ export interface MetricsDetails {
   /** The count and the sum of the histogram of round trips, by the id of the peer. */
   readonly roundTrips: ReadonlyMap<bigint, { readonly count: number; readonly seconds: number }>;
   readonly compactRevision: number | undefined;
+  /** The log is on disk up to this index. etcd does not report it, because etcd applies only synced entries. */
+  readonly syncedIndex?: number | undefined;
   readonly keys: number;
   readonly walFsync: Buckets;
   readonly backendCommit: Buckets;

@@ -7,6 +7,7 @@ export interface Candidate {
   readonly id: bigint;
   readonly responder: Responder | undefined;
   readonly directory: Directory | undefined;
+  /** The last committed entry that the member has on disk. */
   readonly committedIndex: number;
   /** Tells why no new cluster should start from this member. */
   readonly obstacle: string | undefined;
@@ -30,7 +31,8 @@ export function compareMembers(context: Context): Comparison {
   const disputed = disputedMembers(context);
   const candidateOf = (id: bigint, directory?: Directory): Candidate => {
     const responder = view.responderOf(id);
-    const committedIndex = Math.max(responder?.now.committedIndex ?? 0, directory?.committedIndex ?? 0);
+    const reported = Math.min(responder?.now.committedIndex ?? 0, syncedIndexOf(responder) ?? Infinity);
+    const committedIndex = Math.max(reported, directory?.committedIndex ?? 0);
     const own = (directory?.members ?? view.members).find((member) => member.id === id);
     // etcd cannot force a new cluster from a learner, which would have no voter.
     const isLearner = responder?.now.isLearner ?? own?.isLearner === true;
@@ -46,8 +48,7 @@ export function compareMembers(context: Context): Comparison {
   // Only the log shows the last acknowledged writes. Quorate keeps all of it for a new cluster, but etcd only the
   // committed part.
   const isByLog = program !== 'etcd' && all.every(({ directory }) => directory !== undefined);
-  // The commit index of a Quorate member includes entries that its disk does not have yet.
-  const doubtOf = ({ id, directory }: Candidate) => Number(directory === undefined && hasSlowDisk(context, id));
+  const doubtOf = (one: Candidate) => Number(!isDiskKnown(one) && hasSlowDisk(context, one.id));
   const candidates = all.sort((a, b) =>
     isByLog ? byLog(a, b) || byCommit(a, b) : doubtOf(a) - doubtOf(b) || byCommit(a, b) || byLog(a, b),
   );
@@ -57,6 +58,12 @@ export function compareMembers(context: Context): Comparison {
   });
   return { candidates, members, remarks, program };
 }
+
+const syncedIndexOf = (responder: Responder | undefined) => responder && metricsOf(responder.now)?.syncedIndex;
+
+/** The commit index of a Quorate member includes entries that its disk does not have yet. */
+export const isDiskKnown = ({ directory, responder }: Candidate): boolean =>
+  directory !== undefined || syncedIndexOf(responder) !== undefined;
 
 const byCommit = (a: Candidate, b: Candidate): number => b.committedIndex - a.committedIndex;
 

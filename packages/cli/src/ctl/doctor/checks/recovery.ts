@@ -4,7 +4,7 @@ import { type Finding, listed, type Step, step } from '../finding.ts';
 import type { ListedMember } from '../observations.ts';
 import { type Context, shownPath } from './context.ts';
 import { decideFirstText, hasOtherHistory } from './histories.ts';
-import { type Candidate, type Comparison, compareMembers } from './recovery-source.ts';
+import { type Candidate, type Comparison, compareMembers, isDiskKnown } from './recovery-source.ts';
 import { addedText, addWords, joinCommand, promoteText } from './replacement.ts';
 
 type Situation = Context & Comparison;
@@ -24,6 +24,7 @@ export function recovery(context: Context): Pick<Finding, 'steps' | 'recoverFrom
   if (source === undefined) return { steps: stepsWithoutSource(situation) };
   const name = nameOf(situation, source.id);
   const steps = [
+    ...unsyncedWrites(situation, source),
     ...intactMajority(situation),
     { ...step(`${condition}, recover from ${describe(situation, source)}.`), details: caveats(situation, source) },
     ...comparison(situation, source),
@@ -37,6 +38,27 @@ export function recovery(context: Context): Pick<Finding, 'steps' | 'recoverFrom
     ...rejoin(situation, source),
   ];
   return { steps, recoverFrom: source.id };
+}
+
+/** Keeps a person from stopping a member whose memory has the only copy of acknowledged writes. */
+function unsyncedWrites(situation: Situation, source: Candidate): Step[] {
+  const { candidates, command } = situation;
+  const lastOnDisk = Math.max(source.committedIndex, source.directory?.last.index ?? 0);
+  const [holder] = candidates
+    .flatMap(({ responder, committedIndex }) =>
+      responder !== undefined && responder.now.committedIndex > Math.max(committedIndex, lastOnDisk) ? responder : [],
+    )
+    .sort((a, b) => b.now.committedIndex - a.now.committedIndex);
+  if (holder === undefined) return [];
+  const name = nameOf(situation, holder.now.id);
+  const text = `Do not stop ${name} yet. It has the entries up to ${holder.now.committedIndex} in memory, but its disk is behind. Wait until that disk works, and run the doctor again. If the disk does not return, save the keys first:`;
+  const save = `${command([holder.endpoint], 'get "" --prefix --consistency=s -w json')} > keys.json`;
+  const details = [
+    'After the recovery, "quorate ctl import --original-leases keys.json" writes these keys to the new cluster.',
+    'The import does not repeat the lost deletes, grants of leases, or changes of users and roles. A key whose lease is lost never expires.',
+    'A member whose disk hangs cannot shut down. End it with SIGKILL when the keys are saved.',
+  ];
+  return [{ ...step(text, save), details }];
 }
 
 /** Keeps a person from forcing a new cluster where a start is enough. */
@@ -96,13 +118,13 @@ function caveats(situation: Situation, source: Candidate): string[] {
     sentences.push(
       `The log of ${listed(longer.map(({ id }) => nameOf(situation, id)))} goes further, and may be newer. Compare all logs first.`,
     );
-  if (program === 'quorate' && directory === undefined && older.length > 0)
+  if (program === 'quorate' && older.length > 0 && !isDiskKnown(source))
     sentences.push(
       'A disk can lack entries that its member reports as committed. Compare the logs before you recover.',
     );
   if (directory !== undefined && directory.members === undefined && responder === undefined)
     sentences.push(
-      `The database of ${nameOf(situation, source.id)} was not read. Stop the member, and inspect its data directory again.`,
+      `The database of ${nameOf(situation, source.id)} was not read. Unless the member has --wal-dir, stop the member, and inspect its data directory again.`,
     );
   if (program !== 'quorate' && (directory?.last.index ?? 0) > committedIndex)
     sentences.push(
@@ -123,7 +145,7 @@ function comparison(situation: Situation, source: Candidate | undefined): Step[]
   const given = [...observations.responders, ...observations.failed].filter(({ isGiven }) => isGiven);
   return [
     step(
-      'To compare the members, stop each one whose disk is left, and run the first command on its machine. Bring the files here for the second:',
+      'To compare the members, stop each one whose disk is left, and run the first command on its machine. If a member has --wal-dir, inspect that directory instead. Bring the files here for the second:',
       'quorate utl inspect -w json DATA_DIR > member-NAME.json',
       command(given.map(({ endpoint }) => endpoint).sort(), 'doctor member-*.json'),
     ),
