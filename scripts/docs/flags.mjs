@@ -7,7 +7,8 @@ import { defaultOf } from '../../packages/cli/dist/command-line/flag.js';
 import { variableOf } from '../../packages/cli/dist/ctl/environment.js';
 import { globalFlags } from '../../packages/cli/dist/ctl/global-flags.js';
 import { environmentName } from '../../packages/server/dist/config/environment.js';
-import { featureGates, fileOnlySettings, flags } from '../../packages/server/dist/config/flag-table.js';
+import { flagSubjects } from '../../packages/server/dist/config/flag-subjects.js';
+import { featureGates, fileOnlySettings } from '../../packages/server/dist/config/flag-table.js';
 import { describeFlag } from '../../packages/server/dist/config/help.js';
 import { root } from '../bundling.mjs';
 import { anchorOf, code, codeList, compare, page, plain, sentence, table, wrap } from './markdown.mjs';
@@ -17,14 +18,14 @@ import { anchorOf, code, codeList, compare, page, plain, sentence, table, wrap }
 /** @typedef {import('../../packages/cli/dist/command-line/flag.js').Flag & { refused?: string }} Flag */
 
 export function memberFlagsPage() {
-  const shown = flags.filter(({ status }) => status !== 'hidden' && status !== 'removed');
-  const rows = shown.map((flag) => {
+  /** @param {import('../../packages/server/dist/config/flag-table.js').Flag} flag */
+  const rowOf = (flag) => {
     const key =
       flag.fileKey === '' ? 'not in the file' : flag.fileKey === flag.name ? '' : `file: ${code(flag.fileKey)}`;
     const variable = flag.name === 'version' ? '' : code(environmentName(flag));
     const names = [code(`--${flag.name}`), variable, key].filter(Boolean).join('<br>');
     return [names, flag.kind, code(flag.default), plain(describeFlag(flag))];
-  });
+  };
   return page('Flags of a member', [
     wrap(`\`quorate [flags]\` starts a member. Each flag has an environment variable. Setting both a flag and its
       variable is an error. With \`--config-file\` the member ignores other flags and the variables. A key in that file
@@ -33,8 +34,10 @@ export function memberFlagsPage() {
     wrap(`A duration is written like \`500ms\` or \`1m30s\`. Commas separate the items of a list. A \`bool\` flag
       without a value is true. [Running Quorate](../operations.md) has examples and the flags
       of older versions of etcd.`),
-    '## Flags',
-    table(['flag and variable', 'type', 'default', 'meaning'], rows),
+    ...flagSubjects().flatMap(({ title, flags }) => [
+      `## ${title}`,
+      table(['flag and variable', 'type', 'default', 'meaning'], flags.map(rowOf)),
+    ]),
     '## Settings that only the configuration file has',
     table(
       ['key', 'type', 'default', 'meaning'],

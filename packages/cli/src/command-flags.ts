@@ -1,9 +1,15 @@
-import { nearestName } from 'quorate/config';
-import type { Command, CommandTree } from './command-line/command.ts';
+import { createLogger, type ProgramLogger } from '@quorate/telemetry/node';
+import { type Explanation, nearestName } from 'quorate/config';
+import { explainError } from './advice.ts';
+import type { Command, CommandTree, Program } from './command-line/command.ts';
+import { explainFlagMistake } from './command-line/explain-mistake.ts';
 import { findCommand } from './command-line/find-command.ts';
 import type { Flag, FlagValues } from './command-line/flag.ts';
 import { helpText, usageText } from './command-line/help.ts';
+import { argumentWarning } from './command-line/ignored-arguments.ts';
 import { FlagError, readFlags } from './command-line/read-flags.ts';
+import { didYouMean } from './command-line/suggest-command.ts';
+import { failureText } from './describe-error.ts';
 
 /** `quorate gateway ...` is such a group. Its only command is `start`. */
 export interface CommandGroup {
@@ -14,13 +20,25 @@ export interface CommandGroup {
 }
 
 /** A command line either prints `text`, or runs `start` with the values of all flags. */
-export type Invocation = { readonly text: string } | { readonly values: FlagValues };
+export type Invocation = ({ readonly text: string } | { readonly values: FlagValues }) & Warned;
+
+export interface Warned {
+  /** Tells a person about words that have no effect. */
+  readonly warning?: string | undefined;
+}
 
 /** The command line is invalid. The message includes the usage text. */
-export class CommandUsageError extends Error {}
+export class CommandUsageError extends Error {
+  readonly explanation: Explanation;
+
+  constructor(message: string, explanation: Explanation) {
+    super(message);
+    this.explanation = explanation;
+  }
+}
 
 export function treeOf({ name, purpose, flags }: CommandGroup): CommandTree {
-  const start: Command = { name: 'start', summary: purpose, flags, run: () => {} };
+  const start: Command = { name: 'start', summary: purpose, flags, usedArguments: { count: 0 }, run: () => {} };
   const root: Command = { name, summary: `${name} related command`, sharedFlags: flags, commands: [start] };
   return { program: `quorate ${name}`, root, help: { hidesRootFlags: true } };
 }
@@ -32,23 +50,50 @@ export function treeOf({ name, purpose, flags }: CommandGroup): CommandTree {
 export function readCommandLine({ program, root, help: style }: CommandTree, args: readonly string[]): Invocation {
   const flags = root.sharedFlags ?? [];
   const found = findCommand(root, program, args);
-  const fail = (problem: string, hint?: string): CommandUsageError =>
+  const fail = (problem: string, explanation: Explanation, hint?: string): CommandUsageError =>
     new CommandUsageError(
       `Error: ${problem}\n${hint === undefined ? '' : `${hint}\n`}${usageText(found, style)}\n${problem}`,
+      explanation,
     );
   if (found.isRoot) {
     const flag = args.find((argument) => argument.startsWith('-') && !['--', '-h', '--help'].includes(argument));
-    if (flag === undefined) return { text: helpText(found, style) };
-    throw fail(`unknown flag: ${flag.replace(/=.*$/s, '')}`, `flags belong to: ${program} start`);
+    const advice = `Did you mean: ${program} start`;
+    if (flag === undefined) {
+      const word = args.find((argument) => !argument.startsWith('-') && !['help', 'start'].includes(argument));
+      const warning =
+        word === undefined ? undefined : `\nWarning: ${program} has no command ${JSON.stringify(word)}.\n${advice}`;
+      return { text: helpText(found, style), warning };
+    }
+    const explanation = { problem: `${program} needs a command`, advice: didYouMean([`${program} start`], args) };
+    throw fail(`unknown flag: ${flag.replace(/=.*$/s, '')}`, explanation, `flags belong to: ${program} start`);
   }
   try {
-    const { values, wantsHelp } = readFlags(flags, found.rest);
-    return wantsHelp ? { text: helpText(found, style) } : { values };
+    const read = readFlags(flags, found.rest);
+    return read.wantsHelp
+      ? { text: helpText(found, style) }
+      : { values: read.values, warning: argumentWarning(found, read) };
   } catch (error) {
     if (!(error instanceof FlagError)) throw error;
     const [, unknown] = /^unknown flag: --(.*)$/s.exec(error.message) ?? [];
     const names = flags.map((flag) => flag.name);
     const nearest = unknown === undefined ? undefined : nearestName(unknown, names);
-    throw fail(error.message, nearest === undefined ? undefined : `did you mean --${nearest}?`);
+    throw fail(
+      error.message,
+      explainFlagMistake(found, error.mistake),
+      nearest === undefined ? undefined : `did you mean --${nearest}?`,
+    );
   }
+}
+
+/** Tells a person why the command does not start. Scripts get the message alone, on the stream that etcd uses. */
+export function reportRefusal(program: Program, error: unknown, message: string, stream = program.stderr): void {
+  if (program.stderr.isTTY !== true || stream.isTTY !== true) stream.write(`${message}\n`);
+  else explainError(program, failureText(error), error instanceof CommandUsageError ? error.explanation : {});
+}
+
+/** Returns the log of the command. A person gets readable lines, and by default only warnings. */
+export function openLog({ stderr }: Program, isVerbose = false): ProgramLogger {
+  const isShown = stderr.isTTY === true;
+  const level = isVerbose ? 'debug' : isShown ? 'warn' : 'info';
+  return createLogger({ level, format: isShown ? 'terminal' : 'json', outputs: [] });
 }

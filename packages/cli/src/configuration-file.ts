@@ -66,7 +66,9 @@ export function readConfigurationFile(path: string): ConfigurationFile {
 function refuse(problem: string, line?: number, hint?: string): never {
   const prefix = line === undefined ? '' : `line ${line}: `;
   const message = `error converting YAML to JSON: yaml: ${prefix}${problem}`;
-  throw new UsageError(message, 1, 'verify', hint === undefined ? {} : { hint });
+  throw new UsageError(message, 1, 'verify', hint === undefined ? {} : { hint }, {
+    problem: `the configuration file is not valid YAML: ${prefix}${problem}`,
+  });
 }
 
 function refuseComment(line: number): never {

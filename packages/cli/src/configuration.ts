@@ -1,11 +1,10 @@
 import { existsSync } from 'node:fs';
-import { createLogger, type ProgramLogger } from '@quorate/telemetry/node';
+import { createLogger, type LoggerOptions, type ProgramLogger } from '@quorate/telemetry/node';
 import {
   addEnvironment,
   advertiseMissing,
   deprecationWarnings,
-  type Environment,
-  helpText,
+  ignoredSettings,
   type MemberConfig,
   makeConfig,
   parseArguments,
@@ -19,7 +18,10 @@ import {
   type UsageErrorData,
   usageText,
 } from 'quorate/config';
+import type { Program } from './command-line/command.ts';
+import { tellPerson } from './command-line/tell-person.ts';
 import { detectDefaultHost } from './default-host.ts';
+import { printFlagHelp } from './help.ts';
 import { systemErrorText } from './system-error.ts';
 import { readableLog, StartLog } from './terminal.ts';
 import { versionText } from './version-text.ts';
@@ -35,28 +37,33 @@ export interface Configuration {
 export type ConfigurationOutcome = Configuration | { readonly exitCode: number };
 
 /** Reads the command line, the environment and the configuration file, and logs messages about them. */
-export async function readConfiguration(
-  args: readonly string[],
-  environment: Environment,
-): Promise<ConfigurationOutcome> {
-  const reporter = new ErrorReporter(args);
+export async function readConfiguration(args: readonly string[], program: Program): Promise<ConfigurationOutcome> {
+  const reporter = new ErrorReporter(args, program);
   try {
     const given = parseArguments(args);
     if (given.values.get('version') === 'true') {
-      process.stdout.write(versionText());
+      program.stdout.write(versionText());
       return { exitCode: 0 };
     }
-    const file = given.values.get('config-file') || environment.ETCD_CONFIG_FILE || '';
-    const settings = file === '' ? fromEnvironment(given, environment, reporter) : await fromFile(given, file);
-    return makeConfiguration(settings, file, reporter);
+    const file = given.values.get('config-file') || program.env.ETCD_CONFIG_FILE || '';
+    const settings = file === '' ? fromEnvironment(given, program, reporter) : await fromFile(given, file, program);
+    if (program.stderr.isTTY === true) {
+      tellPerson(program, ...ignoredSettings(given, program.env, settings).map((text) => `Warning: ${text}`));
+    }
+    return makeConfiguration(settings, file, program, reporter);
   } catch (error) {
     const exitCode = await reporter.report(error);
     return { exitCode };
   }
 }
 
-function makeConfiguration(settings: RawSettings, file: string, reporter: ErrorReporter): Configuration {
-  const logger = openLogger(settings);
+function makeConfiguration(
+  settings: RawSettings,
+  file: string,
+  program: Program,
+  reporter: ErrorReporter,
+): Configuration {
+  const logger = openLogger(settings, program);
   if (file === '') reporter.logger = logger;
   const host = defaultHost();
   let config: MemberConfig;
@@ -87,21 +94,25 @@ function makeConfiguration(settings: RawSettings, file: string, reporter: ErrorR
   return { config, settings, logger };
 }
 
-function fromEnvironment(settings: RawSettings, environment: Environment, reporter: ErrorReporter): RawSettings {
+function fromEnvironment(settings: RawSettings, program: Program, reporter: ErrorReporter): RawSettings {
   try {
-    addEnvironment(settings, environment, existsSync);
+    addEnvironment(settings, program.env, existsSync);
     raiseRaftTimeouts(settings);
   } finally {
-    logNotes(reporter.logger, settings.notes);
+    const options = readableLog(program, firstLog, settings);
+    logNotes(options === firstLog ? reporter.logger : createLogger(options), settings.notes);
   }
   return settings;
 }
 
 /** Returns the settings of the file. Two flags have no key there and come from the command line. @throws UsageError */
-async function fromFile(given: RawSettings, file: string): Promise<RawSettings> {
+async function fromFile(given: RawSettings, file: string, program: Program): Promise<RawSettings> {
   const { readConfigurationFile } = await import('./configuration-file.ts');
   const { tree, source, notes } = readConfigurationFile(file);
   const settings = settingsFromFile(tree, source);
+  if (Object.keys(tree ?? {}).length === 0) {
+    tellPerson(program, `Warning: the configuration file ${file} is empty, so all settings have their defaults.`);
+  }
   settings.notes.unshift(...notes);
   for (const flag of ['raft-read-timeout', 'raft-write-timeout']) {
     const value = given.values.get(flag);
@@ -110,12 +121,12 @@ async function fromFile(given: RawSettings, file: string): Promise<RawSettings> 
   return settings;
 }
 
-function openLogger(settings: RawSettings): ProgramLogger {
+function openLogger(settings: RawSettings, program: Program): ProgramLogger {
   const options = readLogConfig(settings);
   try {
-    const readable = readableLog(options, settings);
+    const readable = readableLog(program, options, settings);
     const logger = createLogger(readable);
-    return readable.format === 'terminal' ? new StartLog(logger) : logger;
+    return readable.format === 'terminal' ? new StartLog(logger, !settings.values.has('log-level')) : logger;
   } catch (error) {
     const { path } = error as { path?: string };
     const reason = (error as Error).message;
@@ -141,13 +152,18 @@ export function logNotes(logger: ProgramLogger, notes: readonly SettingNote[]): 
   for (const { level, message, fields } of notes) logger[level](message, fields);
 }
 
+/** The log before the settings of the log are known. */
+const firstLog: LoggerOptions = { level: 'info', format: 'json', outputs: [] };
+
 /** Reports why no member starts. It uses the configured logger as soon as there is one. */
 class ErrorReporter {
-  logger: ProgramLogger = createLogger({ level: 'info', format: 'json', outputs: [] });
+  logger: ProgramLogger = createLogger(firstLog);
   private readonly args: readonly string[];
+  private readonly program: Program;
 
-  constructor(args: readonly string[]) {
+  constructor(args: readonly string[], program: Program) {
     this.args = args;
+    this.program = program;
   }
 
   logCommandLine(): void {
@@ -158,7 +174,8 @@ class ErrorReporter {
   async report(error: unknown): Promise<number> {
     if (!(error instanceof UsageError)) throw error;
     const data = error.data as UsageErrorData;
-    this.print(error, data);
+    if (this.program.stderr.isTTY !== true || error.format === 'help') this.print(error, data);
+    else await (await import('./explain-start.ts')).explainUsageError(this.program, this.args, error);
     await this.logger.flush();
     return data.exitCode;
   }
@@ -166,14 +183,13 @@ class ErrorReporter {
   private print({ message, format }: UsageError, { fields = {} }: UsageErrorData): void {
     switch (format) {
       case 'help':
-        process.stderr.write(usageText);
-        process.stdout.write(helpText());
+        printFlagHelp(this.program);
         return;
       case 'usage':
-        process.stderr.write(`${message}\n${fields.hint === undefined ? '' : `${fields.hint}\n`}${usageText}`);
+        this.program.stderr.write(`${message}\n${fields.hint === undefined ? '' : `${fields.hint}\n`}${usageText}`);
         return;
       case 'plain':
-        process.stderr.write(`${message}\n`);
+        this.program.stderr.write(`${message}\n`);
         return;
       case 'fatal':
         this.logger.fatal(message, fields);

@@ -1,4 +1,5 @@
 import { withSourcePositions } from '@quorate/telemetry/node';
+import { portOwner } from './port-owner.ts';
 import { systemErrorText } from './system-error.ts';
 
 /** Returns the message of an error and those of its causes. */
@@ -39,4 +40,23 @@ function bracketed(address: string): string {
 export function stackOf(error: unknown): { readonly stacktrace?: string } {
   if (!(error instanceof Error) || 'code' in error || error.stack === undefined) return {};
   return { stacktrace: withSourcePositions(error.stack) };
+}
+
+/** Returns the reason in the words of a person, if it is one of the usual ones. */
+export function failureText(error: unknown): string {
+  const cause = rootCause(error);
+  if (
+    isListenError(cause) &&
+    (cause as NodeJS.ErrnoException).code === 'EADDRINUSE' &&
+    typeof cause.port === 'number'
+  ) {
+    const owner = portOwner(cause.port);
+    const by = owner === undefined ? 'another process' : `${owner.name} (process ${owner.pid})`;
+    return `port ${cause.port} of ${cause.address} is in use by ${by}`;
+  }
+  return describeError(error);
+}
+
+function rootCause(error: unknown): unknown {
+  return error instanceof Error && error.cause !== undefined ? rootCause(error.cause) : error;
 }

@@ -1,55 +1,45 @@
+import type { Program } from './command-line/command.ts';
 import { ownProgram } from './command-line/own-program.ts';
 
-/** Runs the command with these arguments. Each part is loaded only when it is needed. */
+/** Runs this process with these arguments. */
 export async function run(args: readonly string[]): Promise<void> {
+  process.exitCode = await runQuorate(args, ownProgram());
+}
+
+/**
+ * Runs a command line. Each part is loaded only when it is needed.
+ * @returns the exit code, while a server that has started keeps the process alive
+ */
+export async function runQuorate(args: readonly string[], program: Program): Promise<number> {
   const [command = '', ...rest] = args;
   switch (command) {
-    case 'grpc-proxy': {
-      const { grpcProxy } = await import('./grpc-proxy/main.ts');
-      await grpcProxy(rest);
-      break;
-    }
-    case 'gateway': {
-      const { gateway } = await import('./gateway/main.ts');
-      await gateway(rest, process.env);
-      break;
-    }
-    case 'dashboard': {
-      const { runDashboard } = await import('./dashboard/main.ts');
-      process.exitCode = await runDashboard(rest, ownProgram());
-      break;
-    }
-    case 'playground': {
-      const { runPlayground } = await import('./playground/main.ts');
-      process.exitCode = await runPlayground(rest, ownProgram());
-      break;
-    }
-    case 'backup': {
-      const { runBackup } = await import('./backup/main.ts');
-      process.exitCode = await runBackup(rest, ownProgram());
-      break;
-    }
+    case 'grpc-proxy':
+      return (await import('./grpc-proxy/main.ts')).grpcProxy(rest, program);
+    case 'gateway':
+      return (await import('./gateway/main.ts')).gateway(rest, program);
+    case 'dashboard':
+      return (await import('./dashboard/main.ts')).runDashboard(rest, program);
+    case 'playground':
+      return (await import('./playground/main.ts')).runPlayground(rest, program);
+    case 'backup':
+      return (await import('./backup/main.ts')).runBackup(rest, program);
     // The launcher adds the names of etcd's tools when it is started under them.
     case 'ctl':
-    case 'etcdctl': {
-      const { runCtl } = await import('./ctl/main.ts');
-      process.exitCode = await runCtl(command === 'ctl' ? 'quorate ctl' : command, rest, ownProgram());
-      break;
-    }
+    case 'etcdctl':
+      return (await import('./ctl/main.ts')).runCtl(command === 'ctl' ? 'quorate ctl' : command, rest, program);
     case 'utl':
-    case 'etcdutl': {
-      const { runUtl } = await import('./utl/main.ts');
-      process.exitCode = await runUtl(command === 'utl' ? 'quorate utl' : command, rest, ownProgram());
-      break;
-    }
-    default:
+    case 'etcdutl':
+      return (await import('./utl/main.ts')).runUtl(command === 'utl' ? 'quorate utl' : command, rest, program);
+    case 'help':
+      return (await import('./help.ts')).runHelp(rest, program, (other) => runQuorate(other, program));
+    default: {
       // Loading the code that reads the flags would take as long as the start of Node.js.
-      if (command === '--version' && rest.length === 0) {
-        const { versionText } = await import('./version-text.ts');
-        process.stdout.write(versionText());
-      } else {
-        const { serve } = await import('./serve.ts');
-        await serve(args, process.env);
+      if (command === 'version' || (command === '--version' && rest.length === 0)) {
+        program.stdout.write((await import('./version-text.ts')).versionText());
+        return 0;
       }
+      const { serve } = await import('./serve.ts');
+      return serve(args, program);
+    }
   }
 }

@@ -1,6 +1,7 @@
 import { CodedError, hasCode } from '@quorate/base';
 import type { ProgramLogger } from '@quorate/telemetry/node';
-import type { Environment } from 'quorate/config';
+import type { Explanation } from 'quorate/config';
+import type { Program } from './command-line/command.ts';
 import { saveCompileCache } from './compile-cache.ts';
 import { type Configuration, logNotes, readConfiguration } from './configuration.ts';
 import { dataDirKind } from './data-dir-kind.ts';
@@ -9,19 +10,27 @@ import { optimizeEarly } from './early-optimization.ts';
 import { openFilesMax, reservedFiles } from './open-files.ts';
 import { notifyServiceManager } from './service-manager.ts';
 import { stopOnSignals } from './signals.ts';
-import { StartLog } from './terminal.ts';
+import { systemErrorText } from './system-error.ts';
+import { StartLog, warnOfOtherMembers } from './terminal.ts';
 import { limitYoungGeneration } from './young-generation.ts';
 
-/** Runs a member until a signal stops it. An error is logged as one entry and ends the process with an exit code. */
-export async function serve(args: readonly string[], environment: Environment): Promise<void> {
-  const outcome = await readConfiguration(args, environment);
-  if ('exitCode' in outcome) {
-    process.exitCode = outcome.exitCode;
-    return;
-  }
+/**
+ * Starts a member, which runs until a signal stops it. An error of the member is logged as one entry and ends the
+ * process.
+ * @returns the exit code
+ */
+export async function serve(args: readonly string[], program: Program): Promise<number> {
+  const outcome = await readConfiguration(args, program);
+  if ('exitCode' in outcome) return outcome.exitCode;
   const { config, logger, settings } = outcome;
-  const exitCode = checkDataDir(outcome);
-  if (exitCode !== 0) await exit(logger, exitCode);
+  const directory = await checkDataDir(outcome, program);
+  if (typeof directory === 'number') {
+    await logger.flush();
+    return directory;
+  }
+  const ignoresInitialCluster =
+    directory === 'member' && settings.values.has('initial-cluster') && config.autopilot === undefined;
+  if (logger instanceof StartLog) logger.configured(config);
   // etcd checks the settings twice, so it logs these warnings again.
   logNotes(logger, settings.warnings);
   const onFatal = (error: unknown): void => {
@@ -43,19 +52,33 @@ export async function serve(args: readonly string[], environment: Environment): 
     const member = await startMember(config, {
       logger,
       onFatal,
+      onOpen: (opened) => {
+        if (ignoresInitialCluster) warnOfOtherMembers(program, config, opened);
+        if (logger instanceof StartLog) logger.opened(opened);
+      },
       onReady: (ready) => stopOnSignals(ready, logger),
       ...connectionLimit(),
     });
-    await notifyServiceManager(logger, environment);
-    if (logger instanceof StartLog) logger.ready(member.clientUrls, config);
+    await notifyServiceManager(logger, program.env);
+    if (logger instanceof StartLog) logger.ready(program, member.clientUrls, config);
     saveCompileCache();
     optimizeEarly();
     limitYoungGeneration();
+    return 0;
   } catch (error) {
-    logStartFailure(outcome, error);
-    // Open connections and files would keep the process alive.
-    await exit(logger, 1);
+    if (!(logger instanceof StartLog)) logStartFailure(outcome, error);
+    await explainFailure(program, error);
+    await logger.flush();
+    program.exit?.(1);
+    process.off('uncaughtException', onFatal).off('unhandledRejection', onFatal);
+    return 1;
   }
+}
+
+/** A person gets the reason also if the log goes to a file. */
+async function explainFailure(program: Program, error: unknown, explanation?: Explanation): Promise<void> {
+  if (program.stderr.isTTY === true)
+    (await import('./explain-start.ts')).explainStartFailure(program, error, explanation);
 }
 
 /**
@@ -67,24 +90,28 @@ function connectionLimit(): { readonly connectionsMax?: number } {
   return filesMax === undefined ? {} : { connectionsMax: Math.max(1, filesMax - reservedFiles) };
 }
 
-/** Logs what the data directory contains. @returns the exit code if no member can start there, or 0 */
-function checkDataDir({ config, logger }: Configuration): number {
+/** Logs what the data directory contains. @returns that content, or the exit code if no member can start there */
+async function checkDataDir({ config, logger }: Configuration, program: Program): Promise<'empty' | 'member' | number> {
   const { dataDir } = config;
   let kind: ReturnType<typeof dataDirKind>;
   try {
     kind = dataDirKind(logger, dataDir);
   } catch (error) {
-    logger.fatal('failed to list data directory', { dir: dataDir, error: describeError(error) });
+    if (!(logger instanceof StartLog))
+      logger.fatal('failed to list data directory', { dir: dataDir, error: describeError(error) });
+    await explainFailure(program, error, {
+      problem: `failed to list data directory ${dataDir}: ${systemErrorText(error)}`,
+    });
     return 1;
   }
   const fields = { 'data-dir': dataDir, 'dir-type': kind };
   switch (kind) {
     case 'empty':
       logger.info('Initialize and start etcd server', fields);
-      return 0;
+      return kind;
     case 'member':
       logger.info('server has already been initialized', fields);
-      return 0;
+      return kind;
     case 'proxy':
       logger.info('server has already been initialized', fields);
       logger.fatal('v2 http proxy has already been deprecated in 3.6', { 'dir-type': kind });
@@ -98,10 +125,6 @@ function checkDataDir({ config, logger }: Configuration): number {
 }
 
 function logStartFailure({ config, logger }: Configuration, error: unknown): void {
-  if (logger instanceof StartLog) {
-    logger.failed(error);
-    return;
-  }
   if (error instanceof CodedError && error.code === 'tls/self-signed') {
     logger.fatal(error.message, { error: describeError(error.cause) });
     return;

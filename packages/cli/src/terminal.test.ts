@@ -2,11 +2,16 @@ import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { existsSync } from 'node:fs';
 import { createServer } from 'node:net';
+import { PassThrough } from 'node:stream';
 import { test } from 'node:test';
-import { type LogFields, silentLogger } from '@quorate/base';
+import { type LogFields, type Logger, silentLogger } from '@quorate/base';
+import { makeConfig, parseArguments } from 'quorate/config';
+import type { Program } from './command-line/command.ts';
+import { runProgram } from './command-line/testing/run-program.ts';
+import { failureText } from './describe-error.ts';
 import { listenerInode } from './port-owner.ts';
 import { isSessionLeader } from './shell-session.ts';
-import { failureText, readyText, StartLog } from './terminal.ts';
+import { readyText, StartLog, warnOfOtherMembers } from './terminal.ts';
 import { listenOnLoopback } from './testing/servers.ts';
 
 test('the inode of a listener is found by its port, and not that of a connection', () => {
@@ -31,15 +36,113 @@ test('the leader of a session is recognized whatever its name is', () => {
   assert.equal(isSessionLeader('13 (node) S 12 13 12 34816 13'), false);
 });
 
-test('while a member starts, each warning is logged once and none about defaults; later warnings are all logged', (t) => {
-  t.mock.method(process.stderr, 'write', () => true);
+/** Returns a log, its warnings, and a function that ends the start. */
+function startLog(isBrief = true) {
   const warnings: string[] = [];
   const warn = (message: string, _fields?: LogFields) => void warnings.push(message);
-  const log = new StartLog({ ...silentLogger, warn, fatal: () => undefined, flush: () => Promise.resolve() });
+  const log = new StartLog({ ...silentLogger, warn, fatal: () => undefined, flush: () => Promise.resolve() }, isBrief);
+  const ready = () => log.ready({ stderr: new PassThrough() }, [], makeConfig(parseArguments([])));
+  return { log, warnings, ready };
+}
+
+/** Returns the first of three members, which is connected to the members with these ids. */
+function firstOfThree(connected: ReadonlySet<bigint>) {
+  const members = [1n, 2n, 3n].map((id) => ({ id, name: `m${id}`, peerUrls: [`http://h${id}:1`], isLearner: false }));
+  return { cluster: { members }, isConnectedTo: (id: bigint) => id === 1n || connected.has(id) };
+}
+
+test('while a member starts, each warning is logged once and none about defaults; later warnings are all logged', () => {
+  const { log, warnings, ready } = startLog();
   for (const message of ["'data-dir' was empty; using default", 'odd', 'odd']) log.warn(message);
-  log.ready(['http://localhost:2379'], { dataDir: 'd' } as Parameters<StartLog['ready']>[1]);
+  ready();
   for (const message of ['odd', 'odd']) log.warn(message);
   assert.deepEqual(warnings, ['odd', 'odd', 'odd']);
+});
+
+test('a warning of the start is logged again for another setting or another reason', () => {
+  const { log, warnings } = startLog();
+  for (const key of ['a', 'b', 'a']) log.warn('unknown key', { key });
+  for (const reason of ['a', 'a', 'b', 'b']) log.warn('waits', { reason });
+  assert.deepEqual(warnings, ['unknown key', 'unknown key', 'waits', 'waits']);
+});
+
+test('the reason of a warning names the members of the initial cluster', (t) => {
+  const warn = t.mock.fn<Logger['warn']>();
+  const log = new StartLog({ ...silentLogger, warn, fatal: () => undefined, flush: () => Promise.resolve() }, true);
+  log.configured({ initialCluster: new Map([['m2', ['http://h2:1']]]) });
+  log.warn('waits', { reason: 'http://h2:1 has no data; http://h2:12 is starting' });
+  assert.deepEqual(warn.mock.calls[0]?.arguments, [
+    'waits',
+    { reason: 'm2 (http://h2:1) has no data; http://h2:12 is starting' },
+  ]);
+});
+
+test('a member names the members that are not connected, once for each change', (t) => {
+  t.mock.timers.enable({ apis: ['setInterval'] });
+  const { log, warnings, ready } = startLog();
+  const connected = new Set<bigint>();
+  const linesAfter = (change: () => unknown): string[] => {
+    change();
+    t.mock.timers.tick(3_000);
+    return warnings.splice(0);
+  };
+  const probe = (error: string) => log.warn('prober detected unhealthy status', { 'remote-peer-id': 3n, error });
+  const waiting = 'Waiting for m2 (http://h2:1) and m3 (http://h3:1). The cluster needs 2 of its 3 voting members.';
+  assert.deepEqual(
+    linesAfter(() => log.opened(firstOfThree(connected))),
+    [waiting],
+  );
+  assert.deepEqual(
+    linesAfter(() => probe('connect ECONNREFUSED')),
+    [],
+  );
+  assert.deepEqual(
+    linesAfter(() => log.warn('failed to publish local member to cluster through raft')),
+    [],
+  );
+  assert.deepEqual(
+    linesAfter(() => probe('getaddrinfo ENOTFOUND h3')),
+    [`${waiting} m3: getaddrinfo ENOTFOUND h3.`],
+  );
+  probe('connect ECONNREFUSED');
+  assert.deepEqual(
+    linesAfter(() => connected.add(2n)),
+    [],
+  );
+  assert.deepEqual(linesAfter(ready), [
+    'No connection to m3 (http://h3:1). Connected voting members: 2 of 3. The next failure stops the cluster.',
+  ]);
+  assert.deepEqual(
+    linesAfter(() => connected.add(3n)),
+    ['All members are connected. Connected voting members: 3 of 3. The cluster tolerates 1 failure.'],
+  );
+  assert.deepEqual(
+    linesAfter(() => connected.clear()),
+    ['No connection to m2 (http://h2:1) and m3 (http://h3:1). Connected voting members: 1 of 3. That is no quorum.'],
+  );
+});
+
+test('with --log-level, a member logs the warnings about connections', () => {
+  const { log, warnings } = startLog(false);
+  log.opened(firstOfThree(new Set()));
+  log.warn('prober detected unhealthy status');
+  assert.deepEqual(warnings, ['prober detected unhealthy status']);
+});
+
+test('a person is warned if the data directory has other members than --initial-cluster', async () => {
+  const warningFor = async (cluster: string): Promise<string> => {
+    const config = makeConfig(parseArguments(['--name=m1', `--initial-cluster=${cluster}`]));
+    const warn = async (program: Program) => {
+      warnOfOtherMembers(program, config, firstOfThree(new Set()));
+      return 0;
+    };
+    return (await runProgram(warn, { isTerminal: true })).stderr;
+  };
+  assert.equal(await warningFor('m3=http://h3:1,m1=http://h1:1,m2=http://h2:1'), '');
+  assert.match(
+    await warningFor('m1=http://h1:1'),
+    /^Warning: --initial-cluster has no effect, because m1\.etcd .* m3 \(/,
+  );
 });
 
 test('the last line of a start tells where the member is, how to try it and how to stop it', () => {

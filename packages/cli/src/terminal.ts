@@ -1,17 +1,16 @@
 import type { LoggerOptions, ProgramLogger } from '@quorate/telemetry/node';
-import { printable } from '@quorate/text-formats';
+import { listed, printable } from '@quorate/text-formats';
 import type { MemberConfig, RawSettings } from 'quorate/config';
-import { describeError, isListenError, stackOf } from './describe-error.ts';
-import { portOwner } from './port-owner.ts';
-import { isReadByPerson } from './shell-session.ts';
+import type { Program } from './command-line/command.ts';
+import { tellPerson } from './command-line/tell-person.ts';
+import { describeMember, type OpenMember, PeerReport } from './peer-report.ts';
 
 /**
  * Returns the settings of the log for a person who starts a member from the shell of a terminal: readable lines, and of
  * the usual messages only warnings. Log flags change that. Everywhere else the log is that of etcd.
  */
-export function readableLog(options: LoggerOptions, settings: RawSettings): LoggerOptions {
-  const isShown =
-    isReadByPerson(process.stderr) && options.outputs.every((name) => name === 'default' || name === 'stderr');
+export function readableLog({ stderr }: Program, options: LoggerOptions, settings: RawSettings): LoggerOptions {
+  const isShown = stderr.isTTY === true && options.outputs.every((name) => name === 'default' || name === 'stderr');
   if (!isShown || settings.values.has('log-format')) return options;
   return { ...options, format: 'terminal', level: settings.values.has('log-level') ? options.level : 'warn' };
 }
@@ -24,14 +23,22 @@ const aboutDefaults = [
   'simple token is not cryptographically signed',
 ];
 
-/** Logs each warning of the start once, and none about defaults. */
+/** Two warnings with the same message differ if one of these fields differs. Their values come from the settings. */
+const subjectFields = ['key', 'setting', 'environment-variable', 'filename'];
+
+/** Logs each warning of the start once, and none about defaults. Names the members that are not connected. */
 export class StartLog implements ProgramLogger {
   private readonly inner: ProgramLogger;
   private readonly seen = new Set<string>();
   private isStarting = true;
+  private lastReason: unknown;
+  private initialCluster: MemberConfig['initialCluster'] = new Map();
+  private readonly peers: PeerReport | undefined;
 
-  constructor(inner: ProgramLogger) {
+  /** @param isBrief replaces the repeated warnings about connections with a report of the changes */
+  constructor(inner: ProgramLogger, isBrief: boolean) {
     this.inner = inner;
+    this.peers = isBrief ? new PeerReport((text) => inner.warn(text)) : undefined;
   }
 
   readonly debug: ProgramLogger['debug'] = (message, fields) => this.inner.debug(message, fields);
@@ -41,24 +48,42 @@ export class StartLog implements ProgramLogger {
   readonly flush: ProgramLogger['flush'] = () => this.inner.flush();
 
   readonly warn: ProgramLogger['warn'] = (message, fields) => {
+    if (this.peers?.absorbs(message, fields)) return;
     if (this.isStarting) {
-      if (this.seen.has(message) || aboutDefaults.some((start) => message.startsWith(start))) return;
-      this.seen.add(message);
+      const key = [message, ...subjectFields.map((name) => fields?.[name])].join();
+      // The autopilot repeats its warning while it waits, and the reason changes as other members start.
+      const isRepeated = this.seen.has(key) && (fields?.reason === undefined || fields.reason === this.lastReason);
+      if (isRepeated || aboutDefaults.some((start) => message.startsWith(start))) return;
+      this.seen.add(key);
+      this.lastReason = fields?.reason ?? this.lastReason;
     }
-    this.inner.warn(message, fields);
+    const { reason } = fields ?? {};
+    this.inner.warn(message, typeof reason === 'string' ? { ...fields, reason: this.withNames(reason) } : fields);
   };
 
-  /** Tells the person that the member is ready. */
-  ready(clientUrls: readonly string[], config: MemberConfig): void {
-    this.isStarting = false;
-    process.stderr.write(readyText(clientUrls, config.dataDir));
+  /** The autopilot knows the members that it waits for only by their URLs. */
+  private withNames(text: string): string {
+    return text.replace(/\bhttps?:\/\/\S+:\d+/g, (url) => {
+      const [name] = [...this.initialCluster].find(([, urls]) => urls.includes(url)) ?? [];
+      return name === undefined ? url : `${name} (${url})`;
+    });
   }
 
-  /** Tells why there is no member. */
-  failed(error: unknown): void {
-    const { stacktrace } = stackOf(error);
-    const details = stacktrace === undefined ? '' : `${stacktrace.split('\n').map(printable).join('\n')}\n`;
-    process.stderr.write(`quorate cannot start: ${failureText(error)}\n${details}`);
+  /** Takes the names of the members from the configuration. */
+  configured({ initialCluster }: Pick<MemberConfig, 'initialCluster'>): void {
+    this.initialCluster = initialCluster;
+  }
+
+  /** Begins to report the connections of the member. */
+  opened(member: OpenMember): void {
+    this.peers?.follow(member);
+  }
+
+  /** Tells the person that the member is ready. */
+  ready(program: Pick<Program, 'stderr'>, clientUrls: readonly string[], config: MemberConfig): void {
+    this.isStarting = false;
+    this.peers?.ready();
+    program.stderr.write(readyText(clientUrls, config.dataDir));
   }
 }
 
@@ -68,21 +93,20 @@ export function readyText(clientUrls: readonly string[], dataDir: string): strin
   return `Quorate is ready on ${printable(clientUrls.join(', '))}, with its data in ${printable(dataDir)}.${printable(test)} Stop: Ctrl-C.\n`;
 }
 
-/** Returns the reason in the words of a person, if it is one of the usual ones. */
-export function failureText(error: unknown): string {
-  const cause = rootCause(error);
-  if (
-    isListenError(cause) &&
-    (cause as NodeJS.ErrnoException).code === 'EADDRINUSE' &&
-    typeof cause.port === 'number'
-  ) {
-    const owner = portOwner(cause.port);
-    const by = owner === undefined ? 'another process' : `${owner.name} (process ${owner.pid})`;
-    return printable(`port ${cause.port} of ${cause.address} is in use by ${by}`);
-  }
-  return printable(describeError(error));
-}
-
-function rootCause(error: unknown): unknown {
-  return error instanceof Error && error.cause !== undefined ? rootCause(error.cause) : error;
+/** Warns a person if the data directory belongs to other members than those of `--initial-cluster`. */
+export function warnOfOtherMembers(
+  program: Pick<Program, 'stderr'>,
+  config: MemberConfig,
+  { cluster }: OpenMember,
+): void {
+  // After a crash in the first start, the members may be only in the log.
+  if (cluster.members.length === 0) return;
+  const sorted = (urls: Iterable<readonly string[]>): string => [...urls].flat().sort().join();
+  if (sorted(config.initialCluster.values()) === sorted(cluster.members.map(({ peerUrls }) => peerUrls))) return;
+  const names = listed(cluster.members.map(describeMember).sort());
+  tellPerson(
+    program,
+    `Warning: --initial-cluster has no effect, because ${config.dataDir} already belongs to a cluster of ${names}.`,
+    'For a new cluster, use an empty --data-dir. To add a member, run "quorate ctl member add".',
+  );
 }

@@ -1,6 +1,7 @@
 export { durationProblem, formatDuration, parseDurationMs } from './duration.ts';
 export { endpointAddress, endpointProblem } from './endpoint.ts';
 export { goBooleans, type IntegerKind, isIntegerOf, readGoInteger } from './go-numbers.ts';
+export { listed } from './listed.ts';
 export { printable } from './printable.ts';
 export { formatTime, parseTime } from './rfc3339.ts';
 export { canonicalAddress, isBindable, isSecure, type MemberUrl, parseMemberUrl, parseMemberUrls } from './urls.ts';

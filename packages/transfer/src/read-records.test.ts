@@ -31,13 +31,18 @@ const files: readonly (readonly [name: string, file: string, keys: string, kind?
   ['a file without content', '\n# note\n', ''],
 ];
 
+const expectedWarnings: Readonly<Record<string, RegExp>> = {
+  '.env': /^backslashes .*: "B"$/,
+  'a file without content': /, because the file is empty$/,
+};
+
 for (const [name, file, keys, kind] of files) {
   test(`an import reads ${name}, also as Windows saves it`, async () => {
     const windows = Buffer.from(`\ufeff${file.replaceAll('\n', '\r\n')}`, 'utf16le');
     for (const bytes of [file, windows, Buffer.from(windows).swap16()]) {
       const { records, warnings } = await readAll(bytes, { kind, chunkBytes: 1 });
       assert.equal(records.map(({ key, value }) => `${Buffer.from(key)}=${Buffer.from(value)}`).join('|'), keys);
-      assert.match(warnings.join(), name === '.env' ? /^backslashes .*: "B"$/ : /^$/);
+      assert.match(warnings.join(), expectedWarnings[name] ?? /^$/);
     }
   });
 }

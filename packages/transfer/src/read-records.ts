@@ -48,7 +48,10 @@ async function partsOf(buffer: TextBuffer, warnings: Warnings, kind?: FileKind):
     if (!(await buffer.grow(documentMebibytesMax))) break;
     offset = buffer.text.search(firstContent);
   }
-  if (offset < 0) return [];
+  if (offset < 0) {
+    warnings.add('emptyFile');
+    return [];
+  }
   const content = buffer.text.slice(offset);
   if (kind === 'env' || (kind === undefined && assignment.test(content))) return envParts(buffer, warnings);
   if (/^\s*[[{]/.test(buffer.text)) return jsonParts(buffer, kind !== 'tree');

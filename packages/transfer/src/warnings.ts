@@ -18,6 +18,7 @@ const sentences = {
   escapes: (keys) => `backslashes in the value of ${keys} are read as escapes; single quotes keep them`,
   large: (keys) => `the value of ${keys} is larger than a member accepts by default (--max-request-bytes)`,
   empty: () => 'the source has no keys',
+  emptyFile: () => 'the source has no keys, because the file is empty',
   partial: () => 'the file has only a part of the range, because it was read with a limit',
 } satisfies Record<string, (keys: string) => string>;
 
@@ -30,6 +31,7 @@ export class Warnings {
   private readonly causes = new Map<Cause, { count: number; readonly names: string[] }>();
 
   add(cause: Cause, key?: Uint8Array | string): void {
+    if (cause === 'empty' && this.causes.has('emptyFile')) return;
     const keys = this.causes.get(cause) ?? { count: 0, names: [] };
     this.causes.set(cause, keys);
     if (key !== undefined && ++keys.count <= namesMax)

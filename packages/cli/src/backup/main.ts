@@ -13,7 +13,7 @@ import { newMemberFlags } from '../utl/commands.ts';
 import { connectionFlags } from './connection-flags.ts';
 
 const sourceFlags: readonly Flag[] = [
-  flag('from', 'string', 'the directory or s3://bucket/prefix of the backup', { isRequired: true }),
+  flag('from', 'string', 'the directory or s3://bucket/prefix of the backup', { isRequired: true, suggestFor: ['to'] }),
   flag(
     'timeline',
     'string',
@@ -43,6 +43,7 @@ const root: Command = {
   commands: [
     {
       name: 'run',
+      suggestFor: ['start', 'create'],
       summary: 'Saves snapshots and all changes until you stop the command',
       examples: 'quorate backup run --endpoints=127.0.0.1:2379 --to=/var/backups/etcd',
       flags: [

@@ -1,4 +1,5 @@
 import type { Readable, Writable } from 'node:stream';
+import type { Explanation } from 'quorate/config';
 import type { Flag, FlagValues } from './flag.ts';
 
 /** The parts of a process that a command uses. An output with `isTTY` is read by a person. */
@@ -14,6 +15,8 @@ export interface Program {
   readonly hasTerminal?: boolean;
   /** Sets the exit code for uncaught errors, such as a failed write to `stdout`. */
   readonly setCrashCode?: (code: number) => void;
+  /** Ends the process at once, which open connections and files would keep alive. */
+  readonly exit?: (code: number) => void;
 }
 
 /** The command line, after its flags have been read. */
@@ -36,6 +39,8 @@ export interface CommandTree {
   readonly program: string;
   readonly root: Command;
   readonly help: HelpStyle;
+  /** Loads another program, whose commands people look for in this one. */
+  readonly related?: () => Promise<CommandTree>;
 }
 
 export interface HelpStyle {
@@ -60,6 +65,8 @@ export interface Command {
   readonly group?: string;
   /** Only older versions of etcd's tool have the command. It makes no abbreviation of another command ambiguous. */
   readonly isLegacy?: boolean;
+  /** A person who writes one of these unknown names gets this command as a suggestion. */
+  readonly suggestFor?: readonly string[];
   readonly flags?: readonly Flag[];
   /** These flags belong to the subcommands too. */
   readonly sharedFlags?: readonly Flag[];
@@ -68,9 +75,17 @@ export interface Command {
   readonly choices?: readonly string[];
   /** Returns a problem with the number or the values of the arguments, which is shown with the usage. */
   readonly argumentProblem?: (args: readonly string[], path: string) => string | undefined;
+  /** Like etcd's tool, the command ignores the arguments after the first `count`. A person gets a warning. */
+  readonly usedArguments?: UsedArguments;
   /** Replaces the exit code 1 of errors, for a command that reports a difference with that code. */
   readonly failureCode?: number;
   readonly run?: Run;
+}
+
+export interface UsedArguments {
+  readonly count: number;
+  /** Replaces the usage in the warning. */
+  readonly advice?: (args: readonly string[]) => string;
 }
 
 export type Run = (invocation: Invocation) => void | Promise<void>;
@@ -92,10 +107,13 @@ export const maximumArguments = (count: number) => (args: readonly string[]) =>
 /** The command fails: the program prints `Error: ` and the message, and ends with this code. */
 export class ExitError extends Error {
   readonly exitCode: number;
+  /** Only a person at a terminal sees the explanation. */
+  readonly explanation: Explanation;
 
-  constructor(exitCode: number, message: string, options?: ErrorOptions) {
+  constructor(exitCode: number, message: string, options: ErrorOptions & Explanation = {}) {
     super(message, options);
     this.exitCode = exitCode;
+    this.explanation = { problem: options.problem, advice: options.advice };
   }
 }
 

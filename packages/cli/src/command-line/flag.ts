@@ -12,6 +12,8 @@ export interface Flag {
   /** The values that the completion of the shell proposes. */
   readonly choices?: readonly string[];
   readonly isRequired?: boolean;
+  /** A person who writes one of these unknown names gets this flag as a suggestion. */
+  readonly suggestFor?: readonly string[];
 }
 
 export function flag(name: string, kind: Flag['kind'], meaning: string, more?: Partial<Flag>): Flag {
@@ -62,6 +64,17 @@ export function valueProblem(kind: Flag['kind'], text: string): string | undefin
       return kind satisfies never;
   }
 }
+
+/** Describes the valid values of each kind to a person. */
+export const expectedValues: Readonly<Record<Flag['kind'], string>> = {
+  string: 'a value',
+  strings: 'a value',
+  bool: 'true or false',
+  int: 'a whole number',
+  uint: 'a whole number that is not negative',
+  uint32: 'a whole number from 0 to 4294967295',
+  duration: 'a duration with a unit, such as 500ms, 5s or 1h',
+};
 
 /** The flags of a command with their values. */
 export class FlagValues {

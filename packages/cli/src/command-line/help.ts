@@ -36,7 +36,8 @@ const paddingMin = 11;
 const paddingOf = (commands: readonly Command[]): number =>
   Math.max(paddingMin, ...commands.map(({ name }) => name.length));
 
-function useLine({ usage }: Command, path: string): string {
+/** Returns the command with its arguments. */
+export function useLine({ usage }: Command, path: string): string {
   const line = usage === undefined ? path : `${path} ${usage}`;
   return line.includes('[flags]') ? line : `${line} [flags]`;
 }

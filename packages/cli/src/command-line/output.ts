@@ -15,6 +15,7 @@ export const formatFlag: Flag = {
   default: 'simple',
   meaning: `the format of the output (${formats.join(', ')})`,
   choices: formats,
+  suggestFor: ['o', 'output', 'format', 'json'],
 };
 
 /** How a result looks in each format. A format that is missing is not supported. */

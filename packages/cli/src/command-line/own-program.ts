@@ -6,26 +6,24 @@ const brokenPipeCode = 141;
 
 /** Returns this process for a command. Its outputs count as terminals only if a person reads them. */
 export function ownProgram(): Program {
-  process.stdout.on('error', (error: NodeJS.ErrnoException) => {
-    if (error.code === 'EPIPE') process.exit(brokenPipeCode);
-    process.stderr.write(`Error: cannot write the output: ${error.message}\n`);
-    // Code 1 is the result of `diff` for a difference.
-    process.exit(2);
-  });
-  const hasTerminal = process.stdout.isTTY === true;
-  for (const stream of [process.stdout, process.stderr]) {
-    if (stream.isTTY && !isReadByPerson(stream)) Object.defineProperty(stream, 'isTTY', { value: false });
-  }
-  const { stdout, stderr, env } = process;
+  const { stderr, env } = process;
+  keepTerminalForPerson(stderr);
+  let output: ReturnType<typeof openOutput> | undefined;
+  const opened = () => (output ??= openOutput());
   return {
-    // Node.js opens the input at its first use, which takes time.
+    // Node.js opens a stream at its first use. That takes time, and changes a pipe that the log of a member writes to.
     get stdin() {
       return process.stdin;
     },
-    stdout,
+    get stdout() {
+      return opened().stdout;
+    },
+    get hasTerminal() {
+      return opened().hasTerminal;
+    },
     stderr,
     env,
-    hasTerminal,
+    exit: (code) => process.exit(code),
     setCrashCode(code) {
       process.once('uncaughtException', (error) => {
         stderr.write(`Error: ${error.message}\n`);
@@ -33,4 +31,21 @@ export function ownProgram(): Program {
       });
     },
   };
+}
+
+function openOutput() {
+  const { stdout } = process;
+  stdout.on('error', (error: NodeJS.ErrnoException) => {
+    if (error.code === 'EPIPE') process.exit(brokenPipeCode);
+    process.stderr.write(`Error: cannot write the output: ${error.message}\n`);
+    // Code 1 is the result of `diff` for a difference.
+    process.exit(2);
+  });
+  const hasTerminal = stdout.isTTY === true;
+  keepTerminalForPerson(stdout);
+  return { stdout, hasTerminal };
+}
+
+function keepTerminalForPerson(stream: NodeJS.WriteStream): void {
+  if (stream.isTTY && !isReadByPerson(stream)) Object.defineProperty(stream, 'isTTY', { value: false });
 }

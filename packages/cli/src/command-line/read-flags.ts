@@ -1,7 +1,19 @@
 import { type Flag, FlagValues, valueProblem } from './flag.ts';
 
 /** The flags are wrong. The message is that of the library pflag, which etcd uses. */
-export class FlagError extends Error {}
+export class FlagError extends Error {
+  readonly mistake: FlagMistake;
+
+  constructor(message: string, mistake: FlagMistake) {
+    super(message);
+    this.mistake = mistake;
+  }
+}
+
+export type FlagMistake =
+  | { readonly kind: 'unknown'; readonly argument: string }
+  | { readonly kind: 'no-value'; readonly flag: Flag }
+  | { readonly kind: 'invalid-value'; readonly flag: Flag; readonly text: string };
 
 export const helpFlag = (command: string): Flag => ({
   name: 'help',
@@ -57,11 +69,12 @@ type Next = () => string | undefined;
 
 function readLong(flags: readonly Flag[], argument: string, next: Next, values: FlagValues): void {
   const [, name = '', written] = /^--([^=]*)(?:=(.*))?$/s.exec(argument) ?? [];
-  if (name === '' || name.startsWith('-')) throw new FlagError(`bad flag syntax: ${argument}`);
+  if (name === '' || name.startsWith('-'))
+    throw new FlagError(`bad flag syntax: ${argument}`, { kind: 'unknown', argument });
   const flag = longFlag(flags, name);
-  if (flag === undefined) throw new FlagError(`unknown flag: --${name}`);
+  if (flag === undefined) throw new FlagError(`unknown flag: --${name}`, { kind: 'unknown', argument });
   const text = written ?? (isValueOptional(flag) ? 'true' : next());
-  if (text === undefined) throw new FlagError(`flag needs an argument: --${name}`);
+  if (text === undefined) throw new FlagError(`flag needs an argument: --${name}`, { kind: 'no-value', flag });
   setFlag(flag, text, values);
 }
 
@@ -70,7 +83,12 @@ function readShort(flags: readonly Flag[], letters: string, next: Next, values: 
   for (let rest = letters; rest !== ''; ) {
     const letter = rest[0] as string;
     const flag = shortFlag(flags, letter);
-    if (flag === undefined) throw new FlagError(`unknown shorthand flag: '${letter}' in -${rest}`);
+    if (flag === undefined) {
+      throw new FlagError(`unknown shorthand flag: '${letter}' in -${rest}`, {
+        kind: 'unknown',
+        argument: `-${letters}`,
+      });
+    }
     const after = rest.slice(1);
     if (after.length > 1 && after.startsWith('=')) {
       setFlag(flag, after.slice(1), values);
@@ -82,7 +100,8 @@ function readShort(flags: readonly Flag[], letters: string, next: Next, values: 
       continue;
     }
     const text = after === '' ? next() : after;
-    if (text === undefined) throw new FlagError(`flag needs an argument: '${letter}' in -${rest}`);
+    if (text === undefined)
+      throw new FlagError(`flag needs an argument: '${letter}' in -${rest}`, { kind: 'no-value', flag });
     setFlag(flag, text, values);
     return;
   }
@@ -92,7 +111,8 @@ function setFlag(flag: Flag, text: string, values: FlagValues): void {
   const problem = valueProblem(flag.kind, text);
   if (problem !== undefined) {
     const name = flag.short === undefined ? `--${flag.name}` : `-${flag.short}, --${flag.name}`;
-    throw new FlagError(`invalid argument ${JSON.stringify(text)} for "${name}" flag: ${problem}`);
+    const message = `invalid argument ${JSON.stringify(text)} for "${name}" flag: ${problem}`;
+    throw new FlagError(message, { kind: 'invalid-value', flag, text });
   }
   values.set(flag.name, text);
 }

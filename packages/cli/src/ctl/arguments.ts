@@ -1,7 +1,8 @@
+import type { Explanation } from 'quorate/config';
 import { ExitError, exitCodes, type Invocation } from '../command-line/command.ts';
 
-export function badArguments(message: string): ExitError {
-  return new ExitError(exitCodes.badArguments, message);
+export function badArguments(message: string, explanation?: Explanation): ExitError {
+  return new ExitError(exitCodes.badArguments, message, explanation);
 }
 
 /** Returns the only argument. @param problem is the message for any other number of arguments */
@@ -28,6 +29,9 @@ export function parseInteger(text: string, base: 10 | 16, kind: keyof typeof lim
 
 export function leaseId(text: string, what = 'lease ID arg'): bigint {
   const id = parseInteger(text, 16, 'int');
-  if (typeof id === 'string') throw badArguments(`bad ${what} (${id}), expecting ID in Hex`);
-  return id;
+  if (typeof id !== 'string') return id;
+  throw badArguments(`bad ${what} (${id}), expecting ID in Hex`, {
+    problem: `${JSON.stringify(text)} is not a lease ID`,
+    advice: 'Use the hexadecimal ID that "lease grant SECONDS" or "lease list" prints.',
+  });
 }

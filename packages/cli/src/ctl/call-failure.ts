@@ -57,9 +57,11 @@ export function describeFailure(error: unknown): CallFailure {
 const statusText = (code: number, message: string): string =>
   `rpc error: code = ${grpcStatusName(code)} desc = ${message}`;
 
+export const startAdvice = 'Is the member running? Name its client address with --endpoints.';
+
 /** Problems that people have, and what to do about them. */
 const hints: readonly (readonly [RegExp, string])[] = [
-  [/ECONNREFUSED/, 'Nothing listens there. Is the member running? Name its client address with --endpoints.'],
+  [/ECONNREFUSED/, `Nothing listens there. ${startAdvice}`],
   [/ENOTFOUND|EAI_AGAIN/, 'The name of the host is unknown. Check --endpoints.'],
   [/ETIMEDOUT|EHOSTUNREACH|ENETUNREACH/, 'The host does not respond. Check --endpoints and the firewall.'],
   [

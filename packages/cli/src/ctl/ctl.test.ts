@@ -41,7 +41,10 @@ test('a person at a terminal is told what to do, and a program gets the message 
   const run = (isTerminal: boolean) => ctlAt('127.0.0.1:1', ['get', 'a', '--command-timeout=100ms'], { isTerminal });
   const [person, script] = [await run(true), await run(false)];
   assert.equal(person.code, 1);
-  assert.match(person.stderr, /^Error: context deadline exceeded\nNothing listens there\. .*--endpoints\.\n$/);
+  assert.match(
+    person.stderr,
+    /^Error: context deadline exceeded\nNothing listens at 127\.0\.0\.1:1\. .*--endpoints\.\n$/,
+  );
   assert.match(script.stderr, /^\{"level":"warn".*\}\nError: context deadline exceeded\n$/);
 });
 

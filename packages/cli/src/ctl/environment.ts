@@ -1,6 +1,7 @@
 import type { Invocation } from '../command-line/command.ts';
 import { ExitError, exitCodes, SilentExit } from '../command-line/command.ts';
-import { type Flag, type FlagValues, valueProblem } from '../command-line/flag.ts';
+import { expectedValues, type Flag, type FlagValues, valueProblem } from '../command-line/flag.ts';
+import { tellPerson } from '../command-line/tell-person.ts';
 import { writeLog } from './log.ts';
 
 const prefix = 'ETCDCTL_';
@@ -22,10 +23,15 @@ export function addEnvironment({ program, flags, path }: Invocation, shared: rea
     const text = program.env[variable];
     if (text === undefined || text === '') continue;
     if (flags.isSet(flag.name)) {
+      if (program.stderr.isTTY === true) {
+        const problem = `both --${flag.name} and ${variable} are set`;
+        throw new ExitError(exitCodes.failure, problem, { advice: `Remove the flag, or run: unset ${variable}` });
+      }
       writeLog(program, 'fatal', conflictText, { 'environment-variable': variable });
       throw new SilentExit(exitCodes.failure);
     }
     if (valueProblem(flag.kind, text) === undefined) flags.set(flag.name, text);
+    else tellPerson(program, `Warning: ${variable} has no effect, because it is not ${expectedValues[flag.kind]}.`);
   }
   const known = new Set([...shared.map(variableOf), ...(path.endsWith(' watch') ? watchVariables : [])]);
   for (const [name, value] of Object.entries(program.env)) {

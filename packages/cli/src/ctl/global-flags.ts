@@ -3,7 +3,10 @@ import { formatFlag } from '../command-line/output.ts';
 
 /** The flags of all commands of `etcdctl`. */
 export const globalFlags: readonly Flag[] = [
-  flag('endpoints', 'strings', 'the client addresses of the members', { default: '127.0.0.1:2379' }),
+  flag('endpoints', 'strings', 'the client addresses of the members', {
+    default: '127.0.0.1:2379',
+    suggestFor: ['host', 'port', 'url', 'server'],
+  }),
   flag('debug', 'bool', 'shows the settings and the calls on stderr'),
   formatFlag,
   flag('hex', 'bool', 'prints keys, values and ids in hexadecimal form'),

@@ -1,5 +1,6 @@
 import type { Command, CommandTree, Program } from '../command-line/command.ts';
 import { runCommand } from '../command-line/run-command.ts';
+import { commands as utlCommands } from '../utl/commands.ts';
 import { accessCommands } from './commands/access.ts';
 import { clusterCommands } from './commands/cluster.ts';
 import { extraCommands } from './commands/extras.ts';
@@ -26,5 +27,6 @@ export const tree: CommandTree = { program: 'quorate ctl', root, help: { hidesRo
 /** Runs `etcdctl` with these arguments. @returns the exit code */
 export function runCtl(programName: string, args: readonly string[], program: Program): Promise<number> {
   const footer = `Use "${programName} options" for a list of global command-line options (applies to all commands).`;
-  return runCommand({ program: programName, root, help: { ...tree.help, footer } }, args, program);
+  const related = async () => ({ ...tree, program: programName.replace(/ctl$/, 'utl'), root: utlCommands });
+  return runCommand({ program: programName, root, help: { ...tree.help, footer }, related }, args, program);
 }

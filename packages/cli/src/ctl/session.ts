@@ -12,8 +12,9 @@ import {
 import { ExitError, exitCodes, type Invocation, type Program } from '../command-line/command.ts';
 import type { FlagValues } from '../command-line/flag.ts';
 import { type Format, print, type Rendering, readFormat } from '../command-line/output.ts';
+import { tellPerson } from '../command-line/tell-person.ts';
 import { type CallFailure, describeFailure } from './call-failure.ts';
-import { type ConnectionSettings, connectionSettings } from './connection-settings.ts';
+import { type ConnectionSettings, connectionSettings, noTimeoutMs } from './connection-settings.ts';
 import { addEnvironment } from './environment.ts';
 import { globalFlags } from './global-flags.ts';
 import { writeLog } from './log.ts';
@@ -35,6 +36,7 @@ const writePolicy: CallPolicy = { ...callPolicies.write, needsLeader: false, acc
 
 const firstRetryMs = 25;
 const retryMsMax = 250;
+const probeMsDefault = 2_000;
 const sendBytesDefault = 2 * 1024 * 1024;
 
 /** The connection of a command to the cluster, and its output. */
@@ -46,6 +48,8 @@ export class Session {
   readonly settings: ConnectionSettings;
   private readonly clients: Client[] = [];
   private first: Client | undefined;
+  /** A call has failed in a way that a missing quorum or a wrong endpoint would explain. */
+  lacksResponse = false;
 
   constructor({ program, flags }: Invocation, settings: ConnectionSettings) {
     this.program = program;
@@ -80,6 +84,12 @@ export class Session {
   /** The time that a short command may take. */
   get timeoutMs(): number {
     return this.flags.durationMs('command-timeout');
+  }
+
+  /** The time that a member may take for a request that only helps to explain an error. */
+  get probeTimeoutMs(): number {
+    const dialMs = this.flags.durationMs('dial-timeout');
+    return dialMs > 0 ? Math.ceil(dialMs) : probeMsDefault;
   }
 
   /** Makes a call. @throws ExitError with etcdctl's message */
@@ -130,6 +140,7 @@ export class Session {
         const pauseMs = backoffMs(firstRetryMs, failures, retryMsMax);
         const canWait = failure.isUnreachable && performance.now() + pauseMs < endMs;
         if (!canWait) {
+          this.lacksResponse ||= isUnanswered(failure);
           if (!isExpected?.(error)) this.logFailure(client, method.path, failure);
           throw error;
         }
@@ -145,11 +156,14 @@ export class Session {
     advice?: string,
   ): ExitError {
     if (error instanceof ExitError) return error;
-    const { text, hint: usualHint, isLogin } = describeFailure(error);
-    const hint = advice ?? usualHint;
-    const shown = describe === undefined ? text : describe(text);
-    const message = this.program.stderr.isTTY === true && hint !== undefined ? `${shown}\n${hint}` : shown;
-    return new ExitError(isLogin ? exitCodes.badConnection : exitCode, message, { cause: error });
+    const failure = describeFailure(error);
+    const { text, hint, isLogin } = failure;
+    this.lacksResponse ||= isUnanswered(failure);
+    const message = describe === undefined ? text : describe(text);
+    return new ExitError(isLogin ? exitCodes.badConnection : exitCode, message, {
+      cause: error,
+      advice: advice ?? hint,
+    });
   }
 
   private logFailure({ endpoints }: Client, method: string, { status, isLogin }: CallFailure): void {
@@ -176,15 +190,66 @@ const readMethods: ReadonlySet<string> = new Set(
   ),
 );
 
-/** Runs a command that talks to the cluster, and closes its connections. */
-export async function withSession(invocation: Invocation, run: (session: Session) => Promise<void>): Promise<void> {
+/**
+ * Runs a command that talks to the cluster, and closes its connections. A person is told why the cluster does not
+ * respond, unless the command `diagnoses` that itself.
+ */
+export async function withSession(
+  invocation: Invocation,
+  run: (session: Session) => Promise<void>,
+  { diagnoses = false } = {},
+): Promise<void> {
   addEnvironment(invocation, globalFlags);
   const session = new Session(invocation, await connectionSettings(invocation));
+  const isShown = !diagnoses && invocation.program.stderr.isTTY === true;
+  const stopWaiting = isShown ? explainLongWait(session) : undefined;
   try {
-    await run(session);
-  } catch (error) {
-    throw error instanceof EtcdError ? session.failure(error) : error;
+    await run(session).finally(stopWaiting);
+  } catch (thrown) {
+    const error = thrown instanceof EtcdError ? session.failure(thrown) : thrown;
+    throw isShown && session.lacksResponse ? await withReason(session, error) : error;
   } finally {
     await session.close();
   }
+}
+
+const isUnanswered = ({ isTimeout, text }: CallFailure): boolean =>
+  isTimeout || /^etcdserver: (?:no leader|request timed out)/.test(text);
+
+/** Other commands start faster without the modules for HTTP. */
+const whyNoResponse = async (session: Session) => (await import('./why-no-response.ts')).whyNoResponse(session);
+
+/** Adds to an error why the cluster has not responded. */
+async function withReason(session: Session, error: unknown): Promise<unknown> {
+  const reason = await whyNoResponse(session);
+  if (!(error instanceof ExitError)) {
+    tellPerson(session.program, reason);
+    return error;
+  }
+  const advice =
+    reason ??
+    error.explanation.advice ??
+    'Run "doctor", which finds stopped and slow members, or raise --command-timeout.';
+  return new ExitError(error.exitCode, error.message, { ...error.explanation, cause: error.cause, advice });
+}
+
+/** A command with a timeout has ended by this time after its timeout. */
+const waitMarginMs = 200;
+
+/**
+ * Commands such as `watch`, `lock` and `user list` have no timeout. If such a command still runs after the usual
+ * timeout and the cluster does not respond, a person is told why.
+ * @returns a function to call when the command has ended
+ */
+function explainLongWait(session: Session): () => void {
+  let hasEnded = false;
+  const explain = async (): Promise<void> => {
+    const reason = await whyNoResponse(session).catch(() => undefined);
+    if (reason !== undefined && !hasEnded) tellPerson(session.program, `Warning: the command still waits. ${reason}`);
+  };
+  const timer = setTimeout(explain, Math.min(session.timeoutMs + waitMarginMs, noTimeoutMs));
+  return () => {
+    hasEnded = true;
+    clearTimeout(timer);
+  };
 }

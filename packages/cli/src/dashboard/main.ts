@@ -25,7 +25,10 @@ export const tree: CommandTree = {
     summary: 'Serves the web dashboard for an etcd or Quorate cluster, until you stop the command',
     flags: [
       flag('endpoints', 'strings', 'the client addresses of the members', { default: '127.0.0.1:2379' }),
-      flag('listen-addr', 'string', 'the address at which the page is served', { default: '127.0.0.1:2390' }),
+      flag('listen-addr', 'string', 'the address at which the page is served', {
+        default: '127.0.0.1:2390',
+        suggestFor: ['port', 'p', 'host'],
+      }),
       flag('cert', 'string', 'the file with the client certificate for connections to the members'),
       flag('key', 'string', 'the file with the key of that client certificate'),
       flag('cacert', 'string', 'the file with the CA certificates that verify the members'),

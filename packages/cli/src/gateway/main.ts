@@ -1,7 +1,8 @@
 import { NodeRandom } from '@quorate/base/node';
-import { createLogger } from '@quorate/telemetry/node';
-import type { Environment } from 'quorate/config';
-import { CommandUsageError } from '../command-flags.ts';
+import { listed } from '@quorate/text-formats';
+import { CommandUsageError, openLog, reportRefusal } from '../command-flags.ts';
+import type { Program } from '../command-line/command.ts';
+import { tellPerson } from '../command-line/tell-person.ts';
 import { describeError } from '../describe-error.ts';
 import { DiscoveryError } from '../discover-servers.ts';
 import { notifyServiceManager } from '../service-manager.ts';
@@ -10,23 +11,24 @@ import { findEndpoints, GatewayError, refuseSelfForwarding, splitAddress } from 
 import { type GatewayConfig, readGatewayFlags } from './gateway-flags.ts';
 import { type Forwarder, startForwarder } from './tcp-forwarder.ts';
 
-/** Runs `quorate gateway ...`, which forwards connections until a signal ends the process. */
-export async function gateway(args: readonly string[], environment: Environment): Promise<void> {
+/** Runs `quorate gateway ...`, which forwards connections until a signal ends the process. @returns the exit code */
+export async function gateway(args: readonly string[], program: Program): Promise<number> {
   try {
     const config = readGatewayFlags(args);
-    if ('text' in config) process.stdout.write(config.text);
-    else await run(config, args, environment);
+    if ('text' in config) program.stdout.write(config.text);
+    tellPerson(program, config.warning);
+    return 'text' in config ? 0 : await run(config, args, program);
   } catch (error) {
-    process.exitCode = 1;
-    if (error instanceof CommandUsageError) process.stderr.write(`${error.message}\n`);
+    if (error instanceof CommandUsageError) reportRefusal(program, error, error.message);
     else if (error instanceof GatewayError || error instanceof DiscoveryError)
-      process.stdout.write(`${error.message}\n`);
+      reportRefusal(program, error, error.message, program.stdout);
     else throw error;
+    return 1;
   }
 }
 
-async function run(config: GatewayConfig, args: readonly string[], environment: Environment): Promise<void> {
-  const logger = createLogger({ level: 'info', format: 'json', outputs: [] });
+async function run(config: GatewayConfig, args: readonly string[], program: Program): Promise<number> {
+  const logger = openLog(program);
   logger.info('Running: ', { args: ['quorate', 'gateway', ...args] });
   const endpoints = await findEndpoints(logger, config);
   await refuseSelfForwarding(config.listenAddress, endpoints);
@@ -36,13 +38,15 @@ async function run(config: GatewayConfig, args: readonly string[], environment: 
   try {
     forwarder = await startForwarder(logger, picker, { ...address, retryDelayMs: config.retryDelayMs });
   } catch (error) {
-    process.stderr.write(`${describeError(error)}\n`);
-    process.exitCode = 1;
-    return;
+    reportRefusal(program, error, describeError(error));
+    return 1;
   }
-  await notifyServiceManager(logger, environment);
-  logger.info('ready to proxy client requests', {
-    endpoints: endpoints.map(({ host, port }) => `${host}:${port}`),
-    'listen-port': forwarder.port,
-  });
+  await notifyServiceManager(logger, program.env);
+  const targets = endpoints.map(({ host, port }) => `${host}:${port}`);
+  logger.info('ready to proxy client requests', { endpoints: targets, 'listen-port': forwarder.port });
+  tellPerson(
+    program,
+    `The gateway is ready on ${address.host}:${forwarder.port}, and forwards to ${listed(targets)}. Stop: Ctrl-C.`,
+  );
+  return 0;
 }

@@ -1,36 +1,34 @@
 import { messageOf } from '@quorate/base';
-import { createLogger } from '@quorate/telemetry/node';
+import { openLog, reportRefusal } from '../command-flags.ts';
+import type { Program } from '../command-line/command.ts';
+import { tellPerson } from '../command-line/tell-person.ts';
 import { notifyServiceManager } from '../service-manager.ts';
 import { stopOnSignals } from '../signals.ts';
-import { type ProxyConfig, readProxyFlags } from './proxy-flags.ts';
+import { readProxyFlags } from './proxy-flags.ts';
 import { startProxy } from './start-proxy.ts';
 
-/** Runs `quorate grpc-proxy ...` until a signal stops it. */
-export async function grpcProxy(args: readonly string[]): Promise<void> {
-  let config: ProxyConfig | { readonly text: string };
+/** Runs `quorate grpc-proxy ...` until a signal stops it. @returns the exit code */
+export async function grpcProxy(args: readonly string[], program: Program): Promise<number> {
+  let config: ReturnType<typeof readProxyFlags>;
   try {
     config = readProxyFlags(args);
   } catch (error) {
-    refuse(error);
-    return;
+    reportRefusal(program, error, messageOf(error));
+    return 1;
   }
-  if ('text' in config) {
-    process.stdout.write(config.text);
-    return;
-  }
-  const logger = createLogger({ level: config.isVerbose ? 'debug' : 'info', format: 'json', outputs: [] });
+  if ('text' in config) program.stdout.write(config.text);
+  tellPerson(program, config.warning);
+  if ('text' in config) return 0;
+  const logger = openLog(program, config.isVerbose);
   try {
     const proxy = await startProxy(config, logger);
     stopOnSignals(proxy, logger, true);
-    await notifyServiceManager(logger, process.env);
+    await notifyServiceManager(logger, program.env);
+    tellPerson(program, `The gRPC proxy is ready on ${proxy.address}. Stop: Ctrl-C.`);
+    return 0;
   } catch (error) {
-    refuse(error);
-    // Open connections would keep the process alive.
-    process.exit(1);
+    reportRefusal(program, error, messageOf(error));
+    program.exit?.(1);
+    return 1;
   }
-}
-
-function refuse(error: unknown): void {
-  process.stderr.write(`${messageOf(error)}\n`);
-  process.exitCode = 1;
 }

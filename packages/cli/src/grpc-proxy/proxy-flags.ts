@@ -1,7 +1,7 @@
 import { hostname } from 'node:os';
 import { endpointAddress, endpointProblem } from '@quorate/text-formats';
 import { noTls, type TlsSettings } from '@quorate/tls';
-import { readCommandLine, treeOf } from '../command-flags.ts';
+import { readCommandLine, treeOf, type Warned } from '../command-flags.ts';
 import { defaultOf, type Flag, type FlagValues, flag } from '../command-line/flag.ts';
 import type { DiscoveryOptions } from '../discover-servers.ts';
 
@@ -130,7 +130,7 @@ export interface ProxyConfig extends Omit<DiscoveryOptions, 'trustedCaFile'> {
 export class ProxyUsageError extends Error {}
 
 /** Reads the command line after `quorate grpc-proxy`. @throws CommandUsageError, ProxyUsageError */
-export function readProxyFlags(args: readonly string[]): ProxyConfig | { readonly text: string } {
+export function readProxyFlags(args: readonly string[]): (ProxyConfig | { readonly text: string }) & Warned {
   const read = readCommandLine(tree, args);
   if ('text' in read) return read;
   const { values } = read;
@@ -174,7 +174,7 @@ export function readProxyFlags(args: readonly string[]): ProxyConfig | { readonl
     isVerbose: values.isOn('debug'),
   };
   refuseInvalid(config);
-  return config;
+  return { ...config, warning: read.warning };
 }
 
 function refuseUnsupported(values: FlagValues): void {

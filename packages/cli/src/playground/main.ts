@@ -24,7 +24,10 @@ export const tree: CommandTree = {
     name: 'playground',
     summary: 'Serves a web page that shows how Raft works, until you stop the command',
     flags: [
-      flag('listen-addr', 'string', 'the address at which the page is served', { default: '127.0.0.1:2391' }),
+      flag('listen-addr', 'string', 'the address at which the page is served', {
+        default: '127.0.0.1:2391',
+        suggestFor: ['port', 'p', 'host'],
+      }),
       flag(
         'out',
         'string',

@@ -10,5 +10,9 @@ export const tree: CommandTree = {
 
 /** Runs `etcdutl` with these arguments. @returns the exit code */
 export function runUtl(programName: string, args: readonly string[], program: Program): Promise<number> {
-  return runCommand({ ...tree, program: programName }, args, program);
+  const related = async () => ({
+    ...(await import('../ctl/main.ts')).tree,
+    program: programName.replace(/utl$/, 'ctl'),
+  });
+  return runCommand({ ...tree, program: programName, related }, args, program);
 }

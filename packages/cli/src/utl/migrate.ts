@@ -59,7 +59,10 @@ function readTarget(text: string): string {
   if (parts.length !== 2) throw badArguments(`wrong target version format, expected "X.Y", got ${goQuote(text)}`);
   const bad = parts.find((part) => !/^[+-]?\d+$/.test(part));
   if (bad !== undefined) {
-    throw badArguments(`failed to parse target version: strconv.ParseInt: parsing ${goQuote(bad)}: invalid syntax`);
+    throw badArguments(`failed to parse target version: strconv.ParseInt: parsing ${goQuote(bad)}: invalid syntax`, {
+      problem: `${goQuote(text)} is not a version`,
+      advice: 'Write two numbers, such as 3.6.',
+    });
   }
   const target = `${parts.map(Number).join('.')}.0`;
   if (compareVersions(target, oldestVersion) < 0) {

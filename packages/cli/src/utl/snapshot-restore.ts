@@ -3,6 +3,7 @@ import { NodeClock, NodeDisk, NodeRandom } from '@quorate/base/node';
 import { restoreSnapshot } from 'quorate/parts';
 import { ExitError, exitCodes, type Invocation } from '../command-line/command.ts';
 import { Progress } from '../command-line/progress.ts';
+import { tellPerson } from '../command-line/tell-person.ts';
 import { onlyArgument } from '../ctl/arguments.ts';
 import { sha256 } from '../sha256.ts';
 import { consoleLog } from './console-log.ts';
@@ -18,7 +19,9 @@ export async function snapshotRestore(invocation: Invocation): Promise<void> {
   if (bump > 0 !== flags.isOn('mark-compacted')) {
     throw new ExitError(exitCodes.badArguments, '--mark-compacted required if --revision-bump > 0');
   }
-  const logger = consoleLog(program, 'restore');
+  const log = consoleLog(program, 'restore');
+  // A person gets one sentence instead of the steps.
+  const logger = program.stderr.isTTY === true ? { ...log, info: () => {} } : log;
   await withExitCodes(async () => {
     const clock = new NodeClock();
     const deps = { clock, disk: new NodeDisk(), logger, metrics: noMetrics, random: new NodeRandom(), sha256 };
@@ -52,5 +55,6 @@ export async function snapshotRestore(invocation: Invocation): Promise<void> {
     }
     logger.info('restored snapshot', fields);
     if (wantsVerification(program.env)) await verifyRestored(deps, layout);
+    tellPerson(program, `Restored ${source} into ${dataDir}. Start the member with this --data-dir.`);
   });
 }

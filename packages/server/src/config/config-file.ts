@@ -9,7 +9,7 @@ import {
 } from './file-values.ts';
 import { type Flag, fileOnlySettings, flags } from './flag-table.ts';
 import { fileKeyHint } from './name-hints.ts';
-import { emptySettings, type RawSettings, UsageError } from './parse.ts';
+import { emptySettings, invalidValue, type RawSettings, UsageError } from './parse.ts';
 import { checkValue } from './values.ts';
 
 /** Finds the keys of a configuration file in its text. */
@@ -152,7 +152,9 @@ function fieldOf(fileKey: string, type: string): string {
 
 function refuseType(field: string, shown: string, hint: Hint): never {
   const problem = `json: cannot unmarshal ${shown} into Go ${field}`;
-  throw new UsageError(`error unmarshaling JSON: while decoding JSON: ${problem}`, 1, 'verify', hint);
+  throw new UsageError(`error unmarshaling JSON: while decoding JSON: ${problem}`, 1, 'verify', hint, {
+    problem: 'the configuration file has a value of the wrong type',
+  });
 }
 
 /** Returns the value in canonical form, or undefined if an empty value keeps the default. @throws UsageError */
@@ -163,13 +165,15 @@ function checkFileValue(flag: Flag, text: string): string | undefined {
   const checked = checkValue(flag, text);
   if (!('reason' in checked)) return checked.value;
   const { name, fileKey } = flag;
+  const explanation = invalidValue(fileKey, flag, text);
   if (flag.kind === 'urls') {
     // etcd's message names the wrong key, and this one is the same.
     const namedKey = name === 'advertise-client-urls' ? 'advertise-peer-urls' : fileKey;
-    throw new UsageError(`unexpected error setting up ${namedKey}: ${checked.reason}`, 1, 'plain');
+    throw new UsageError(`unexpected error setting up ${namedKey}: ${checked.reason}`, 1, 'plain', {}, explanation);
   }
-  if (name === 'cors') throw new UsageError(`panic: new UniqueURLs should never fail: ${checked.reason}`, 2, 'plain');
+  if (name === 'cors')
+    throw new UsageError(`panic: new UniqueURLs should never fail: ${checked.reason}`, 2, 'plain', {}, explanation);
   // Other enums are checked with the complete configuration, or not at all.
   if (flag.kind === 'enum') return text;
-  throw new UsageError(checked.reason, 1, 'verify');
+  throw new UsageError(checked.reason, 1, 'verify', {}, explanation);
 }

@@ -1,6 +1,6 @@
 import { type Flag, flags } from './flag-table.ts';
 import { variableHint } from './name-hints.ts';
-import { type RawSettings, UsageError } from './parse.ts';
+import { invalidValue, type RawSettings, UsageError } from './parse.ts';
 import { shownValue, shownVariable } from './secrets.ts';
 import { checkValue } from './values.ts';
 
@@ -35,7 +35,7 @@ export function addEnvironment(
   const { used, problem } = applyVariables(settings, environment, exists);
   if (isVersionIgnored) used.add('ETCD_VERSION');
   checkOtherVariables(settings, environment, used);
-  if (problem !== undefined) throw new UsageError(problem, 1, 'verify');
+  if (problem !== undefined) throw problem;
 }
 
 /** Returns the names of the applied variables and the last error. Like etcd, it continues after an error. */
@@ -43,9 +43,9 @@ function applyVariables(
   settings: RawSettings,
   environment: Environment,
   exists: (path: string) => boolean,
-): { used: Set<string>; problem?: string } {
+): { used: Set<string>; problem?: UsageError } {
   const used = new Set<string>();
-  let problem: string | undefined;
+  let problem: UsageError | undefined;
   for (const flag of settableFlags) {
     const variable = environmentName(flag);
     const given = environment[variable];
@@ -60,7 +60,8 @@ function applyVariables(
       continue;
     }
     if ('reason' in checked) {
-      problem = `invalid value ${JSON.stringify(value)} for ${variable}: ${checked.reason}`;
+      const message = `invalid value ${JSON.stringify(value)} for ${variable}: ${checked.reason}`;
+      problem = new UsageError(message, 1, 'verify', {}, invalidValue(variable, flag, value));
       continue;
     }
     settings.values.set(flag.name, checked.value);
@@ -102,12 +103,17 @@ function withoutQuotes({ notes }: RawSettings, flag: Flag, given: string, exists
  * Others get a warning.
  */
 function checkOtherVariables(settings: RawSettings, environment: Environment, used: ReadonlySet<string>): void {
-  const shadowed = new Set(
-    settableFlags.filter((flag) => settings.sources.get(flag.name) === 'flag').map((flag) => environmentName(flag)),
-  );
+  const given = settableFlags.filter((flag) => settings.sources.get(flag.name) === 'flag');
   for (const [name, value] of Object.entries(environment)) {
     if (!name.startsWith('ETCD_') || used.has(name)) continue;
-    if (shadowed.has(name)) throw new UsageError(conflictMessage, 1, 'fatal', { 'environment-variable': name });
+    const flag = given.find((one) => environmentName(one) === name);
+    if (flag !== undefined) {
+      const explanation = {
+        problem: `both --${flag.name} and ${name} are set`,
+        advice: `Remove the flag, or run: unset ${name}`,
+      };
+      throw new UsageError(conflictMessage, 1, 'fatal', { 'environment-variable': name }, explanation);
+    }
     const hint = variableHint(name);
     settings.notes.push({
       level: 'warn',

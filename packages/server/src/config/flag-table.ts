@@ -3,7 +3,8 @@ import { legacyFlags } from './legacy-flags.ts';
 /**
  * The parser, the environment, the configuration file, `--help` and the tests use this table. It has all flags of etcd
  * 3.4 to 3.7, and those that only Quorate has. The environment variable of a flag is `ETCD_` and its name in capitals
- * with `_` for `-`. Defaults are in the syntax of the flag.
+ * with `_` for `-`. Defaults are in the syntax of the flag. A new flag also needs a subject in
+ * `flag-subjects.ts`.
  */
 export type FlagKind = 'string' | 'bool' | 'int' | 'uint' | 'uint32' | 'duration' | 'urls' | 'origins' | 'list' | 'enum' | 'ignored';
 

@@ -1,7 +1,8 @@
-import { type Flag, featureGates, flags } from './flag-table.ts';
+import { type FlagSubject, flagSubjects } from './flag-subjects.ts';
+import { type Flag, featureGates } from './flag-table.ts';
 import { unsupportedFlags } from './unsupported-flags.ts';
 
-const width = 100;
+const width = 80;
 
 function wrap(text: string, indent: string): string {
   const lines: string[] = [];
@@ -40,11 +41,11 @@ export const usageText = `Usage:
   quorate [flags]
     Start a member.
 
-  quorate --version
+  quorate version | quorate --version
     Show the version.
 
-  quorate -h | --help
-    Show all flags.
+  quorate help [flags | SUBJECT | COMMAND]
+    Show the commands, all flags, the flags of one subject, or the help of a command.
 
   quorate --config-file
     Path to a configuration file. While it is given, other flags and environment variables are ignored.
@@ -65,14 +66,58 @@ export const usageText = `Usage:
     Serve a page that shows Raft at work, step by step.
 `;
 
-/** Returns all flags with their defaults, from the flag table. */
-export function helpText(): string {
-  const shown = flags.filter((flag) => flag.status !== 'hidden' && flag.status !== 'removed');
+/** The commands and the flags that most people need. The text fits on a screen of 80 columns and 24 lines. */
+export const overviewText = `Usage: quorate [flags]   starts a member
+       quorate COMMAND   runs a command; each command has --help
+
+Commands:
+  ctl                   reads and writes keys, manages a cluster (etcdctl)
+  utl                   works on snapshots and data directories (etcdutl)
+  backup                saves a cluster continuously, restores any moment
+  dashboard             serves the web dashboard for a cluster
+  playground            serves a page that shows Raft at work
+  gateway, grpc-proxy   forward clients to a cluster
+
+Common flags ("quorate help flags" lists all flags by subject):
+  --name NAME                         the name of this member (default)
+  --data-dir PATH                     where it keeps its data (NAME.etcd)
+  --listen-client-urls URLS           for clients (http://localhost:2379)
+  --advertise-client-urls URLS        where clients reach this member
+  --listen-peer-urls URLS             for other members (http://localhost:2380)
+  --initial-advertise-peer-urls URLS  where other members reach this member
+  --initial-cluster NAME=URL,...      all members of a new cluster
+  --autopilot                         forms, grows and repairs the cluster
+  --config-file PATH                  reads all settings from a YAML file
+  --log-level LEVEL                   debug, info, warn or error
+`;
+
+const describeSubject = ({ title, flags }: FlagSubject): string => `${title}:\n\n${flags.map(describe).join('\n')}\n`;
+
+function describeGates(): string {
   const gates = featureGates.map(
     (gate) =>
       `    ${gate.name}=true|false (${gate.stage.toUpperCase()} - default=${gate.default})\n${wrap(`${gate.meaning}.`, '      ')}`,
   );
-  const syntax =
-    'Durations are like 500ms or 1m30s, several values are separated by commas, and a switch without a value is true.';
-  return `${wrap(syntax, '')}\n\nFlags:\n\n${shown.map(describe).join('\n')}\n\nFeature gates:\n\n${gates.join('\n')}\n`;
+  return `Feature gates:\n\n${gates.join('\n')}\n`;
+}
+
+/** Returns all flags with their defaults, grouped by subject. */
+export function helpText(): string {
+  const subjects = flagSubjects();
+  const topics = subjects.map(({ topic }) => topic).join(', ');
+  const introduction = [
+    'Durations are like 500ms or 1m30s, several values are separated by commas, and a switch without a value is true.',
+    `"quorate help SUBJECT" shows one of these subjects: ${topics}.`,
+  ].map((text) => `${wrap(text, '')}\n`);
+  return [...introduction, ...subjects.map(describeSubject), describeGates()].join('\n');
+}
+
+/** Returns the help for a subject or a flag, or undefined if neither has this name. */
+export function topicText(name: string): string | undefined {
+  const subjects = flagSubjects();
+  const subject = subjects.find(({ topic }) => topic === name);
+  if (subject !== undefined) return describeSubject(subject);
+  const flag = subjects.flatMap(({ flags }) => flags).find((one) => one.name === name.replace(/^--?/, ''));
+  if (flag === undefined) return undefined;
+  return `${describe(flag)}\n${flag.name === 'feature-gates' ? `\n${describeGates()}` : ''}`;
 }

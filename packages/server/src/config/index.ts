@@ -5,10 +5,13 @@ export { advertiseMissing, type MemberConfig, makeConfig } from './config.ts';
 export { type FileSource, settingsFromFile } from './config-file.ts';
 export { deprecationWarnings, raiseRaftTimeouts } from './deprecated.ts';
 export { addEnvironment, type Environment } from './environment.ts';
-export { helpText, usageText } from './help.ts';
+export { helpText, overviewText, topicText, usageText } from './help.ts';
+export { ignoredSettings } from './ignored-settings.ts';
 export { readLogConfig } from './log-config.ts';
 export { nearestName } from './name-hints.ts';
 export {
+  type Explanation,
+  ExtraArgumentError,
   parseArguments,
   type RawSettings,
   type SettingNote,

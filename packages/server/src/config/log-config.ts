@@ -31,7 +31,9 @@ export function readLogConfig(settings: RawSettings): LoggerOptions {
   const level = given === 'warning' ? 'warn' : given;
   // etcd panics here, so the message is that of a Go panic.
   if (!logLevels.includes(level)) {
-    throw new UsageError(`panic: unrecognized level: ${JSON.stringify(read.text('log-level'))}`, 2, 'plain');
+    const shown = JSON.stringify(read.text('log-level'));
+    const explanation = { problem: `${shown} is not a log level`, advice: 'Use debug, info, warn or error.' };
+    throw new UsageError(`panic: unrecognized level: ${shown}`, 2, 'plain', {}, explanation);
   }
   const format = read.text('log-format') || 'json';
   if (format !== 'json' && format !== 'console')

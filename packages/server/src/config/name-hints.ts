@@ -25,12 +25,19 @@ export function nearestName(given: string, names: Iterable<string>): string | un
   // One letter may be wrong, and one more for every five letters.
   let distanceMin = Math.floor(given.length / 5) + 2;
   for (const name of names) {
-    const letters = distance(given, name);
+    const letters = wrongLetters(given, name);
     if (letters >= distanceMin) continue;
     distanceMin = letters;
     nearest = name;
   }
   return nearest;
+}
+
+/** Two swapped letters count as one. */
+function wrongLetters(given: string, name: string): number {
+  const letters = distance(given, name);
+  const sorted = (text: string): string => [...text].sort().join('');
+  return letters === 2 && sorted(given) === sorted(name) ? 1 : letters;
 }
 
 function successorOf(name: string): Successor | undefined {

@@ -1,7 +1,7 @@
 import { CodedError } from '@quorate/base';
 import { type Flag, flags } from './flag-table.ts';
 import { flagHint } from './name-hints.ts';
-import { checkValue } from './values.ts';
+import { checkValue, expectedValue } from './values.ts';
 
 /** The values by flag name, in the syntax of the flag, and the source of each value. */
 export interface RawSettings {
@@ -48,14 +48,49 @@ export interface UsageErrorData {
   readonly fields?: Readonly<Record<string, unknown>>;
 }
 
+/** Describes an error to a person. Programs get the message, which is that of etcd. */
+export interface Explanation {
+  /** Replaces the message. */
+  readonly problem?: string | undefined;
+  /** Says in a full sentence what to do. */
+  readonly advice?: string | undefined;
+}
+
 /** The settings are invalid. */
 export class UsageError extends CodedError<'config/usage', UsageErrorData> {
   readonly format: ReportFormat;
+  readonly explanation: Explanation;
 
-  constructor(message: string, exitCode: number, format: ReportFormat, fields: Readonly<Record<string, unknown>> = {}) {
+  constructor(
+    message: string,
+    exitCode: number,
+    format: ReportFormat,
+    fields: Readonly<Record<string, unknown>> = {},
+    explanation: Explanation = {},
+  ) {
     super('config/usage', message, { data: { exitCode, telling: format, fields } });
     this.format = format;
+    this.explanation = explanation;
   }
+}
+
+/** The command line has a word that is neither a flag nor the value of a flag. */
+export class ExtraArgumentError extends UsageError {
+  /** The index of the word among the arguments. */
+  readonly position: number;
+
+  constructor(word: string, position: number) {
+    super(`${JSON.stringify(word)} is not a valid flag`, 1, 'verify');
+    this.position = position;
+  }
+}
+
+/** Explains an invalid value. @param setting the flag or the variable, as the user has written it */
+export function invalidValue(setting: string, flag: Flag, value: string): Explanation {
+  return {
+    problem: `${JSON.stringify(value)} is not a valid value for ${setting}`,
+    advice: `Use ${expectedValue(flag)}.`,
+  };
 }
 
 const byName = new Map(flags.map((flag) => [flag.name, flag]));
@@ -66,7 +101,9 @@ function findFlag(name: string): Flag {
   if (flag) return flag;
   if (name === 'h' || name === 'help') throw new UsageError('', 0, 'help');
   const hint = flagHint(name);
-  throw new UsageError(`flag provided but not defined: -${name}`, 2, 'usage', hint === undefined ? {} : { hint });
+  throw new UsageError(`flag provided but not defined: -${name}`, 2, 'usage', hint === undefined ? {} : { hint }, {
+    problem: `a member has no flag --${name}`,
+  });
 }
 
 function parseFlag(settings: RawSettings, args: readonly string[], position: number): number {
@@ -82,13 +119,17 @@ function parseFlag(settings: RawSettings, args: readonly string[], position: num
     else if (position + 1 < args.length) {
       value = args[position + 1] as string;
       consumed = 2;
-    } else throw new UsageError(`flag needs an argument: -${name}`, 2, 'usage');
+    } else {
+      const explanation = { problem: `--${name} needs a value`, advice: `Add ${expectedValue(flag)}.` };
+      throw new UsageError(`flag needs an argument: -${name}`, 2, 'usage', {}, explanation);
+    }
   }
   const checked = checkValue(flag, value);
   if ('reason' in checked) {
     const problem = flag.kind === 'bool' ? 'invalid boolean value' : 'invalid value';
     const flagText = flag.kind === 'bool' ? `-${name}` : `flag -${name}`;
-    throw new UsageError(`${problem} ${JSON.stringify(value)} for ${flagText}: ${checked.reason}`, 2, 'usage');
+    const message = `${problem} ${JSON.stringify(value)} for ${flagText}: ${checked.reason}`;
+    throw new UsageError(message, 2, 'usage', {}, invalidValue(`--${name}`, flag, value));
   }
   settings.values.set(name, checked.value);
   settings.sources.set(name, 'flag');
@@ -113,6 +154,6 @@ export function parseArguments(args: readonly string[]): RawSettings {
     position += parseFlag(settings, args, position);
   }
   const extra = args[position];
-  if (extra !== undefined) throw new UsageError(`${JSON.stringify(extra)} is not a valid flag`, 1, 'verify');
+  if (extra !== undefined) throw new ExtraArgumentError(extra, position);
   return settings;
 }

@@ -1,4 +1,11 @@
-import { goBooleans, type IntegerKind, parseDurationMs, parseMemberUrls, readGoInteger } from '@quorate/text-formats';
+import {
+  goBooleans,
+  type IntegerKind,
+  listed,
+  parseDurationMs,
+  parseMemberUrls,
+  readGoInteger,
+} from '@quorate/text-formats';
 import { readFeatureGates } from './feature-gates.ts';
 import type { Flag } from './flag-table.ts';
 
@@ -40,6 +47,29 @@ export function checkValue(flag: Flag, value: string): CheckedValue {
       return checkUrls(value.split(',').filter(isNotWildcard), value);
     default:
       return { value };
+  }
+}
+
+/** Describes the valid values of a flag. */
+export function expectedValue({ name, kind, values = [], default: standard }: Flag): string {
+  switch (kind) {
+    case 'bool':
+      return 'true or false';
+    case 'int':
+    case 'uint':
+    case 'uint32':
+      if (name.endsWith('-bytes')) return 'a number of bytes without a unit, such as 8589934592 for 8 GiB';
+      return `a whole number without a unit, such as ${standard || 0}`;
+    case 'duration':
+      return 'a duration with a unit, such as 500ms, 5s or 1h';
+    case 'enum':
+      return listed(values, 'or');
+    case 'urls':
+    case 'origins':
+      return `a URL with a scheme and a port and without a path, such as ${standard || 'http://10.0.0.1:2380'}`;
+    default:
+      if (name === 'feature-gates') return 'NAME=true or NAME=false, with a name from "quorate help feature-gates"';
+      return `the value that "quorate help --${name}" describes`;
   }
 }
 

@@ -190,6 +190,11 @@ export class Member implements MemberContext, HealthSource, VersionSource {
     return this.parts.instanceMonitor.hasForked(urls);
   }
 
+  /** Tells whether this member has a connection to the member with this id, or is that member. */
+  isConnectedTo(id: bigint): boolean {
+    return id === this.memberId || this.parts.replica.network.activeSince(id) !== undefined;
+  }
+
   /** Registers all services on a gRPC server. */
   serveOn(server: GrpcServer): void {
     this.server = server;

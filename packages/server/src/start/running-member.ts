@@ -14,6 +14,8 @@ export interface StartOptions {
    * program that reads the log line may send a signal at once.
    */
   readonly onReady?: (member: RunningMember) => void;
+  /** The member calls this function when it has opened its files, before it waits for a quorum. */
+  readonly onOpen?: (member: Member) => void;
   /**
    * Each client listener accepts up to this number of connections, and closes further connections immediately. There is
    * no limit by default.

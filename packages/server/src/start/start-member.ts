@@ -69,7 +69,7 @@ async function openAndServe(
   platform: Platform,
   cleanup: CleanupStack,
   given: MemberConfig,
-  { logger, onFatal, onReady, signal, connectionsMax = Number.POSITIVE_INFINITY }: StartOptions,
+  { logger, onFatal, onOpen, onReady, signal, connectionsMax = Number.POSITIVE_INFINITY }: StartOptions,
 ): Promise<RunningMember> {
   const resolvedConfig = await findBySrvRecords(platform, given);
   // Calls that end late still write to these, so they close after all connections.
@@ -115,6 +115,7 @@ async function openAndServe(
   peers.serve();
   await clients.serveMetrics(config.listenMetricsUrls, httpServices.metricsHandler);
   logServing(logger, config, member.memberId);
+  onOpen?.(member);
   // If the member fails before it has a leader, the start would otherwise wait forever.
   await fatal.race(started, signal);
   let isGraceful = true;

@@ -10,8 +10,10 @@ export interface Outcome {
 
 export interface ProgramOptions {
   readonly input?: string | Uint8Array;
-  /** All streams belong to a terminal. */
+  /** Both outputs belong to a terminal. */
   readonly isTerminal?: boolean;
+  /** The input comes from a keyboard. */
+  readonly isTyped?: boolean;
   readonly env?: Readonly<Record<string, string>>;
   /** Receives what the command prints to either stream, while it runs. */
   readonly onOutput?: (text: string) => void;
@@ -27,7 +29,7 @@ async function* chunksOf(input: Buffer): AsyncGenerator<Buffer> {
 /** Runs a command in this process, with streams of its own. */
 export async function runProgram(
   run: (program: Program) => Promise<number>,
-  { input = '', isTerminal = false, env = {}, onOutput }: ProgramOptions = {},
+  { input = '', isTerminal = false, isTyped = false, env = {}, onOutput }: ProgramOptions = {},
 ): Promise<Outcome> {
   const texts = { stdout: '', stderr: '' };
   const collect = (name: keyof typeof texts): Program['stdout'] => {
@@ -40,7 +42,7 @@ export async function runProgram(
     });
     return Object.assign(stream, { isTTY: isTerminal });
   };
-  const stdin = Readable.from(chunksOf(Buffer.from(input)), { objectMode: false });
+  const stdin = Object.assign(Readable.from(chunksOf(Buffer.from(input)), { objectMode: false }), { isTTY: isTyped });
   const code = await run({
     stdin,
     stdout: collect('stdout'),

@@ -53,7 +53,13 @@ export const accessCommands: readonly Command[] = [
         ],
         run: users('add'),
       },
-      { name: 'delete', usage: '<user name>', summary: 'Deletes a user', run: users('remove') },
+      {
+        name: 'delete',
+        usage: '<user name>',
+        summary: 'Deletes a user',
+        suggestFor: ['remove', 'rm'],
+        run: users('remove'),
+      },
       {
         name: 'get',
         usage: '<user name> [options]',
@@ -84,7 +90,13 @@ export const accessCommands: readonly Command[] = [
     group,
     commands: [
       { name: 'add', usage: '<role name>', summary: 'Adds a role', run: roles('add') },
-      { name: 'delete', usage: '<role name>', summary: 'Deletes a role', run: roles('remove') },
+      {
+        name: 'delete',
+        usage: '<role name>',
+        summary: 'Deletes a role',
+        suggestFor: ['remove', 'rm'],
+        run: roles('remove'),
+      },
       { name: 'get', usage: '<role name>', summary: 'Prints the permissions of a role', run: roles('get') },
       { name: 'list', summary: 'Prints all roles', run: roles('list') },
       {
@@ -92,6 +104,7 @@ export const accessCommands: readonly Command[] = [
         usage: '[options] <role name> <permission type> <key> [endkey]',
         summary: 'Gives a role the permission to read, write or readwrite keys',
         flags: rangeFlags,
+        usedArguments: { count: 4 },
         run: roles('grantPermission'),
       },
       {
@@ -99,6 +112,7 @@ export const accessCommands: readonly Command[] = [
         usage: '<role name> <key> [endkey]',
         summary: 'Revokes the permissions of a role for keys',
         flags: rangeFlags,
+        usedArguments: { count: 3 },
         run: roles('revokePermission'),
       },
     ],

@@ -8,6 +8,8 @@ const group = 'Cluster maintenance commands';
 const cluster = flag('cluster', 'bool', 'uses the client addresses of all members instead of --endpoints');
 const peerUrls = flag('peer-urls', 'string', 'the peer URLs of the member, with commas between them');
 
+const noAddresses = { count: 0, advice: () => 'Name the members with --endpoints, or add --cluster for all members.' };
+
 const members = lazyModule(() => import('../run/members.ts'));
 const endpoints = lazyModule(() => import('../run/endpoints.ts'));
 const maintenance = lazyModule(() => import('../run/maintenance.ts'));
@@ -37,7 +39,13 @@ export const clusterCommands: readonly Command[] = [
         ],
         run: members('add'),
       },
-      { name: 'remove', usage: '<memberID>', summary: 'Removes a member from the cluster', run: members('remove') },
+      {
+        name: 'remove',
+        usage: '<memberID>',
+        summary: 'Removes a member from the cluster',
+        suggestFor: ['delete', 'del', 'rm'],
+        run: members('remove'),
+      },
       {
         name: 'update',
         usage: '<memberID> [options]',
@@ -48,6 +56,8 @@ export const clusterCommands: readonly Command[] = [
       {
         name: 'list',
         summary: 'Prints all members',
+        suggestFor: ['members', 'ls'],
+        usedArguments: { count: 0 },
         flags: [consistencyFlag],
         run: members('list'),
       },
@@ -65,16 +75,23 @@ export const clusterCommands: readonly Command[] = [
     group,
     sharedFlags: [cluster],
     commands: [
-      { name: 'health', summary: 'Checks that each endpoint can serve a linearizable read', run: endpoints('health') },
+      {
+        name: 'health',
+        summary: 'Checks that each endpoint can serve a linearizable read',
+        usedArguments: noAddresses,
+        run: endpoints('health'),
+      },
       {
         name: 'status',
         summary: 'Prints version, size, role and log position of the endpoints',
+        usedArguments: noAddresses,
         run: endpoints('status'),
       },
       {
         name: 'hashkv',
         summary: 'Prints the hash of all keys, which must be the same on all members',
         flags: [flag('rev', 'int', 'hashes the keys up to this revision')],
+        usedArguments: noAddresses,
         run: endpoints('hashkv'),
       },
     ],
@@ -92,6 +109,7 @@ export const clusterCommands: readonly Command[] = [
     name: 'defrag',
     summary: 'Releases the unused parts of the databases',
     group,
+    usedArguments: noAddresses,
     flags: [
       cluster,
       flag('data-dir', 'string', 'defragments this data directory of a stopped member instead of the endpoints'),
@@ -137,7 +155,7 @@ export const clusterCommands: readonly Command[] = [
         run: downgrade('validate'),
       },
       { name: 'enable', usage: '<TARGET_VERSION>', summary: 'Begins the downgrade', run: downgrade('enable') },
-      { name: 'cancel', summary: 'Cancels the downgrade', run: downgrade('cancel') },
+      { name: 'cancel', summary: 'Cancels the downgrade', usedArguments: { count: 0 }, run: downgrade('cancel') },
     ],
   },
 ];

@@ -34,6 +34,7 @@ with the output of "quorate utl inspect -w json" for them.`,
   {
     name: 'ls',
     usage: '[prefix]',
+    suggestFor: ['list', 'keys'],
     summary: 'Prints keys as a tree, with the number of keys below each prefix',
     group,
     flags: [separator, flag('depth', 'int', 'the number of tree levels to print', { default: '2' })],

@@ -8,6 +8,10 @@ export const consistencyFlag = flag(
   { default: 'l', choices: ['l', 's'] },
 );
 
+const prefix = flag('prefix', 'bool', 'selects all keys that begin with the key', {
+  suggestFor: ['r', 'recursive', 'all'],
+});
+
 const fromKey = flag('from-key', 'bool', 'selects the key and all keys after it, in the order of their bytes');
 
 const prevKv = flag('prev-kv', 'bool', 'also prints the keys and values as they were before');
@@ -19,7 +23,7 @@ export const getFlags: readonly Flag[] = [
     choices: ['CREATE', 'KEY', 'MODIFY', 'VALUE', 'VERSION'],
   }),
   flag('limit', 'int', 'the maximum number of keys'),
-  flag('prefix', 'bool', 'selects all keys that begin with the key'),
+  prefix,
   fromKey,
   flag('rev', 'int', 'reads the state at this revision'),
   flag('keys-only', 'bool', 'prints no values'),
@@ -35,6 +39,7 @@ export const getFlags: readonly Flag[] = [
 export const putFlags: readonly Flag[] = [
   flag('lease', 'string', 'the id of a lease, in hexadecimal digits; the key is deleted when this lease expires', {
     default: '0',
+    suggestFor: ['ttl'],
   }),
   prevKv,
   flag('ignore-value', 'bool', 'keeps the value of the key'),
@@ -42,7 +47,7 @@ export const putFlags: readonly Flag[] = [
 ];
 
 export const delFlags: readonly Flag[] = [
-  flag('prefix', 'bool', 'selects all keys that begin with the key'),
+  prefix,
   prevKv,
   fromKey,
   flag(
@@ -54,7 +59,7 @@ export const delFlags: readonly Flag[] = [
 
 export const watchFlags: readonly Flag[] = [
   flag('interactive', 'bool', 'reads lines such as "watch key" and "progress" from the input', { short: 'i' }),
-  flag('prefix', 'bool', 'selects all keys that begin with the key'),
+  prefix,
   flag('rev', 'int', 'begins with the changes of this revision'),
   prevKv,
   flag(

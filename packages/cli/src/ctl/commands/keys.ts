@@ -1,5 +1,6 @@
 import { type Command, lazyModule } from '../../command-line/command.ts';
 import { flag } from '../../command-line/flag.ts';
+import { shellWord } from '../../command-line/shell-word.ts';
 import { delFlags, getFlags, putFlags, watchFlags } from './key-flags.ts';
 
 const group = 'Key-value commands';
@@ -13,6 +14,11 @@ export const keyCommands: readonly Command[] = [
     usage: '[options] <key> [range_end]',
     summary: 'Prints a key, or the keys of a range',
     group,
+    suggestFor: ['read', 'cat'],
+    usedArguments: {
+      count: 2,
+      advice: () => 'Two arguments are the start and the end of a range. Run get once for each key.',
+    },
     flags: getFlags,
     run: keys('get'),
   },
@@ -28,6 +34,12 @@ A value that begins with "-" needs "--" before it:
 
   put <key> -- <value>`,
     group,
+    suggestFor: ['set', 'write', 'mk'],
+    usedArguments: {
+      count: 2,
+      advice: ([key = '', ...words]) =>
+        `Put a value with spaces in quotes: put ${shellWord(key)} ${shellWord(words.join(' '))}`,
+    },
     flags: putFlags,
     run: keys('put'),
   },
@@ -36,6 +48,7 @@ A value that begins with "-" needs "--" before it:
     usage: '[options] <key> [range_end]',
     summary: 'Deletes a key, or the keys of a range',
     group,
+    suggestFor: ['delete', 'remove', 'rm'],
     flags: delFlags,
     run: keys('del'),
   },
@@ -75,6 +88,7 @@ Requests are get, put and del with their arguments and flags.`,
     description: `Prints the changes of a key or a range, until it is interrupted. A command after "--" runs once for each change.
 It finds the change in the variables ETCD_WATCH_REVISION, ETCD_WATCH_EVENT_TYPE, ETCD_WATCH_KEY and ETCD_WATCH_VALUE.`,
     group,
+    usedArguments: { count: 2, advice: () => 'It watches only the first key. A command to run needs "--" before it.' },
     flags: watchFlags,
     run: async (invocation) => (await import('../run/watch.ts')).watch(invocation),
   },
@@ -83,16 +97,29 @@ It finds the change in the variables ETCD_WATCH_REVISION, ETCD_WATCH_EVENT_TYPE,
     summary: 'Grants, renews and revokes leases',
     group,
     commands: [
-      { name: 'grant', usage: '<ttl>', summary: 'Grants a lease with a time to live in seconds', run: lease('grant') },
-      { name: 'revoke', usage: '<leaseID>', summary: 'Revokes a lease and deletes its keys', run: lease('revoke') },
+      {
+        name: 'grant',
+        usage: '<ttl>',
+        summary: 'Grants a lease with a time to live in seconds',
+        suggestFor: ['create', 'add'],
+        run: lease('grant'),
+      },
+      {
+        name: 'revoke',
+        usage: '<leaseID>',
+        summary: 'Revokes a lease and deletes its keys',
+        suggestFor: ['delete', 'remove'],
+        run: lease('revoke'),
+      },
       {
         name: 'timetolive',
         usage: '<leaseID> [options]',
         summary: 'Prints the remaining time of a lease',
+        suggestFor: ['ttl'],
         flags: [flag('keys', 'bool', 'also prints the keys of the lease')],
         run: lease('timeToLive'),
       },
-      { name: 'list', summary: 'Prints all leases', run: lease('list') },
+      { name: 'list', summary: 'Prints all leases', usedArguments: { count: 0 }, run: lease('list') },
       {
         name: 'keep-alive',
         usage: '[options] <leaseID>',

@@ -88,6 +88,7 @@ and a number that grows with each holder in ETCD_LOCK_REV. The exit code is that
         usage: '[options]',
         summary: 'Writes at a fixed rate for a minute',
         flags: checkFlags('/etcdctl-check-perf/'),
+        usedArguments: { count: 0 },
         run: check('perf'),
       },
       {
@@ -95,6 +96,7 @@ and a number that grows with each holder in ETCD_LOCK_REV. The exit code is that
         usage: '[options]',
         summary: 'Measures the memory that a member needs for many keys',
         flags: checkFlags('/etcdctl-check-datascale/'),
+        usedArguments: { count: 0 },
         run: check('datascale'),
       },
     ],

@@ -1,6 +1,6 @@
-import { endpointAddress } from '@quorate/text-formats';
+import { endpointAddress, listed } from '@quorate/text-formats';
 import { shownName } from '../../command-line/go-text.ts';
-import { groupsOf, listed } from './finding.ts';
+import { groupsOf } from './finding.ts';
 import {
   type FailedEndpoint,
   hasAutopilot,

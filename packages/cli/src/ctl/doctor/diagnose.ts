@@ -1,3 +1,4 @@
+import { listed } from '@quorate/text-formats';
 import { checkCertificates } from './checks/certificates.ts';
 import { checkConnections } from './checks/connections.ts';
 import type { Context } from './checks/context.ts';
@@ -12,7 +13,7 @@ import { checkSpeed } from './checks/speed.ts';
 import { checkVersions } from './checks/versions.ts';
 import { ClusterView } from './cluster-view.ts';
 import type { CommandWriter } from './command-writer.ts';
-import { type Finding, findingCodes, listed, type Result, type Skipped, severities, step } from './finding.ts';
+import { type Finding, findingCodes, type Result, type Skipped, severities, step } from './finding.ts';
 import { isFailure, type Observations, type Prefixes } from './observations.ts';
 
 export interface Diagnosis {

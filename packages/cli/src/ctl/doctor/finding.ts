@@ -68,10 +68,6 @@ export type Result = Finding | Skipped;
 
 export const step = (text: string, ...commands: string[]): Step => ({ text, commands });
 
-/** Returns `a`, `a and b`, or `a, b and c`. */
-export const listed = (names: readonly string[]): string =>
-  names.length < 2 ? names.join('') : `${names.slice(0, -1).join(', ')} and ${names.at(-1)}`;
-
 export const counted = (count: number, noun: string): string => `${count} ${noun}${count === 1 ? '' : 's'}`;
 
 /** Groups items by a key. The largest group is the first. */

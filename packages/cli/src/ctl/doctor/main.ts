@@ -15,15 +15,19 @@ export async function doctor(invocation: Invocation): Promise<void> {
   const { args, flags, program } = invocation;
   const separator = Buffer.from(flags.text('separator'));
   if (separator.length === 0) throw badArguments('the separator is empty');
-  await withSession(invocation, async (session) => {
-    // This rejects an unsupported format before the work begins.
-    if (session.format !== 'simple' && session.format !== 'json') session.print({});
-    const directories = [];
-    for (const path of args) directories.push(await readDirectory(program, path));
-    const observing = observe(session, { separator, isQuick: flags.isOn('quick'), directories });
-    const observations = await new Progress(program.stderr, 'Examining').during(observing);
-    const diagnosis = diagnose(observations, commandWriter(invocation));
-    session.print(reportRendering(diagnosis));
-    if (diagnosis.status !== 'healthy') throw new SilentExit(findingExitCodes[diagnosis.status]);
-  });
+  await withSession(
+    invocation,
+    async (session) => {
+      // This rejects an unsupported format before the work begins.
+      if (session.format !== 'simple' && session.format !== 'json') session.print({});
+      const directories = [];
+      for (const path of args) directories.push(await readDirectory(program, path));
+      const observing = observe(session, { separator, isQuick: flags.isOn('quick'), directories });
+      const observations = await new Progress(program.stderr, 'Examining').during(observing);
+      const diagnosis = diagnose(observations, commandWriter(invocation));
+      session.print(reportRendering(diagnosis));
+      if (diagnosis.status !== 'healthy') throw new SilentExit(findingExitCodes[diagnosis.status]);
+    },
+    { diagnoses: true },
+  );
 }

@@ -1,11 +1,11 @@
 import { humanBytes } from '@quorate/base';
-import { printable } from '@quorate/text-formats';
+import { listed, printable } from '@quorate/text-formats';
 import { textField } from '@quorate/transfer';
 import { shownName } from '../../command-line/go-text.ts';
 import { jsonLine, type Rendering } from '../../command-line/output.ts';
 import type { ClusterView } from './cluster-view.ts';
 import type { Diagnosis } from './diagnose.ts';
-import { counted, type Finding, groupsOf, listed } from './finding.ts';
+import { counted, type Finding, groupsOf } from './finding.ts';
 import { type Prefixes, type PrefixSize, statusOf } from './observations.ts';
 
 const spaceCodes: readonly Finding['code'][] = ['alarm-nospace', 'quota-near'];

@@ -1,6 +1,7 @@
 import type { etcdserverpb } from '@quorate/api';
 import { humanBytes } from '@quorate/base';
 import { printable } from '@quorate/text-formats';
+import { tolerance } from '../../quorum-text.ts';
 import type { Answer } from './endpoints.ts';
 
 type Status = Answer<etcdserverpb.StatusResponse>;
@@ -64,14 +65,6 @@ function healthOf(
   if (voters.includes(undefined) || answers.every(({ response }) => response.leader === 0n))
     return { summary: [], problems };
   return { summary: [tolerance(voters.filter(Boolean).length, voters.length)], problems };
-}
-
-function tolerance(connected: number, voters: number): string {
-  const spare = connected - (Math.floor(voters / 2) + 1);
-  const count = `Connected voting members: ${connected} of ${voters}.`;
-  if (spare < 0) return `${count} That is no quorum.`;
-  if (spare === 0) return `${count} The next failure stops the cluster.`;
-  return `${count} The cluster tolerates ${spare} ${spare === 1 ? 'failure' : 'failures'}.`;
 }
 
 function leadership({ response }: Status, leader: Status | undefined): string {

@@ -1,6 +1,7 @@
 import { etcdserverpb, type KeyRange, prefixRangeEnd, services } from '@quorate/api';
 import { ExitError, exitCodes, type Program } from '../../command-line/command.ts';
 import type { FlagValues } from '../../command-line/flag.ts';
+import { announceInput } from '../../command-line/tell-person.ts';
 import { bytesOf } from '../../command-line/words.ts';
 import { badArguments, leaseId } from '../arguments.ts';
 
@@ -116,9 +117,10 @@ export async function putRequest(
   });
 }
 
-async function readInput({ stdin }: Program): Promise<Buffer> {
+async function readInput(program: Program): Promise<Buffer> {
+  announceInput(program, 'Type the value, and end with Ctrl-D.');
   const chunks: Buffer[] = [];
-  for await (const chunk of stdin) chunks.push(Buffer.from(chunk as Uint8Array));
+  for await (const chunk of program.stdin) chunks.push(Buffer.from(chunk as Uint8Array));
   if (chunks.length === 0) throw badArguments(putArguments);
   return Buffer.concat(chunks);
 }

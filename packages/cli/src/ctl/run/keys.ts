@@ -1,5 +1,7 @@
 import { etcdserverpb, services } from '@quorate/api';
 import { ExitError, exitCodes, type Invocation } from '../../command-line/command.ts';
+import { shellWord } from '../../command-line/shell-word.ts';
+import { tellPerson } from '../../command-line/tell-person.ts';
 import { badArguments, onlyArgument, parseInteger } from '../arguments.ts';
 import { deleteRendering, putRendering, rangeRendering } from '../output/key-values.ts';
 import { type Session, withSession } from '../session.ts';
@@ -20,7 +22,16 @@ export function get(invocation: Invocation): Promise<void> {
       throw badArguments('print-value-only is only for `--write-out=simple`');
     }
     session.print(rangeRendering(response, { isHex: session.isHex, isValueOnly }));
+    if (response.count === 0 && session.format === 'simple') tellPerson(session.program, nothingFound(invocation));
   });
+}
+
+/** etcdctl prints nothing in this case. */
+function nothingFound({ args: [key = '', end], flags }: Invocation): string {
+  if (key.endsWith('*'))
+    return `No key was found. "*" is not a wildcard: use get ${shellWord(key.slice(0, -1))} --prefix`;
+  const isRange = end !== undefined || flags.isOn('prefix') || flags.isOn('from-key');
+  return isRange ? 'No key was found.' : 'No key was found. To read all keys that begin with this text, add --prefix.';
 }
 
 /** Joins the parts of the stream to one response. */
@@ -59,7 +70,12 @@ export function compaction(invocation: Invocation): Promise<void> {
   const { flags, program } = invocation;
   const text = onlyArgument(invocation, 'compaction command needs 1 argument');
   const revision = parseInteger(text, 10, 'int');
-  if (typeof revision === 'string') throw new ExitError(exitCodes.failure, revision);
+  if (typeof revision === 'string') {
+    throw new ExitError(exitCodes.failure, revision, {
+      problem: `${JSON.stringify(text)} is not a revision`,
+      advice: 'Use a number. "get KEY -w fields" shows the current revision.',
+    });
+  }
   return withSession(invocation, async (session) => {
     const request = Compact.request.create({ revision: Number(revision), physical: flags.isOn('physical') });
     await session.call(Compact, request);

@@ -1,4 +1,5 @@
 import { services } from '@quorate/api';
+import { parseDurationMs } from '@quorate/text-formats';
 import { exitCodes, type Invocation } from '../../command-line/command.ts';
 import { hexId } from '../../command-line/go-text.ts';
 import { badArguments, leaseId, onlyArgument, parseInteger } from '../arguments.ts';
@@ -20,7 +21,13 @@ const patient = { timeoutMs: noTimeoutMs, exitCode: exitCodes.badConnection };
 export async function grant(invocation: Invocation): Promise<void> {
   const text = onlyArgument(invocation, 'lease grant command needs TTL argument');
   const ttl = parseInteger(text, 10, 'int');
-  if (typeof ttl === 'string') throw badArguments(`bad TTL (${ttl})`);
+  if (typeof ttl === 'string') {
+    const seconds = Math.ceil((parseDurationMs(text) ?? 60_000) / 1000);
+    throw badArguments(`bad TTL (${ttl})`, {
+      problem: `${JSON.stringify(text)} is not a whole number of seconds`,
+      advice: `Write the TTL without a unit: lease grant ${seconds}`,
+    });
+  }
   await withSession(invocation, async (session) => {
     const describe = (problem: string) => `failed to grant lease (${problem})`;
     const response = await session.call(LeaseGrant, LeaseGrant.request.create({ ttl: Number(ttl) }), { describe });

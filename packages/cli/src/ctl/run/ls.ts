@@ -5,6 +5,7 @@ import type { Invocation } from '../../command-line/command.ts';
 import { shownName } from '../../command-line/go-text.ts';
 import { LineWriter } from '../../command-line/line-writer.ts';
 import { jsonLine } from '../../command-line/output.ts';
+import { tellPerson } from '../../command-line/tell-person.ts';
 import { badArguments } from '../arguments.ts';
 import { readableRanges, within } from '../readable-ranges.ts';
 import { type Session, withSession } from '../session.ts';
@@ -37,7 +38,9 @@ export async function ls(invocation: Invocation): Promise<void> {
 async function permittedParts(session: Session, range: KeyRange): Promise<KeyRange[]> {
   const isExpected = (error: unknown): boolean => error instanceof PermissionDeniedError;
   try {
-    await session.tryCall(session.client, Range, Range.request.create({ ...range, countOnly: true }), { isExpected });
+    const request = Range.request.create({ ...range, countOnly: true });
+    const { count } = await session.tryCall(session.client, Range, request, { isExpected });
+    if (count === 0) tellPerson(session.program, 'No key was found.');
     return [range];
   } catch (error) {
     if (!isExpected(error)) throw error;

@@ -1,7 +1,8 @@
 import { etcdserverpb, services } from '@quorate/api';
 import { exitCodes, type Invocation, SilentExit } from '../../command-line/command.ts';
-import { badArguments, onlyArgument, parseInteger } from '../arguments.ts';
+import { badArguments, onlyArgument } from '../arguments.ts';
 import { describeFailure } from '../call-failure.ts';
+import { readMemberId } from '../member-id.ts';
 import { headerFields, responseRendering } from '../output/response.ts';
 import { type Session, withSession } from '../session.ts';
 import { chosenEndpoints, elapsed, withDatabaseProgress } from './endpoints.ts';
@@ -73,8 +74,7 @@ export async function defrag(invocation: Invocation): Promise<void> {
 
 export async function moveLeader(invocation: Invocation): Promise<void> {
   const text = onlyArgument(invocation, 'move-leader command needs 1 argument');
-  const targetId = parseInteger(text, 16, 'uint');
-  if (typeof targetId === 'string') throw badArguments(targetId);
+  const targetId = await readMemberId(invocation, text);
   await withSession(invocation, async (session) => {
     for (const endpoint of session.endpoints) {
       const client = session.connect([endpoint]);

@@ -2,7 +2,8 @@ import { services } from '@quorate/api';
 import { parseMemberUrls } from '@quorate/text-formats';
 import { ExitError, exitCodes, type Invocation } from '../../command-line/command.ts';
 import { goQuote } from '../../command-line/go-text.ts';
-import { badArguments, onlyArgument, parseInteger } from '../arguments.ts';
+import { badArguments, onlyArgument } from '../arguments.ts';
+import { readMemberId } from '../member-id.ts';
 import { memberListRendering, membersRendering } from '../output/members.ts';
 import { withSession } from '../session.ts';
 import { isSerializable } from './key-requests.ts';
@@ -12,11 +13,9 @@ const { MemberAdd, MemberRemove, MemberUpdate, MemberList, MemberPromote } = ser
 /** Go pads ids in sentences with blanks. */
 const padded = (id: bigint | undefined): string => (id ?? 0n).toString(16).padStart(16);
 
-function memberId(invocation: Invocation): bigint {
+function memberId(invocation: Invocation): Promise<bigint> {
   const text = onlyArgument(invocation, 'member ID is not provided');
-  const id = parseInteger(text, 16, 'uint');
-  if (typeof id === 'string') throw badArguments(`bad member ID arg (${id}), expecting ID in Hex`);
-  return id;
+  return readMemberId(invocation, text, (problem) => `bad member ID arg (${problem}), expecting ID in Hex`);
 }
 
 function peerUrls({ flags }: Invocation): string[] {
@@ -25,7 +24,10 @@ function peerUrls({ flags }: Invocation): string[] {
   try {
     parseMemberUrls(text);
   } catch (error) {
-    throw new ExitError(exitCodes.failure, (error as Error).message);
+    throw new ExitError(exitCodes.failure, (error as Error).message, {
+      problem: `${JSON.stringify(text)} is not a valid value for --peer-urls`,
+      advice: 'Use a URL with a scheme and a port and without a path, such as http://10.0.0.2:2380.',
+    });
   }
   return text.split(',');
 }
@@ -61,7 +63,7 @@ export async function add(invocation: Invocation): Promise<void> {
 }
 
 export async function remove(invocation: Invocation): Promise<void> {
-  const id = memberId(invocation);
+  const id = await memberId(invocation);
   await withSession(invocation, async (session) => {
     const response = await session.call(MemberRemove, { id });
     const sentence = `Member ${padded(id)} removed from cluster ${padded(response.header?.clusterId)}`;
@@ -70,7 +72,7 @@ export async function remove(invocation: Invocation): Promise<void> {
 }
 
 export async function update(invocation: Invocation): Promise<void> {
-  const id = memberId(invocation);
+  const id = await memberId(invocation);
   const request = { id, peerUrls: peerUrls(invocation) };
   await withSession(invocation, async (session) => {
     const response = await session.call(MemberUpdate, request);
@@ -80,7 +82,7 @@ export async function update(invocation: Invocation): Promise<void> {
 }
 
 export async function promote(invocation: Invocation): Promise<void> {
-  const id = memberId(invocation);
+  const id = await memberId(invocation);
   await withSession(invocation, async (session) => {
     const response = await session.call(MemberPromote, { id });
     const sentence = `Member ${padded(id)} promoted in cluster ${padded(response.header?.clusterId)}`;

@@ -3,6 +3,7 @@ import { ExitError, exitCodes, type Invocation, type Program } from '../../comma
 import { findCommand } from '../../command-line/find-command.ts';
 import { goQuote, goUnquote } from '../../command-line/go-text.ts';
 import { FlagError, readFlags } from '../../command-line/read-flags.ts';
+import { announceInput } from '../../command-line/tell-person.ts';
 import { badArguments, parseInteger } from '../arguments.ts';
 import { delFlags, getFlags, putFlags } from '../commands/key-flags.ts';
 import { noTimeoutMs } from '../connection-settings.ts';
@@ -28,6 +29,11 @@ export async function transaction(invocation: Invocation): Promise<void> {
     if (flags.isOn('interactive')) program.stdout.write(`${text}\n`);
   };
   await withSession(invocation, async (session) => {
+    if (!flags.isOn('interactive'))
+      announceInput(
+        program,
+        'Type the comparisons, the requests for success, and the requests for failure. End each part with an empty line.',
+      );
     prompt('compares:');
     let request: etcdserverpb.TxnRequest;
     try {

@@ -2,6 +2,7 @@ import { printable } from '@quorate/text-formats';
 import { FileError, type FileKind, fileKinds, readRecords, Warnings } from '@quorate/transfer';
 import { ExitError, exitCodes, type Invocation } from '../../command-line/command.ts';
 import { keyCount, Progress } from '../../command-line/progress.ts';
+import { announceInput } from '../../command-line/tell-person.ts';
 import { bytesOf } from '../../command-line/words.ts';
 import { badArguments } from '../arguments.ts';
 import { withSession } from '../session.ts';
@@ -48,7 +49,9 @@ export async function importKeys(invocation: Invocation): Promise<void> {
     }
   };
   await withSession(invocation, async (session) => {
-    const input = checkedInput(program, args[0] ?? '-', flags.isOn('dry-run') ? undefined : check);
+    const [path = '-'] = args;
+    if (path === '-') announceInput(program, 'Type the content to import, and end with Ctrl-D.');
+    const input = checkedInput(program, path, flags.isOn('dry-run') ? undefined : check);
     try {
       await writeKeys(session, session.client, 'import', (warnings) => readRecords(input, warnings, options), policy);
     } catch (error) {

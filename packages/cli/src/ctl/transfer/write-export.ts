@@ -4,6 +4,8 @@ import { ExitError, exitCodes, type Invocation } from '../../command-line/comman
 import type { FlagValues } from '../../command-line/flag.ts';
 import { terminalText } from '../../command-line/output.ts';
 import { keyCount, Progress } from '../../command-line/progress.ts';
+import { shellWord } from '../../command-line/shell-word.ts';
+import { tellPerson } from '../../command-line/tell-person.ts';
 import { cleanUpOnSignal } from '../../end-on-signals.ts';
 import { OutputFile } from './output-file.ts';
 import { warn } from './write-keys.ts';
@@ -17,7 +19,7 @@ export function exportFormat(flags: FlagValues): ExportFormat {
 
 /** Writes keys to the file of `--output`, or to the output. */
 export async function writeExport(
-  { flags, program }: Invocation,
+  { args, flags, program }: Invocation,
   format: ExportFormat,
   pages: AsyncIterable<Iterable<StoredKey>>,
   ttls: LeaseTtls,
@@ -48,5 +50,10 @@ export async function writeExport(
   const advice = flags.isOn('leases') ? 'the lease has ended' : '--leases adds it';
   warn(program, ...exporter.warnings.messages().map((message) => `${message}; ${advice}`));
   if (file !== undefined) program.stderr.write(`${exporter.count} keys were written to ${path}\n`);
-  else if (exporter.count === 0) warn(program, 'no key has this prefix');
+  else if (exporter.count === 0) {
+    warn(program, 'no key has this prefix');
+    const [prefix = ''] = args;
+    if (/\.(?:jsonl?|ya?ml)$/i.test(prefix))
+      tellPerson(program, `To write to a file, use --output ${shellWord(prefix)}`);
+  }
 }

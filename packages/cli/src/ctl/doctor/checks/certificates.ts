@@ -1,4 +1,5 @@
-import { counted, type Finding, groupsOf, listed, step } from '../finding.ts';
+import { listed } from '@quorate/text-formats';
+import { counted, type Finding, groupsOf, step } from '../finding.ts';
 import type { Certificate } from '../observations.ts';
 import type { Context } from './context.ts';
 

@@ -1,5 +1,6 @@
+import { listed } from '@quorate/text-formats';
 import type { ClusterView } from '../cluster-view.ts';
-import { type Finding, groupsOf, listed, step } from '../finding.ts';
+import { type Finding, groupsOf, step } from '../finding.ts';
 import { type Directory, instanceOf, isFailure, type ListedMember, metricsOf } from '../observations.ts';
 import { type Context, shownPath } from './context.ts';
 import { joinFlag } from './replacement.ts';

@@ -1,5 +1,6 @@
+import { listed } from '@quorate/text-formats';
 import { type ClusterView, idsOf, isSameAddress, isWorking } from '../cluster-view.ts';
-import { counted, type Finding, groupsOf, listed, type Result, step } from '../finding.ts';
+import { counted, type Finding, groupsOf, type Result, step } from '../finding.ts';
 import { isFailure, type Reading, type Responder, statusOf } from '../observations.ts';
 import type { Context } from './context.ts';
 import { absence, learner } from './members.ts';

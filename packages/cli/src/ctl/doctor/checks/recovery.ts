@@ -1,6 +1,7 @@
+import { listed } from '@quorate/text-formats';
 import { shownName } from '../../../command-line/go-text.ts';
 import { shellWord } from '../../../command-line/shell-word.ts';
-import { type Finding, listed, type Step, step } from '../finding.ts';
+import { type Finding, type Step, step } from '../finding.ts';
 import type { ListedMember } from '../observations.ts';
 import { type Context, shownPath } from './context.ts';
 import { decideFirstText, hasOtherHistory } from './histories.ts';

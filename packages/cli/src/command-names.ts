@@ -1,0 +1,12 @@
+/** The commands of `quorate`. Without a command, it starts a member. */
+export const commandNames: readonly string[] = [
+  'ctl',
+  'utl',
+  'backup',
+  'dashboard',
+  'playground',
+  'gateway',
+  'grpc-proxy',
+  'help',
+  'version',
+];

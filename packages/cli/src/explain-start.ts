@@ -1,0 +1,89 @@
+import {
+  type Explanation,
+  ExtraArgumentError,
+  nearestName,
+  type UsageError,
+  type UsageErrorData,
+} from 'quorate/config';
+import { explainError } from './advice.ts';
+import type { Program } from './command-line/command.ts';
+import { didYouMean, suggestCommands } from './command-line/suggest-command.ts';
+import { tellPerson } from './command-line/tell-person.ts';
+import { commandNames } from './command-names.ts';
+import { failureText, stackOf } from './describe-error.ts';
+
+// These functions tell a person why no member starts. Scripts get the log of etcd.
+
+const title = 'quorate cannot start';
+
+/** Reports an error that has ended the start of a member. */
+export function explainStartFailure(program: Program, error: unknown, explanation?: Explanation): void {
+  explainError(program, failureText(error), explanation, title);
+  tellPerson(program, stackOf(error).stacktrace);
+}
+
+/** Reports a wrong command line, variable or configuration file. */
+export async function explainUsageError(program: Program, args: readonly string[], error: UsageError): Promise<void> {
+  const { message, explanation } = error;
+  if (error instanceof ExtraArgumentError) {
+    explainError(program, message, await explainWord(args, error.position));
+    return;
+  }
+  const [, unknownFlag] = /^flag provided but not defined: -(.*)$/s.exec(message) ?? [];
+  const { hint } = (error.data as UsageErrorData).fields ?? {};
+  const advice =
+    explanation.advice ??
+    (typeof hint === 'string' ? sentenceOf(hint) : undefined) ??
+    (unknownFlag === undefined ? undefined : await adviceForFlag(unknownFlag));
+  explainError(program, message, { ...explanation, advice }, title);
+}
+
+const sentenceOf = (hint: string): string =>
+  `${hint.charAt(0).toUpperCase()}${hint.slice(1)}${hint.endsWith('?') ? '' : '.'}`;
+
+async function adviceForFlag(name: string): Promise<string> {
+  const { globalFlags } = await import('./ctl/global-flags.ts');
+  return globalFlags.some((flag) => flag.name === name)
+    ? `--${name} is a flag of "quorate ctl". Write the command first, and its flags after it.`
+    : '"quorate help flags" lists the flags.';
+}
+
+/** Explains the argument at `position`, which is neither a command nor a flag. */
+async function explainWord(args: readonly string[], position: number): Promise<Explanation> {
+  const [word = '', ...rest] = args.slice(position);
+  const shown = JSON.stringify(word);
+  const previous = args[position - 1];
+  const isFile = /\.(?:ya?ml|json|conf)$/i.test(word);
+  const fileAdvice = didYouMean(['quorate --config-file'], [word]);
+  if (previous === undefined) {
+    return {
+      problem: `quorate has no command ${shown}`,
+      advice: isFile ? fileAdvice : await adviceForCommand(word, rest),
+    };
+  }
+  const problem = `${shown} is neither a flag nor the value of a flag`;
+  if (isFile) return { problem, advice: fileAdvice };
+  if (/^(?:true|false)$/.test(word) && /^-[^=]+$/.test(previous))
+    return { problem, advice: `Write ${previous}=${word}.` };
+  if (commandNames.includes(word)) return { problem, advice: 'Write the command first, and its flags after it.' };
+  return { problem, advice: 'Separate several values with commas and no spaces. Begin each flag with "--".' };
+}
+
+/** Says what to write instead of a word that is not a command of `quorate`. */
+export async function adviceForCommand(word: string, rest: readonly string[]): Promise<string> {
+  if (/^(?:start|run|serve|server|up)$/.test(word)) return 'A member starts without a command: quorate [flags]';
+  const tools = await Promise.all([import('./ctl/main.ts'), import('./utl/main.ts'), import('./backup/main.ts')]);
+  const trees = tools.map(({ tree }) => tree);
+  const nearest =
+    nearestName(word.toLowerCase(), commandNames) ??
+    commandNames.find((name) => word.length > 3 && name.includes(word));
+  const suggestions =
+    [suggestCommands(trees, 'quorate', word), nearest === undefined ? [] : [`quorate ${nearest}`]].find(
+      ({ length }) => length > 0,
+    ) ?? [];
+  // Of `ctl snapshot` and `utl snapshot`, the next word selects one.
+  const fitting = suggestions.filter((command) =>
+    suggestCommands(trees, command, rest[0] ?? '').includes(`${command} ${rest[0]}`),
+  );
+  return didYouMean(fitting.length > 0 ? fitting : suggestions, rest) ?? '"quorate help" lists the commands.';
+}

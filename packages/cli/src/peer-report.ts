@@ -1,0 +1,93 @@
+import type { LogFields } from '@quorate/base';
+import type { MemberInfo } from '@quorate/state-machine';
+import { listed } from '@quorate/text-formats';
+import { majorityOf, tolerance } from './quorum-text.ts';
+
+type Peer = Pick<MemberInfo, 'id' | 'name' | 'peerUrls' | 'isLearner'>;
+
+/** The parts of a member that the report reads. */
+export interface OpenMember {
+  readonly cluster: { readonly members: readonly Peer[] };
+  isConnectedTo(id: bigint): boolean;
+}
+
+const checkIntervalMs = 1_000;
+
+/** A member repeats these warnings for each connection while another member does not run. */
+const aboutConnections = [
+  'prober detected unhealthy status',
+  'failed to reach the peer URL',
+  'failed to get version',
+  'lost TCP streaming connection',
+  'closed TCP streaming connection',
+  'peer became inactive',
+];
+
+/** A member that has never started has no name yet. */
+export const describeMember = ({ id, name, peerUrls }: Peer): string =>
+  `${name || id.toString(16)} (${peerUrls.join(', ')})`;
+
+/** Tells a person which members are not connected, whenever that changes. */
+export class PeerReport {
+  private readonly write: (text: string) => void;
+  private member: OpenMember | undefined;
+  private timer: NodeJS.Timeout | undefined;
+  private isReady = false;
+  private lastText = '';
+  /** The last error of the probe for each member that is not connected. */
+  private readonly errors = new Map<bigint, string>();
+
+  constructor(write: (text: string) => void) {
+    this.write = write;
+  }
+
+  /** A member that the autopilot has restarted replaces the earlier one. */
+  follow(member: OpenMember): void {
+    this.member = member;
+    this.timer ??= setInterval(() => this.check(), checkIntervalMs).unref();
+  }
+
+  ready(): void {
+    this.isReady = true;
+    this.lastText = '';
+  }
+
+  /** Returns true if the report replaces this warning. */
+  absorbs(message: string, fields: LogFields = {}): boolean {
+    if (this.member === undefined) return false;
+    if (message.startsWith('failed to publish local member')) return !this.isReady && this.lastText !== '';
+    const { 'remote-peer-id': id, error } = fields;
+    // A refused connection is the normal sign of a member that does not run.
+    if (message === aboutConnections[0] && typeof id === 'bigint') {
+      if (String(error).includes('ECONNREFUSED')) this.errors.delete(id);
+      else this.errors.set(id, String(error));
+    }
+    return aboutConnections.some((start) => message.startsWith(start));
+  }
+
+  private check(): void {
+    const { member, errors } = this;
+    if (member === undefined) return;
+    const { members } = member.cluster;
+    const absent = members.filter(({ id }) => !member.isConnectedTo(id));
+    for (const id of errors.keys()) if (!absent.some((peer) => peer.id === id)) errors.delete(id);
+    const voters = members.filter(({ isLearner }) => !isLearner).length;
+    const connected = voters - absent.filter(({ isLearner }) => !isLearner).length;
+    const text = this.describe(absent, connected, voters);
+    if (text === this.lastText) return;
+    this.lastText = text;
+    if (text !== '') this.write(text);
+    else if (this.isReady) this.write(`All members are connected. ${tolerance(connected, voters)}`);
+  }
+
+  private describe(absent: readonly Peer[], connected: number, voters: number): string {
+    if (absent.length === 0) return '';
+    const names = listed(absent.map(describeMember).sort());
+    const errors = absent.flatMap(({ id, name }) =>
+      this.errors.has(id) ? ` ${name || id.toString(16)}: ${this.errors.get(id)}.` : [],
+    );
+    if (this.isReady) return `No connection to ${names}. ${tolerance(connected, voters)}${errors.join('')}`;
+    if (connected >= majorityOf(voters)) return '';
+    return `Waiting for ${names}. The cluster needs ${majorityOf(voters)} of its ${voters} voting members.${errors.join('')}`;
+  }
+}

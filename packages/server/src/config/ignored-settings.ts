@@ -1,0 +1,44 @@
+import { listed, printable } from '@quorate/text-formats';
+import { type Environment, environmentName } from './environment.ts';
+import { type Flag, flags } from './flag-table.ts';
+import type { RawSettings } from './parse.ts';
+
+/** People write these flags of etcd 2 for the flag beside them. */
+const intendedFlags: ReadonlyMap<string, string> = new Map([
+  ['config', '--config-file'],
+  ['v', '--version or --log-level=debug'],
+  ['vv', '--log-level=debug'],
+]);
+
+/**
+ * Returns a sentence for each setting that the member ignores without a warning in its log, as etcd does.
+ * @param given the flags of the command line
+ * @param used the settings of the member, which are those of the configuration file if there is one
+ */
+export function ignoredSettings(given: RawSettings, environment: Environment, used: RawSettings): string[] {
+  const withoutEffect = flags.flatMap((flag) => whyWithoutEffect(flag, used.values.get(flag.name)) ?? []);
+  return [...(used === given ? [] : replacedByFile(given, environment, used)), ...withoutEffect];
+}
+
+function replacedByFile(given: RawSettings, environment: Environment, used: RawSettings): string[] {
+  const others = flags.filter(({ name }) => name !== 'config-file' && name !== 'version');
+  const names = [
+    ...others
+      .filter(({ name }) => given.values.has(name) && given.values.get(name) !== used.values.get(name))
+      .map(({ name }) => `--${name}`),
+    ...others.map(environmentName).filter((name) => environment[name]),
+  ];
+  if (names.length === 0) return [];
+  const [verb, object] = names.length === 1 ? ['has', 'this setting'] : ['have', 'these settings'];
+  return [`${listed(names)} ${verb} no effect beside a configuration file. Move ${object} into the file.`];
+}
+
+function whyWithoutEffect({ name, kind, meaning, values }: Flag, value: string | undefined): string | undefined {
+  if (value === undefined) return undefined;
+  if (name === 'metrics' && values?.includes(value) === false) {
+    return `--metrics=${printable(value)} has no effect. Use ${listed(values, 'or')}.`;
+  }
+  if (kind !== 'ignored' && !/has no effect/i.test(meaning)) return undefined;
+  const intended = intendedFlags.get(name);
+  return `--${name} has no effect. ${intended === undefined ? 'Remove it.' : `Did you mean ${intended}?`}`;
+}
