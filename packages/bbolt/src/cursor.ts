@@ -60,6 +60,27 @@ export class Cursor {
     return this.currentLeaf().keyLength(this.index);
   }
 
+  /** The buffer that contains the value. Use the buffer to avoid creating a view of the value. */
+  get valueSource(): Uint8Array {
+    return this.currentLeaf().valueSource(this.index);
+  }
+
+  get valueStart(): number {
+    return this.currentLeaf().valueStart(this.index);
+  }
+
+  get valueLength(): number {
+    return this.currentLeaf().valueLength(this.index);
+  }
+
+  /** Estimates the share of the bucket that precedes the current element, from 0 to 1. The estimate reads no page. */
+  get shareBefore(): number {
+    return this.branches.reduceRight(
+      (share, branch, depth) => ((this.indexes[depth] as number) + share) / branch.count,
+      this.index / this.currentLeaf().count,
+    );
+  }
+
   /** Moves to the first element. @returns false when there is none. */
   first(): boolean {
     this.reset();

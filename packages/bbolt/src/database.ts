@@ -51,6 +51,8 @@ export interface DatabaseOptions extends FileOptions {
    * as in etcd.
    */
   readonly storeFreelist?: boolean;
+  /** While opening the file reads every page, this function receives the share that is done, from 0 to 1. */
+  readonly onProgress?: (share: number) => void;
 }
 
 /** The statistics of an open `Database`. */
@@ -174,7 +176,8 @@ export class Database {
       const pager = new Pager(file, meta.pageSize, meta.highWaterMark, options.cacheBytesMax ?? defaultCacheBytes);
       const free = new FreePages();
       const isListed = meta.freelistId !== undefined;
-      const slots = readOnly && !isListed ? 0 : await findFreePages(pager, meta, free, new Slice(clock));
+      const slots =
+        readOnly && !isListed ? 0 : await findFreePages(pager, meta, free, new Slice(clock), options.onProgress);
       logger.debug('opened database', { path, 'page-size': meta.pageSize, pages: meta.highWaterMark, txid: meta.txid });
       return new Database(deps, pager, options, meta, free, slots);
     } catch (error) {

@@ -1,6 +1,6 @@
 import { allocateUnsafe, type DiskFile } from '@quorate/base';
 
-const windowBytes = 1024 * 1024;
+export const windowBytes = 1024 * 1024;
 
 /** Reads a file in large, mostly sequential pieces, asynchronously. */
 export class FileWindow {
@@ -23,15 +23,16 @@ export class FileWindow {
     return this.bytes.subarray(offset, offset + length);
   }
 
-  async load(position: number, length: number): Promise<Uint8Array> {
+  /** Returns the bytes at `position`, and loads up to `loadBytes` from there for the next calls of {@link view}. */
+  async load(position: number, length: number, loadBytes = windowBytes): Promise<Uint8Array> {
     if (length > this.bytes.length) this.bytes = allocateUnsafe(length);
     this.start = position;
     this.length = 0;
-    while (this.length < this.bytes.length) {
-      const count = await this.file.read(this.bytes.subarray(this.length), position + this.length);
+    const end = Math.max(length, loadBytes);
+    while (this.length < length) {
+      const count = await this.file.read(this.bytes.subarray(this.length, end), position + this.length);
       if (count === 0) break;
       this.length += count;
-      if (this.length >= length) break;
     }
     return this.bytes.subarray(0, Math.min(length, this.length));
   }

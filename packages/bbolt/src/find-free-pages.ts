@@ -7,7 +7,13 @@ import { reachablePages } from './reachable.ts';
 import type { Slice } from './slice.ts';
 
 /** Collects the free pages. @returns the number of pages that the stored list occupies, 0 without a list. */
-export async function findFreePages(pager: Pager, meta: Meta, free: FreePages, slice: Slice): Promise<number> {
+export async function findFreePages(
+  pager: Pager,
+  meta: Meta,
+  free: FreePages,
+  slice: Slice,
+  onProgress?: (share: number) => void,
+): Promise<number> {
   const { file, pageSize } = pager;
   if (meta.freelistId !== undefined) {
     const { ids, slots } = await readFreelist(file, pageSize, meta.freelistId, meta.highWaterMark);
@@ -17,7 +23,11 @@ export async function findFreePages(pager: Pager, meta: Meta, free: FreePages, s
     }
     return slots;
   }
-  const used = await reachablePages({ file, pageSize, rootId: meta.rootId, highWaterMark: meta.highWaterMark }, slice);
+  const used = await reachablePages(
+    { file, pageSize, rootId: meta.rootId, highWaterMark: meta.highWaterMark },
+    slice,
+    onProgress,
+  );
   for (let id = 2; id < meta.highWaterMark; id++) {
     if (used.has(id)) continue;
     free.add(id, 1);

@@ -1,6 +1,6 @@
 import { type DiskFile, readUint16LE, readUint32LE } from '@quorate/base';
 import { bucketHeaderBytes, decodeBucketHeader } from './bucket-header.ts';
-import { FileWindow } from './file-window.ts';
+import { FileWindow, windowBytes } from './file-window.ts';
 import {
   bucketElementFlag,
   corruptPage,
@@ -14,6 +14,9 @@ import {
 import { PageSet } from './page-set.ts';
 import type { Slice } from './slice.ts';
 
+/** Reading this many bytes that are not needed costs about as much as a further read. */
+const gapBytesMax = 128 * 1024;
+
 export interface ScanSource {
   readonly file: DiskFile;
   readonly pageSize: number;
@@ -22,11 +25,16 @@ export interface ScanSource {
 }
 
 /**
- * Finds all pages in use from the root, level by level in file order, so that the file is read in one or few passes.
+ * Finds all pages in use from the root, level by level in file order, so that the file is read about once.
  * This is how the free pages are found when the file does not list them. Leaves without buckets are not checked.
+ * @param onProgress receives the share of the file's pages that were found
  * @throws CodedError bbolt/corrupt
  */
-export async function reachablePages(source: ScanSource, slice: Slice): Promise<PageSet> {
+export async function reachablePages(
+  source: ScanSource,
+  slice: Slice,
+  onProgress?: (share: number) => void,
+): Promise<PageSet> {
   const pages = new PageSet(source.highWaterMark);
   const window = new FileWindow(source.file);
   // A set orders the ids without a sort, which would block the event loop for the leaves of a large file.
@@ -36,7 +44,11 @@ export async function reachablePages(source: ScanSource, slice: Slice): Promise<
     const next = new PageSet(source.highWaterMark);
     for (const id of level.ids()) {
       const { pageSize } = source;
-      const head = window.view(id * pageSize, pageSize) ?? (await window.load(id * pageSize, pageSize));
+      let head = window.view(id * pageSize, pageSize);
+      if (head === undefined) {
+        onProgress?.(pages.size / source.highWaterMark);
+        head = await window.load(id * pageSize, pageSize, bytesToLoad(level, id, pageSize));
+      }
       if (head.length < pageSize) throw corruptPage(id, 'the file ends before it');
       const slots = 1 + readUint32LE(head, 12);
       markUsed(pages, id, slots, source.highWaterMark);
@@ -50,6 +62,18 @@ export async function reachablePages(source: ScanSource, slice: Slice): Promise<
     level = next;
   }
   return pages;
+}
+
+/**
+ * Returns the size of a read that begins at page `id`, and includes the pages of the level that follow closely.
+ * Branches are spread over the whole file, so a whole window for each branch would read the file once more.
+ */
+function bytesToLoad(level: PageSet, id: number, pageSize: number): number {
+  let last = id;
+  for (let next = id + 1; (next - id) * pageSize < windowBytes && (next - last) * pageSize <= gapBytesMax; next++) {
+    if (level.has(next)) last = next;
+  }
+  return (last - id + 1) * pageSize;
 }
 
 function addReference(level: PageSet, id: number, highWaterMark: number): void {

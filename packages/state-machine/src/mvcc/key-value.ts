@@ -31,15 +31,14 @@ export class KeyValueFields {
   lease = 0n;
 
   /**
-   * Reads a record. The offsets are positions in `bytes`.
+   * Reads the record `bytes[start, end)`. The offsets are positions in `bytes`.
    * @throws DecodeError
    */
-  read(bytes: Uint8Array): this {
-    this.keyStart = this.keyEnd = this.valueStart = this.valueEnd = 0;
+  read(bytes: Uint8Array, start = 0, end: number = bytes.length): this {
+    this.keyStart = this.keyEnd = this.valueStart = this.valueEnd = start;
     this.create = this.mod = this.version = 0;
     this.lease = 0n;
-    const end = bytes.length;
-    for (let position = 0; position < end; position = cursor.position) {
+    for (let position = start; position < end; position = cursor.position) {
       const tag = readTag(bytes, position, end);
       const at = cursor.position;
       switch (tag) {

@@ -1,10 +1,13 @@
 import { assert, latin1ToBytes, readUint64BE, type Steps } from '@quorate/base';
-import { BucketId, MetaKey } from '@quorate/storage';
+import { BucketId, MetaKey, type RevisionSpanVisitor } from '@quorate/storage';
 import { restoreBatchMax } from './key-index/key-index.ts';
 import { MvccStore, type StoreDeps, type StoreOptions } from './store.ts';
 
 /** A step reads records until they have this size together. */
 const stepBytes = 1 << 20;
+
+/** Receives the step that loads the store, and the share of this step that is done, from 0 to 1. */
+export type LoadProgress = (step: 'read' | 'sort', share: number) => void;
 
 /**
  * Opens the store with the data of the backend. It reads every record once, in slices, and resumes an unfinished
@@ -15,13 +18,17 @@ export async function openStore(deps: StoreDeps, options: StoreOptions = {}): Pr
 }
 
 /** Does the long part of {@link openStore}, which does not use the lessor. @returns a function that does the rest */
-export async function loadStore(deps: StoreDeps, options: StoreOptions): Promise<() => MvccStore> {
+export async function loadStore(
+  deps: StoreDeps,
+  options: StoreOptions,
+  onProgress: LoadProgress = () => {},
+): Promise<() => MvccStore> {
   const store = new MvccStore(deps, options);
   const compacted = readCompactRevision(store, MetaKey.finishedCompactRevision) ?? -1;
   const scheduled = readCompactRevision(store, MetaKey.scheduledCompactRevision) ?? 0;
   const leases = new Map<number, bigint>();
-  const lastMain = await store.slices.finishSteps(readRecords(store, leases));
-  await store.slices.finishSteps(store.index.restoreOrder());
+  const lastMain = await store.slices.finishSteps(readRecords(store, leases, onProgress));
+  await store.slices.finishSteps(store.index.restoreOrder((share) => onProgress('sort', share)));
   return () => {
     for (const [id, lease] of leases) store.restoreLease(id, lease);
     store.finishRestore(Math.max(1, lastMain, compacted, scheduled), compacted, scheduled);
@@ -34,8 +41,12 @@ export async function loadStore(deps: StoreDeps, options: StoreOptions): Promise
  * @param leases receives the leases by key id. The last put of a key decides.
  * @returns the newest main revision
  */
-function* readRecords({ backend, index, fields, superseded }: MvccStore, leases: Map<number, bigint>): Steps<number> {
-  const leasesInBatch = new BigInt64Array(restoreBatchMax);
+function* readRecords(
+  { backend, index, fields, superseded }: MvccStore,
+  leases: Map<number, bigint>,
+  onProgress: LoadProgress,
+): Steps<number> {
+  const leasesInBatch = new Array<bigint>(restoreBatchMax).fill(0n);
   const lengthsInBatch = new Uint32Array(restoreBatchMax);
   const finishRecord = (id: number, place: number) => {
     superseded.count(id, index.main(id), !index.isLive(id), lengthsInBatch[place] as number);
@@ -46,26 +57,32 @@ function* readRecords({ backend, index, fields, superseded }: MvccStore, leases:
   let lastMain = 1;
   let fromMain = 1;
   let fromSub = 0;
-  for (let isDone = false; !isDone; ) {
-    let count = 0;
-    let bytes = 0;
-    isDone = true;
-    backend.scanRevisions(fromMain, fromSub, Number.MAX_SAFE_INTEGER, (main, sub, tombstone, record) => {
-      if (count === restoreBatchMax || bytes > stepBytes) {
-        [fromMain, fromSub, isDone] = [main, sub, false];
-        return false;
-      }
-      bytes += record.length;
-      lastMain = main;
-      fields.read(record);
-      const { keyStart, keyEnd } = fields;
-      // `snapshot restore --bump-revision` writes an empty KeyValue. It counts as a put of the empty key.
-      if (!tombstone) index.restoreRecord(record, keyStart, keyEnd, main, sub, fields.create, fields.version || 1);
-      else index.restoreRecord(record, keyStart, keyEnd, main, sub, 0, 0);
-      lengthsInBatch[count] = record.length;
-      leasesInBatch[count++] = tombstone ? 0n : fields.lease;
-      return true;
-    });
+  let isDone = false;
+  let count = 0;
+  let bytes = 0;
+  const addRecord: RevisionSpanVisitor = (main, sub, tombstone, source, start, end) => {
+    if (count === restoreBatchMax || bytes > stepBytes) {
+      [fromMain, fromSub, isDone] = [main, sub, false];
+      return false;
+    }
+    bytes += end - start;
+    lastMain = main;
+    const { keyStart, keyEnd, create, version, lease } = fields.read(source, start, end);
+    // `snapshot restore --bump-revision` writes an empty KeyValue. It counts as a put of the empty key.
+    index.restoreRecord(source, keyStart, keyEnd, main, sub, tombstone ? 0 : create, tombstone ? 0 : version || 1);
+    lengthsInBatch[count] = end - start;
+    leasesInBatch[count++] = tombstone ? 0n : lease;
+    return true;
+  };
+  while (!isDone) {
+    [count, bytes, isDone] = [0, 0, true];
+    const share = backend.scanCommitted?.(fromMain, fromSub, addRecord);
+    if (share !== undefined) onProgress('read', share);
+    else {
+      backend.scanRevisions(fromMain, fromSub, Number.MAX_SAFE_INTEGER, (main, sub, tombstone, record) =>
+        addRecord(main, sub, tombstone, record, 0, record.length),
+      );
+    }
     yield;
     if (!index.finishBatch(finishRecord)) yield* index.growTable();
   }

@@ -128,10 +128,23 @@ class BackendAndModel {
       return seen;
     };
     assert.deepEqual(some(this.backend), some(this.model));
+    this.assertSameSpans(from);
     for (let i = 0; i < 40; i++) {
       const key = bytes(`k${i}`);
       assert.equal(this.backend.get(BucketId.lease, key)?.join(), this.model.get(BucketId.lease, key)?.join());
     }
+  }
+
+  /** A scan of the committed records must show the same as the model, or refuse. */
+  private assertSameSpans(fromMain: number): void {
+    const [seen, expected]: [string[], string[]] = [[], []];
+    const share = this.backend.scanCommitted?.(fromMain, 1, (main, sub, tombstone, source, start, end) => {
+      return seen.push(`${main}/${sub}/${tombstone}=${Buffer.from(source.subarray(start, end))}`) < 100;
+    });
+    this.model.scanRevisions(fromMain, 1, Number.MAX_SAFE_INTEGER, (main, sub, tombstone, value) => {
+      return expected.push(`${main}/${sub}/${tombstone}=${Buffer.from(value)}`) < 100;
+    });
+    assert.deepEqual(seen, share === undefined && this.backend.pendingBytes() > 0 ? [] : expected);
   }
 
   async reopen(): Promise<void> {
@@ -212,6 +225,28 @@ async function defragmentMeanwhile(both: BackendAndModel): Promise<void> {
   await done;
   both.assertSame();
 }
+
+test('opening and scanning a large file report their progress, and opening reads the file about once', async (t) => {
+  const disk = new MemoryDisk();
+  const written = await open(disk, { pageSize: 1024, batchLimit: 500 });
+  for (let main = 1; main <= 10_000; main++) {
+    written.putRevision(main, 0, false, new Uint8Array(400));
+    if (main % 500 === 0) await written.commit();
+  }
+  await written.close();
+  const file = await disk.open(path);
+  const read = t.mock.method(Object.getPrototypeOf(file) as typeof file, 'read');
+  const opened: number[] = [];
+  const backend = await open(disk, { onProgress: (share) => opened.push(share) });
+  const readBytes = read.mock.calls.reduce((sum, call) => sum + call.arguments[0].length, 0);
+  assert.ok(readBytes < 1.5 * file.size(), `${readBytes} of ${file.size()} bytes were read`);
+  assert.ok(Math.max(...opened) > 0.7 && Math.max(...opened) < 1);
+  for (const main of [1, 2500, 5000, 9000, 10_001]) {
+    const share = backend.scanCommitted?.(main, 0, () => false) as number;
+    assert.ok(Math.abs(share - main / 10_000) < 0.2, `the share before revision ${main} is ${share}`);
+  }
+  await backend.close();
+});
 
 test('a view and a snapshot do not change with later commits', async () => {
   const disk = new MemoryDisk();

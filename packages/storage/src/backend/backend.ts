@@ -10,6 +10,16 @@ export type PairVisitor = (key: Uint8Array, value: Uint8Array) => boolean | unde
 /** Receives records of bucket `key` in ascending (main, sub) order. The rules of {@link PairVisitor} apply. */
 export type RevisionVisitor = (main: number, sub: number, tombstone: boolean, value: Uint8Array) => boolean | undefined;
 
+/** Works like a {@link RevisionVisitor}. The value is `source[start, end)`, and is valid only during the visit. */
+export type RevisionSpanVisitor = (
+  main: number,
+  sub: number,
+  tombstone: boolean,
+  source: Uint8Array,
+  start: number,
+  end: number,
+) => boolean;
+
 /** Reads the content of a store. All reads are synchronous. */
 export interface BackendReader {
   get(bucket: PlainBucketId, key: Uint8Array): Uint8Array | undefined;
@@ -80,6 +90,13 @@ export type BackendErrorCode =
  * reject, and writes throw `backend/failed`.
  */
 export interface Backend extends BackendReader {
+  /**
+   * Does the same as {@link scanRevisions} up to the last record, and is faster because it creates no view of a value.
+   * @returns an estimate of the share of all records that precede the end of the walk, from 0 to 1. While a change of a
+   * record is not committed, the method visits nothing and returns undefined.
+   */
+  scanCommitted?(fromMain: number, fromSub: number, visit: RevisionSpanVisitor): number | undefined;
+
   /** Adds the pair to the current batch and takes ownership of both arrays. Keys have 1 to 32768 bytes. */
   put(bucket: PlainBucketId, key: Uint8Array, value: Uint8Array): void;
   /** Does nothing when the key is missing. The caller keeps the ownership of `key`. */

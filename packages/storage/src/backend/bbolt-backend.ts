@@ -20,6 +20,7 @@ import type {
   BackendView,
   BatchOptions,
   PairVisitor,
+  RevisionSpanVisitor,
   RevisionVisitor,
   ShrinkResult,
 } from './backend.ts';
@@ -46,7 +47,7 @@ export interface BackendDeps {
 
 export interface BackendOptions
   extends BatchOptions,
-    Pick<DatabaseOptions, 'cacheBytesMax' | 'pageSize' | 'lockTimeoutMs' | 'mustExist'> {
+    Pick<DatabaseOptions, 'cacheBytesMax' | 'pageSize' | 'lockTimeoutMs' | 'mustExist' | 'onProgress'> {
   /**
    * Opens this file of the same directory instead, and renames it to the backend's path once it is locked and has
    * proved readable.
@@ -247,6 +248,12 @@ class BboltBackend implements Backend {
   scanRevisions(fromMain: number, fromSub: number, toMain: number, visit: RevisionVisitor): void {
     this.checkReadable();
     rangeMergedRevisions(this.committed, this.batches, fromMain, fromSub, toMain, visit, true);
+  }
+
+  scanCommitted(fromMain: number, fromSub: number, visit: RevisionSpanVisitor): number | undefined {
+    this.checkReadable();
+    const isChanged = this.batches.some((batch) => batch.revisions.length > 0 || batch.deletedRevisions.size > 0);
+    return isChanged ? undefined : this.committed.walkRevisions(fromMain, fromSub, true).visitSpans(visit);
   }
 
   // Committing

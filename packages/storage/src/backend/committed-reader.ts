@@ -1,6 +1,6 @@
 import { CodedError, latin1ToBytes, readUint64BE } from '@quorate/base';
 import type { Bucket, Cursor, ReadTransaction } from '@quorate/bbolt';
-import type { BackendErrorCode, BackendView, PairVisitor, RevisionVisitor } from './backend.ts';
+import type { BackendErrorCode, BackendView, PairVisitor, RevisionSpanVisitor, RevisionVisitor } from './backend.ts';
 import { BucketId, bucketNameBytes, MetaKey, type PlainBucketId } from './bucket-id.ts';
 import { isRevisionKey, tombstoneKeyBytes, writeRevisionKey } from './revision-key.ts';
 import { revisionCode } from './revision-run.ts';
@@ -123,6 +123,19 @@ export class RevisionWalk {
   next(): void {
     const { cursor } = this;
     if (cursor !== undefined) this.readRecord(cursor, cursor.next());
+  }
+
+  /** Visits the remaining records. @returns the share of the bucket that precedes the end of the walk */
+  visitSpans(visit: RevisionSpanVisitor): number {
+    const { cursor } = this;
+    for (; cursor !== undefined && this.isValid; this.next()) {
+      if (cursor.isBucket) continue;
+      const { main, code } = this;
+      const start = cursor.valueStart;
+      if (!visit(main, code >>> 1, (code & 1) === 1, cursor.valueSource, start, start + cursor.valueLength))
+        return cursor.shareBefore;
+    }
+    return 1;
   }
 
   private readRecord(cursor: Cursor, found: boolean): void {

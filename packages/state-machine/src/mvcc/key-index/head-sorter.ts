@@ -1,93 +1,167 @@
 import type { Steps } from '@quorate/base';
 import type { KeyRecords } from './key-records.ts';
+import { headBytes } from './key-slab.ts';
 
-/** Runs of this length are sorted at once before they are merged. */
-const runLength = 1 << 15;
 /** The number of ids that a step reads or moves. */
-const stepIds = 1 << 14;
+const stepIds = 1 << 12;
+/** Up to this number of ids, an insertion sort is faster than a radix sort. */
+export const insertionSortMax = 48;
+const byteValues = 256;
 
-/** The two words of a pair, so that the pair is also one 64-bit number with the head in its upper half. */
-const headWord = new Uint8Array(Uint32Array.of(1).buffer)[0] === 1 ? 1 : 0;
-const idWord = 1 - headWord;
-
-export interface SortedHeads {
+/** Holds ids, and the head of the key of each id. */
+interface Pairs {
   readonly ids: Int32Array;
-  /** The head of the key of each id, in ascending order. */
   readonly heads: Uint32Array;
 }
 
-/** Sorts many ids by the heads of their keys: four bytes of each key as a number. */
-export class HeadSorter {
-  private readonly length: number;
-  private words: Uint32Array<ArrayBuffer>;
+/**
+ * Sorts a group of ids by the heads of their keys. A head is a number made of the first four bytes after the prefix
+ * that all keys of the group share. The sort is stable, so the next pass over a part of the group reads the records in
+ * the order of their addresses.
+ */
+export class HeadSorter implements Pairs {
+  readonly ids: Int32Array;
+  readonly heads: Uint32Array;
+  private readonly records: KeyRecords;
+  /** The radix sort moves the pairs between this memory and the group. Keys that are in order never need it. */
+  private spare: Pairs = { ids: new Int32Array(0), heads: new Uint32Array(0) };
+  /** Has one counter for each value of each byte of a head. */
+  private readonly counts = new Int32Array(headBytes * byteValues);
 
-  constructor(length: number) {
-    this.length = length;
-    this.words = new Uint32Array(2 * length);
+  constructor(records: KeyRecords, ids: Int32Array) {
+    this.records = records;
+    this.ids = ids;
+    this.heads = new Uint32Array(ids.length);
   }
 
-  /** Reads the heads after the prefix. @returns the number of bytes that all heads have in common */
-  *read(records: KeyRecords, ids: Int32Array, prefix: number): Steps<number> {
-    const { length, words } = this;
-    const first = records.headOf(ids[0] as number, prefix);
-    let different = 0;
-    for (let i = 0; i < length; ) {
-      for (const stop = Math.min(length, i + stepIds); i < stop; i++) {
-        const id = ids[i] as number;
-        const head = records.headOf(id, prefix);
-        different |= head ^ first;
-        words[2 * i + idWord] = id;
-        words[2 * i + headWord] = head;
+  /**
+   * Sorts the group `ids[from, to)`, which has at most {@link insertionSortMax} ids.
+   * @param known the keys have at least this many bytes, and these bytes are equal
+   * @returns the length of the prefix before the heads
+   */
+  sortSmall(from: number, to: number, known: number): number {
+    const { ids, heads } = this;
+    const first = ids[from] as number;
+    const prefix = this.sharedLength(first, from + 1, to, known, this.records.keyLength(first));
+    this.readHeads(from, to, prefix);
+    for (let i = from + 1; i < to; i++) {
+      const id = ids[i] as number;
+      const head = heads[i] as number;
+      let at = i;
+      for (; at > from && (heads[at - 1] as number) > head; at--) {
+        ids[at] = ids[at - 1] as number;
+        heads[at] = heads[at - 1] as number;
       }
-      yield;
+      ids[at] = id;
+      heads[at] = head;
     }
-    return Math.clz32(different) >> 3;
+    return prefix;
   }
 
-  /** Returns the result, and frees the other memory. */
-  *take(): Steps<SortedHeads> {
-    const { length, words } = this;
-    const sorted = { ids: new Int32Array(length), heads: new Uint32Array(length) };
-    for (let i = 0; i < length; i++) {
-      if (i % stepIds === 0) yield;
-      sorted.ids[i] = words[2 * i + idWord] as number;
-      sorted.heads[i] = words[2 * i + headWord] as number;
-    }
-    this.words = new Uint32Array(0);
-    return sorted;
+  /** Does the same as {@link sortSmall} for a group of any size. */
+  *sort(from: number, to: number, known: number): Steps<number> {
+    const first = this.ids[from] as number;
+    let prefix = this.records.keyLength(first);
+    let isAscending = true;
+    yield* inSteps(from, to, (start, end) => {
+      prefix = this.sharedLength(first, start, end, known, prefix);
+    });
+    yield* inSteps(from, to, (start, end) => {
+      this.readHeads(start, end, prefix);
+      isAscending &&= ascends(this.heads, Math.max(from, start - 1), end);
+    });
+    if (!isAscending) yield* this.radixSort(slice(this, from, to));
+    return prefix;
   }
 
-  *sort(): Steps<void> {
-    const { words, length } = this;
-    const pairs = new BigUint64Array(words.buffer);
-    for (let from = 0; from < length; from += runLength) {
-      pairs.subarray(from, from + runLength).sort();
-      yield;
+  /** Returns how many of its first `lengthMax` bytes the key of `first` shares with all keys of `ids[from, to)`. */
+  private sharedLength(first: number, from: number, to: number, known: number, lengthMax: number): number {
+    const { records, ids } = this;
+    let length = lengthMax;
+    for (let i = from; i < to && length > known; i++) {
+      length = records.sharedLength(first, ids[i] as number, known, length);
     }
-    let target = new Uint32Array(words.length);
-    for (let width = runLength; width < length; width *= 2) {
-      for (let from = 0; from < length; from += 2 * width) {
-        yield* this.merge(target, from, Math.min(from + width, length), Math.min(from + 2 * width, length));
-      }
-      [this.words, target] = [target, this.words];
-    }
+    return length;
   }
 
-  /** Merges the sorted runs [start, middle) and [middle, end) into the target. */
-  private *merge(target: Uint32Array, start: number, middle: number, end: number): Steps<void> {
-    const { words } = this;
-    let left = start;
-    let right = middle;
-    for (let to = start; to < end; ) {
-      for (const stop = Math.min(end, to + stepIds); to < stop; to++) {
-        const isLeft =
-          right === end ||
-          (left < middle && (words[2 * left + headWord] as number) <= (words[2 * right + headWord] as number));
-        const from = isLeft ? left++ : right++;
-        target[2 * to] = words[2 * from] as number;
-        target[2 * to + 1] = words[2 * from + 1] as number;
-      }
-      yield;
+  private readHeads(from: number, to: number, prefix: number): void {
+    const { records, ids, heads } = this;
+    for (let i = from; i < to; i++) heads[i] = records.headOf(ids[i] as number, prefix);
+  }
+
+  /** Sorts by one byte after the other, beginning with the least significant byte. */
+  private *radixSort(group: Pairs): Steps<void> {
+    const { counts } = this;
+    const { length } = group.ids;
+    if (this.spare.ids.length < length) this.spare = { ids: new Int32Array(length), heads: new Uint32Array(length) };
+    counts.fill(0);
+    yield* inSteps(0, length, (start, end) => countBytes(group.heads, start, end, counts));
+    let source = group;
+    let target = this.spare;
+    for (let byte = 0; byte < headBytes; byte++) {
+      if (!countsToPositions(counts, byte, length)) continue;
+      yield* inSteps(0, length, (start, end) => distribute(source, start, end, byte, counts, target));
+      [source, target] = [target, source];
     }
+    if (source === group) return;
+    yield* inSteps(0, length, (start, end) => {
+      group.ids.set(source.ids.subarray(start, end), start);
+      group.heads.set(source.heads.subarray(start, end), start);
+    });
+  }
+}
+
+/** Passes [from, to) to `work` in pieces, and pauses between them. */
+function* inSteps(from: number, to: number, work: (start: number, end: number) => void): Steps<void> {
+  for (let start = from; start < to; start += stepIds) {
+    if (start > from) yield;
+    work(start, Math.min(to, start + stepIds));
+  }
+}
+
+function slice({ ids, heads }: Pairs, from: number, to: number): Pairs {
+  return { ids: ids.subarray(from, to), heads: heads.subarray(from, to) };
+}
+
+function ascends(heads: Uint32Array, from: number, to: number): boolean {
+  for (let i = from + 1; i < to; i++) if ((heads[i - 1] as number) > (heads[i] as number)) return false;
+  return true;
+}
+
+/** Returns the index of the counter for one byte of a head. Byte 0 is the least significant byte. */
+function counterOf(head: number, byte: number): number {
+  return byte * byteValues + ((head >>> (8 * byte)) & 0xff);
+}
+
+function countBytes(heads: Uint32Array, from: number, to: number, counts: Int32Array): void {
+  for (let i = from; i < to; i++) {
+    const head = heads[i] as number;
+    for (let byte = 0; byte < headBytes; byte++) (counts[counterOf(head, byte)] as number)++;
+  }
+}
+
+/**
+ * Replaces each counter of a byte with the position of the first pair that has its value.
+ * @returns false if the byte is equal in all `length` heads, so that no pair has to move
+ */
+function countsToPositions(counts: Int32Array, byte: number, length: number): boolean {
+  let position = 0;
+  for (let i = byte * byteValues; position < length; i++) {
+    const count = counts[i] as number;
+    if (count === length) return false;
+    counts[i] = position;
+    position += count;
+  }
+  return true;
+}
+
+function distribute(source: Pairs, from: number, to: number, byte: number, positions: Int32Array, target: Pairs): void {
+  const { ids, heads } = source;
+  const { ids: targetIds, heads: targetHeads } = target;
+  for (let i = from; i < to; i++) {
+    const head = heads[i] as number;
+    const at = (positions[counterOf(head, byte)] as number)++;
+    targetIds[at] = ids[i] as number;
+    targetHeads[at] = head;
   }
 }

@@ -219,8 +219,12 @@ export class KeyIndex {
     return this.hash.grow();
   }
 
-  /** Puts all restored keys in order. Each step takes at most a few milliseconds. */
-  *restoreOrder(): Steps<void> {
+  /**
+   * Puts all restored keys in order. Each step takes at most a few milliseconds.
+   * @param onProgress receives the share of the keys that are in the tree
+   */
+  *restoreOrder(onProgress: (share: number) => void = () => {}): Steps<void> {
+    onProgress(0);
     const { records, tree } = this;
     const ids = new Int32Array(this.hash.count);
     let count = 0;
@@ -229,7 +233,12 @@ export class KeyIndex {
       if (records.isUsed(id)) ids[count++] = id;
     }
     const builder = new TreeBuilder(records);
-    yield* sortIds(records, ids, (sorted) => builder.add(sorted));
+    let added = 0;
+    yield* sortIds(records, ids, (sorted) => {
+      builder.add(sorted);
+      added += sorted.length;
+      onProgress(added / count);
+    });
     tree.load(yield* builder.finish());
   }
 

@@ -100,11 +100,20 @@ export class KeyRecords {
   }
 
   /** Compares the keys of two records. See KeySlab.compare. */
-  compareIds(a: number, b: number, skip = 0): number {
+  compareIds(a: number, b: number): number {
     const { slab } = this;
     const ref = this.int(b, RecordInt.keyRef);
     const start = slab.positionOf(ref);
-    return this.compare(a, slab.chunkOf(ref), start, start + this.int(b, RecordInt.keyLength), skip);
+    return this.compare(a, slab.chunkOf(ref), start, start + this.int(b, RecordInt.keyLength), 0);
+  }
+
+  /** Returns how many of its first `lengthMax` bytes the key of `a` shares with the key of `b`. See KeySlab.compare. */
+  sharedLength(a: number, b: number, skip: number, lengthMax: number): number {
+    const { slab } = this;
+    const ref = this.int(a, RecordInt.keyRef);
+    const start = slab.positionOf(ref);
+    this.compare(b, slab.chunkOf(ref), start, start + lengthMax, skip);
+    return slab.equalLength;
   }
 
   /** Returns the four bytes of the key after the prefix. */
