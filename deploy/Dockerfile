@@ -23,5 +23,6 @@ ENV ETCD_LISTEN_CLIENT_URLS=http://0.0.0.0:2379
 ENV ETCD_ADVERTISE_CLIENT_URLS=http://localhost:2379
 ENV ETCD_LISTEN_METRICS_URLS=http://127.0.0.1:2381
 # Docker passes a configured proxy to each container, and -Y off bypasses it.
-HEALTHCHECK --interval=10s --start-period=30s CMD ["wget", "-Y", "off", "-q", "-O", "/dev/null", "http://127.0.0.1:2381/readyz"]
+# A start with many keys can take minutes. The start period ends with the first check that succeeds.
+HEALTHCHECK --interval=10s --start-period=30m CMD ["wget", "-Y", "off", "-q", "-O", "/dev/null", "http://127.0.0.1:2381/readyz"]
 ENTRYPOINT ["quorate"]

@@ -113,10 +113,11 @@ spec:
             - { name: ETCDCTL_CACERT, value: /tls/ca.crt }
             - { name: ETCDCTL_CERT, value: /tls/tls.crt }
             - { name: ETCDCTL_KEY, value: /tls/tls.key }
+          # A start may take 30 minutes. A member that is killed while it loads its keys must begin again.
           startupProbe:
             httpGet: { path: /readyz, port: metrics }
             periodSeconds: 2
-            failureThreshold: 300
+            failureThreshold: 900
           readinessProbe:
             httpGet: { path: /readyz, port: metrics }
             periodSeconds: 5

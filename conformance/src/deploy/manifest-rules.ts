@@ -1,9 +1,11 @@
 // Checks the rules of the manifests that their schemas do not express. The suite `kubernetes` shows their effect.
 import assert from 'node:assert/strict';
-import { allOf, firstOf, podOf, portOf } from './settings.ts';
+import { allOf, firstOf, podOf, portOf, readDeployFile } from './settings.ts';
 
 /** The continuous backup may need this long after SIGTERM to save its last changes. */
 const backupStopSecondsMax = 25;
+/** docs/deployment.md promises this time to a member with many keys. */
+const startMinutesMax = 30;
 
 /** Checks the fields that the level "restricted" demands, and that a pod lacks by default. */
 export function checkPodSecurity(): void {
@@ -39,6 +41,15 @@ export function checkMetricsServices(): void {
     // Prometheus names a job after its service, and etcd's rules take each target of a job `.*etcd.*` for a member.
     assert.equal(service.metadata.name.includes('etcd'), kind === 'StatefulSet');
   }
+}
+
+export function checkLongStart(): void {
+  const { periodSeconds = 0, failureThreshold = 0 } = podOf(firstOf('StatefulSet')).containers[0].startupProbe ?? {};
+  assert.ok(periodSeconds * failureThreshold >= 60 * startMinutesMax, 'the kubelet kills a member that still starts');
+  const startPeriodMinutes = Number(/^HEALTHCHECK .*--start-period=(\d+)m /m.exec(readDeployFile('Dockerfile'))?.[1]);
+  assert.ok(startPeriodMinutes >= startMinutesMax, 'Docker reports a member that still starts as unhealthy');
+  assert.doesNotMatch(readDeployFile('compose.yaml'), /healthcheck:/, 'Compose must use the check of the image');
+  assert.match(readDeployFile('quorate.service'), /^TimeoutStartSec=infinity$/m);
 }
 
 export function checkBackupLifecycle(): void {

@@ -6,7 +6,11 @@ import { repositoryDir } from '@quorate/harness';
 import { parseAllDocuments } from 'yaml';
 
 export type Environment = Record<string, string>;
-export type Probe = { httpGet: { path: string; port: string | number } };
+export type Probe = {
+  httpGet: { path: string; port: string | number };
+  periodSeconds?: number;
+  failureThreshold?: number;
+};
 export type VolumeMount = { name: string; mountPath: string; readOnly?: boolean };
 
 export interface Container extends Partial<Record<`${'startup' | 'readiness' | 'liveness'}Probe`, Probe>> {

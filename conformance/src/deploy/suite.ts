@@ -2,7 +2,13 @@ import { run, scratchDir } from '@quorate/harness';
 import type { Options } from '../options.ts';
 import type { Report } from '../support/report.ts';
 import { type DeploySite, runOnSites } from './deploy-site.ts';
-import { checkBackupLifecycle, checkMetricsServices, checkPodSecurity, checkUpdateRules } from './manifest-rules.ts';
+import {
+  checkBackupLifecycle,
+  checkLongStart,
+  checkMetricsServices,
+  checkPodSecurity,
+  checkUpdateRules,
+} from './manifest-rules.ts';
 import { checkCompose, checkKubernetes } from './members.ts';
 import { checkImage, checkImageCommands, checkUnits } from './packaged-command.ts';
 import { deployFile, manifestFiles } from './settings.ts';
@@ -21,6 +27,7 @@ export async function runDeploySuite(options: Options, report: Report): Promise<
     ['the security settings of the pods', checkPodSecurity],
     ['the rules for an update', checkUpdateRules],
     ['the services for metrics', checkMetricsServices],
+    ['the time for a long start', checkLongStart],
     ['the probes and the end of the continuous backup', checkBackupLifecycle],
     ['the units of systemd', checkUnits, 'systemd-analyze --version'],
     ['the commands of the image', checkImageCommands],

@@ -73,6 +73,7 @@ const ofEtcd: Reasons = [
 /** Lines of Quorate that etcd does not log. */
 const ofQuorate: Reasons = [
   [/^info recorded the instance of the cluster$/, 'etcd has no instance id'],
+  [/^info the member is still starting$/, 'etcd does not report the progress of a long start'],
   [/^warn the leader has closed its connections/, 'a follower of etcd waits for the election timeout'],
   [/^warn a member is much slower than the others$/, 'etcd does not compare the speed of its members'],
 ];

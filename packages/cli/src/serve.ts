@@ -7,7 +7,7 @@ import { dataDirKind } from './data-dir-kind.ts';
 import { describeError, isListenError, stackOf } from './describe-error.ts';
 import { optimizeEarly } from './early-optimization.ts';
 import { openFilesMax, reservedFiles } from './open-files.ts';
-import { notifyServiceManager } from './service-manager.ts';
+import { notifyServiceManager, StartStatus } from './service-manager.ts';
 import { stopOnSignals } from './signals.ts';
 import { StartLog } from './terminal.ts';
 import { limitYoungGeneration } from './young-generation.ts';
@@ -40,12 +40,18 @@ export async function serve(args: readonly string[], environment: Environment): 
   try {
     // A wrong flag or `--version` does not need the code of a member.
     const { startMember } = await import('./member.ts');
+    const status = new StartStatus(logger, environment);
     const member = await startMember(config, {
       logger,
       onFatal,
       onReady: (ready) => stopOnSignals(ready, logger),
+      onProgress: (text) => {
+        status.report(text);
+        if (logger instanceof StartLog) logger.progress(text);
+      },
       ...connectionLimit(),
     });
+    await status.end();
     await notifyServiceManager(logger, environment);
     if (logger instanceof StartLog) logger.ready(member.clientUrls, config);
     saveCompileCache();

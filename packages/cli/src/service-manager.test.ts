@@ -6,7 +6,10 @@ import { Child, prepareServer, programOnPath, scratchDir, skipWithout, spawnServ
 
 const skip = process.platform !== 'linux' || skipWithout(programOnPath('perl'), programOnPath('python3'));
 
-/** Prints the first message and the process id of its sender, which systemd also gets from the kernel. */
+/**
+ * Prints the first message that is not a status, and the process id of its sender, which systemd also gets from the
+ * kernel.
+ */
 const receiver = `
 import socket, struct, sys
 name = sys.argv[1]
@@ -14,7 +17,9 @@ server = socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM)
 server.bind("\\0" + name[1:] if name[0] == "@" else name)
 server.setsockopt(socket.SOL_SOCKET, socket.SO_PASSCRED, 1)
 print("bound", flush=True)
-text, ancillary, _, _ = server.recvmsg(4096, 1024)
+text = b"STATUS="
+while text.startswith(b"STATUS="):
+    text, ancillary, _, _ = server.recvmsg(4096, 1024)
 print(text.decode(), struct.unpack("iII", ancillary[0][2])[0], flush=True)
 `;
 

@@ -10,7 +10,7 @@ import { dataDirKind } from './data-dir-kind.ts';
 import { defaultInterface } from './default-host.ts';
 import { describeError } from './describe-error.ts';
 import { parseOpenFilesMax } from './open-files.ts';
-import { notifyServiceManager } from './service-manager.ts';
+import { notifyServiceManager, StartStatus } from './service-manager.ts';
 import { listenOnLoopback } from './testing/servers.ts';
 
 /** Returns a logger that records its messages. */
@@ -75,4 +75,25 @@ test('systemd is notified with its own command if it asks for that, and a failur
   const failed = recorder();
   await notifyServiceManager(failed.logger, { PATH: '/nowhere', NOTIFY_SOCKET: '/run/x' });
   assert.deepEqual(failed.lines, ['info notifying init daemon', 'error failed to notify systemd for readiness']);
+});
+
+test('systemd gets the progress of a long start in order, and no status after the start', async () => {
+  const path = scratchDir('cli');
+  const said = join(path, 'said');
+  writeFileSync(join(path, 'systemd-notify'), `#!/bin/sh\necho "$@" >> ${said}\n`, { mode: 0o755 });
+  const { logger, lines } = recorder();
+  const start = async (environment: Record<string, string>, ...reports: string[]) => {
+    const status = new StartStatus(logger, environment);
+    for (const text of reports) status.report(text);
+    await status.end();
+    status.report('too late');
+  };
+  await start({ PATH: path }, 'without systemd');
+  await start({ PATH: path, NOTIFY_SOCKET: join(path, 'notify') });
+  await start({ PATH: path, NOTIFY_SOCKET: join(path, 'notify') }, 'reading the keys, 5%');
+  const pid = `--pid=${process.pid}`;
+  const expected = `STATUS=Starting: reading the keys, 5% EXTEND_TIMEOUT_USEC=90000000 ${pid}\nSTATUS= ${pid}\n`;
+  assert.deepEqual([readFileSync(said, 'utf8'), lines], [expected, []]);
+  await start({ PATH: '/nowhere', NOTIFY_SOCKET: join(path, 'notify') }, 'reading the keys, 5%');
+  assert.equal(lines[0], 'warn failed to notify systemd of the progress');
 });

@@ -48,6 +48,11 @@ export class StartLog implements ProgramLogger {
     this.inner.warn(message, fields);
   };
 
+  /** Tells the person what a long start does, because the terminal shows only the warnings of the log. */
+  progress(text: string): void {
+    if (this.isStarting) process.stderr.write(`Quorate is starting: ${text}.\n`);
+  }
+
   /** Tells the person that the member is ready. */
   ready(clientUrls: readonly string[], config: MemberConfig): void {
     this.isStarting = false;

@@ -11,6 +11,7 @@ import type { PeerNetwork } from '../replica/peer-network.ts';
 import type { RequestSpans } from '../services/request-spans.ts';
 import type { Digest } from '../services/snapshot-streams.ts';
 import type { AppliedObserver } from './observed-state-machine.ts';
+import type { StartStepObserver } from './start-step.ts';
 
 /**
  * Everything that a member needs from its environment. A real process passes the services of the operating system, and
@@ -42,6 +43,8 @@ export interface MemberDeps {
    * the process or the simulated node.
    */
   readonly onFatal: (error: unknown) => void;
+  /** The member calls this function many times while it loads its files, so the function must be fast. */
+  readonly onStartStep?: StartStepObserver;
   /** Changes the size and the preallocation of WAL segments. */
   readonly walShape?: Pick<WalOptions, 'segmentBytes' | 'preallocation'>;
   /**

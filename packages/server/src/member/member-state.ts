@@ -143,11 +143,13 @@ async function loadStoreOver(
   backend: Backend,
   leases: Lessor,
 ): Promise<() => MvccStore> {
-  const { clock, slices, random, logger, metrics } = deps;
+  const { clock, slices, random, logger, metrics, onStartStep } = deps;
   const finish = await loadStore(
     { backend, clock, slices, random, logger, metrics, leases },
     { compactionBatch: config.compactionBatchLimit, compactionPauseMs: config.compactionSleepMs },
+    (step, share) => onStartStep?.(step === 'read' ? 'reading the keys' : 'sorting the keys', share),
   );
+  onStartStep?.('waiting for the cluster');
   return () => {
     const store = finish();
     logger.info('kvstore restored', { 'current-rev': store.currentRevision });

@@ -15,6 +15,11 @@ export interface StartOptions {
    */
   readonly onReady?: (member: RunningMember) => void;
   /**
+   * A long start calls this function at most every five seconds, if the start has advanced. The text is short, such as
+   * `reading the keys, 40%`.
+   */
+  readonly onProgress?: (text: string) => void;
+  /**
    * Each client listener accepts up to this number of connections, and closes further connections immediately. There is
    * no limit by default.
    */

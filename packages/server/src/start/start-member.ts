@@ -30,6 +30,7 @@ import { openPeerServer, type PeerServer } from './peer-server.ts';
 import { registerProcessMetrics } from './process-metrics.ts';
 import type { RunningMember, StartOptions, StopOptions } from './running-member.ts';
 import { logClosing, logConfiguration, logServing } from './start-log.ts';
+import { StartProgress } from './start-progress.ts';
 import { superviseMember } from './supervise-member.ts';
 import type { Tracing } from './tracing/open-tracing.ts';
 
@@ -69,7 +70,7 @@ async function openAndServe(
   platform: Platform,
   cleanup: CleanupStack,
   given: MemberConfig,
-  { logger, onFatal, onReady, signal, connectionsMax = Number.POSITIVE_INFINITY }: StartOptions,
+  { logger, onFatal, onReady, onProgress, signal, connectionsMax = Number.POSITIVE_INFINITY }: StartOptions,
 ): Promise<RunningMember> {
   const resolvedConfig = await findBySrvRecords(platform, given);
   // Calls that end late still write to these, so they close after all connections.
@@ -94,7 +95,14 @@ async function openAndServe(
   // A member registers for discovery only after it has bound its ports.
   const config = await findByRegistry(platform, sha1, resolvedConfig);
   const fatal = new FatalErrorReporter(onFatal);
-  const hooks = { spans: tracing?.spans, onFatal: fatal.report, checkWanted: () => signal?.throwIfAborted() };
+  const progress = cleanup.add(new StartProgress({ ...platform, onProgress }));
+  const onStartStep = progress.observe.bind(progress);
+  const hooks = {
+    spans: tracing?.spans,
+    onFatal: fatal.report,
+    onStartStep,
+    checkWanted: () => signal?.throwIfAborted(),
+  };
   const member = cleanup.add(await openMember(platform, peers, config, hooks), async (one) => {
     // The member stops serving other members before it stops itself.
     const peersClosed = peers.close();
@@ -110,13 +118,16 @@ async function openAndServe(
   const grpc = cleanup.add(makeGrpcServer(platform, member, config, wrapper));
   member.serveOn(grpc);
   const httpServices = makeHttpServices({ ...platform, member, grpc, recentCalls }, config);
+  onStartStep('comparing the data with other members');
   await fatal.race(member.checkInitially(), signal);
+  onStartStep('waiting for the cluster');
   const started = member.start();
   peers.serve();
   await clients.serveMetrics(config.listenMetricsUrls, httpServices.metricsHandler);
   logServing(logger, config, member.memberId);
   // If the member fails before it has a leader, the start would otherwise wait forever.
   await fatal.race(started, signal);
+  progress.close();
   let isGraceful = true;
   cleanup.add(clients, async () => {
     if (isGraceful) await stopServing(member, clients, grpc, requestTimeoutMs(config));
@@ -199,7 +210,7 @@ async function openMember(
   platform: Platform,
   peers: PeerServer,
   config: MemberConfig,
-  hooks: Pick<PilotedMemberDeps, 'spans' | 'onFatal' | 'checkWanted'>,
+  hooks: Pick<PilotedMemberDeps, 'spans' | 'onFatal' | 'onStartStep' | 'checkWanted'>,
 ): Promise<Member> {
   const random = new NodeRandom();
   return openPilotedMember(

@@ -28,12 +28,14 @@ export async function openDatabase(
   file: Pick<BackendOptions, 'mustExist' | 'replacement'> = {},
 ): Promise<Backend> {
   const sinceMs = deps.clock.nowMs();
+  deps.onStartStep?.('opening the database');
   const backend = await openBackend(deps, path, {
     ...file,
     batchIntervalMs: config.backendBatchIntervalMs,
     batchLimit: config.backendBatchLimit,
     shrinkSlackBytes: deps.shrinkSlackBytes,
     onFatal: deps.onFatal,
+    onProgress: (share) => deps.onStartStep?.('opening the database', share),
   });
   deps.logger.info('opened backend db', { path, took: formatDuration(deps.clock.nowMs() - sinceMs) });
   return backend;

@@ -128,6 +128,7 @@ async function reopenStorage(deps: MemberDeps, config: MemberConfig, files: File
   // etcd and its tools lock only the database, so none of their files is read or changed before it is open.
   const existing = await openExistingDatabase(deps, config, files);
   await files.snapshots.removeLeftovers();
+  deps.onStartStep?.('reading the write-ahead log');
   const found = await findSnapshots(deps, layout.wal, files.snapshots);
   const backend = await databaseAt(deps, config, files, found.record, existing);
   const start = chooseStart(found, backend, deps.logger);

@@ -1,9 +1,10 @@
-import { humanBytes, type Logger } from '@quorate/base';
+import { humanBytes } from '@quorate/base';
 import { type Backend, databaseSizeFields } from '@quorate/storage';
+import type { MemberDeps } from '../../member/member-deps.ts';
 
 /** Defragments the database before the member starts if that frees at least `thresholdBytes`. 0 disables it. */
 export async function defragmentAtStart(
-  { logger }: { readonly logger: Logger },
+  { logger, onStartStep }: Pick<MemberDeps, 'logger' | 'onStartStep'>,
   backend: Pick<Backend, 'size' | 'sizeInUse' | 'defragment'>,
   thresholdBytes: number,
 ): Promise<void> {
@@ -11,6 +12,7 @@ export async function defragmentAtStart(
   const bytes = backend.size();
   const inUseBytes = backend.sizeInUse();
   if (bytes - inUseBytes >= thresholdBytes) {
+    onStartStep?.('defragmenting the database');
     await backend.defragment();
     return;
   }
