@@ -298,4 +298,4 @@ export const cases: readonly Case[] = [
 ];
 
 /** Waits for commits and garbage collections after the load. Both servers get the same time. */
-const waitForBackgroundWork = (): Promise<void> => new Promise((resolve) => setTimeout(resolve, 3_000));
+export const waitForBackgroundWork = (): Promise<void> => new Promise((resolve) => setTimeout(resolve, 3_000));

@@ -51,6 +51,8 @@ export interface FillOptions {
   readonly prefix: string;
   /** Writes only this key. */
   readonly exactKey?: Uint8Array;
+  /** The numbers of the keys in the order of their writes. By default the numbers ascend. */
+  readonly numbers?: Uint32Array;
   readonly value: Uint8Array;
 }
 
@@ -63,7 +65,8 @@ export async function fill(port: number, options: FillOptions): Promise<void> {
   const client = connect(port);
   const putsPerTxn = Math.max(1, Math.min(putsPerTxnMax, Math.floor(txnBytesMax / options.value.length)));
   const put = (i: number) => {
-    const key = options.exactKey ?? utf8ToBytes(`${options.prefix}${String(i).padStart(10, '0')}`);
+    const key =
+      options.exactKey ?? utf8ToBytes(`${options.prefix}${String(options.numbers?.[i] ?? i).padStart(10, '0')}`);
     return RequestOp.create({ requestPut: PutRequest.create({ key, value: options.value }) });
   };
   await runCalls(Math.ceil(options.keys / putsPerTxn), 8, (txn, done) => {

@@ -8,6 +8,7 @@ import { clientCases } from './client-cases.ts';
 import { measureDefragment } from './defragment.ts';
 import { hasEtcdLoad } from './etcd-load.ts';
 import { everydayCases } from './everyday-cases.ts';
+import { manyKeysCases } from './many-keys.ts';
 import { compareReplicas } from './replica/compare.ts';
 import { formatRow, heading, type Row, rowsBelowGoal, Samples } from './rows.ts';
 import { etcdCommand, findProgram, type ServerKind, startCluster, startServer } from './servers.ts';
@@ -22,6 +23,7 @@ const { values: options } = parseArgs({
     only: { type: 'string' },
     floor: { type: 'boolean', default: false },
     json: { type: 'string' },
+    keys: { type: 'string' },
     defragment: { type: 'string' },
     'slow-member': { type: 'boolean', default: false },
     transfer: { type: 'boolean', default: false },
@@ -106,16 +108,20 @@ async function main(): Promise<void> {
     await compareClients(Number(options.rounds), kinds);
     return;
   }
-  await compareServers(kinds, etcd);
-}
-
-/** @param etcd its version */
-async function compareServers(kinds: readonly ServerKind[], etcd: string | undefined): Promise<void> {
+  if (options.keys !== undefined) {
+    await compareServers(choose(manyKeysCases(Number(options.keys))), kinds, etcd);
+    return;
+  }
   if (findProgram('h2load') === undefined) {
     console.error('bench: h2load is required to generate the load (Debian: apt-get install nghttp2-client)');
     process.exitCode = 1;
     return;
   }
+  await compareServers(chooseLoads(), kinds, etcd);
+}
+
+/** Returns the chosen cases whose load generator is installed. */
+function chooseLoads(): Case[] {
   const withEtcdLoad = [...everydayCases, ...clientCases];
   let chosen = choose([...withEtcdLoad, ...cases]);
   if (!hasEtcdLoad() && chosen.some((testCase) => withEtcdLoad.includes(testCase))) {
@@ -124,6 +130,15 @@ async function compareServers(kinds: readonly ServerKind[], etcd: string | undef
     );
     chosen = chosen.filter((testCase) => !withEtcdLoad.includes(testCase));
   }
+  return chosen;
+}
+
+/** @param etcd its version */
+async function compareServers(
+  chosen: readonly Case[],
+  kinds: readonly ServerKind[],
+  etcd: string | undefined,
+): Promise<void> {
   const rounds = Number(options.rounds);
   console.log(
     `${etcd ?? 'no etcd'} · node ${process.version} · ${cpus().length} cores · medians of ${rounds} alternating rounds`,

@@ -41,6 +41,8 @@ export interface Server {
   residentBytes(): number;
   /** Stops the server (SIGTERM) and starts it again with the same directory, after `whileDown`. */
   restart(whileDown?: () => Promise<void>): Promise<Server>;
+  /** Kills the server (SIGKILL) and starts it again with the same directory. */
+  restartAfterKill(): Promise<Server>;
   /** Stops the server and removes its directory. */
   stop(): Promise<void>;
 }
@@ -111,7 +113,7 @@ async function start(kind: ServerKind, member: MemberOptions): Promise<Server> {
     extraArgs: ['--quota-backend-bytes=8589934592', '--log-level=warn', ...tlsArgs],
     logFile: `${directory}/log`,
     healthUrl: metricsUrl,
-    startTimeoutMs: 300_000,
+    startTimeoutMs: 900_000,
     pollMs: 5,
   });
   return {
@@ -128,6 +130,7 @@ async function start(kind: ServerKind, member: MemberOptions): Promise<Server> {
       await whileDown?.();
       return start(kind, member);
     },
+    restartAfterKill: () => server.kill().then(() => start(kind, member)),
     stop: () => server.stop().then(() => removeScratchDir(directory)),
   };
 }
