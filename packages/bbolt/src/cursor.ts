@@ -1,4 +1,5 @@
-import { childIndexOf, corruptPage } from './page.ts';
+import { assert } from '@quorate/base';
+import { childIndexOf, corruptPage, Page, type SpanVisitor } from './page.ts';
 import { childOf, depthMax, keyAt, type Pages, type Tree, valueAt } from './tree.ts';
 
 /** The part of a bucket that a cursor uses. */
@@ -60,19 +61,6 @@ export class Cursor {
     return this.currentLeaf().keyLength(this.index);
   }
 
-  /** The buffer that contains the value. Use the buffer to avoid creating a view of the value. */
-  get valueSource(): Uint8Array {
-    return this.currentLeaf().valueSource(this.index);
-  }
-
-  get valueStart(): number {
-    return this.currentLeaf().valueStart(this.index);
-  }
-
-  get valueLength(): number {
-    return this.currentLeaf().valueLength(this.index);
-  }
-
   /** Estimates the share of the bucket that precedes the current element, from 0 to 1. The estimate reads no page. */
   get shareBefore(): number {
     return this.branches.reduceRight(
@@ -108,6 +96,19 @@ export class Cursor {
     }
     this.index += 1;
     return this.skipToNextElement();
+  }
+
+  /**
+   * Visits the elements from the current one on. This is much faster than {@link next} and the
+   * getters, and works only in a read transaction. The cursor stops at the element for which `visit` returns false.
+   */
+  visitSpans(visit: SpanVisitor): void {
+    while (this.skipToNextElement()) {
+      const { leaf } = this;
+      assert(leaf instanceof Page, 'only the elements of a page can be visited as spans');
+      this.index = leaf.visitSpans(this.index, visit);
+      if (this.index < leaf.count) return;
+    }
   }
 
   prev(): boolean {

@@ -5,6 +5,7 @@ export { Cursor } from './cursor.ts';
 export { type CommitTimes, Database, type DatabaseDeps, type DatabaseOptions, type DatabaseStats } from './database.ts';
 export type { BboltErrorCode } from './errors.ts';
 export { DatabaseImage } from './image.ts';
+export type { SpanVisitor } from './page.ts';
 export { ReadTransaction } from './read-transaction.ts';
 export { isWorthShrinking, type ShrinkSteps } from './shrink.ts';
 export { Slice } from './slice.ts';

@@ -24,6 +24,19 @@ export const PageFlag = { branch: 0x01, leaf: 0x02, meta: 0x04, freelist: 0x10 }
 export const bucketElementFlag = 0x01;
 
 /**
+ * Receives an element of a leaf, and returns false to end the iteration. The key is `bytes[keyStart, valueStart)`, and
+ * the value is `bytes[valueStart, valueEnd)`. `view` shows the same memory as `bytes`.
+ */
+export type SpanVisitor = (
+  bytes: Uint8Array,
+  view: DataView,
+  keyStart: number,
+  valueStart: number,
+  valueEnd: number,
+  isBucket: boolean,
+) => boolean;
+
+/**
  * A branch or leaf page with the bytes of the file. It is immutable: when the page id is written again, it gets a new
  * object, and views of the old one do not change. All positions inside were checked when the object was made.
  */
@@ -101,6 +114,24 @@ export class Page {
 
   childId(index: number): number {
     return readUint64LE(this.bytes, pageHeaderBytes + index * elementBytes + 8);
+  }
+
+  /**
+   * Visits the elements of a leaf from `index` on.
+   * @returns the index at which `visit` has stopped, or {@link count}
+   */
+  visitSpans(index: number, visit: SpanVisitor): number {
+    const { bytes, count } = this;
+    const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
+    for (let i = index; i < count; i++) {
+      const element = pageHeaderBytes + i * elementBytes;
+      const isBucket = (view.getUint8(element) & bucketElementFlag) !== 0;
+      const keyStart = element + view.getUint32(element + 4, true);
+      const valueStart = keyStart + view.getUint32(element + 8, true);
+      if (!visit(bytes, view, keyStart, valueStart, valueStart + view.getUint32(element + 12, true), isBucket))
+        return i;
+    }
+    return count;
   }
 
   /** Returns the index of the key, or `~index` of the first greater key. */

@@ -45,6 +45,12 @@ export class Pager implements Pages {
     return parsePage(id, bytes, this.highWaterMark);
   }
 
+  /** Reads the pages from `id` on into `target`, without checking them. @returns the number of whole pages */
+  readPages(id: number, target: Uint8Array): number {
+    if (this.isClosed) throw bboltError('bbolt/closed', 'the database is closed');
+    return Math.floor(this.file.readSync(target, id * this.pageSize) / this.pageSize);
+  }
+
   private checkOverflow(id: number, overflow: number): void {
     if (id + overflow >= this.highWaterMark) throw corruptPage(id, `overflows by ${overflow} pages behind the end`);
   }

@@ -3,6 +3,7 @@ import { bboltError } from './errors.ts';
 import type { Meta } from './meta.ts';
 import type { Page } from './page.ts';
 import type { Pager } from './pager.ts';
+import { ReadAheadPages } from './read-ahead-pages.ts';
 import { ScanPages } from './scan-pages.ts';
 
 /**
@@ -56,16 +57,18 @@ export class ReadTransaction implements BucketPages {
    * Returns the bucket for an iteration over a large part of its keys. The iteration does not fill the page cache, and
    * creates no work for the garbage collector. Only one cursor of the result may be used at a time, and the current
    * element is valid only until the cursor moves.
+   * @param readsAhead reads many pages at once. This needs a buffer, so use it for a result that you keep for long.
    */
-  scan(name: Uint8Array): Pick<ReadableBucket, 'cursor'> | undefined {
+  scan(name: Uint8Array, readsAhead = false): Pick<ReadableBucket, 'cursor'> | undefined {
     const bucket = this.bucket(name);
-    return bucket === undefined ? undefined : this.scanOf(bucket);
+    return bucket === undefined ? undefined : this.scanOf(bucket, readsAhead);
   }
 
   /** Does the same as {@link scan} for a bucket of this transaction at any depth. */
-  scanOf(bucket: Bucket): Pick<ReadableBucket, 'cursor'> {
+  scanOf(bucket: Bucket, readsAhead = false): Pick<ReadableBucket, 'cursor'> {
     if (bucket.rootId === 0) return bucket;
-    const pages = new ScanPages(this.pager, this.highWaterMark, this.checkOpen);
+    const single = new ScanPages(this.pager, this.highWaterMark, this.checkOpen);
+    const pages = readsAhead ? new ReadAheadPages(this.pager, single, this.checkOpen) : single;
     return new Bucket(pages, { rootId: bucket.rootId, sequence: bucket.sequence }, undefined);
   }
 

@@ -39,8 +39,12 @@ export class KeyValueFields {
     this.create = this.mod = this.version = 0;
     this.lease = 0n;
     for (let position = start; position < end; position = cursor.position) {
-      const tag = readTag(bytes, position, end);
-      const at = cursor.position;
+      let tag = bytes[position] as number;
+      let at = position + 1;
+      if (tag >= 0x80) {
+        tag = readTag(bytes, position, end);
+        at = cursor.position;
+      }
       switch (tag) {
         case 0x0a:
           this.keyEnd = readLength(bytes, at, end);

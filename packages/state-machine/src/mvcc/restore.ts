@@ -48,8 +48,15 @@ function* readRecords(
 ): Steps<number> {
   const leasesInBatch = new Array<bigint>(restoreBatchMax).fill(0n);
   const lengthsInBatch = new Uint32Array(restoreBatchMax);
+  const mainsInBatch = new Float64Array(restoreBatchMax);
+  const tombstonesInBatch = new Uint8Array(restoreBatchMax);
   const finishRecord = (id: number, place: number) => {
-    superseded.count(id, index.main(id), !index.isLive(id), lengthsInBatch[place] as number);
+    superseded.count(
+      id,
+      mainsInBatch[place] as number,
+      tombstonesInBatch[place] === 1,
+      lengthsInBatch[place] as number,
+    );
     const lease = leasesInBatch[place] as bigint;
     if (lease !== 0n) leases.set(id, lease);
     else if (leases.size > 0) leases.delete(id);
@@ -70,6 +77,8 @@ function* readRecords(
     const { keyStart, keyEnd, create, version, lease } = fields.read(source, start, end);
     // `snapshot restore --bump-revision` writes an empty KeyValue. It counts as a put of the empty key.
     index.restoreRecord(source, keyStart, keyEnd, main, sub, tombstone ? 0 : create, tombstone ? 0 : version || 1);
+    mainsInBatch[count] = main;
+    tombstonesInBatch[count] = tombstone ? 1 : 0;
     lengthsInBatch[count] = end - start;
     leasesInBatch[count++] = tombstone ? 0n : lease;
     return true;
@@ -84,7 +93,7 @@ function* readRecords(
       );
     }
     yield;
-    if (!index.finishBatch(finishRecord)) yield* index.growTable();
+    if (!index.finishBatch(finishRecord)) yield* index.growTable(share);
   }
   return lastMain;
 }

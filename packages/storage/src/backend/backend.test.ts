@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { buffer } from 'node:stream/consumers';
 import { mock, test } from 'node:test';
-import { type Disk, hasCode, MemoryDisk, nextBelow, nextTurn, type Random, SeededRandom } from '@quorate/base';
+import { crc32c, type Disk, hasCode, MemoryDisk, nextBelow, nextTurn, type Random, SeededRandom } from '@quorate/base';
 import { NodeClock } from '@quorate/base/node';
 import { ManualClock } from '@quorate/base/testing';
 import type { Backend, BackendReader } from './backend.ts';
@@ -9,6 +9,7 @@ import { type BackendOptions, openBackend } from './bbolt-backend.ts';
 import { BucketId, bucketNames, type PlainBucketId } from './bucket-id.ts';
 import { Deferred } from './deferred.ts';
 import { createMemoryBackend, loadMemoryBackend } from './memory-backend.ts';
+import { encodeRevisionKey } from './revision-key.ts';
 
 const clock = new NodeClock();
 const rounds = Number(process.env.QUORATE_ROUNDS ?? 1);
@@ -246,6 +247,59 @@ test('opening and scanning a large file report their progress, and opening reads
     assert.ok(Math.abs(share - main / 10_000) < 0.2, `the share before revision ${main} is ${share}`);
   }
   await backend.close();
+});
+
+test('a scan of committed records agrees with a range, for values of any size', async () => {
+  const random = new SeededRandom(7);
+  const disk = new MemoryDisk();
+  const written = await open(disk);
+  // Some values need several pages, and some are larger than the buffer that the scan reads ahead.
+  const sizes = [10, 10, 300, 300, 300, 3000, 9000, 40_000];
+  for (let main = 1; main <= 400; main++) {
+    const size = main % 150 === 0 ? 200_000 : (sizes[nextBelow(random, sizes.length)] as number);
+    written.putRevision(main, 0, false, new Uint8Array(size).fill(main));
+    if (main % 3 === 0) written.deleteRevision(1 + nextBelow(random, main), 0, false);
+    if (main % 40 === 0) await written.commit();
+  }
+  await written.close();
+  const backend = await open(disk);
+  const [seen, expected]: [number[][], number[][]] = [[], []];
+  for (let from = 0, share = 0; share !== 1; ) {
+    const limit = seen.length + 1 + nextBelow(random, 30);
+    share = backend.scanCommitted?.(from, 0, (main, _sub, _tombstone, source, start, end) => {
+      from = main;
+      return seen.length < limit && seen.push([main, crc32c(0, source, start, end)]) > 0;
+    }) as number;
+  }
+  backend.rangeRevisions(0, 0, 401, (main, _sub, _tombstone, value) => expected.push([main, crc32c(0, value)]) > 0);
+  assert.deepEqual(seen, expected);
+  await backend.close();
+});
+
+test('a scan of committed records rejects a key that is not a revision, and a damaged leaf', async () => {
+  const disk = new MemoryDisk();
+  const written = await open(disk);
+  for (let main = 1; main <= 200; main++) written.putRevision(main, 0, false, new Uint8Array(100));
+  await written.close();
+  const intact = Buffer.from(await disk.readFile(path));
+  const key = intact.indexOf(encodeRevisionKey(150, 0, false));
+  const page = key - (key % 4096);
+  // These are the separator, the highest bytes of both numbers, the id of the page, and the size of its first value.
+  const damages = [
+    [key + 8, 'backend'],
+    [key, 'backend'],
+    [key + 9, 'backend'],
+    [page, 'bbolt'],
+    [page + 30, 'bbolt'],
+  ] as const;
+  for (const [position, layer] of damages) {
+    const file = await disk.open(path, { write: true });
+    await file.write([Uint8Array.from(intact).fill(0xff, position, position + 1)], 0);
+    await file.close();
+    const backend = await open(disk);
+    assert.throws(() => backend.scanCommitted?.(0, 0, () => true), { code: `${layer}/corrupt` });
+    await backend.close();
+  }
 });
 
 test('a view and a snapshot do not change with later commits', async () => {

@@ -92,6 +92,7 @@ export type BackendErrorCode =
 export interface Backend extends BackendReader {
   /**
    * Does the same as {@link scanRevisions} up to the last record, and is faster because it creates no view of a value.
+   * The visitor must not call this method.
    * @returns an estimate of the share of all records that precede the end of the walk, from 0 to 1. While a change of a
    * record is not committed, the method visits nothing and returns undefined.
    */

@@ -253,7 +253,7 @@ class BboltBackend implements Backend {
   scanCommitted(fromMain: number, fromSub: number, visit: RevisionSpanVisitor): number | undefined {
     this.checkReadable();
     const isChanged = this.batches.some((batch) => batch.revisions.length > 0 || batch.deletedRevisions.size > 0);
-    return isChanged ? undefined : this.committed.walkRevisions(fromMain, fromSub, true).visitSpans(visit);
+    return isChanged ? undefined : this.committed.scanSpans(fromMain, fromSub, visit);
   }
 
   // Committing

@@ -2,7 +2,13 @@ import { CodedError, latin1ToBytes, readUint64BE } from '@quorate/base';
 import type { Bucket, Cursor, ReadTransaction } from '@quorate/bbolt';
 import type { BackendErrorCode, BackendView, PairVisitor, RevisionSpanVisitor, RevisionVisitor } from './backend.ts';
 import { BucketId, bucketNameBytes, MetaKey, type PlainBucketId } from './bucket-id.ts';
-import { isRevisionKey, tombstoneKeyBytes, writeRevisionKey } from './revision-key.ts';
+import {
+  encodeRevisionKey,
+  hasRevisionShape,
+  isRevisionKey,
+  tombstoneKeyBytes,
+  writeRevisionKey,
+} from './revision-key.ts';
 import { revisionCode } from './revision-run.ts';
 
 const consistentIndexKey = latin1ToBytes(MetaKey.consistentIndex);
@@ -13,6 +19,8 @@ export class CommittedReader implements BackendView {
   private readonly transaction: ReadTransaction;
   private readonly buckets: (Bucket | undefined)[] = [];
   private readonly keyBucket: Bucket | undefined;
+  /** One scan after the other uses this bucket, so that the pages that it has read ahead are not lost. */
+  private scannedBucket: Pick<Bucket, 'cursor'> | undefined;
   private readonly scratch = new Uint8Array(tombstoneKeyBytes);
 
   constructor(transaction: ReadTransaction) {
@@ -61,6 +69,23 @@ export class CommittedReader implements BackendView {
 
   scanRevisions(fromMain: number, fromSub: number, toMain: number, visit: RevisionVisitor): void {
     this.visit(this.walkRevisions(fromMain, fromSub, true), toMain, visit);
+  }
+
+  /** See {@link Backend.scanCommitted}. */
+  scanSpans(fromMain: number, fromSub: number, visit: RevisionSpanVisitor): number {
+    this.scannedBucket ??= this.transaction.scan(bucketNameBytes[BucketId.key] as Uint8Array, true);
+    const cursor = this.scannedBucket?.cursor();
+    if (cursor === undefined) return 1;
+    cursor.seek(encodeRevisionKey(fromMain, fromSub, false));
+    cursor.visitSpans((bytes, view, keyStart, valueStart, valueEnd, isBucket) => {
+      const length = valueStart - keyStart;
+      if (!hasRevisionShape(bytes, keyStart, length)) throw notRevision();
+      const main = safeUint64At(view, keyStart);
+      const sub = safeUint64At(view, keyStart + 9);
+      if (main < 0 || sub < 0) throw notRevision();
+      return isBucket || visit(main, sub, length === tombstoneKeyBytes, bytes, valueStart, valueEnd);
+    });
+    return cursor.isValid ? cursor.shareBefore : 1;
   }
 
   private visit(walk: RevisionWalk, toMain: number, visit: RevisionVisitor): void {
@@ -125,27 +150,26 @@ export class RevisionWalk {
     if (cursor !== undefined) this.readRecord(cursor, cursor.next());
   }
 
-  /** Visits the remaining records. @returns the share of the bucket that precedes the end of the walk */
-  visitSpans(visit: RevisionSpanVisitor): number {
-    const { cursor } = this;
-    for (; cursor !== undefined && this.isValid; this.next()) {
-      if (cursor.isBucket) continue;
-      const { main, code } = this;
-      const start = cursor.valueStart;
-      if (!visit(main, code >>> 1, (code & 1) === 1, cursor.valueSource, start, start + cursor.valueLength))
-        return cursor.shareBefore;
-    }
-    return 1;
-  }
-
   private readRecord(cursor: Cursor, found: boolean): void {
     this.isValid = found;
     if (!found) return;
     const { keySource, keyStart, keyLength } = cursor;
-    if (!isRevisionKey(keySource, keyStart, keyLength)) throw corrupt('a key of bucket key is not a revision');
+    if (!isRevisionKey(keySource, keyStart, keyLength)) throw notRevision();
     this.main = readUint64BE(keySource, keyStart);
     this.code = revisionCode(readUint64BE(keySource, keyStart + 9), keyLength === tombstoneKeyBytes);
   }
+}
+
+/** Reads a big-endian number. @returns -1 if the number is not a safe integer */
+function safeUint64At(view: DataView, position: number): number {
+  const high = view.getUint32(position);
+  const low = view.getUint32(position + 4);
+  if (high === 0) return low;
+  return high > 0x1f_ffff ? -1 : high * 0x1_0000_0000 + low;
+}
+
+function notRevision(): Error {
+  return corrupt('a key of bucket key is not a revision');
 }
 
 function corrupt(what: string): Error {

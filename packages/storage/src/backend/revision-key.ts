@@ -33,13 +33,17 @@ export function encodeRevisionKey(main: number, sub: number, tombstone: boolean)
   return key;
 }
 
+/** Tells whether the bytes have the length and the marks of a revision key. */
+export function hasRevisionShape(bytes: Uint8Array, position: number, length: number): boolean {
+  const isWhole =
+    length === revisionKeyBytes || (length === tombstoneKeyBytes && bytes[position + 17] === tombstoneMark);
+  return isWhole && bytes[position + 8] === separator;
+}
+
 /** Tells whether the bytes are a revision key whose numbers are safe integers. */
 export function isRevisionKey(bytes: Uint8Array, position: number, length: number): boolean {
-  if (length !== revisionKeyBytes && (length !== tombstoneKeyBytes || bytes[position + 17] !== tombstoneMark)) {
-    return false;
-  }
   return (
-    bytes[position + 8] === separator &&
+    hasRevisionShape(bytes, position, length) &&
     !Number.isNaN(readUint64BE(bytes, position)) &&
     !Number.isNaN(readUint64BE(bytes, position + 9))
   );

@@ -1,4 +1,6 @@
 import type { Steps } from '@quorate/base';
+import { HeadPacker } from './head-packer.ts';
+import { batchKeys, KeyBatch } from './key-batch.ts';
 import type { KeyRecords } from './key-records.ts';
 import { headBytes } from './key-slab.ts';
 
@@ -6,6 +8,8 @@ import { headBytes } from './key-slab.ts';
 const stepIds = 1 << 12;
 /** Up to this number of ids, an insertion sort is faster than a radix sort. */
 export const insertionSortMax = 48;
+/** From this number of ids on, a packed head is worth the time for its table. */
+const packedIdsMin = 1 << 11;
 const byteValues = 256;
 
 /** Holds ids, and the head of the key of each id. */
@@ -15,35 +19,42 @@ interface Pairs {
 }
 
 /**
- * Sorts a group of ids by the heads of their keys. A head is a number made of the first four bytes after the prefix
- * that all keys of the group share. The sort is stable, so the next pass over a part of the group reads the records in
- * the order of their addresses.
+ * Sorts a group of ids by the heads of their keys. A head is a number made of the first bytes after the prefix that all
+ * keys of the group share. The sort is stable, so the next pass over a part of the group reads the records in the order
+ * of their addresses.
  */
 export class HeadSorter implements Pairs {
   readonly ids: Int32Array;
   readonly heads: Uint32Array;
   private readonly records: KeyRecords;
+  private readonly batch: KeyBatch;
+  private readonly unusedHeads = new Uint32Array(batchKeys);
+  /** {@link warmUp} has read the keys before this position. */
+  private warmEnd = 0;
   /** The radix sort moves the pairs between this memory and the group. Keys that are in order never need it. */
   private spare: Pairs = { ids: new Int32Array(0), heads: new Uint32Array(0) };
-  /** Has one counter for each value of each byte of a head. */
+  /** Has 256 counters for each byte of a head, beginning with the least significant byte. */
   private readonly counts = new Int32Array(headBytes * byteValues);
 
-  constructor(records: KeyRecords, ids: Int32Array) {
+  constructor(records: KeyRecords, ids: Int32Array, heads: Uint32Array) {
     this.records = records;
+    this.batch = new KeyBatch(records);
     this.ids = ids;
-    this.heads = new Uint32Array(ids.length);
+    this.heads = heads;
   }
 
   /**
    * Sorts the group `ids[from, to)`, which has at most {@link insertionSortMax} ids.
    * @param known the keys have at least this many bytes, and these bytes are equal
-   * @returns the length of the prefix before the heads
+   * @returns the number of bytes in which keys with equal heads are equal
    */
   sortSmall(from: number, to: number, known: number): number {
-    const { ids, heads } = this;
+    const { ids, heads, batch } = this;
+    if (to > this.warmEnd) this.warmUp(from);
     const first = ids[from] as number;
-    const prefix = this.sharedLength(first, from + 1, to, known, this.records.keyLength(first));
-    this.readHeads(from, to, prefix);
+    batch.load(ids, from, to);
+    const prefix = batch.sharedLength(first, known, this.records.keyLength(first));
+    batch.readHeads(prefix, heads, from);
     for (let i = from + 1; i < to; i++) {
       const id = ids[i] as number;
       const head = heads[i] as number;
@@ -55,38 +66,53 @@ export class HeadSorter implements Pairs {
       ids[at] = id;
       heads[at] = head;
     }
-    return prefix;
+    return prefix + headBytes;
   }
 
   /** Does the same as {@link sortSmall} for a group of any size. */
   *sort(from: number, to: number, known: number): Steps<number> {
-    const first = this.ids[from] as number;
+    const { ids, heads, batch } = this;
+    const first = ids[from] as number;
     let prefix = this.records.keyLength(first);
+    yield* inSteps(from, to, (start, end) => {
+      for (let at = start; at < end && prefix > known; at += batchKeys) {
+        batch.load(ids, at, Math.min(end, at + batchKeys));
+        prefix = batch.sharedLength(first, known, prefix);
+      }
+    });
+    const packer = to - from < packedIdsMin ? undefined : yield* this.makePacker(from, to, prefix);
     let isAscending = true;
     yield* inSteps(from, to, (start, end) => {
-      prefix = this.sharedLength(first, start, end, known, prefix);
-    });
-    yield* inSteps(from, to, (start, end) => {
-      this.readHeads(start, end, prefix);
-      isAscending &&= ascends(this.heads, Math.max(from, start - 1), end);
+      for (let at = start; at < end; at += batchKeys) {
+        batch.load(ids, at, Math.min(end, at + batchKeys));
+        if (packer === undefined) batch.readHeads(prefix, heads, at);
+        else packer.pack(batch, heads, at);
+      }
+      isAscending &&= ascends(heads, Math.max(from, start - 1), end);
     });
     if (!isAscending) yield* this.radixSort(slice(this, from, to));
-    return prefix;
+    return prefix + (packer?.width ?? headBytes);
   }
 
-  /** Returns how many of its first `lengthMax` bytes the key of `first` shares with all keys of `ids[from, to)`. */
-  private sharedLength(first: number, from: number, to: number, known: number, lengthMax: number): number {
-    const { records, ids } = this;
-    let length = lengthMax;
-    for (let i = from; i < to && length > known; i++) {
-      length = records.sharedLength(first, ids[i] as number, known, length);
-    }
-    return length;
+  private *makePacker(from: number, to: number, prefix: number): Steps<HeadPacker> {
+    const { ids, batch } = this;
+    const packer = new HeadPacker(prefix);
+    yield* inSteps(from, to, (start, end) => {
+      for (let at = start; at < end; at += batchKeys) {
+        batch.load(ids, at, Math.min(end, at + batchKeys));
+        packer.collect(batch);
+      }
+      if (start === from) packer.narrow();
+    });
+    packer.assignDigits();
+    return packer;
   }
 
-  private readHeads(from: number, to: number, prefix: number): void {
-    const { records, ids, heads } = this;
-    for (let i = from; i < to; i++) heads[i] = records.headOf(ids[i] as number, prefix);
+  /** Loads the keys of the next groups into the cache. A small group alone would wait for each of its misses. */
+  private warmUp(from: number): void {
+    this.warmEnd = Math.min(this.ids.length, from + batchKeys);
+    this.batch.load(this.ids, from, this.warmEnd);
+    this.batch.readHeads(0, this.unusedHeads, 0);
   }
 
   /** Sorts by one byte after the other, beginning with the least significant byte. */
@@ -128,15 +154,13 @@ function ascends(heads: Uint32Array, from: number, to: number): boolean {
   return true;
 }
 
-/** Returns the index of the counter for one byte of a head. Byte 0 is the least significant byte. */
-function counterOf(head: number, byte: number): number {
-  return byte * byteValues + ((head >>> (8 * byte)) & 0xff);
-}
-
 function countBytes(heads: Uint32Array, from: number, to: number, counts: Int32Array): void {
   for (let i = from; i < to; i++) {
     const head = heads[i] as number;
-    for (let byte = 0; byte < headBytes; byte++) (counts[counterOf(head, byte)] as number)++;
+    (counts[head & 0xff] as number)++;
+    (counts[0x100 | ((head >>> 8) & 0xff)] as number)++;
+    (counts[0x200 | ((head >>> 16) & 0xff)] as number)++;
+    (counts[0x300 | (head >>> 24)] as number)++;
   }
 }
 
@@ -158,9 +182,11 @@ function countsToPositions(counts: Int32Array, byte: number, length: number): bo
 function distribute(source: Pairs, from: number, to: number, byte: number, positions: Int32Array, target: Pairs): void {
   const { ids, heads } = source;
   const { ids: targetIds, heads: targetHeads } = target;
+  const first = byte * byteValues;
+  const shift = 8 * byte;
   for (let i = from; i < to; i++) {
     const head = heads[i] as number;
-    const at = (positions[counterOf(head, byte)] as number)++;
+    const at = (positions[first | ((head >>> shift) & 0xff)] as number)++;
     targetIds[at] = ids[i] as number;
     targetHeads[at] = head;
   }

@@ -1,4 +1,5 @@
 import { assert, finishSteps, latin1FromBytes, type Steps } from '@quorate/base';
+import { batchKeys } from './key-batch.ts';
 import { KeyHash } from './key-hash.ts';
 import { idBits, idMask, KeyRecords, RecordFloat, RecordInt, recordFloats, recordInts } from './key-records.ts';
 import { KeyTree } from './key-tree.ts';
@@ -32,6 +33,8 @@ export class KeyIndex {
   private readonly history = new RevisionHistory();
   /** The records that {@link finishBatch} has to finish. */
   private readonly batch = new Int32Array(restoreBatchMax);
+  private readonly batchHashes = new Int32Array(restoreBatchMax);
+  private readonly batchFound = new Int32Array(restoreBatchMax);
   private batchCount = 0;
   /** {@link findAt} sets these fields to the newest revision of the key at the requested revision. */
   foundMain = 0;
@@ -184,7 +187,9 @@ export class KeyIndex {
     create: number,
     version: number,
   ): void {
-    const id = this.records.allocate(key, start, end, this.hash.hash(key, start, end));
+    const hash = this.hash.hash(key, start, end);
+    const id = this.records.allocate(key, start, end, hash);
+    this.batchHashes[this.batchCount] = hash;
     this.set(id, main, sub, create, version);
     this.batch[this.batchCount++] = id;
   }
@@ -194,37 +199,37 @@ export class KeyIndex {
    * When it returns false, {@link growTable} must run before the next record.
    */
   finishBatch(visit: (id: number, place: number) => void): boolean {
-    const { records, hash, batch, batchCount } = this;
-    const { slab } = records;
-    hash.warmUp(batch, batchCount);
+    const { records, hash, batch, batchFound, batchCount } = this;
     this.batchCount = 0;
-    for (let place = 0; place < batchCount; place++) {
-      const id = batch[place] as number;
-      const code = records.int(id, RecordInt.hash);
-      const ref = records.int(id, RecordInt.keyRef);
-      const start = slab.positionOf(ref);
-      const found = hash.find(code, slab.chunkOf(ref), start, start + records.keyLength(id));
-      if (found === 0) hash.insertUnsplit(id, code);
-      else {
-        this.pushNewest(found);
-        this.set(found, this.main(id), this.sub(id), this.create(id), this.version(id));
-        records.release(id);
+    for (let from = 0; from < batchCount; from += batchKeys) {
+      const to = Math.min(batchCount, from + batchKeys);
+      hash.insertBatch(batch, this.batchHashes, from, to, batchFound);
+      for (let place = from; place < to; place++) {
+        const id = batch[place] as number;
+        const found = batchFound[place] as number;
+        if (found !== id) {
+          this.pushNewest(found);
+          this.set(found, this.main(id), this.sub(id), this.create(id), this.version(id));
+          records.release(id);
+        }
+        visit(found, place);
       }
-      visit(found === 0 ? id : found, place);
     }
     return !hash.isFull;
   }
 
-  growTable(): Steps<void> {
-    return this.hash.grow();
+  /** @param share an estimate of the share of all records that are restored, from 0 to 1 */
+  growTable(share = 1): Steps<void> {
+    return this.hash.grow(this.hash.count / share);
   }
 
   /**
    * Puts all restored keys in order. Each step takes at most a few milliseconds.
-   * @param onProgress receives the share of the keys that are in the tree
+   * @param onProgress receives the share of the work that is done
    */
   *restoreOrder(onProgress: (share: number) => void = () => {}): Steps<void> {
     onProgress(0);
+    yield* this.hash.finishBatches();
     const { records, tree } = this;
     const ids = new Int32Array(this.hash.count);
     let count = 0;
@@ -232,14 +237,9 @@ export class KeyIndex {
       if (id % 65_536 === 0) yield;
       if (records.isUsed(id)) ids[count++] = id;
     }
-    const builder = new TreeBuilder(records);
-    let added = 0;
-    yield* sortIds(records, ids, (sorted) => {
-      builder.add(sorted);
-      added += sorted.length;
-      onProgress(added / count);
-    });
-    tree.load(yield* builder.finish());
+    const scratch = new Uint32Array(records.idEnd);
+    yield* sortIds(records, ids, scratch, (sorted) => onProgress(sorted / count / 2));
+    tree.load(yield* new TreeBuilder(records, ids, scratch, (share) => onProgress((1 + share) / 2)).build());
   }
 
   /**

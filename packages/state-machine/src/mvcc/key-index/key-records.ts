@@ -107,15 +107,6 @@ export class KeyRecords {
     return this.compare(a, slab.chunkOf(ref), start, start + this.int(b, RecordInt.keyLength), 0);
   }
 
-  /** Returns how many of its first `lengthMax` bytes the key of `a` shares with the key of `b`. See KeySlab.compare. */
-  sharedLength(a: number, b: number, skip: number, lengthMax: number): number {
-    const { slab } = this;
-    const ref = this.int(a, RecordInt.keyRef);
-    const start = slab.positionOf(ref);
-    this.compare(b, slab.chunkOf(ref), start, start + lengthMax, skip);
-    return slab.equalLength;
-  }
-
   /** Returns the four bytes of the key after the prefix. */
   headOf(id: number, prefixLength: number): number {
     const ints = this.ints[id >>> idBits] as Int32Array;

@@ -10,8 +10,8 @@ import { allocateUnsafe } from '@quorate/base';
  * key.
  */
 const chunkBytes = 1 << 20;
-const unitBits = 17;
-const unitMask = (1 << unitBits) - 1;
+export const unitBits = 17;
+export const unitMask = (1 << unitBits) - 1;
 /** A longer key has a chunk of its own. */
 const sharedBytesMax = 1 << 16;
 /** The sizes of the classes 0 to 32 grow by 8 bytes up to 256. After that they double. */
@@ -48,6 +48,8 @@ export function headOf(key: Uint8Array, start: number, end: number, prefixLength
 
 export class KeySlab {
   private readonly chunks: Uint8Array[] = [];
+  /** Each view shows a chunk and {@link headBytes} more bytes, so that a head can be read at the end of any key. */
+  readonly views: DataView[] = [];
   private readonly freeRefs: number[][] = [];
   private readonly freeChunks: number[] = [];
   private openChunk = -1;
@@ -92,7 +94,7 @@ export class KeySlab {
     if (length > sharedBytesMax) {
       const chunk = ref >>> unitBits;
       this.bytes -= (this.chunks[chunk] as Uint8Array).length;
-      this.chunks[chunk] = new Uint8Array(0);
+      this.setChunk(chunk, 0);
       this.freeChunks.push(chunk);
       return;
     }
@@ -172,9 +174,15 @@ export class KeySlab {
 
   private addChunk(size: number): number {
     const chunk = this.freeChunks.pop() ?? this.chunks.length;
-    this.chunks[chunk] = allocateUnsafe(size);
+    this.setChunk(chunk, size);
     this.bytes += size;
     return chunk;
+  }
+
+  private setChunk(chunk: number, size: number): void {
+    const { buffer } = allocateUnsafe(size + headBytes);
+    this.chunks[chunk] = new Uint8Array(buffer, 0, size);
+    this.views[chunk] = new DataView(buffer);
   }
 
   private write(ref: number, source: Uint8Array, start: number, end: number): void {

@@ -4,16 +4,12 @@ import { latin1ToBytes, nextBelow, type Random, SeededRandom } from '@quorate/ba
 import { KeyRecords } from './key-records.ts';
 import { sortIds } from './sort-ids.ts';
 
-/** Sorts the keys with `sortIds`. @returns the keys in the order of their visits, and the number of steps */
+/** Sorts the keys with `sortIds`. @returns the sorted keys, and the number of steps */
 function sort(keys: readonly string[]): { sorted: string[]; steps: number } {
   const records = new KeyRecords();
   const ids = Int32Array.from(keys, (key) => records.allocate(latin1ToBytes(key), 0, key.length, 0));
-  const sorted: string[] = [];
-  const visit = (piece: Int32Array) => {
-    for (const id of piece) sorted.push(keys[id - 1] as string);
-  };
-  const steps = [...sortIds(records, ids, visit)].length;
-  return { sorted, steps };
+  const steps = [...sortIds(records, ids, new Uint32Array(ids.length), () => {})].length;
+  return { sorted: Array.from(ids, (id) => keys[id - 1] as string), steps };
 }
 
 const alphabets = ['\0\x01', '\0a\xff', '0123456789', '\0/\x7f\x80\xfe\xffabcdefghijklmnopqrstuvwxyz'];
@@ -35,7 +31,7 @@ function randomKeys(random: Random, count: number): string[] {
 test('the order of the ids agrees with a sort of strings, for random keys in any order', () => {
   for (let round = 0; round < Number(process.env.QUORATE_ROUNDS ?? 40); round++) {
     const seed = Number(process.env.QUORATE_SEED ?? round + 1);
-    const keys = randomKeys(new SeededRandom(seed), seed % 20 === 0 ? 12_000 : 1 + (seed % 20) ** 2);
+    const keys = randomKeys(new SeededRandom(seed), seed % 8 === 0 ? 7000 : 1 + (seed % 20) ** 2);
     const expected = [...keys].sort();
     // The two halves ascend, and so do the ids of most steps.
     const rotated = [...expected.slice(-4096), ...expected.slice(0, -4096)];

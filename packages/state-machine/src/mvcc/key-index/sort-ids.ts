@@ -1,11 +1,10 @@
 import type { Steps } from '@quorate/base';
 import { HeadSorter, insertionSortMax } from './head-sorter.ts';
 import type { KeyRecords } from './key-records.ts';
-import { headBytes } from './key-slab.ts';
 import { firstHeadAtLeast } from './tree-node.ts';
 
-/** The visitor gets about this many ids at once, while their keys are still in the processor's cache. */
-const visitIds = 1 << 10;
+/** A step sorts small groups until it has passed this many ids. */
+const stepIds = 1 << 10;
 
 /** Describes ids that are sorted by their heads, up to the position `end`. */
 interface Group {
@@ -15,43 +14,44 @@ interface Group {
 }
 
 /**
- * Sorts the ids of different keys, and passes them to `visit` in pieces. It sorts them by four bytes of their keys as
- * numbers, and then sorts each run of equal numbers by the next bytes.
- *
- * A comparison of two keys usually misses the processor's cache twice. This method misses it about once per key and
- * level, and the processor can wait for many of these misses at once.
+ * Sorts the ids of different keys in place. It sorts them by the first bytes of their keys as numbers, and then sorts
+ * each run of equal numbers by the next bytes. A comparison of two keys would usually miss the processor's cache.
+ * @param heads is memory for a number per id
+ * @param onProgress receives the number of ids that are in their final place
  */
-export function* sortIds(records: KeyRecords, ids: Int32Array, visit: (sorted: Int32Array) => void): Steps<void> {
+export function* sortIds(
+  records: KeyRecords,
+  ids: Int32Array,
+  heads: Uint32Array,
+  onProgress: (sorted: number) => void,
+): Steps<void> {
   if (ids.length === 0) return;
-  const sorter = new HeadSorter(records, ids);
+  const sorter = new HeadSorter(records, ids, heads);
   // Each group is a run of the group before it. Clients choose the keys, so a recursion could overflow the stack.
-  const groups: Group[] = [{ end: ids.length, known: (yield* sorter.sort(0, ids.length, 0)) + headBytes }];
-  let visited = 0;
+  const groups: Group[] = [{ end: ids.length, known: yield* sorter.sort(0, ids.length, 0) }];
+  let stepEnd = stepIds;
   let position = 0;
   for (let group = groups.at(-1); group !== undefined; group = groups.at(-1)) {
     const { known } = group;
-    position = skipSingles(sorter.heads, position, group.end, visited + visitIds);
-    if (position - visited >= visitIds) {
-      visit(ids.subarray(visited, position));
-      visited = position;
+    position = skipSingles(heads, position, group.end, stepEnd);
+    if (position >= stepEnd) {
+      stepEnd = position + stepIds;
+      onProgress(position);
       yield;
     } else if (position === group.end) groups.pop();
     else {
-      const end = endOfRun(sorter.heads, position, group.end);
-      // A key that ends before the end of its head has a zero in the last byte of the head.
-      if (((sorter.heads[position] as number) & 0xff) === 0)
-        position += sortShortKeys(records, ids, position, end, known);
+      const end = endOfRun(heads, position, group.end);
+      // If a run has keys of fewer than `known` bytes, then their plain head ends in a zero.
+      if (((heads[position] as number) & 0xff) === 0) position += sortShortKeys(records, ids, position, end, known);
       const length = end - position;
       if (length < 2) position = end;
-      else if (length <= insertionSortMax)
-        groups.push({ end, known: sorter.sortSmall(position, end, known) + headBytes });
+      else if (length <= insertionSortMax) groups.push({ end, known: sorter.sortSmall(position, end, known) });
       else {
-        groups.push({ end, known: (yield* sorter.sort(position, end, known)) + headBytes });
-        if (length >= visitIds) yield;
+        groups.push({ end, known: yield* sorter.sort(position, end, known) });
+        if (length >= stepIds) yield;
       }
     }
   }
-  visit(ids.subarray(visited));
 }
 
 /** Skips the ids whose head is unique in `heads[from, to)`, because they are in place. It stops at `positionMax`. */

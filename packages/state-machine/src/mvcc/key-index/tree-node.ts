@@ -176,6 +176,12 @@ export function refreshBranch(branch: Branch, slab: KeySlab): void {
   }
 }
 
+/** Returns the number of bytes with which all keys of a leaf begin. The leaf must not be empty. */
+export function sharedPrefixLength({ ids, count }: Leaf, records: KeyRecords): number {
+  records.compareIds(ids[0] as number, ids[count - 1] as number);
+  return records.slab.equalLength;
+}
+
 /** Computes the prefix and the heads of a leaf from its keys. */
 export function refreshLeaf(leaf: Leaf, records: KeyRecords): void {
   const { count, ids } = leaf;
@@ -183,7 +189,6 @@ export function refreshLeaf(leaf: Leaf, records: KeyRecords): void {
     leaf.prefixLength = 0;
     return;
   }
-  records.compareIds(ids[0] as number, ids[count - 1] as number);
-  leaf.prefixLength = records.slab.equalLength;
+  leaf.prefixLength = sharedPrefixLength(leaf, records);
   for (let i = 0; i < count; i++) leaf.heads[i] = records.headOf(ids[i] as number, leaf.prefixLength);
 }
