@@ -8,8 +8,8 @@ export const batchKeys = 128;
  * Reads the keys of many ids at once, for the start of a member.
  *
  * Most reads of a record or a key miss the processor's cache. The processor waits for several misses at once only if
- * few instructions lie between them. Therefore each loop here reads one place per key, calls nothing, and keeps
- * imported constants in local variables, because V8 would load and check them in each round.
+ * few instructions lie between them. Therefore each loop here reads one place per key and calls nothing. The loops
+ * use local copies of imported constants, because V8 would load and check an import in each round.
  */
 export class KeyBatch {
   private readonly records: KeyRecords;
