@@ -1,4 +1,5 @@
-import { childIndexOf, corruptPage } from './page.ts';
+import { assert } from '@quorate/base';
+import { childIndexOf, corruptPage, Page, type SpanVisitor } from './page.ts';
 import { childOf, depthMax, keyAt, type Pages, type Tree, valueAt } from './tree.ts';
 
 /** The part of a bucket that a cursor uses. */
@@ -60,6 +61,14 @@ export class Cursor {
     return this.currentLeaf().keyLength(this.index);
   }
 
+  /** Estimates the share of the bucket that precedes the current element, from 0 to 1. The estimate reads no page. */
+  get shareBefore(): number {
+    return this.branches.reduceRight(
+      (share, branch, depth) => ((this.indexes[depth] as number) + share) / branch.count,
+      this.index / this.currentLeaf().count,
+    );
+  }
+
   /** Moves to the first element. @returns false when there is none. */
   first(): boolean {
     this.reset();
@@ -87,6 +96,19 @@ export class Cursor {
     }
     this.index += 1;
     return this.skipToNextElement();
+  }
+
+  /**
+   * Visits the elements from the current one on. This is much faster than {@link next} and the
+   * getters, and works only in a read transaction. The cursor stops at the element for which `visit` returns false.
+   */
+  visitSpans(visit: SpanVisitor): void {
+    while (this.skipToNextElement()) {
+      const { leaf } = this;
+      assert(leaf instanceof Page, 'only the elements of a page can be visited as spans');
+      this.index = leaf.visitSpans(this.index, visit);
+      if (this.index < leaf.count) return;
+    }
   }
 
   prev(): boolean {

@@ -8,7 +8,7 @@ import { dataDirKind } from './data-dir-kind.ts';
 import { describeError, isListenError, stackOf } from './describe-error.ts';
 import { optimizeEarly } from './early-optimization.ts';
 import { openFilesMax, reservedFiles } from './open-files.ts';
-import { notifyServiceManager } from './service-manager.ts';
+import { notifyServiceManager, StartStatus } from './service-manager.ts';
 import { stopOnSignals } from './signals.ts';
 import { systemErrorText } from './system-error.ts';
 import { StartLog, warnOfOtherMembers } from './terminal.ts';
@@ -49,6 +49,7 @@ export async function serve(args: readonly string[], program: Program): Promise<
   try {
     // A wrong flag or `--version` does not need the code of a member.
     const { startMember } = await import('./member.ts');
+    const status = new StartStatus(logger, program.env);
     const member = await startMember(config, {
       logger,
       onFatal,
@@ -57,8 +58,13 @@ export async function serve(args: readonly string[], program: Program): Promise<
         if (logger instanceof StartLog) logger.opened(opened);
       },
       onReady: (ready) => stopOnSignals(ready, logger),
+      onProgress: (text) => {
+        status.report(text);
+        if (logger instanceof StartLog) logger.progress(program, text);
+      },
       ...connectionLimit(),
     });
+    await status.end();
     await notifyServiceManager(logger, program.env);
     if (logger instanceof StartLog) logger.ready(program, member.clientUrls, config);
     saveCompileCache();

@@ -69,6 +69,11 @@ export class StartLog implements ProgramLogger {
     });
   }
 
+  /** Tells the person what a long start does, because the terminal shows only the warnings of the log. */
+  progress(program: Pick<Program, 'stderr'>, text: string): void {
+    if (this.isStarting) program.stderr.write(`Quorate is starting: ${text}.\n`);
+  }
+
   /** Takes the names of the members from the configuration. */
   configured({ initialCluster }: Pick<MemberConfig, 'initialCluster'>): void {
     this.initialCluster = initialCluster;

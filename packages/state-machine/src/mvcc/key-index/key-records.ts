@@ -100,11 +100,11 @@ export class KeyRecords {
   }
 
   /** Compares the keys of two records. See KeySlab.compare. */
-  compareIds(a: number, b: number, skip = 0): number {
+  compareIds(a: number, b: number): number {
     const { slab } = this;
     const ref = this.int(b, RecordInt.keyRef);
     const start = slab.positionOf(ref);
-    return this.compare(a, slab.chunkOf(ref), start, start + this.int(b, RecordInt.keyLength), skip);
+    return this.compare(a, slab.chunkOf(ref), start, start + this.int(b, RecordInt.keyLength), 0);
   }
 
   /** Returns the four bytes of the key after the prefix. */
