@@ -139,6 +139,10 @@ test('a recovery starts from the disk with the most entries, and first saves the
     1n,
     undefined,
   ]);
+  assert.match(textOf(examine([survivor(1n, 57, 16)])), /If the revision is 40 or higher, do not import/);
+  const learner = (index: number) => survivor(2n, index, index, { isLearner: true });
+  assert.deepEqual(advice(survivor(1n, 57, 16), learner(57)), [2n, undefined]);
+  assert.deepEqual(advice(learner(57), survivor(3n, 57, 57)), [3n, undefined]);
   assert.equal(commandsOf([survivor(1n, 57, 16)])?.[0], 'c1:1 get "" --prefix --consistency=s -w json > keys.json');
 });
 
@@ -153,6 +157,8 @@ test('the logs name the member to recover from if none responds', () => {
   assert.equal(source(directory(1n, 2, 90), directory(2n, 3, 20)), 2n);
   assert.equal(source(directory(1n, 3, 20, { committedIndex: 20 }), directory(2n, 3, 21)), 2n);
   assert.equal(source(directory(1n, 3, 20), directory(2n, 3, 21, { members: [listed(2n, { isLearner: true })] })), 1n);
+  const ofQuorate = { instance: 'a1', members: [listed(2n, { isLearner: true })] };
+  assert.equal(source(directory(1n, 3, 20, { instance: 'a1' }), directory(2n, 3, 21, ofQuorate)), 2n);
   assert.equal(source(directory(1n, 3, 20), directory(2n, 3, 21, { clusterId: 0xdn })), undefined);
   assert.match(
     textOf(offline(directory(1n, 3, 20), { path: 'd2', problem: 'it has no data' })),

@@ -9,6 +9,7 @@ export interface Candidate {
   readonly directory: Directory | undefined;
   /** The last committed entry that the member has on disk. */
   readonly committedIndex: number;
+  readonly isLearner: boolean;
   /** Tells why no new cluster should start from this member. */
   readonly obstacle: string | undefined;
 }
@@ -34,10 +35,12 @@ export function compareMembers(context: Context): Comparison {
     const reported = Math.min(responder?.now.committedIndex ?? 0, syncedIndexOf(responder) ?? Infinity);
     const committedIndex = Math.max(reported, directory?.committedIndex ?? 0);
     const own = (directory?.members ?? view.members).find((member) => member.id === id);
-    // etcd cannot force a new cluster from a learner, which would have no voter.
     const isLearner = responder?.now.isLearner ?? own?.isLearner === true;
-    const obstacle = isLearner ? 'it is a learner' : disputed.includes(id) ? 'its data is in doubt' : undefined;
-    return { id, responder, directory, committedIndex, obstacle };
+    // Only Quorate can force a new cluster from a learner. etcd's new cluster would have no voter.
+    const isQuorate = (responder && metricsOf(responder.now)?.isQuorate) ?? directory?.instance !== undefined;
+    const doubt = disputed.includes(id) ? 'its data is in doubt' : undefined;
+    const obstacle = isLearner && !isQuorate ? 'it is a learner' : doubt;
+    return { id, responder, directory, committedIndex, isLearner, obstacle };
   };
   const all = [
     ...view.responders.flatMap(({ now }) => (directories.some(({ id }) => id === now.id) ? [] : candidateOf(now.id))),
@@ -49,9 +52,9 @@ export function compareMembers(context: Context): Comparison {
   // committed part.
   const isByLog = program !== 'etcd' && all.every(({ directory }) => directory !== undefined);
   const doubtOf = (one: Candidate) => Number(!isDiskKnown(one) && hasSlowDisk(context, one.id));
-  const candidates = all.sort((a, b) =>
-    isByLog ? byLog(a, b) || byCommit(a, b) : doubtOf(a) - doubtOf(b) || byCommit(a, b) || byLog(a, b),
-  );
+  const byData = (a: Candidate, b: Candidate) =>
+    isByLog ? byLog(a, b) || byCommit(a, b) : doubtOf(a) - doubtOf(b) || byCommit(a, b) || byLog(a, b);
+  const candidates = all.sort((a, b) => byData(a, b) || Number(a.isLearner) - Number(b.isLearner));
   const [members = view.members] = candidates.flatMap(({ responder, directory }) => {
     const list = directory?.members ?? responder?.members;
     return list === undefined || isFailure(list) || list.length === 0 ? [] : [list];

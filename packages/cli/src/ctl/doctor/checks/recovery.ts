@@ -53,10 +53,13 @@ function unsyncedWrites(situation: Situation, source: Candidate): Step[] {
   const name = nameOf(situation, holder.now.id);
   const text = `Do not stop ${name} yet. It has the entries up to ${holder.now.committedIndex} in memory, but its disk is behind. Wait until that disk works, and run the doctor again. If the disk does not return, save the keys first:`;
   const save = `${command([holder.endpoint], 'get "" --prefix --consistency=s -w json')} > keys.json`;
+  const { revision } = holder.now;
   const details = [
-    'After the recovery, "quorate ctl import --original-leases keys.json" writes these keys to the new cluster.',
-    'The import does not repeat the lost deletes, grants of leases, or changes of users and roles. A key whose lease is lost never expires.',
+    'Without a majority, no login with a password works. With authentication, use a client certificate, or pass a token from an earlier login with --auth-jwt-token instead of --user.',
     'A member whose disk hangs cannot shut down. End it with SIGKILL when the keys are saved.',
+    `After the recovery, read the revision of the new cluster before clients write to it. If the revision is ${revision} or higher, do not import keys.json, because the import would undo newer writes.`,
+    `If the revision is below ${revision}, run "quorate ctl import --original-leases keys.json". Then restart all clients, because they may have seen higher revisions.`,
+    'The import restores only values. It does not repeat deletes, or changes of leases, users and roles. A key whose lease is lost never expires.',
   ];
   return [{ ...step(text, save), details }];
 }
@@ -156,9 +159,9 @@ function comparison(situation: Situation, source: Candidate | undefined): Step[]
  * No call tells the flags of a member. The shell rejects the placeholder, so that nobody starts an empty cluster by
  * accident.
  */
-function forceCommand({ members, program }: Situation, { id }: Candidate): string {
+function forceCommand({ members, program }: Situation, { id, isLearner }: Candidate): string {
   const name = members.find((member) => member.id === id)?.name;
-  return `${program ?? '<quorate or etcd>'} --force-new-cluster ${name ? `--name=${shellWord(name)} ` : ''}<its other flags>`;
+  return `${isLearner ? 'quorate' : (program ?? '<quorate or etcd>')} --force-new-cluster ${name ? `--name=${shellWord(name)} ` : ''}<its other flags>`;
 }
 
 function rejoin(situation: Situation, { id, responder }: Candidate): Step[] {
