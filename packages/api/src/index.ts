@@ -21,6 +21,8 @@ export * from './instance-status.ts';
 export * from './json.ts';
 export * from './json-parse.ts';
 export * from './key-range.ts';
+export * from './load-messages.ts';
+export * from './load-tables.ts';
 export * from './member.ts';
 export * from './member-json.ts';
 export * from './member-urls.ts';
