@@ -8,6 +8,7 @@ export const explained: readonly Explanation[] = [
 
 /** Series whose labels may differ, with the reason. */
 export const explainedSeries: readonly Explanation[] = [
+  [/^grpc_server_.*\{.*grpc_service="quorate\.Load"/, 'a service of Quorate'],
   [/^etcd_server_go_version\{/, 'Quorate reports the version of Node.js'],
   [
     /^grpc_server_.*\{.*grpc_service="(?:v3lockpb\.Lock|v3electionpb\.Election)"/,

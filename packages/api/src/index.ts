@@ -22,6 +22,7 @@ export * from './json.ts';
 export * from './json-parse.ts';
 export * from './key-range.ts';
 export * from './load-messages.ts';
+export * from './load-methods.ts';
 export * from './load-tables.ts';
 export * from './member.ts';
 export * from './member-json.ts';

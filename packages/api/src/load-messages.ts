@@ -6,7 +6,7 @@
 export interface LoadRates {
   /** Each message that a client sends on a stream counts as a request. */
   readonly requests: number;
-  /** The requests that have failed. A request that its client has cancelled is no error. */
+  /** The requests that have failed, without those that their client has cancelled. */
   readonly errors: number;
   /** The time on the event loop. 1,000 means that the requests keep one member busy. */
   readonly loopMs: number;
@@ -94,6 +94,8 @@ export interface MemberLoad extends LoadTables {
   /** It is 0 without a quota. */
   readonly quotaBytes: number;
   readonly keys: number;
+  /** It is false with `--count-load=false`. The member then reports no requests. */
+  readonly isCounting: boolean;
   /** The time that the tables and the latency cover. */
   readonly seconds: number;
   readonly latency?: Latency | undefined;
@@ -142,7 +144,7 @@ export interface SizesRequest {
   readonly limit?: number;
 }
 
-/** The bytes are those of the stored records: the key, the value and about 15 bytes more. */
+/** The bytes are those of the stored records: the key, the value and about 50 bytes more. */
 export interface Sizes {
   /** The number of keys that exist now. */
   readonly keys: number;

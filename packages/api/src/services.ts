@@ -23,6 +23,8 @@ export interface Method<Request, Response> {
   readonly serverStreaming: boolean;
   /** The HTTP routes, with the usual route first. The list is empty when the method is not available over HTTP. */
   readonly http: readonly HttpRoute[];
+  /** The messages are JSON instead of protobuf, so the gateway passes them on unchanged. */
+  readonly isJson?: true;
 }
 
 /** Every method can be assigned to this type. */

@@ -1,3 +1,4 @@
+export { hostWithoutPort } from './access.ts';
 export { type Dashboard, dashboardRedirect, dashboardRoot, isDashboardPath } from './dashboard.ts';
 export { DebugPages } from './debug-pages.ts';
 export { Health, type HealthSource } from './health.ts';

@@ -81,4 +81,6 @@ export interface PeerClient {
   speed?(url: string, timeoutMs: number, fromId?: bigint): Promise<string | undefined>;
   /** Asks a former leader for the remaining times of the leases. Returns undefined in the same cases as `instance`. */
   leaseTimes?(url: string, request: string, timeoutMs: number): Promise<string | undefined>;
+  /** Asks the member for its load. Returns undefined in the same cases as `instance`. */
+  load?(url: string, request: string, timeoutMs: number): Promise<string | undefined>;
 }

@@ -76,6 +76,8 @@ export interface MemberPeerSource {
   readonly instance?: InstanceSource | undefined;
   /** Tells the next leader the remaining times of the leases. @throws CodedError for an invalid request */
   readonly leaseTimes?: ((request: string) => string) | undefined;
+  /** Reports the load of this member. @throws CodedError for an invalid request */
+  readonly load?: ((request: string) => string) | undefined;
 }
 
 /** The instance of a member's cluster. */

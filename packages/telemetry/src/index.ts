@@ -1,3 +1,3 @@
 export { FieldWriter } from './field-writer.ts';
 export { encodeFamilies } from './metrics/protobuf-exposition.ts';
-export { MetricsRegistry } from './metrics/registry.ts';
+export { HistogramCell, MetricsRegistry } from './metrics/registry.ts';

@@ -31,6 +31,7 @@ export { localPeer } from './local/local-call.ts';
 export type { LocalCallOptions, LocalClient, LocalUnaryOptions } from './local/local-client.ts';
 export type { LocalStream } from './local/local-stream-call.ts';
 export { type CallBudget, whenAvailable } from './server/call-budget.ts';
+export { type CallMeter, type MeterFactory, metered, meteredSteps } from './server/call-meter.ts';
 export type {
   Call,
   GrpcType,

@@ -1,4 +1,4 @@
-import { AnyIdWatchRequest, AnyIdWatchResponse, type AnyMethod, allMethods, services } from '@quorate/api';
+import { AnyIdWatchRequest, AnyIdWatchResponse, type AnyMethod, allMethods, loadMethods, services } from '@quorate/api';
 import type { SliceScheduler } from '@quorate/base';
 import { GrpcStatus, type LocalClient } from '@quorate/transport';
 import { type HttpRequest, type HttpResponse, splitTarget } from '../http-types.ts';
@@ -34,7 +34,7 @@ export class JsonGateway {
     this.client = client;
     this.slices = slices;
     this.jsonBytesMax = options.messageBytesMax * jsonPerMessageByte + jsonOverheadBytes;
-    for (const method of allMethods) {
+    for (const method of [...allMethods, ...Object.values(loadMethods)]) {
       for (const { path } of method.http) this.methods.set(path, withAnyWatchId(method));
     }
   }

@@ -53,6 +53,7 @@ export function parseRequest(
     sendStatus(response, GrpcStatus.resourceExhausted, `the request is larger than ${call.jsonBytesMax} bytes`);
     return undefined;
   }
+  if (call.method.isJson) return body;
   try {
     return requestFromJson(call.method.request, body);
   } catch (error) {
@@ -89,7 +90,8 @@ async function callMethod(
       budget: response.budget,
     });
     const responseType = method.response;
-    if (reply.length > unslicedBytesMax) {
+    if (method.isJson) response.send(200, messageHeaders, reply);
+    else if (reply.length > unslicedBytesMax) {
       const pieces = await jsonPieces(responseType, reply, call.slices);
       response.budget?.reserve(pieces.reduce((sum, piece) => sum + piece.length, 0));
       response.sendPieces(200, messageHeaders, pieces);

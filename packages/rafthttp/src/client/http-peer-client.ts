@@ -10,7 +10,7 @@ import {
   encodeRenewRequest,
   encodeTimeToLiveRequest,
 } from '../protocol/lease-codec.ts';
-import { autopilotPath, instancePath, leaseTimesPath, speedPath } from '../protocol/paths.ts';
+import { autopilotPath, instancePath, leaseTimesPath, loadPath, speedPath } from '../protocol/paths.ts';
 import { errorText } from '../protocol/responses.ts';
 import { LeaseRenewals } from './lease-renewals.ts';
 
@@ -148,6 +148,10 @@ class HttpPeerClient implements PeerClient {
 
   leaseTimes(url: string, request: string, timeoutMs: number): Promise<string | undefined> {
     return this.postJson(url, leaseTimesPath, request, timeoutMs);
+  }
+
+  load(url: string, request: string, timeoutMs: number): Promise<string | undefined> {
+    return this.postJson(url, loadPath, request, timeoutMs);
   }
 
   /** Returns undefined if the member does not have the path. */

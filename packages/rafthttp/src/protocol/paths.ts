@@ -2,4 +2,5 @@
 export const autopilotPath = '/quorate/autopilot';
 export const instancePath = '/quorate/instance';
 export const speedPath = '/quorate/speed';
+export const loadPath = '/quorate/load';
 export const leaseTimesPath = '/quorate/lease-times';

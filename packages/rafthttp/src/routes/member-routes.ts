@@ -184,6 +184,10 @@ export class MemberRoutes {
     return serveJson(this.context.clock, request, this.source.leaseTimes);
   }
 
+  load(request: IncomingPeerRequest): Promise<HandlerResponse> {
+    return serveJson(this.context.clock, request, this.source.load);
+  }
+
   private readBody(request: IncomingPeerRequest): Promise<Uint8Array | HandlerResponse> {
     return readSmallBody(this.context.clock, request, this.context.limits.stallMs);
   }

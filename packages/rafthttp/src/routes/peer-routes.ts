@@ -3,7 +3,7 @@ import { gatedHandler } from '../instance-gate.ts';
 import type { HandlerResponse, IncomingPeerRequest, PeerHandler } from '../peer-http.ts';
 import type { MemberPeerSource } from '../peer-source.ts';
 import { idText } from '../protocol/headers.ts';
-import { autopilotPath, instancePath, leaseTimesPath, speedPath } from '../protocol/paths.ts';
+import { autopilotPath, instancePath, leaseTimesPath, loadPath, speedPath } from '../protocol/paths.ts';
 import { internalError, notFound } from '../protocol/responses.ts';
 import type { PeerContext } from '../transport/peer-context.ts';
 import type { PeerRegistry } from '../transport/peer-registry.ts';
@@ -32,6 +32,7 @@ const memberPaths = (member: MemberRoutes): Routes => [
   [autopilotPath, (request) => member.autopilot(request)],
   [instancePath, (request) => member.instance(request)],
   [leaseTimesPath, (request) => member.leaseTimes(request)],
+  [loadPath, (request) => member.load(request)],
   ['/leases/internal', (request) => member.leaseTimeToLive(request)],
   ['/downgrade/enabled', (request) => member.isDowngradeEnabled(request)],
 ];

@@ -19,6 +19,8 @@ export interface HttpSettings {
   readonly listenMetricsUrls: readonly MemberUrl[];
   /** Serves `/v3/`, the API as JSON over HTTP. */
   readonly grpcGateway: boolean;
+  /** Counts requests by client, method and prefix. */
+  readonly countsLoad: boolean;
   /** Serves the web dashboard at `/dashboard/`. The dashboard needs `grpcGateway`. */
   readonly dashboard: boolean;
   /** Scripts of these origins may read responses. `*` or an empty list allows all origins. */
@@ -236,6 +238,7 @@ function readHttp(read: SettingReader): HttpSettings {
   return {
     listenClientHttpUrls: read.urls('listen-client-http-urls'),
     listenMetricsUrls: read.urls('listen-metrics-urls'),
+    countsLoad: read.bool('count-load'),
     grpcGateway: read.bool('enable-grpc-gateway'),
     dashboard: read.bool('enable-dashboard'),
     corsOrigins: read.list('cors'),

@@ -124,6 +124,7 @@ export const flags: readonly Flag[] = [
   { name: 'bcrypt-cost', fileKey: 'bcrypt-cost', kind: 'uint', default: '10', status: 'normal', meaning: 'bcrypt work factor for passwords. If the value is out of range, the member logs a warning and uses 10' },
   { name: 'auth-token-ttl', fileKey: 'auth-token-ttl', kind: 'uint', default: '300', status: 'normal', meaning: 'Seconds after which an unused simple token expires; 0 means 300' },
   { name: 'audit-log', fileKey: 'audit-log', kind: 'string', default: '', status: 'normal', isQuorateOnly: true, meaning: 'Output of the audit log: a file, stdout or stderr. While authentication is on, the member writes one line of JSON for each request' },
+  { name: 'count-load', fileKey: 'count-load', kind: 'bool', default: 'true', status: 'normal', isQuorateOnly: true, meaning: 'Count the requests by client, method and key prefix, for quorate ctl top and the dashboard' },
   { name: 'enable-pprof', fileKey: 'enable-pprof', kind: 'bool', default: 'false', status: 'normal', meaning: 'Serve /debug/pprof/ on the client URLs. --log-level=debug also enables these pages' },
   { name: 'metrics', fileKey: 'metrics', kind: 'enum', values: ['basic', 'extensive'], default: 'basic', status: 'normal', meaning: 'Level of detail of the metrics. The value extensive adds a histogram of the duration of gRPC calls. Any other value means basic' },
   { name: 'enable-distributed-tracing', fileKey: 'enable-distributed-tracing', kind: 'bool', default: 'false', status: 'normal', meaning: 'Export OpenTelemetry spans by OTLP/gRPC without TLS' },

@@ -21,6 +21,7 @@ import { checkpointLeases, Leadership, type LeadershipDeps, revokeLeases } from 
 import { LeaseHandover } from './lease-handover.ts';
 import { makeAutopilot } from './make-autopilot.ts';
 import { makeInstanceParts } from './make-instance.ts';
+import { makeLoadParts } from './make-load.ts';
 import { makeLostLogGuard } from './make-lost-log-guard.ts';
 import { makeReplica, type ReplicaParts } from './make-replica.ts';
 import { makeSpeedMonitor } from './make-speed-monitor.ts';
@@ -83,6 +84,7 @@ export function makeParts(context: PartContext): MemberParts {
   const speed = makeSpeedMonitor(context, { replica, leadership, autopilot });
   const handover = new LeaseHandover({ ...deps, memberId, cluster, lessor, expiry, replica }, config.electionMs);
   const leases = new LeaderLeases({ clock, peerClient, cluster, replica, lessor, expiry, appliedIndex }, options);
+  const load = makeLoadParts(context, replicaParts, { access, quota, streams });
   const isDatabaseLost = () => state.backend.isFileLost?.();
   const monitor = new DirectoryMonitor({ clock, disk, directory, wal, isDatabaseLost, onFatal });
   const peerRequestHandler = new PeerRequestHandler({
@@ -105,6 +107,7 @@ export function makeParts(context: PartContext): MemberParts {
     instance: instanceParts.handler,
     speed: () => speed.describe(),
     leaseTimes: (request) => handover.handle(request),
+    load: (request) => load.cluster.handle(request),
     deliver: (message) => guard.receive(message),
     onRemoved: () => peers.stopAfterRemoval(0),
   });
@@ -117,7 +120,14 @@ export function makeParts(context: PartContext): MemberParts {
     stop: () => hub.close(),
   };
   const data = [watches, { stop: () => state.close() }, snapshotter, context.instance];
-  const tasks = [instanceParts.monitor, speed, maintenance, noSpace, ...(autopilot === undefined ? [] : [autopilot])];
+  const tasks = [
+    instanceParts.monitor,
+    speed,
+    load.counter,
+    maintenance,
+    noSpace,
+    ...(autopilot === undefined ? [] : [autopilot]),
+  ];
   return {
     all: [monitor, access, peers, guard, leadership, handover, versions, ...tasks, replica, replica.network, ...data],
     node,
@@ -146,6 +156,7 @@ export function makeParts(context: PartContext): MemberParts {
       expiry,
       leases,
       changes,
+      load,
       appliedIndex,
       storageVersion,
       instanceId: () => context.instance.current.id,

@@ -4,6 +4,7 @@ import type { GrpcServer, UnaryCall } from '@quorate/transport';
 import type { Passwords } from '../auth/passwords.ts';
 import type { TokenProvider } from '../auth/token-provider.ts';
 import type { MemberConfig } from '../config/config.ts';
+import { registerLoad } from '../load/load-service.ts';
 import { defragment } from '../maintenance/defragment.ts';
 import type { MembershipChanges } from '../membership/membership-changes.ts';
 import { Downgrades } from '../membership/versions/downgrades.ts';
@@ -22,6 +23,7 @@ import type { MemberContext } from '../services/member-context.ts';
 import { failCall } from '../services/responses.ts';
 import type { Digest } from '../services/snapshot-streams.ts';
 import { registerWatch } from '../services/watch.ts';
+import type { LoadParts } from './make-load.ts';
 import type { MemberState } from './member-state.ts';
 import type { ServingState } from './serving-state.ts';
 
@@ -37,6 +39,7 @@ export interface ServiceParts {
   readonly expiry: LeaseExpiry;
   readonly leases: LeaderLeases;
   readonly changes: MembershipChanges;
+  readonly load: LoadParts;
   readonly serving: ServingState;
   readonly random: Random;
   readonly tokens: TokenProvider;
@@ -86,6 +89,7 @@ export function registerServices(server: GrpcServer, parts: ServiceParts): void 
     passwordForm: () => passwordFormOf(state.cluster.version, state.cluster.members.length === 1),
   });
   registerConcurrency(server, member);
+  registerLoad(server, member, parts.load);
   registerHealth(server, member, parts.serving);
   registerMaintenance(server, member, {
     get backend() {

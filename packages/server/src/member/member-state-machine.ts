@@ -40,6 +40,8 @@ export class MemberStateMachine implements StateMachine<ApplyResult>, AppliedEnt
    */
   private startMs: number | undefined;
   private isInsideEntry = false;
+  /** The time on the event loop of the last entry. It does not include the pauses between the slices of an entry. */
+  lastEntryMs = 0;
 
   constructor(deps: MemberStateMachineDeps) {
     this.deps = deps;
@@ -66,14 +68,17 @@ export class MemberStateMachine implements StateMachine<ApplyResult>, AppliedEnt
     const { applier, clock, onApplied } = this.deps;
     this.startMs ??= clock.nowMs();
     const { startMs } = this;
+    const resumedMs = this.isInsideEntry ? clock.nowMs() : startMs;
     const applied = applier.apply(entry, slice);
+    const nowMs = clock.nowMs();
+    this.lastEntryMs = (this.isInsideEntry ? this.lastEntryMs : 0) + nowMs - resumedMs;
     this.isInsideEntry = applied === 'unfinished';
     if (applied === 'unfinished') return applied;
     this.appliedTerm = entry.term;
     this.appliedBytes += entry.data.length;
-    this.startMs = clock.nowMs();
+    this.startMs = nowMs;
     const result = applied?.result;
-    onApplied(entry.data, this.startMs - startMs, result?.kind !== 'error' || result.symbol === 'ErrGRPCCompacted');
+    onApplied(entry.data, nowMs - startMs, result?.kind !== 'error' || result.symbol === 'ErrGRPCCompacted');
     return applied;
   }
 

@@ -4,7 +4,7 @@ import { type ConfState, statusToJson } from '@quorate/raft';
 import { GuardedDisk } from '@quorate/replica/core';
 import type { Cluster, MvccStore } from '@quorate/state-machine';
 import type { Backend } from '@quorate/storage';
-import { type CallObserver, type GrpcServer, GrpcStatus } from '@quorate/transport';
+import { type CallObserver, type GrpcServer, GrpcStatus, type GrpcType, type MeterFactory } from '@quorate/transport';
 import type { MemberConfig } from '../config/config.ts';
 import { requestTimeoutMs } from '../config/request-timeout.ts';
 import type { SlowRequests } from '../maintenance/slow-requests.ts';
@@ -188,6 +188,11 @@ export class Member implements MemberContext, HealthSource, VersionSource {
   /** Asks the members at these peer URLs whether this member has committed entries that those members do not have. */
   hasForked(urls: readonly string[]): Promise<boolean> {
     return this.parts.instanceMonitor.hasForked(urls);
+  }
+
+  /** Returns the factory for the meters that count the load of a gRPC method, or null if the member does not count. */
+  meterFactory(path: string, type: GrpcType): MeterFactory | null {
+    return this.config.countsLoad ? this.parts.services.load.counter.meterFactory(path, type) : null;
   }
 
   /** Registers all services on a gRPC server. */

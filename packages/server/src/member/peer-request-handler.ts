@@ -42,6 +42,7 @@ export interface PeerRequestHandlerDeps extends Pick<MemberDeps, 'clock' | 'logg
   readonly instance: InstanceSource;
   readonly speed: () => string;
   readonly leaseTimes: (request: string) => string;
+  readonly load: (request: string) => string;
 }
 
 /** Handles the requests that other members send to the peer port. */
@@ -52,6 +53,7 @@ export class PeerRequestHandler implements PeerSource {
   readonly instance: InstanceSource;
   readonly speed: () => string;
   readonly leaseTimes: (request: string) => string;
+  readonly load: (request: string) => string;
   private readonly deps: PeerRequestHandlerDeps;
 
   constructor(deps: PeerRequestHandlerDeps) {
@@ -62,6 +64,7 @@ export class PeerRequestHandler implements PeerSource {
     this.instance = deps.instance;
     this.speed = deps.speed;
     this.leaseTimes = deps.leaseTimes;
+    this.load = deps.load;
   }
 
   private get cluster(): Cluster {

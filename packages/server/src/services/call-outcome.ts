@@ -1,6 +1,7 @@
 import type { ErrorSymbol } from '@quorate/api';
 import type { ApplyResult } from '@quorate/state-machine';
 import type { Call } from '@quorate/transport';
+import { meterOf } from '../load/request-meter.ts';
 import type { ProposalOutcome } from '../replica/proposals.ts';
 import { failCall } from './responses.ts';
 
@@ -18,6 +19,7 @@ export abstract class CallOutcome<C extends Call, Context> implements ProposalOu
   }
 
   applied(result: ApplyResult): void {
+    meterOf(this.call)?.entryApplied();
     if (result.kind === 'error') failCall(this.call, result.symbol);
     else this.respond(result);
   }

@@ -21,7 +21,7 @@ import {
   type TxnResult,
   txnCost,
 } from '@quorate/state-machine';
-import type { GrpcServer, UnaryCall } from '@quorate/transport';
+import { type GrpcServer, meteredSteps, type UnaryCall } from '@quorate/transport';
 import { RequestField } from '../replica/proposals.ts';
 import { CallOutcome } from './call-outcome.ts';
 import { fieldLength, type HeaderBytes } from './header-bytes.ts';
@@ -181,7 +181,7 @@ function runReadOnlyTxn(
     reply(first.value);
     return;
   }
-  slices.finishSteps(steps).then(reply, (error: unknown) => {
+  slices.finishSteps(meteredSteps(call, steps)).then(reply, (error: unknown) => {
     logger.error('transaction failed', { error: String(error) });
     call.fail(GrpcStatus.Unknown, String(error));
   });

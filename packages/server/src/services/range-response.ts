@@ -1,7 +1,7 @@
 import { varintLength, writeVarint } from '@quorate/api';
 import { allocateUnsafe, type Slice, type SliceScheduler } from '@quorate/base';
 import type { RangeReader, RangeResult } from '@quorate/state-machine';
-import { type Call, type UnaryCall, whenAvailable } from '@quorate/transport';
+import { type Call, metered, type UnaryCall, whenAvailable } from '@quorate/transport';
 import { ChunkPool, chunkBytes } from './chunk-pool.ts';
 import type { HeaderBytes } from './header-bytes.ts';
 import { copiedBytesMax, replyBuffer, responseBuffer } from './responses.ts';
@@ -106,7 +106,7 @@ async function replyLongRange(
   call.budget?.reserve(bodyLength(result));
   const encoded = new EncodedKeyValues();
   encoded.add(result.kvs);
-  while (!(await slices.run((slice) => encoded.encode(slice)))) if (call.cancelled) return;
+  while (!(await slices.run((slice) => metered(call, () => encoded.encode(slice))))) if (call.cancelled) return;
   replyEncoded(call, header, encoded, result);
 }
 
@@ -204,7 +204,7 @@ export async function readInSlices(
   encoded?: EncodedKeyValues,
 ): Promise<boolean> {
   encoded?.add(reader.drainKeyValues());
-  while (!(await slices.run((slice) => readSlice(reader, slice, encoded)))) {
+  while (!(await slices.run((slice) => metered(call, () => readSlice(reader, slice, encoded))))) {
     call.budget?.reserve(reader.bufferedBytes + (encoded?.bytes ?? 0));
     await waitForCapacity(call);
     if (call.cancelled) {

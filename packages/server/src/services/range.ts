@@ -8,7 +8,7 @@ import {
   type MvccStore,
   type RangeReader,
 } from '@quorate/state-machine';
-import type { Call, GrpcServer, StreamCall, UnaryCall } from '@quorate/transport';
+import { type Call, type GrpcServer, metered, type StreamCall, type UnaryCall } from '@quorate/transport';
 import type { LinearizableReads } from '../replica/member-replica.ts';
 import type { Recheck } from './access.ts';
 import type { HeaderBytes } from './header-bytes.ts';
@@ -195,7 +195,7 @@ async function streamRange(
     await waitForCapacity(call);
     while (!done && pending.length <= chunkKeys) {
       const keys = reader.isPreparing ? keysPerSlice : Math.min(keysPerSlice, chunkKeys + 1 - pending.length);
-      done = await member.slices.run(() => reader.step(keys));
+      done = await member.slices.run(() => metered(call, () => reader.step(keys)));
       pending.push(...reader.drainKeyValues());
       if (call.cancelled) {
         reader.close();
@@ -234,8 +234,10 @@ async function sendChunk(
   chunk: etcdserverpb.RangeResponseRaw,
   member: MemberContext,
 ): Promise<boolean> {
-  const rangeResponse = etcdserverpb.RangeResponseRaw.encode(chunk);
-  const canWrite = writeMessage(call, etcdserverpb.RangeStreamResponseRaw, { rangeResponse });
+  const canWrite = metered(call, () => {
+    const rangeResponse = etcdserverpb.RangeResponseRaw.encode(chunk);
+    return writeMessage(call, etcdserverpb.RangeStreamResponseRaw, { rangeResponse });
+  });
   call.budget?.reserve(call.queuedBytes);
   await new Promise<void>((resolve) => {
     call.onCancel(resolve);

@@ -1,4 +1,4 @@
-import { type Call, whenAvailable } from '@quorate/transport';
+import { type Call, metered, whenAvailable } from '@quorate/transport';
 import type { LinearizableReads } from '../replica/member-replica.ts';
 import { failCall } from './responses.ts';
 
@@ -10,7 +10,7 @@ export function serveLinearizableRead(reads: LinearizableReads, call: Call, read
   reads.linearizableRead({
     readable: () => {
       whenAvailable(call.budget, () => {
-        if (!call.cancelled) read();
+        if (!call.cancelled) metered(call, read);
       });
     },
     failed: (symbol) => failCall(call, symbol),

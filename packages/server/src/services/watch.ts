@@ -2,6 +2,7 @@ import { AnyIdWatchRequest, type ErrorSymbol, errors, grpcStatusName, services, 
 import { copyBytes } from '@quorate/base';
 import type { WatchCreate, WatchHub, WatchOutput, WatchStream } from '@quorate/state-machine';
 import type { GrpcServer, StreamCall } from '@quorate/transport';
+import { meterOf } from '../load/request-meter.ts';
 import type { MemberContext } from './member-context.ts';
 import { needsLeader, refuseStream } from './preconditions.ts';
 import { type RequestSpan, type RequestSpans, watchAttributes } from './request-spans.ts';
@@ -17,8 +18,12 @@ export function registerWatch(server: GrpcServer, member: MemberContext, hub: Wa
 }
 
 function outputOf(call: StreamCall): WatchOutput {
+  const meter = meterOf(call);
   return {
-    send: (head, body) => call.writeShared(head, body),
+    send: (head, body, watchedKey) => {
+      if (watchedKey !== undefined) meter?.selectWatcher(watchedKey);
+      return call.writeShared(head, body);
+    },
     hasCapacity: () => call.hasCapacity(),
     onDrain: (callback) => call.onDrain(callback),
   };

@@ -241,6 +241,7 @@ function makeGrpcServer(
   return createGrpcServer(platform, {
     ...(wrapper === undefined ? {} : { wrapper }),
     observe: callObserver(platform.metrics, config.extensiveMetrics),
+    meter: (path, type) => member.meterFactory(path, type),
     counterOf: clientRequests(platform.metrics),
     limits: {
       streamsMax: config.concurrentStreamsMax,

@@ -34,6 +34,11 @@ export class SupersededRecords {
     return this.totalBytes - this.compactedBytes;
   }
 
+  /** Returns the size of the current record of the key `id`, or 0 if the key is deleted. */
+  liveBytes(id: number): number {
+    return this.sizes[id >>> chunkBits]?.[id & chunkMask] ?? 0;
+  }
+
   /** Counts a new record of the key `id`. The revisions of the calls must not descend. */
   count(id: number, main: number, isTombstone: boolean, recordLength: number): void {
     if (this.tombstoneBytes > 0 && main > this.tombstoneRevision) {

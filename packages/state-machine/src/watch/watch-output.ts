@@ -7,8 +7,9 @@ export interface WatchOutput {
    * False means that the buffer is full. The watch stream then waits for the drain callback, but first sends the
    * remaining fragments of the same response. Both arrays never change and may be shared with other streams. This
    * method must not call the watch stream.
+   * @param watchedKey the latin1 key of the watcher, if the response has events
    */
-  send(head: Uint8Array, body: Uint8Array): boolean;
+  send(head: Uint8Array, body: Uint8Array, watchedKey?: string): boolean;
 
   /** Returns what `send` would return now. If it is false, the drain callback runs later. */
   hasCapacity(): boolean;

@@ -214,7 +214,7 @@ export class WatchStream {
     const count = batch.eventCount(watcher.flags);
     if (watcher.fragment && count > 1 && head.length + tail.length >= this.hub.options.fragmentBytes) {
       this.sendFragments(watcher, batch);
-    } else if (!this.output.send(head, tail)) {
+    } else if (!this.output.send(head, tail, watcher.key)) {
       this.isOutputFull = true;
     }
     watcher.isIdle = false;
@@ -231,7 +231,7 @@ export class WatchStream {
     const fragments = splitBody(batch.body(watcher.flags), this.hub.options.fragmentBytes - headBytes);
     for (let i = 0; i < fragments.length; i++) {
       const head = batch.fragmentHead(watcher.id, i === fragments.length - 1);
-      if (!this.output.send(head, fragments[i] as Uint8Array)) this.isOutputFull = true;
+      if (!this.output.send(head, fragments[i] as Uint8Array, watcher.key)) this.isOutputFull = true;
     }
   }
 

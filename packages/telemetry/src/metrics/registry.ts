@@ -101,6 +101,12 @@ export class MetricsRegistry implements Metrics {
     return this.cell(name, help, 'histogram', labels, () => new HistogramCell(bucketBounds)) as HistogramCell;
   }
 
+  /** Returns the histogram with this name and without labels, if it exists. */
+  findHistogram(name: string): HistogramCell | undefined {
+    const cell = this.families.get(name)?.cells.get('')?.cell;
+    return cell instanceof HistogramCell ? cell : undefined;
+  }
+
   /**
    * Runs the callback before each scrape. Use this method for values that are cheaper to read than to keep up to date.
    */

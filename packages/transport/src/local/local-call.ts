@@ -5,6 +5,7 @@ import { GrpcStatus } from '../grpc/status.ts';
 import type { Peer } from '../http2/byte-stream.ts';
 import type { ByteCounters } from '../server/byte-counters.ts';
 import { type CallBudget, whenAvailable } from '../server/call-budget.ts';
+import type { CallMeter } from '../server/call-meter.ts';
 import type { Call } from '../server/calls.ts';
 import type { Route } from '../server/route.ts';
 import type { GrpcServerOptions } from '../server/server-options.ts';
@@ -35,6 +36,7 @@ export abstract class LocalCall implements Call, DeadlineEntry {
    * connection.
    */
   budget: CallBudget | undefined = undefined;
+  meter: CallMeter | undefined = undefined;
   readonly deadlineMs: number;
   cancelled = false;
   wheelNext: DeadlineEntry | null = null;
@@ -110,7 +112,9 @@ export abstract class LocalCall implements Call, DeadlineEntry {
     this.cancelCallback = null;
     this.context.deadlines.remove(this);
     this.route.handled(code);
-    this.route.observe?.(this.context.clock.nowMs() - this.startedMs, code);
+    const tookMs = this.context.clock.nowMs() - this.startedMs;
+    this.route.observe?.(tookMs, code);
+    this.meter?.ended(code, tookMs);
     this.context.calls.delete(this);
     this.context.onCallEnd();
   }

@@ -72,6 +72,7 @@ export class LocalClient {
       call.budget = budget ?? (room && fromReleasedBudget(room));
       if (peer !== undefined) call.peer = peer;
       call.parent = parent;
+      call.meter = route.meterOf?.(call);
       if (cancellation !== undefined) {
         removeCallback = cancellation.onCancel(() => call.abandon(GrpcStatus.cancelled, 'context canceled'));
       }
@@ -89,6 +90,7 @@ export class LocalClient {
     const call = new LocalStreamCall(this.context, route, metadataOf(options), this.deadlineOf(options));
     if (options.peer !== undefined) call.peer = options.peer;
     call.parent = options.parent;
+    call.meter = route.meterOf?.(call);
     this.context.clock.defer(() => call.open());
     return call.caller;
   }

@@ -78,6 +78,7 @@ export class LocalStreamCall extends LocalCall implements StreamCall {
     if (this.finished) return true;
     this.route.sent.add(1);
     this.context.counters.sent.add(message.length);
+    this.meter?.sent(message.length);
     return this.responses.write(message);
   }
 
@@ -108,7 +109,9 @@ export class LocalStreamCall extends LocalCall implements StreamCall {
   private deliver(message: Uint8Array): void {
     if (this.finished || this.isTooLarge(message)) return;
     this.countReceived(message);
+    this.meter?.received(message);
     this.messageCallback?.(message);
+    this.meter?.leave();
   }
 
   private deliverEnd(): void {

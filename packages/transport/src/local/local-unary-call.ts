@@ -36,7 +36,9 @@ export class LocalUnaryCall extends LocalCall implements UnaryCall {
     if (this.isExpired() || this.isTooLarge(request)) return;
     this.requestBytes = request.length;
     this.countReceived(request);
+    this.meter?.received(request);
     (this.route.unary as UnaryHandler)(this, request);
+    this.meter?.leave();
   }
 
   reply(source: Uint8Array, start: number, end: number): void {
@@ -63,6 +65,7 @@ export class LocalUnaryCall extends LocalCall implements UnaryCall {
 
   private onResponse(length: number): void {
     this.responseBytes = length;
+    this.meter?.sent(length);
     this.settle(GrpcStatus.ok);
     this.context.counters.sent.add(length);
   }

@@ -1,6 +1,7 @@
 import type { Metadata } from '../grpc/metadata.ts';
 import type { Peer } from '../http2/byte-stream.ts';
 import type { CallBudget, ReleasedBudget } from './call-budget.ts';
+import type { CallMeter } from './call-meter.ts';
 
 /** The common part of unary and stream calls. */
 export interface Call extends ReleasedBudget {
@@ -26,6 +27,8 @@ export interface Call extends ReleasedBudget {
   onCancel(callback: () => void): void;
   /** The budget of the connection for responses. It is undefined if nothing limits them. */
   readonly budget?: CallBudget | undefined;
+  /** It is undefined if the server does not measure the call. */
+  readonly meter?: CallMeter | undefined;
   /** Ends the call with an error. After the end, and after a cancellation, all methods do nothing. */
   fail(code: number, message: string): void;
 }

@@ -88,15 +88,13 @@ export class GrpcServer {
   /** @param path `/package.Service/Method`. */
   registerUnary(path: string, handler: UnaryHandler): void {
     const wrapped = this.options.wrapper?.unary(handler) ?? handler;
-    const observe = this.options.observe?.(path, 'unary') ?? null;
-    this.routes.add(new Route(this.metrics, path, 'unary', wrapped, null, observe));
+    this.routes.add(new Route(this.metrics, path, 'unary', wrapped, null, this.options));
   }
 
   /** @param type is only a label of the metrics; every stream call can send and receive any number of messages */
   registerStream(path: string, handler: StreamHandler, type: GrpcType = 'bidi_stream'): void {
     const wrapped = this.options.wrapper?.stream(handler) ?? handler;
-    const observe = this.options.observe?.(path, type) ?? null;
-    this.routes.add(new Route(this.metrics, path, type, null, wrapped, observe));
+    this.routes.add(new Route(this.metrics, path, type, null, wrapped, this.options));
   }
 
   /**

@@ -46,6 +46,10 @@ abstract class ObservedCall<C extends Call> implements Call {
     return this.inner.budget;
   }
 
+  get meter(): Call['meter'] {
+    return this.inner.meter;
+  }
+
   get deadlineMs(): number {
     return this.inner.deadlineMs;
   }

@@ -1,7 +1,8 @@
 import type { Counter, Metrics } from '@quorate/base';
 import { GrpcStatus, grpcStatusNames } from '../grpc/status.ts';
+import type { MeterFactory } from './call-meter.ts';
 import type { GrpcType, StreamHandler, UnaryHandler } from './calls.ts';
-import type { CallObserver } from './server-options.ts';
+import type { CallObserver, GrpcServerOptions } from './server-options.ts';
 
 /** A registered method and its counters. */
 export class Route {
@@ -13,6 +14,7 @@ export class Route {
   readonly sent: Counter;
   /** Receives each call that has ended; null if nothing observes the calls. */
   readonly observe: CallObserver | null;
+  readonly meterOf: MeterFactory | null;
   private readonly handledByCode: readonly Counter[];
 
   constructor(
@@ -21,10 +23,11 @@ export class Route {
     type: GrpcType,
     unary: UnaryHandler | null,
     stream: StreamHandler | null,
-    observe: CallObserver | null,
+    { observe, meter }: Pick<GrpcServerOptions, 'observe' | 'meter'>,
   ) {
     this.path = path;
-    this.observe = observe;
+    this.observe = observe?.(path, type) ?? null;
+    this.meterOf = meter?.(path, type) ?? null;
     this.unary = unary;
     this.stream = stream;
     const slash = path.lastIndexOf('/');

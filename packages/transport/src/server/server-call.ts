@@ -9,6 +9,7 @@ import type { Http2Connection } from '../http2/http2-connection.ts';
 import { Http2Stream } from '../http2/http2-stream.ts';
 import type { ByteCounters } from './byte-counters.ts';
 import type { CallBudget, ReleasedBudget } from './call-budget.ts';
+import type { CallMeter } from './call-meter.ts';
 import type { EndedCalls } from './ended-calls.ts';
 import type { RequestHead } from './request-head.ts';
 import type { ResponseBudget, WaitingCall } from './response-budget.ts';
@@ -49,6 +50,7 @@ export abstract class ServerCall extends Http2Stream implements DeadlineEntry, C
   readonly startedMs: number;
   deadlineMs: number = Number.POSITIVE_INFINITY;
   cancelled = false;
+  meter: CallMeter | undefined = undefined;
   /**
    * The response bytes that the handler has created and not passed to the sender. The {@link ResponseBudget} maintains
    * it.

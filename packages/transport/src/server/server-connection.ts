@@ -244,6 +244,7 @@ export class ServerConnection extends Http2Connection<ServerCall> {
       route.started.add(1);
       head.counter ??= this.options.counterOf?.(head.metadata, route.stream !== null) ?? null;
       head.counter?.add(1);
+      call.meter = route.meterOf?.(call);
       if (route.stream !== null) route.stream(call as StreamServerCall);
     }
     if (fallback !== null) fallback(call as HttpServerCall, call as HttpServerCall);

@@ -2,6 +2,7 @@ import type { Counter } from '@quorate/base';
 import type { Compress, Decompress } from '../grpc/compression.ts';
 import type { Metadata } from '../grpc/metadata.ts';
 import { defaultHttp2Limits, type Http2Limits } from '../http2/limits.ts';
+import type { MeterFactory } from './call-meter.ts';
 import type { GrpcType, HandlerWrapper } from './calls.ts';
 
 /**
@@ -66,6 +67,8 @@ export interface GrpcServerOptions {
   readonly wrapper: HandlerWrapper | null;
   /** Returns the observer for the calls of a method, or null if there is none. It is called once per method. */
   readonly observe: ((path: string, type: GrpcType) => CallObserver | null) | null;
+  /** Does the same for the meters of the calls. */
+  readonly meter: ((path: string, type: GrpcType) => MeterFactory | null) | null;
   /** Returns the counter for calls with these headers. It is called once for all calls with the same headers. */
   readonly counterOf: ((metadata: Metadata, isStream: boolean) => Counter) | null;
 }
@@ -80,6 +83,7 @@ export const defaultGrpcServerOptions: GrpcServerOptions = {
   slowUnary: null,
   wrapper: null,
   observe: null,
+  meter: null,
   counterOf: null,
 };
 
@@ -94,6 +98,7 @@ export interface GrpcServerSettings {
   readonly slowUnary?: SlowUnary;
   readonly wrapper?: HandlerWrapper;
   readonly observe?: (path: string, type: GrpcType) => CallObserver | null;
+  readonly meter?: (path: string, type: GrpcType) => MeterFactory | null;
   readonly counterOf?: (metadata: Metadata, isStream: boolean) => Counter;
 }
 
@@ -109,6 +114,7 @@ export function completeServerOptions(settings: GrpcServerSettings): GrpcServerO
     slowUnary: settings.slowUnary ?? defaults.slowUnary,
     wrapper: settings.wrapper ?? defaults.wrapper,
     observe: settings.observe ?? defaults.observe,
+    meter: settings.meter ?? defaults.meter,
     counterOf: settings.counterOf ?? defaults.counterOf,
   };
 }

@@ -91,6 +91,7 @@ export class StreamServerCall extends WritableServerCall implements StreamCall {
     this.sendHeaders();
     (this.head.route as Route).sent.add(1);
     this.connection.counters.sent.add(length);
+    this.meter?.sent(length);
   }
 
   end(): void {
@@ -122,7 +123,9 @@ export class StreamServerCall extends WritableServerCall implements StreamCall {
 
   protected override settle(code: number): void {
     super.settle(code);
-    this.head.route?.observe?.(this.connection.clock.nowMs() - this.startedMs, code);
+    const tookMs = this.connection.clock.nowMs() - this.startedMs;
+    this.head.route?.observe?.(tookMs, code);
+    this.meter?.ended(code, tookMs);
   }
 
   pause(): void {
@@ -210,7 +213,9 @@ export class StreamServerCall extends WritableServerCall implements StreamCall {
     }
     (this.head.route as Route).received.add(1);
     this.connection.counters.received.add(message.length);
+    this.meter?.received(message);
     this.messageCallback?.(message);
+    this.meter?.leave();
   }
 
   private deliverEnd(): void {

@@ -120,7 +120,9 @@ export class UnaryServerCall extends ServerCall implements UnaryCall, EndedCall 
     route.received.add(1);
     this.requestBytes = message.length;
     this.connection.counters.received.add(message.length);
+    this.meter?.received(message);
     (route.unary as NonNullable<Route['unary']>)(this, message);
+    this.meter?.leave();
     this.reader?.release();
   }
 
@@ -166,8 +168,9 @@ export class UnaryServerCall extends ServerCall implements UnaryCall, EndedCall 
   protected override settle(code: number): void {
     super.settle(code);
     // etcd's metrics also count one sent message for a unary call that ends with an error.
-    (this.head.route as Route).sent.add(1);
-    if (this.connection.options.slowUnary === null && (this.head.route as Route).observe === null) return;
+    const route = this.head.route as Route;
+    route.sent.add(1);
+    if (this.connection.options.slowUnary === null && route.observe === null && this.meter === undefined) return;
     this.endCode = code;
     this.connection.endedCalls.add(this);
   }
@@ -175,6 +178,7 @@ export class UnaryServerCall extends ServerCall implements UnaryCall, EndedCall 
   reportDuration(endedMs: number): void {
     const tookMs = endedMs - this.startedMs;
     this.head.route?.observe?.(tookMs, this.endCode);
+    this.meter?.ended(this.endCode, tookMs);
     this.reportIfSlow(tookMs);
   }
 
@@ -188,6 +192,7 @@ export class UnaryServerCall extends ServerCall implements UnaryCall, EndedCall 
 
   private countSent(length: number): void {
     this.responseBytes = length;
+    this.meter?.sent(length);
     this.connection.counters.sent.add(length);
   }
 }

@@ -6,12 +6,12 @@ import {
   type CallEnd,
   grpcStatusNames,
   type HandlerWrapper,
-  localPeer,
   ObservedStreamCall,
   ObservedUnaryCall,
   type StreamHandler,
   type UnaryHandler,
 } from '@quorate/transport';
+import { addressOf } from '../call-address.ts';
 import { keysOf, type ShownRange, shownRangesMax } from './request-keys.ts';
 
 export interface AuditDeps {
@@ -109,13 +109,4 @@ function userNameOf(message: Uint8Array): string {
     // The handler rejects the request.
     return '';
   }
-}
-
-/**
- * Returns the client's address. An HTTP request becomes a call within the process; the last address in its
- * x-forwarded-for header is the one that the gateway saw.
- */
-function addressOf(call: Call): string {
-  if (call.peer !== localPeer) return call.peer.address;
-  return call.metadata.get('x-forwarded-for')?.split(', ').at(-1) ?? localPeer.address;
 }

@@ -355,6 +355,21 @@ export class KeyIndex {
     this.history.forEach(this.records.int(id, RecordInt.history), visit);
   }
 
+  /** Returns whether the key has an older revision or is deleted. */
+  hasHistory(id: number): boolean {
+    return this.records.int(id, RecordInt.history) !== 0 || !this.isLive(id);
+  }
+
+  /** Visits the revisions up to `atMain`, newest first, without the revision that has the current value of the key. */
+  forEachInHistory(
+    id: number,
+    atMain: number,
+    visit: (main: number, sub: number, isTombstone: boolean) => boolean,
+  ): void {
+    if (!this.isLive(id) && this.main(id) <= atMain && !visit(this.main(id), this.sub(id), true)) return;
+    this.history.forEach(this.records.int(id, RecordInt.history), visit, atMain);
+  }
+
   verify(): void {
     this.tree.verify();
     let used = 0;

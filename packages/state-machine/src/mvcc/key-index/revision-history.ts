@@ -87,14 +87,20 @@ export class RevisionHistory {
     return false;
   }
 
-  /** Visits every entry, newest first, until `visit` returns false. */
-  forEach(head: number, visit: (main: number, sub: number, isTombstone: boolean) => boolean): void {
+  /** Visits every entry with main <= `atMain`, newest first, until `visit` returns false. */
+  forEach(
+    head: number,
+    visit: (main: number, sub: number, isTombstone: boolean) => boolean,
+    atMain = Number.POSITIVE_INFINITY,
+  ): void {
     for (let block = head; block !== 0; ) {
       const word = block & wordMask;
       const floats = this.floats[block >>> chunkWordBits] as Float64Array;
       const ints = this.ints[block >>> chunkWordBits] as Int32Array;
       const start = ints[(word << 1) + 3] as number;
-      for (let i = (ints[(word << 1) + 2] as number) - 1; i >= start; i--) {
+      const end = ints[(word << 1) + 2] as number;
+      const hasAny = start < end && (floats[word + 2 + start] as number) <= atMain;
+      for (let i = hasAny ? lastAtOrBelow(floats, word + 2, start, end, atMain) : -1; i >= start; i--) {
         this.load(floats, ints, word, i);
         if (!visit(this.foundMain, this.foundSub, this.foundTombstone)) return;
       }

@@ -1,0 +1,112 @@
+import { type ClientRow, othersName } from '@quorate/api';
+import { hostWithoutPort } from '@quorate/gateway';
+import { type Call, localPeer, type Peer } from '@quorate/transport';
+import { type Access, tokenOf } from '../services/access.ts';
+import { addressOf } from '../services/call-address.ts';
+import { sumOf, Tally } from './tally.ts';
+
+/** Light requests may fill only half of the table, so that it has space for a client with few large requests. */
+export const clientsMax = 2048;
+/**
+ * A connection without a user or a certificate has its own row from this call on, or from its first stream. Before that
+ * it counts for its host, so that a script that starts etcdctl again and again is one client.
+ */
+export const ownRowCalls = 10;
+export const nameLengthMax = 128;
+
+export class Client extends Tally {
+  readonly name: string;
+  readonly address: string;
+  readonly agent: string;
+
+  constructor(name: string, address: string, agent: string) {
+    super();
+    this.name = name;
+    this.address = address;
+    this.agent = agent;
+  }
+}
+
+/** Remembers the client of a connection's last call. */
+interface Connection {
+  calls: number;
+  token: string | undefined;
+  client: Client | undefined;
+}
+
+/** Finds the client of a call: its user, the name in its certificate, or its address. */
+export class ClientTable {
+  private readonly access: Pick<Access, 'isAuthEnabled' | 'userOf'>;
+  private readonly byName = new Map<string, Client>();
+  private readonly others = new Client(othersName, '', '');
+  private readonly connections = new WeakMap<Peer, Connection>();
+
+  constructor(access: Pick<Access, 'isAuthEnabled' | 'userOf'>) {
+    this.access = access;
+  }
+
+  find(call: Call, isStream: boolean, isLight: boolean): Client {
+    const token = this.access.isAuthEnabled ? tokenOf(call) : undefined;
+    const connection = this.connectionOf(call.peer);
+    const { client: known } = connection;
+    if (known !== undefined && !known.isRemoved && connection.token === token) return known;
+    connection.calls += isStream ? ownRowCalls : 1;
+    const user = token === undefined ? '' : this.access.userOf(call);
+    const hasOwnRow = connection.calls >= ownRowCalls;
+    const client = this.rowOf(nameOf(call, user, hasOwnRow), call, isLight);
+    // This member may not have applied the entry of the token yet.
+    const isFinal = hasOwnRow && client !== this.others && (token === undefined || user !== '');
+    connection.token = token;
+    connection.client = isFinal ? client : undefined;
+    return client;
+  }
+
+  /** Returns the rows of the current interval. */
+  rows(): ClientRow[] {
+    return [...this.byName.values(), this.others]
+      .filter((client) => !client.isEmpty)
+      .map((client) => ({ name: client.name, address: client.address, agent: client.agent, ...sumOf([client]) }));
+  }
+
+  /** Begins the next interval. Only the clients with these names stay. */
+  restart(kept: ReadonlySet<string>): void {
+    this.others.clear();
+    for (const client of this.byName.values()) {
+      client.clear();
+      client.isRemoved = !kept.has(client.name);
+      if (client.isRemoved) this.byName.delete(client.name);
+    }
+  }
+
+  private connectionOf(peer: Peer): Connection {
+    let connection = this.connections.get(peer);
+    if (connection === undefined) {
+      connection = { calls: 0, token: undefined, client: undefined };
+      // All clients of the JSON gateway have this peer.
+      if (peer !== localPeer) this.connections.set(peer, connection);
+    }
+    return connection;
+  }
+
+  private rowOf(name: string, call: Call, isLight: boolean): Client {
+    let client = this.byName.get(name);
+    if (client !== undefined) return client;
+    if (this.byName.size >= (isLight ? clientsMax / 2 : clientsMax)) return this.others;
+    const agent = call.metadata.get('user-agent') ?? call.metadata.get('grpcgateway-user-agent') ?? '';
+    client = new Client(name, shortened(addressOf(call)), shortened(agent));
+    this.byName.set(name, client);
+    return client;
+  }
+}
+
+function nameOf(call: Call, user: string, hasOwnRow: boolean): string {
+  if (user !== '') return shortened(`user ${user}`);
+  const { certificate, address } = call.peer;
+  if (certificate?.verified && certificate.commonName !== '') return shortened(`certificate ${certificate.commonName}`);
+  if (call.peer === localPeer) return shortened(addressOf(call));
+  return hasOwnRow ? address : hostWithoutPort(address);
+}
+
+function shortened(text: string): string {
+  return text.length <= nameLengthMax ? text : `${text.slice(0, nameLengthMax - 1)}…`;
+}

@@ -1,0 +1,179 @@
+import { GrpcStatus, services } from '@quorate/api';
+import { type Clock, type Histogram, latin1ToBytes } from '@quorate/base';
+import { type Call, type CallMeter, type GrpcType, grpcStatusNames } from '@quorate/transport';
+import type { Client, ClientTable } from './client-table.ts';
+import type { Prefix, PrefixTable } from './prefix-table.ts';
+import { type RequestSummary, requestReaders } from './request-summary.ts';
+import type { SlowestRequests } from './slowest-requests.ts';
+import { Tally } from './tally.ts';
+
+/** The parts that the meters of all calls share. */
+export interface MeterDeps {
+  readonly clock: Pick<Clock, 'nowMs' | 'wallMs'>;
+  /** Its field has the time on the event loop of the entry that was applied last. */
+  readonly machine: { readonly lastEntryMs: number };
+  readonly clients: ClientTable;
+  readonly prefixes: PrefixTable;
+  readonly summary: RequestSummary;
+  readonly slowest: SlowestRequests;
+  readonly latency: Histogram;
+}
+
+/**
+ * Two readings of the clock would slow a light request by two percent. So after this number of light requests of a
+ * method in an interval, only a sample is timed.
+ */
+export const timedLightRequests = 1000;
+/** It is a prime, so that the sample does not follow the batches of a client. */
+export const sampleEvery = 17;
+
+/** These calls wait for other clients, so their duration says nothing about the member. */
+const waitingPaths = [services.Lock.methods.Lock.path, services.Election.methods.Campaign.path];
+
+export class Method extends Tally {
+  readonly name: string;
+  readonly reader: ReturnType<typeof requestReaders.get>;
+  readonly isStream: boolean;
+  readonly hasLatency: boolean;
+  private lightRequests = 0;
+
+  constructor(path: string, type: GrpcType) {
+    super();
+    // The health service also has a method Watch.
+    const group = path.startsWith(`/${services.Health.name}/`) ? 'Health' : '';
+    this.name = group + path.slice(path.lastIndexOf('/') + 1);
+    this.reader = requestReaders.get(path);
+    this.isStream = type !== 'unary';
+    this.hasLatency = !this.isStream && !waitingPaths.includes(path);
+  }
+
+  /** Returns the number of requests for which the time of the next light request stands, or 0 if it is not timed. */
+  nextWeight(): number {
+    const excess = ++this.lightRequests - timedLightRequests;
+    if (excess <= 0) return 1;
+    return excess % sampleEvery === 0 ? sampleEvery : 0;
+  }
+
+  override clear(): void {
+    super.clear();
+    this.lightRequests = 0;
+  }
+}
+
+/** Adds the load of a call to the rows of its method, its client and its prefix. */
+export class RequestMeter implements CallMeter {
+  private readonly deps: MeterDeps;
+  private readonly method: Method;
+  private readonly call: Call;
+  private client: Client | undefined = undefined;
+  private prefix: Prefix | undefined = undefined;
+  private watchedKey = '';
+  private isLight = false;
+  private isWrite = false;
+  private weight = 1;
+  /** The number of open calls of {@link enter}. */
+  private depth = 0;
+  private enteredMs = 0;
+  private loopMs = 0;
+  /** The time that the rows do not have yet. A light unary call changes its rows only once, at its end. */
+  private uncountedMs = 0;
+  private requestBytes = 0;
+  private responseBytes = 0;
+
+  constructor(deps: MeterDeps, method: Method, call: Call) {
+    this.deps = deps;
+    this.method = method;
+    this.call = call;
+  }
+
+  received(message: Uint8Array): void {
+    const { method } = this;
+    const { summary, prefixes } = this.deps;
+    summary.read(method.reader, message);
+    const { start, end, isLight } = summary;
+    this.isLight = isLight;
+    this.isWrite = summary.isWrite;
+    this.requestBytes = message.length;
+    this.prefix = start < end ? prefixes.find(message, start, end, isLight) : undefined;
+    this.watchedKey = '';
+    this.weight = isLight ? method.nextWeight() : 1;
+    if (method.isStream) this.count(1, 0, 0, 0);
+    this.enter();
+  }
+
+  enter(): void {
+    if (this.depth++ === 0 && this.weight > 0) this.enteredMs = this.deps.clock.nowMs();
+  }
+
+  leave(): void {
+    // The end of the call has stopped the time.
+    if (this.depth === 0 || --this.depth > 0 || this.weight === 0) return;
+    const tookMs = this.deps.clock.nowMs() - this.enteredMs;
+    this.loopMs += tookMs;
+    this.uncountedMs += tookMs * this.weight;
+    if (!this.isLight || this.method.isStream) this.count(0, 0, 0, 0);
+  }
+
+  sent(bytes: number): void {
+    if (this.method.isStream) this.count(0, 0, bytes, 0);
+    else this.responseBytes = bytes;
+  }
+
+  ended(code: number, tookMs: number): void {
+    const { method } = this;
+    if (this.depth > 0) {
+      this.depth = 1;
+      this.leave();
+    }
+    const errors = code === GrpcStatus.OK || code === GrpcStatus.Canceled ? 0 : 1;
+    this.count(method.isStream ? 0 : 1, errors, this.responseBytes, this.isWrite ? this.requestBytes : 0);
+    if (!method.hasLatency) return;
+    this.deps.latency.observe(tookMs);
+    if (tookMs > this.deps.slowest.thresholdMs) this.recordSlow(code, tookMs);
+  }
+
+  /** Adds the time of the entry that was applied last, which must be the entry of this call. */
+  entryApplied(): void {
+    const { lastEntryMs } = this.deps.machine;
+    this.loopMs += lastEntryMs;
+    this.uncountedMs += lastEntryMs;
+  }
+
+  /** The next responses have the events of a watcher with this latin1 key. */
+  selectWatcher(key: string): void {
+    if (key === this.watchedKey) return;
+    this.watchedKey = key;
+    this.prefix = this.deps.prefixes.find(latin1ToBytes(key), 0, key.length, false);
+  }
+
+  private count(requests: number, errors: number, readBytes: number, writtenBytes: number): void {
+    const { method, uncountedMs } = this;
+    this.uncountedMs = 0;
+    method.add(requests, errors, uncountedMs, readBytes, writtenBytes);
+    if (this.client === undefined || this.client.isRemoved)
+      this.client = this.deps.clients.find(this.call, method.isStream, this.isLight);
+    this.client.add(requests, errors, uncountedMs, readBytes, writtenBytes);
+    if (this.prefix?.isRemoved) this.prefix = this.deps.prefixes.findAgain(this.prefix);
+    this.prefix?.add(requests, errors, uncountedMs, readBytes, writtenBytes);
+  }
+
+  private recordSlow(code: number, tookMs: number): void {
+    const { loopMs, requestBytes, responseBytes } = this;
+    this.deps.slowest.add({
+      timeMs: this.deps.clock.wallMs(),
+      tookMs,
+      loopMs,
+      client: this.client?.name ?? '',
+      method: this.method.name,
+      prefix: this.prefix?.name ?? '',
+      requestBytes,
+      responseBytes,
+      status: grpcStatusNames[code] ?? String(code),
+    });
+  }
+}
+
+/** Returns the meter of a call, if the member counts its load. */
+export function meterOf({ meter }: Pick<Call, 'meter'>): RequestMeter | undefined {
+  return meter instanceof RequestMeter ? meter : undefined;
+}
