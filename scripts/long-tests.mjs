@@ -44,6 +44,7 @@ const longTests = [
   'cli/backup/undo',
   'cli/ctl/ctl.',
   'cli/ctl/doctor/doctor',
+  'cli/ctl/load.',
   'cli/signals',
   'client/embedding-example',
   'client/examples',

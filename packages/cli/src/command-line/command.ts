@@ -4,7 +4,7 @@ import type { Flag, FlagValues } from './flag.ts';
 /** The parts of a process that a command uses. An output with `isTTY` is read by a person. */
 export interface Program {
   readonly stdin: Readable & { readonly isTTY?: boolean };
-  readonly stdout: Writable & { readonly isTTY?: boolean; readonly columns?: number };
+  readonly stdout: Writable & { readonly isTTY?: boolean; readonly columns?: number; readonly rows?: number };
   readonly stderr: Writable & { readonly isTTY?: boolean; readonly columns?: number };
   readonly env: NodeJS.ProcessEnv;
   /**

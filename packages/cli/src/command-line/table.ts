@@ -24,3 +24,11 @@ export function drawTable({ columns, rows }: Table): string {
 
 const centred = (text: string, width: number): string =>
   text.padStart(text.length + Math.floor((width - text.length) / 2)).padEnd(width);
+
+/** Returns the lines of a table without borders. Cells are at the right, except in the columns with these names. */
+export function alignColumns({ columns, rows }: Table, atLeft: readonly string[]): string[] {
+  const widths = columns.map((name, i) => Math.max(name.length, ...rows.map((row) => (row[i] ?? '').length)));
+  const pad = (cell: string, i: number) =>
+    atLeft.includes(columns[i] as string) ? cell.padEnd(widths[i] as number) : cell.padStart(widths[i] as number);
+  return [columns, ...rows].map((row) => row.map(pad).join('  ').trimEnd());
+}

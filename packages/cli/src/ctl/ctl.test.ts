@@ -201,7 +201,7 @@ test('make-mirror signs in with a password file, and shows its progress', async 
 
 test('top counts a separator at the start as part of the prefix', async () => {
   let printed: Outcome | undefined;
-  void ctl(['top', '--seconds=1']).then((outcome) => {
+  void ctl(['top', '--seconds=1', '--separator=/']).then((outcome) => {
     printed = outcome;
   });
   while (printed === undefined) await output(['put', '/registry/pods/a', '']);

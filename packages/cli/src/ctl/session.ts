@@ -1,4 +1,4 @@
-import { GrpcStatus, type Method, services } from '@quorate/api';
+import { GrpcStatus, loadMethods, type Method, services } from '@quorate/api';
 import { backoffMs } from '@quorate/base';
 import {
   type CallPolicy,
@@ -170,11 +170,12 @@ export class Session {
 }
 
 /** The client may send these requests again. */
-const readMethods: ReadonlySet<string> = new Set(
-  ['KV/Range', 'Lease/LeaseTimeToLive', 'Lease/LeaseLeases', 'Cluster/MemberList', 'Maintenance/Status'].map(
+const readMethods: ReadonlySet<string> = new Set([
+  ...['KV/Range', 'Lease/LeaseTimeToLive', 'Lease/LeaseLeases', 'Cluster/MemberList', 'Maintenance/Status'].map(
     (name) => `/etcdserverpb.${name}`,
   ),
-);
+  ...Object.values(loadMethods).map(({ path }) => path),
+]);
 
 /** Runs a command that talks to the cluster, and closes its connections. */
 export async function withSession(invocation: Invocation, run: (session: Session) => Promise<void>): Promise<void> {

@@ -49,10 +49,37 @@ with the output of "quorate utl inspect -w json" for them.`,
   {
     name: 'top',
     usage: '[prefix]',
-    summary: 'Prints the prefixes with the most changes',
+    summary: 'Prints the clients, prefixes and methods that cause the load of the cluster',
+    description: `Prints the members, the busiest clients, prefixes and methods, and the slowest requests of the whole cluster. In a terminal
+the command refreshes its output until you stop it.
+
+With a prefix or --separator, the command watches the keys instead, and prints the prefixes with the most changes. It does the same for etcd,
+and for a user without the role root.`,
     group,
-    flags: [separator, flag('seconds', 'int', 'the time for which changes are counted', { default: '2' })],
+    flags: [
+      separator,
+      flag('seconds', 'int', 'the time that a report covers, and the time between two reports', { default: '2' }),
+      flag('count', 'uint', 'the number of reports; by default one, and in a terminal no limit'),
+      flag(
+        'sort-by',
+        'string',
+        'the order of the rows: requests, errors, loop, read, written, or share for the largest share of requests, time or bytes',
+        { default: 'share', choices: ['share', 'requests', 'errors', 'loop', 'read', 'written'] },
+      ),
+    ],
     run: async (invocation) => (await import('../run/top.ts')).top(invocation),
+  },
+  {
+    name: 'du',
+    usage: '[prefix]',
+    summary: 'Prints the number of keys, their size and the size of their history for the largest prefixes',
+    group,
+    flags: [
+      separator,
+      flag('depth', 'int', 'the number of levels below the prefix', { default: '2' }),
+      flag('limit', 'int', 'the number of prefixes and keys to print', { default: '30' }),
+    ],
+    run: async (invocation) => (await import('../run/du.ts')).du(invocation),
   },
   {
     name: 'export',

@@ -1,42 +1,83 @@
-import { bytes } from '@quorate/client';
-import type { Invocation } from '../../command-line/command.ts';
-import { shownName } from '../../command-line/go-text.ts';
+import { setTimeout } from 'node:timers/promises';
+import { GrpcStatus, type LoadOrder, type LoadResponse, loadLimits, loadMethods } from '@quorate/api';
+import { EtcdError, PermissionDeniedError } from '@quorate/client';
+import { ExitError, exitCodes, type Invocation } from '../../command-line/command.ts';
+import { jsonLine } from '../../command-line/output.ts';
+import { redraw } from '../../command-line/screen.ts';
 import { badArguments } from '../arguments.ts';
-import { withSession } from '../session.ts';
+import { describeFailure } from '../call-failure.ts';
+import { loadLines, loadOrders, sortedReport } from '../output/load.ts';
+import { type Session, withSession } from '../session.ts';
+import { topChanges } from './top-changes.ts';
 
-const rowsMax = 20;
+interface TopOptions {
+  readonly seconds: number;
+  readonly order: LoadOrder;
+  /** The number of reports to print. */
+  readonly count: number;
+  /** Each report replaces the previous one on the terminal. */
+  readonly isLive: boolean;
+}
 
-/** Counts the changes below each prefix, and prints the busiest ones. */
+/** Prints who causes the load of the cluster. Where the members do not tell that, it counts the changes of keys. */
 export async function top(invocation: Invocation): Promise<void> {
   const { args, flags, program } = invocation;
   if (args.length > 1) throw badArguments('top takes one prefix');
-  const separator = flags.text('separator');
+  const order = loadOrders.get(flags.text('sort-by').toLowerCase());
+  if (order === undefined) throw badArguments(`--sort-by must be one of ${[...loadOrders.keys()].join(', ')}`);
+  if (flags.text('separator') === '') throw badArguments('the separator is empty');
   const seconds = Math.max(1, flags.integer('seconds'));
   await withSession(invocation, async (session) => {
-    const isLive = program.stdout.isTTY === true;
-    const watch = session.client.withValues(bytes).watch({ prefix: args[0] ?? '' });
-    let counts = new Map<string, number>();
-    const show = (): void => {
-      const rows = [...counts].sort(([, a], [, b]) => b - a).slice(0, rowsMax);
-      const lines = rows.map(
-        ([name, count]) => `${(count / seconds).toFixed(1).padStart(10)}  ${shownName(Buffer.from(name))}\n`,
-      );
-      program.stdout.write(`${isLive ? '\x1b[H\x1b[J' : ''}changes/s  prefix\n${lines.join('')}`);
-      counts = new Map();
-      if (!isLive) void watch.close();
-    };
-    const timer = setInterval(show, seconds * 1000);
-    try {
-      await watch.forEach(({ key }) => {
-        // A separator at the start belongs to the name, as in `/registry/`.
-        const cut = key.indexOf(separator, (args[0] ?? '').length + 1);
-        const name = cut < 0 ? key : key.slice(0, cut + separator.length);
-        counts.set(name, (counts.get(name) ?? 0) + 1);
-      });
-    } catch (error) {
-      throw session.failure(error);
-    } finally {
-      clearInterval(timer);
-    }
+    const { format } = session;
+    if (format !== 'simple' && format !== 'json')
+      throw new ExitError(exitCodes.badFeature, `${format} not supported as output format`);
+    const isLive = program.stdout.isTTY === true && format === 'simple';
+    const count = flags.integer('count') || (isLive ? Number.POSITIVE_INFINITY : 1);
+    const wantsChanges = args.length > 0 || flags.isSet('separator');
+    if (wantsChanges || !(await topLoad(session, { seconds, order, count, isLive })))
+      await topChanges(session, { prefix: args[0] ?? '', separator: flags.text('separator'), seconds, count, isLive });
   });
+}
+
+/** @returns false if the member is not Quorate, or does not show its load to this user */
+async function topLoad(session: Session, options: TopOptions): Promise<boolean> {
+  const request = { seconds: Math.min(options.seconds, loadLimits.secondsMax) };
+  const read = (isExpected: (error: unknown) => boolean) =>
+    session.tryCall(session.client, loadMethods.Report, request, { isExpected });
+  let report: LoadResponse;
+  try {
+    report = await read(isRefusal);
+  } catch (error) {
+    if (!isRefusal(error)) throw error;
+    if (error instanceof PermissionDeniedError)
+      session.program.stderr.write('Only the role root sees the clients. The command counts changes instead.\n');
+    return false;
+  }
+  show(session, report, options);
+  for (let shown = 1; shown < options.count; shown++) {
+    await setTimeout(options.seconds * 1000);
+    try {
+      report = await read(() => options.isLive);
+      show(session, report, options);
+    } catch (error) {
+      if (!options.isLive) throw error;
+      // An operator needs the command most during an outage.
+      const { text, hint } = describeFailure(error);
+      show(session, report, options, `These figures are old. The last request failed: ${hint ?? text}`);
+    }
+  }
+  return true;
+}
+
+function isRefusal(error: unknown): boolean {
+  return (
+    error instanceof PermissionDeniedError || (error instanceof EtcdError && error.code === GrpcStatus.Unimplemented)
+  );
+}
+
+function show({ program: { stdout }, format }: Session, report: LoadResponse, options: TopOptions, problem?: string) {
+  const sorted = sortedReport(report, options.order);
+  if (format === 'json') stdout.write(`${jsonLine(sorted)}\n`);
+  else if (options.isLive) redraw(stdout, (height) => loadLines(sorted, { height, problem }));
+  else stdout.write(`${loadLines(sorted, {}).join('\n')}\n`);
 }
