@@ -75,12 +75,16 @@ export async function fill(port: number, options: FillOptions): Promise<void> {
 }
 
 /** Puts random keys out of 100,000 over 10 connections, with 500 calls in flight. @returns puts per second */
-export async function putVaried(port: number, count: number): Promise<number> {
+export async function putVaried(
+  port: number,
+  count: number,
+  keyOf = (i: number) => `varied/${String(i).padStart(8, '0')}`,
+): Promise<number> {
   const clients = Array.from({ length: 10 }, () => connect(port));
   const random = new SeededRandom(42);
   const value = new Uint8Array(256).fill(0x78);
   const requests = Array.from({ length: 100_000 }, (_, i) =>
-    PutRequest.encode(PutRequest.create({ key: utf8ToBytes(`varied/${String(i).padStart(8, '0')}`), value })),
+    PutRequest.encode(PutRequest.create({ key: utf8ToBytes(keyOf(i)), value })),
   );
   const run = (calls: number) =>
     runCalls(calls, 500, (i, done) => {

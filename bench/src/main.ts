@@ -5,6 +5,7 @@ import { measureBackup } from './backup.ts';
 import { type Case, cases, type Figure } from './cases.ts';
 import { compareClients } from './client/compare.ts';
 import { clientCases } from './client-cases.ts';
+import { measureCounting } from './counting.ts';
 import { measureDefragment } from './defragment.ts';
 import { hasEtcdLoad } from './etcd-load.ts';
 import { everydayCases } from './everyday-cases.ts';
@@ -25,6 +26,7 @@ const { values: options } = parseArgs({
     defragment: { type: 'string' },
     'slow-member': { type: 'boolean', default: false },
     transfer: { type: 'boolean', default: false },
+    counting: { type: 'boolean', default: false },
     tools: { type: 'boolean', default: false },
     replica: { type: 'boolean', default: false },
     client: { type: 'boolean', default: false },
@@ -92,6 +94,10 @@ async function main(): Promise<void> {
   }
   if (options.transfer) {
     await measureTransfer();
+    return;
+  }
+  if (options.counting) {
+    await measureCounting(Number(options.rounds));
     return;
   }
   if (options.replica) {

@@ -54,6 +54,7 @@ export function findProgram(name: string): string | undefined {
 export interface ServerOptions {
   /** Clients and members use TLS with generated certificates. */
   readonly isSecure: boolean;
+  readonly flags?: readonly string[];
 }
 
 /** Starts a cluster of one member. */
@@ -91,10 +92,10 @@ async function isLeader(url: string): Promise<boolean> {
   return /^etcd_server_is_leader 1$/m.test(await (await fetch(`${url}/metrics`)).text());
 }
 
-function prepare(kind: ServerKind, size: number, { isSecure }: ServerOptions): Promise<MemberOptions[]> {
+function prepare(kind: ServerKind, size: number, { isSecure, flags = [] }: ServerOptions): Promise<MemberOptions[]> {
   const scheme = isSecure ? 'https' : 'http';
   const kinds = new Array(size).fill(kind === 'etcd' ? 'etcd37' : 'quorate');
-  return prepareCluster(kinds, { ...programs[kind], clientScheme: scheme, peerScheme: scheme });
+  return prepareCluster(kinds, { ...programs[kind], clientScheme: scheme, peerScheme: scheme, extraArgs: flags });
 }
 
 async function start(kind: ServerKind, member: MemberOptions): Promise<Server> {
@@ -108,7 +109,7 @@ async function start(kind: ServerKind, member: MemberOptions): Promise<Server> {
   const server = await launch({
     ...member,
     clientPort: port,
-    extraArgs: ['--quota-backend-bytes=8589934592', '--log-level=warn', ...tlsArgs],
+    extraArgs: ['--quota-backend-bytes=8589934592', '--log-level=warn', ...tlsArgs, ...(member.extraArgs ?? [])],
     logFile: `${directory}/log`,
     healthUrl: metricsUrl,
     startTimeoutMs: 300_000,
