@@ -16,6 +16,7 @@ export interface LoadRates {
   readonly writtenBytes: number;
 }
 
+/** The load of one client, method or prefix. */
 export interface LoadRow extends LoadRates {
   /** The name is unique in its table. It can contain any text that a client has chosen. */
   readonly name: string;
@@ -50,6 +51,7 @@ export interface Latency {
   readonly p99Ms: number;
 }
 
+/** One of the slowest recent requests of a member. */
 export interface SlowRequest {
   /** The wall-clock time at which the request ended. */
   readonly timeMs: number;
@@ -105,6 +107,7 @@ export interface MemberLoad extends LoadTables {
   readonly history: readonly LoadPoint[];
 }
 
+/** A member of the cluster, with its load if it reports one. */
 export type LoadMember = {
   /** The id in hexadecimal digits, as `member list` prints it. */
   readonly id: string;
@@ -119,6 +122,7 @@ export type LoadMember = {
   | { readonly state: 'unreachable'; readonly problem: string }
 );
 
+/** Asks a member for the load of the whole cluster. */
 export interface LoadRequest {
   /** The tables cover at least this time, from 1 to 60 seconds. The default is 10. */
   readonly seconds?: number;
@@ -133,6 +137,7 @@ export interface LoadResponse extends LoadTables {
   readonly members: readonly LoadMember[];
 }
 
+/** Asks a member for the sizes of the keys below a prefix. */
 export interface SizesRequest {
   /** The prefix in base64. By default the call measures all keys. */
   readonly prefix?: string;
@@ -154,6 +159,7 @@ export interface Sizes {
   readonly historyBytes: number;
 }
 
+/** The sizes of a folder or of a single key. */
 export interface SizeEntry extends Sizes {
   /** The whole key in base64. For a folder it is the whole prefix, which ends with the separator. */
   readonly key: string;
@@ -162,6 +168,7 @@ export interface SizeEntry extends Sizes {
   readonly depth: number;
 }
 
+/** The sizes below a prefix, in total and for the largest folders and keys. */
 export interface SizesResponse {
   /** The revision at the start of the call. Changes during the call may or may not count. */
   readonly revision: number;
