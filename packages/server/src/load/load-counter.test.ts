@@ -8,7 +8,8 @@ import { type Call, emptyMetadata, type MeterFactory, metered, type Peer } from 
 import { clientsMax, nameLengthMax, ownRowCalls } from './client-table.ts';
 import { historyMs, intervalMs, LoadCounter, type MemberStatus } from './load-counter.ts';
 import { childrenMax, depthMax, PrefixTable, prefixBytesMax, prefixesMax } from './prefix-table.ts';
-import { type RequestMeter, sampleEvery, timedLightRequests } from './request-meter.ts';
+import type { RequestMeter } from './request-meter.ts';
+import { exactPerClient, exactPerMethod } from './sampler.ts';
 import { slowestMax } from './slowest-requests.ts';
 import { rowsMax, sumOf } from './tally.ts';
 
@@ -190,11 +191,20 @@ test('the time of a call includes its later work and its entry, but not its wait
   assert.deepEqual(amounts().prefixes, { 'a/': [1, 0, 28, 0, 0] });
 });
 
-test('a sample of many light requests gives the time of all', () => {
+test('a sample estimates the prefixes and the time of a busy client, and a quiet client beside it stays exact', () => {
   const { send, amounts } = setUp();
-  const count = timedLightRequests + 100 * sampleEvery;
-  for (let i = 0; i < count; i++) send(Put.path, putOf('k'), { handlerMs: 1 });
-  assert.deepEqual(amounts().methods.Put?.slice(0, 3), [count, 0, count]);
+  const puts = Array.from({ length: 16 }, (_, i) => putOf(i === 0 ? 'rare/a' : 'often/a'));
+  const quiet = peerAt('h:1', 'quiet');
+  const count = 32 * exactPerMethod;
+  for (let i = 0; i < count; i++) send(Put.path, puts[i % puts.length] as Uint8Array, { handlerMs: 1 });
+  for (let i = 0; i < exactPerClient; i++) send(Put.path, putOf('quiet/a'), { peer: quiet, handlerMs: 1 });
+  const { methods, prefixes } = amounts();
+  const assertNear = (actual = 0, expected = 0) => assert.ok(Math.abs(actual / expected - 1) < 0.2, `${actual}`);
+  assert.equal(methods.Put?.[0], count + exactPerClient);
+  assertNear(methods.Put?.[2], count);
+  assertNear(prefixes['rare/']?.[0], count / 16);
+  assertNear(prefixes['often/']?.[4], count * putOf('often/a').length);
+  assert.deepEqual(prefixes['quiet/']?.slice(0, 3), [exactPerClient, 0, exactPerClient]);
 });
 
 test('a watch that was idle for minutes counts its events for its connection and the key of each watcher', () => {
@@ -236,10 +246,9 @@ test('a greedy reader is found among more clients and prefixes than the tables h
   clock.advance(intervalMs);
   const { total, clients, prefixes } = counter.report({ seconds: 2 });
   assert.deepEqual([clients[0]?.name, prefixes[0]?.name], ['certificate greedy', 'pods/']);
-  for (const rows of [clients, prefixes]) {
-    assert.deepEqual([rows.length, rows.at(-1)?.name], [rowsMax + 1, othersName]);
-    assert.deepEqual(sumOf(rows), total);
-  }
+  for (const rows of [clients, prefixes]) assert.deepEqual([rows.length, rows.at(-1)?.name], [rowsMax + 1, othersName]);
+  assert.deepEqual(sumOf(clients), total);
+  assert.ok(Math.abs(sumOf(prefixes).requests / total.requests - 1) < 0.1, 'the sample estimates all requests');
   for (let i = 0; i < 2 * clientsMax; i++) send(Range.path, listOf('a'), { peer: peerAt('h:1', `reader${i}`) });
   const last = peerAt('h:1', 'too late');
   send(Range.path, listOf('a'), { peer: last, responseBytes: 1e9 });

@@ -8,6 +8,7 @@ import { ClientTable } from './client-table.ts';
 import { PrefixTable } from './prefix-table.ts';
 import { type MeterDeps, Method, RequestMeter } from './request-meter.ts';
 import { RequestSummary } from './request-summary.ts';
+import { Sampler } from './sampler.ts';
 import { SlowestRequests } from './slowest-requests.ts';
 import { mergeTables, sumOf } from './tally.ts';
 
@@ -69,6 +70,7 @@ export class LoadCounter implements MemberPart {
       clients: new ClientTable(deps.access),
       prefixes: new PrefixTable(),
       summary: new RequestSummary(),
+      sampler: new Sampler(),
       slowest: new SlowestRequests(historyMs),
       latency: this.latency,
     };

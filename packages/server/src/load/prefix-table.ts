@@ -62,7 +62,7 @@ export class PrefixTable {
     return this.childOf(root, bytes, start, cut, isLight) ?? root;
   }
 
-  /** Returns the prefix that replaces a removed one. */
+  /** Returns the prefix itself, or the one that replaces it if it was removed. */
   findAgain(prefix: Prefix): Prefix {
     if (!prefix.isRemoved) return prefix;
     const { parent: former, part } = prefix;

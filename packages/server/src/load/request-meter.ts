@@ -4,6 +4,7 @@ import { type Call, type CallMeter, type GrpcType, grpcStatusNames } from '@quor
 import type { Client, ClientTable } from './client-table.ts';
 import type { Prefix, PrefixTable } from './prefix-table.ts';
 import { type RequestSummary, requestReaders } from './request-summary.ts';
+import type { Sampler } from './sampler.ts';
 import type { SlowestRequests } from './slowest-requests.ts';
 import { Tally } from './tally.ts';
 
@@ -15,17 +16,10 @@ export interface MeterDeps {
   readonly clients: ClientTable;
   readonly prefixes: PrefixTable;
   readonly summary: RequestSummary;
+  readonly sampler: Sampler;
   readonly slowest: SlowestRequests;
   readonly latency: Histogram;
 }
-
-/**
- * Two readings of the clock would slow a light request by two percent. So after this number of light requests of a
- * method in an interval, only a sample is timed.
- */
-export const timedLightRequests = 1000;
-/** It is a prime, so that the sample does not follow the batches of a client. */
-export const sampleEvery = 17;
 
 /** These calls wait for other clients, so their duration says nothing about the member. */
 const waitingPaths = [services.Lock.methods.Lock.path, services.Election.methods.Campaign.path];
@@ -35,7 +29,6 @@ export class Method extends Tally {
   readonly reader: ReturnType<typeof requestReaders.get>;
   readonly isStream: boolean;
   readonly hasLatency: boolean;
-  private lightRequests = 0;
 
   constructor(path: string, type: GrpcType) {
     super();
@@ -45,18 +38,6 @@ export class Method extends Tally {
     this.reader = requestReaders.get(path);
     this.isStream = type !== 'unary';
     this.hasLatency = !this.isStream && !waitingPaths.includes(path);
-  }
-
-  /** Returns the number of requests for which the time of the next light request stands, or 0 if it is not timed. */
-  nextWeight(): number {
-    const excess = ++this.lightRequests - timedLightRequests;
-    if (excess <= 0) return 1;
-    return excess % sampleEvery === 0 ? sampleEvery : 0;
-  }
-
-  override clear(): void {
-    super.clear();
-    this.lightRequests = 0;
   }
 }
 
@@ -70,6 +51,7 @@ export class RequestMeter implements CallMeter {
   private watchedKey = '';
   private isLight = false;
   private isWrite = false;
+  /** See {@link Sampler.nextWeight}. */
   private weight = 1;
   /** The number of open calls of {@link enter}. */
   private depth = 0;
@@ -88,15 +70,15 @@ export class RequestMeter implements CallMeter {
 
   received(message: Uint8Array): void {
     const { method } = this;
-    const { summary, prefixes } = this.deps;
+    const { summary, sampler, prefixes } = this.deps;
     summary.read(method.reader, message);
     const { start, end, isLight } = summary;
     this.isLight = isLight;
     this.isWrite = summary.isWrite;
     this.requestBytes = message.length;
-    this.prefix = start < end ? prefixes.find(message, start, end, isLight) : undefined;
+    this.weight = isLight ? sampler.nextWeight(method, this.currentClient()) : 1;
+    this.prefix = this.weight > 0 && start < end ? prefixes.find(message, start, end, isLight) : undefined;
     this.watchedKey = '';
-    this.weight = isLight ? method.nextWeight() : 1;
     if (method.isStream) this.count(1, 0, 0, 0);
     this.enter();
   }
@@ -108,9 +90,7 @@ export class RequestMeter implements CallMeter {
   leave(): void {
     // The end of the call has stopped the time.
     if (this.depth === 0 || --this.depth > 0 || this.weight === 0) return;
-    const tookMs = this.deps.clock.nowMs() - this.enteredMs;
-    this.loopMs += tookMs;
-    this.uncountedMs += tookMs * this.weight;
+    this.addTime(this.deps.clock.nowMs() - this.enteredMs);
     if (!this.isLight || this.method.isStream) this.count(0, 0, 0, 0);
   }
 
@@ -129,14 +109,12 @@ export class RequestMeter implements CallMeter {
     this.count(method.isStream ? 0 : 1, errors, this.responseBytes, this.isWrite ? this.requestBytes : 0);
     if (!method.hasLatency) return;
     this.deps.latency.observe(tookMs);
-    if (tookMs > this.deps.slowest.thresholdMs) this.recordSlow(code, tookMs);
+    if (this.weight > 0 && tookMs > this.deps.slowest.thresholdMs) this.recordSlow(code, tookMs);
   }
 
   /** Adds the time of the entry that was applied last, which must be the entry of this call. */
   entryApplied(): void {
-    const { lastEntryMs } = this.deps.machine;
-    this.loopMs += lastEntryMs;
-    this.uncountedMs += lastEntryMs;
+    if (this.weight > 0) this.addTime(this.deps.machine.lastEntryMs);
   }
 
   /** The next responses have the events of a watcher with this latin1 key. */
@@ -146,15 +124,25 @@ export class RequestMeter implements CallMeter {
     this.prefix = this.deps.prefixes.find(latin1ToBytes(key), 0, key.length, false);
   }
 
-  private count(requests: number, errors: number, readBytes: number, writtenBytes: number): void {
-    const { method, uncountedMs } = this;
-    this.uncountedMs = 0;
-    method.add(requests, errors, uncountedMs, readBytes, writtenBytes);
+  private addTime(tookMs: number): void {
+    this.loopMs += tookMs;
+    this.uncountedMs += tookMs * this.weight;
+  }
+
+  private currentClient(): Client {
     if (this.client === undefined || this.client.isRemoved)
-      this.client = this.deps.clients.find(this.call, method.isStream, this.isLight);
-    this.client.add(requests, errors, uncountedMs, readBytes, writtenBytes);
-    if (this.prefix?.isRemoved) this.prefix = this.deps.prefixes.findAgain(this.prefix);
-    this.prefix?.add(requests, errors, uncountedMs, readBytes, writtenBytes);
+      this.client = this.deps.clients.find(this.call, this.method.isStream, this.isLight);
+    return this.client;
+  }
+
+  private count(requests: number, errors: number, readBytes: number, writtenBytes: number): void {
+    const { uncountedMs, weight } = this;
+    this.uncountedMs = 0;
+    this.method.add(requests, errors, uncountedMs, readBytes, writtenBytes);
+    this.currentClient().add(requests, errors, uncountedMs, readBytes, writtenBytes);
+    if (this.prefix === undefined) return;
+    this.prefix = this.deps.prefixes.findAgain(this.prefix);
+    this.prefix.add(requests * weight, errors * weight, uncountedMs, readBytes * weight, writtenBytes * weight);
   }
 
   private recordSlow(code: number, tookMs: number): void {

@@ -7,6 +7,8 @@ export class Tally implements LoadRates {
   loopMs = 0;
   readBytes = 0;
   writtenBytes = 0;
+  /** The sampler counts these requests when they arrive. */
+  lightRequests = 0;
   /** The table has dropped this row. A call that still has the row must look it up again. */
   isRemoved = false;
 
@@ -28,6 +30,7 @@ export class Tally implements LoadRates {
     this.loopMs = 0;
     this.readBytes = 0;
     this.writtenBytes = 0;
+    this.lightRequests = 0;
   }
 }
 
