@@ -45,7 +45,7 @@ export interface LoadTables {
   readonly prefixes: readonly PrefixRow[];
 }
 
-/** The durations of requests, without streams and without calls that wait for a lock or an election. */
+/** The durations of requests, without streams, waits for a lock or an election, and calls for sizes. */
 export interface Latency {
   readonly medianMs: number;
   readonly p99Ms: number;
@@ -161,7 +161,10 @@ export interface Sizes {
 
 /** The sizes of a folder or of a single key. */
 export interface SizeEntry extends Sizes {
-  /** The whole key in base64. For a folder it is the whole prefix, which ends with the separator. */
+  /**
+   * The whole key in base64. For a folder it is the whole prefix, which ends with the separator. It is cut 1,024 bytes
+   * after the prefix of the request.
+   */
   readonly key: string;
   readonly isFolder: boolean;
   /** It is 1 directly below the prefix of the request. */

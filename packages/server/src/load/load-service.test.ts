@@ -6,7 +6,7 @@ import { ManualClock } from '@quorate/base/testing';
 import { createGrpcServer } from '@quorate/transport';
 import { call, startWithClient } from '../testing/member-client.ts';
 import { activeCallsMax, registerLoad } from './load-service.ts';
-import { runningScansMax, SizeScans } from './size-scans.ts';
+import { runningScansMax, SizeScans, shownKeyBytesMax } from './size-scans.ts';
 
 const { KV, Auth, Lease, Lock, Watch } = services;
 const { Report, Sizes } = loadMethods;
@@ -52,6 +52,10 @@ test('a member counts calls over gRPC and HTTP, and shows no value and no key in
     entries.map(({ key, liveBytes }) => `${atob(key)} ${Math.round(liveBytes / 1000)}`),
     ['/seen/deep/ 60', '/seen/deep/a 60'],
   );
+  await call(client, KV.methods.Put, { key: bytes('x'.repeat(100_000)) });
+  const [long] = (await call(client, Sizes, { prefix: btoa('x') })).entries;
+  assert.equal(atob(long?.key ?? '').length, 1 + shownKeyBytesMax);
+  await assert.rejects(client.unary(Sizes.path, Uint8Array.of(0xff), {}), /not JSON/);
   const invalid = {
     load: ['{', '[]', 'null', '{"seconds":0}', '{"seconds":61}', '{"seconds":"1"}', '{"historyAfterMs":null}'],
     sizes: ['{"prefix":"*"}', '{"prefix":1}', '{"separator":""}', '{"depth":9}', '{"limit":1.5}', '{"limit":1001}'],

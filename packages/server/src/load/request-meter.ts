@@ -1,4 +1,4 @@
-import { GrpcStatus, services } from '@quorate/api';
+import { GrpcStatus, loadMethods, services } from '@quorate/api';
 import { type Clock, type Histogram, latin1ToBytes } from '@quorate/base';
 import { type Call, type CallMeter, type GrpcType, grpcStatusNames } from '@quorate/transport';
 import type { Client, ClientTable } from './client-table.ts';
@@ -21,8 +21,8 @@ export interface MeterDeps {
   readonly latency: Histogram;
 }
 
-/** These calls wait for other clients, so their duration says nothing about the member. */
-const waitingPaths = [services.Lock.methods.Lock.path, services.Election.methods.Campaign.path];
+/** These calls wait for other clients or visit all keys, so their duration says nothing about the member. */
+const longPaths = [services.Lock.methods.Lock.path, services.Election.methods.Campaign.path, loadMethods.Sizes.path];
 
 export class Method extends Tally {
   readonly name: string;
@@ -37,7 +37,7 @@ export class Method extends Tally {
     this.name = group + path.slice(path.lastIndexOf('/') + 1);
     this.reader = requestReaders.get(path);
     this.isStream = type !== 'unary';
-    this.hasLatency = !this.isStream && !waitingPaths.includes(path);
+    this.hasLatency = !this.isStream && !longPaths.includes(path);
   }
 }
 
@@ -107,9 +107,9 @@ export class RequestMeter implements CallMeter {
     }
     const errors = code === GrpcStatus.OK || code === GrpcStatus.Canceled ? 0 : 1;
     this.count(method.isStream ? 0 : 1, errors, this.responseBytes, this.isWrite ? this.requestBytes : 0);
-    if (!method.hasLatency) return;
-    this.deps.latency.observe(tookMs);
-    if (this.weight > 0 && tookMs > this.deps.slowest.thresholdMs) this.recordSlow(code, tookMs);
+    if (!method.hasLatency || this.weight === 0) return;
+    this.deps.latency.observe(tookMs, this.weight);
+    if (tookMs > this.deps.slowest.thresholdMs) this.recordSlow(code, tookMs);
   }
 
   /** Adds the time of the entry that was applied last, which must be the entry of this call. */

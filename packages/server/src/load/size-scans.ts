@@ -12,6 +12,9 @@ export interface SizeScansDeps {
 /** Each running scan takes slices from the ranges of clients, so further scans wait. */
 export const runningScansMax = 2;
 
+/** A key can have more than a megabyte, so a response has only this part of it after the prefix. */
+export const shownKeyBytesMax = 1024;
+
 /** Measures the sizes below prefixes in slices. */
 export class SizeScans {
   private readonly deps: SizeScansDeps;
@@ -50,7 +53,8 @@ export class SizeScans {
         });
       });
       if (sizes === undefined) continue;
-      const entries = sizes.entries.map((entry) => ({ ...entry, key: encodeBase64(latin1ToBytes(entry.key)) }));
+      const shown = (key: string) => encodeBase64(latin1ToBytes(key.slice(0, query.prefix.length + shownKeyBytesMax)));
+      const entries = sizes.entries.map((entry) => ({ ...entry, key: shown(entry.key) }));
       return { revision, ...sizes, entries };
     }
   }
