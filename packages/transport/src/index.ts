@@ -31,11 +31,12 @@ export { localPeer } from './local/local-call.ts';
 export type { LocalCallOptions, LocalClient, LocalUnaryOptions } from './local/local-client.ts';
 export type { LocalStream } from './local/local-stream-call.ts';
 export { type CallBudget, whenAvailable } from './server/call-budget.ts';
-export { type CallMeter, type MeterFactory, metered, meteredSteps } from './server/call-meter.ts';
 export type {
   Call,
+  CallMeter,
   GrpcType,
   HandlerWrapper,
+  MeterFactory,
   StreamCall,
   StreamHandler,
   UnaryCall,
@@ -43,6 +44,7 @@ export type {
 } from './server/calls.ts';
 export { createGrpcServer, type GrpcServer, type GrpcServerDeps } from './server/grpc-server.ts';
 export type { HttpFallback, HttpRequest, HttpResponse } from './server/http-fallback.ts';
+export { metered, meteredSteps } from './server/metered.ts';
 export { type CallEnd, ObservedStreamCall, ObservedUnaryCall } from './server/observed-call.ts';
 export {
   type CallObserver,

@@ -57,7 +57,7 @@ function start() {
     if (applied !== undefined) results.push(applied.result);
     return applied?.confState;
   };
-  return { cluster, nodeIds, results, apply, machine, clock, took };
+  return { cluster, nodeIds, results, apply, machine, applier, clock, took };
 }
 
 function addAt(index: number, id: bigint, url: string): Entry {
@@ -100,4 +100,19 @@ test('the duration of an entry does not include the time between batches', () =>
   clock.skip(1000);
   apply(2);
   assert.deepEqual(took, [10, 3, 2]);
+});
+
+test('the time of a long entry on the event loop does not include the pauses between its slices', () => {
+  const { machine, applier, clock, took } = start();
+  for (const result of ['unfinished', 'unfinished', undefined]) {
+    const apply = () => {
+      clock.skip(2);
+      return result;
+    };
+    Object.assign(applier, { apply });
+    machine.apply(createEntry(1, 6, EntryType.Normal, new Uint8Array(0)), new Slice(clock, 1));
+    machine.batchApplied();
+    clock.skip(100);
+  }
+  assert.deepEqual([machine.lastEntryMs, took], [6, [206]]);
 });

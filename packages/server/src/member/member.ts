@@ -150,8 +150,6 @@ export class Member implements MemberContext, HealthSource, VersionSource {
   private halt(): void {
     this.state.backend.abandon();
     this.parts.replica.stop();
-    // The counter reads the size of the database, which is no longer possible.
-    this.parts.services.load.counter.stop();
   }
 
   /**

@@ -5,8 +5,7 @@ import { GrpcStatus } from '../grpc/status.ts';
 import type { Peer } from '../http2/byte-stream.ts';
 import type { ByteCounters } from '../server/byte-counters.ts';
 import { type CallBudget, whenAvailable } from '../server/call-budget.ts';
-import type { CallMeter } from '../server/call-meter.ts';
-import type { Call } from '../server/calls.ts';
+import type { Call, CallMeter } from '../server/calls.ts';
 import type { Route } from '../server/route.ts';
 import type { GrpcServerOptions } from '../server/server-options.ts';
 

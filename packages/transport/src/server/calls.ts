@@ -1,7 +1,6 @@
 import type { Metadata } from '../grpc/metadata.ts';
 import type { Peer } from '../http2/byte-stream.ts';
 import type { CallBudget, ReleasedBudget } from './call-budget.ts';
-import type { CallMeter } from './call-meter.ts';
 
 /** The common part of unary and stream calls. */
 export interface Call extends ReleasedBudget {
@@ -94,6 +93,21 @@ export type StreamHandler = (call: StreamCall) => void;
 
 /** The values of the `grpc_type` label. */
 export type GrpcType = 'unary' | 'client_stream' | 'server_stream' | 'bidi_stream';
+
+/** Measures the load of one call. Unlike a `HandlerWrapper`, it adds no closure and no indirection to the call. */
+export interface CallMeter {
+  /** The handler is about to get this message, which is valid only during this call. {@link leave} follows. */
+  received(message: Uint8Array): void;
+  /** Work for the call begins on the event loop. The pairs of `enter` and `leave` may be nested. */
+  enter(): void;
+  leave(): void;
+  /** A response message of this size is queued. */
+  sent(bytes: number): void;
+  ended(code: number, tookMs: number): void;
+}
+
+/** Creates the meter for a call of one method. It returns undefined if the call is not measured. */
+export type MeterFactory = (call: Call) => CallMeter | undefined;
 
 /** Wraps every handler of a server when it is registered. */
 export interface HandlerWrapper {

@@ -1,7 +1,6 @@
 import type { Counter, Metrics } from '@quorate/base';
 import { GrpcStatus, grpcStatusNames } from '../grpc/status.ts';
-import type { MeterFactory } from './call-meter.ts';
-import type { GrpcType, StreamHandler, UnaryHandler } from './calls.ts';
+import type { GrpcType, MeterFactory, StreamHandler, UnaryHandler } from './calls.ts';
 import type { CallObserver, GrpcServerOptions } from './server-options.ts';
 
 /** A registered method and its counters. */

@@ -9,7 +9,7 @@ import type { Http2Connection } from '../http2/http2-connection.ts';
 import { Http2Stream } from '../http2/http2-stream.ts';
 import type { ByteCounters } from './byte-counters.ts';
 import type { CallBudget, ReleasedBudget } from './call-budget.ts';
-import type { CallMeter } from './call-meter.ts';
+import type { CallMeter } from './calls.ts';
 import type { EndedCalls } from './ended-calls.ts';
 import type { RequestHead } from './request-head.ts';
 import type { ResponseBudget, WaitingCall } from './response-budget.ts';

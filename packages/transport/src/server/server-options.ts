@@ -2,8 +2,7 @@ import type { Counter } from '@quorate/base';
 import type { Compress, Decompress } from '../grpc/compression.ts';
 import type { Metadata } from '../grpc/metadata.ts';
 import { defaultHttp2Limits, type Http2Limits } from '../http2/limits.ts';
-import type { MeterFactory } from './call-meter.ts';
-import type { GrpcType, HandlerWrapper } from './calls.ts';
+import type { GrpcType, HandlerWrapper, MeterFactory } from './calls.ts';
 
 /**
  * The keepalive options of a server. Times are in milliseconds; `Infinity` means never. The defaults are those of
