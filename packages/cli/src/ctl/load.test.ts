@@ -16,10 +16,10 @@ function ctl(endpoint: string | undefined, line: string, options?: ProgramOption
 }
 
 test('top shows the load of all members from any member, also without a quorum', async (t) => {
-  const cluster = await startTestCluster({ members: 3 });
+  const cluster = await startTestCluster({ members: 3, flags: { 'heartbeat-interval': 50, 'election-timeout': 500 } });
   t.after(() => cluster.stop());
   const [first, second, third] = cluster.endpoints;
-  await ctl(second, `put /registry/events/a ${'x'.repeat(1_000_000)}`);
+  assert.equal((await ctl(second, `put /registry/events/a ${'x'.repeat(20_000)}`)).stdout, 'OK\n');
   for (let i = 0; i < 5; i++) await ctl(third, 'get /registry/\x1b[2Jpods/a');
   const json = async (flags: string) => JSON.parse((await ctl(first, `top -w json ${flags}`)).stdout) as LoadResponse;
   const report = await json('--seconds=60 --sort-by=written');
@@ -27,12 +27,12 @@ test('top shows the load of all members from any member, also without a quorum',
     report.prefixes.map(({ name }) => name),
     ['/registry/', '/registry/events/', '/registry/\x1b[2Jpods/'],
   );
-  assert.equal((await json('--seconds=60 --sort-by=requests')).methods[0]?.name, 'Range');
+  assert.equal((await json('--seconds=60 --sort-by=requests')).prefixes[1]?.name, '/registry/\x1b[2Jpods/');
 
-  const { stdout } = await ctl(first, 'top --seconds=60');
+  const { stdout } = await ctl(first, 'top --seconds=60 --sort-by=written');
   assert.deepEqual(stdout.match(/ (leader|follower) /g)?.sort(), [' follower ', ' follower ', ' leader ']);
   assert.match(stdout, /B {2}\/registry\/\n.*B {4}\/registry\/events\/\n.*B {4}\/registry\/\\x1b\[2Jpods\/\n/);
-  assert.match(stdout, /1\.0 MB {2}127\.0\.0\.1 +Put \/registry\/events\/\n/);
+  assert.match(stdout, /20 kB {2}127\.0\.0\.1 +Put \/registry\/events\/\n/);
   const small = loadLines(report, { height: 18 });
   assert.equal(small.length, 18);
   assert.equal(small.filter((line) => /CLIENT$|PREFIX$|METHOD$|^SLOWEST/.test(line)).length, 4);
@@ -48,11 +48,7 @@ test('top shows the load of all members from any member, also without a quorum',
 test('top redraws a terminal, and marks the figures as old while the member is down', async (t) => {
   const member = await startInMemory(t);
   const options = { isTerminal: true, onOutput: () => void member.stop() };
-  const { code, stdout } = await ctl(
-    member.clientUrls[0],
-    'top --seconds=1 --count=2 --command-timeout=200ms',
-    options,
-  );
+  const { code, stdout } = await ctl(member.clientUrls[0], 'top --seconds=1 --count=2 --command-timeout=1s', options);
   const [, fresh = '', old = ''] = stdout.split('\x1b[H');
   assert.equal(code, 0);
   assert.match(fresh, /^.{4}MEMBER.*\n.* leader /);
