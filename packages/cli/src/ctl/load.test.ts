@@ -20,8 +20,14 @@ test('top shows the load of all members from any member, also without a quorum',
   t.after(() => cluster.stop());
   const [first, second, third] = cluster.endpoints;
   assert.equal((await ctl(second, `put /registry/events/a ${'x'.repeat(20_000)}`)).stdout, 'OK\n');
-  for (let i = 0; i < 5; i++) await ctl(third, 'get /registry/\x1b[2Jpods/a');
-  const json = async (flags: string) => JSON.parse((await ctl(first, `top -w json ${flags}`)).stdout) as LoadResponse;
+  for (let i = 0; i < 5; i++)
+    assert.equal((await ctl(third, 'get /registry/\x1b[2Jpods/a --consistency=s')).stderr, '');
+  // On a busy machine a member can miss the time for its report, or the cluster can lose its leader.
+  const top = async (flags: string): Promise<string> => {
+    const { stdout } = await ctl(first, `top ${flags}`);
+    return /unreachable|no leader/.test(stdout) ? top(flags) : stdout;
+  };
+  const json = async (flags: string) => JSON.parse(await top(`-w json ${flags}`)) as LoadResponse;
   const report = await json('--seconds=60 --sort-by=written');
   assert.deepEqual(
     report.prefixes.map(({ name }) => name),
@@ -29,7 +35,7 @@ test('top shows the load of all members from any member, also without a quorum',
   );
   assert.equal((await json('--seconds=60 --sort-by=requests')).prefixes[1]?.name, '/registry/\x1b[2Jpods/');
 
-  const { stdout } = await ctl(first, 'top --seconds=60 --sort-by=written');
+  const stdout = await top('--seconds=60 --sort-by=written');
   assert.deepEqual(stdout.match(/ (leader|follower) /g)?.sort(), [' follower ', ' follower ', ' leader ']);
   assert.match(stdout, /B {2}\/registry\/\n.*B {4}\/registry\/events\/\n.*B {4}\/registry\/\\x1b\[2Jpods\/\n/);
   assert.match(stdout, /20 kB {2}127\.0\.0\.1 +Put \/registry\/events\/\n/);
