@@ -44,6 +44,7 @@ const longTests = [
   'cli/backup/undo',
   'cli/ctl/ctl.',
   'cli/ctl/doctor/doctor',
+  'cli/ctl/load.',
   'cli/ctl/why-no-response',
   'cli/mistakes',
   'cli/signals',

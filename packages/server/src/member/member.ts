@@ -4,7 +4,7 @@ import { type ConfState, statusToJson } from '@quorate/raft';
 import { GuardedDisk } from '@quorate/replica/core';
 import type { Cluster, MvccStore } from '@quorate/state-machine';
 import type { Backend } from '@quorate/storage';
-import { type CallObserver, type GrpcServer, GrpcStatus } from '@quorate/transport';
+import { type CallObserver, type GrpcServer, GrpcStatus, type GrpcType, type MeterFactory } from '@quorate/transport';
 import type { MemberConfig } from '../config/config.ts';
 import { requestTimeoutMs } from '../config/request-timeout.ts';
 import type { SlowRequests } from '../maintenance/slow-requests.ts';
@@ -193,6 +193,11 @@ export class Member implements MemberContext, HealthSource, VersionSource {
   /** Tells whether this member has a connection to the member with this id, or is that member. */
   isConnectedTo(id: bigint): boolean {
     return id === this.memberId || this.parts.replica.network.activeSince(id) !== undefined;
+  }
+
+  /** Returns the factory for the meters that count the load of a gRPC method, or null if the member does not count. */
+  meterFactory(path: string, type: GrpcType): MeterFactory | null {
+    return this.config.countsLoad ? this.parts.services.load.counter.meterFactory(path, type) : null;
   }
 
   /** Registers all services on a gRPC server. */

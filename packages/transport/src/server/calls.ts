@@ -26,6 +26,8 @@ export interface Call extends ReleasedBudget {
   onCancel(callback: () => void): void;
   /** The budget of the connection for responses. It is undefined if nothing limits them. */
   readonly budget?: CallBudget | undefined;
+  /** It is undefined if the server does not measure the call. */
+  readonly meter?: CallMeter | undefined;
   /** Ends the call with an error. After the end, and after a cancellation, all methods do nothing. */
   fail(code: number, message: string): void;
 }
@@ -91,6 +93,21 @@ export type StreamHandler = (call: StreamCall) => void;
 
 /** The values of the `grpc_type` label. */
 export type GrpcType = 'unary' | 'client_stream' | 'server_stream' | 'bidi_stream';
+
+/** Measures the load of one call. Unlike a `HandlerWrapper`, it adds no closure and no indirection to the call. */
+export interface CallMeter {
+  /** The handler is about to get this message, which is valid only during this call. {@link leave} follows. */
+  received(message: Uint8Array): void;
+  /** Work for the call begins on the event loop. The pairs of `enter` and `leave` may be nested. */
+  enter(): void;
+  leave(): void;
+  /** A response message of this size is queued. */
+  sent(bytes: number): void;
+  ended(code: number, tookMs: number): void;
+}
+
+/** Creates the meter for a call of one method. It returns undefined if the call is not measured. */
+export type MeterFactory = (call: Call) => CallMeter | undefined;
 
 /** Wraps every handler of a server when it is registered. */
 export interface HandlerWrapper {
