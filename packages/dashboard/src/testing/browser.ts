@@ -1,8 +1,5 @@
 import { onPath } from '@quorate/harness';
-import { type Browser, chromium } from 'playwright-core';
-
-/** The first one has no user interface of its own, so a new page takes much less time. */
-const names = ['chromium-headless-shell', 'chromium', 'chromium-browser', 'google-chrome'];
+import { type Browser, chromium, firefox } from 'playwright-core';
 
 /** Without them, the browser looks for updates and other services of its maker. */
 const quietFlags = [
@@ -14,11 +11,37 @@ const quietFlags = [
   '--disable-sync',
 ];
 
+/** The first one has no user interface of its own, so a new page takes much less time. */
+const chromiumNames = ['chromium-headless-shell', 'chromium', 'chromium-browser', 'google-chrome'];
+const firefoxNames = ['firefox-esr', 'firefox'];
+
 /** Returns the path of a Chromium on PATH, or undefined. */
 export function findChromium(): string | undefined {
-  return names.map(onPath).find((path) => path !== undefined);
+  return chromiumNames.map(onPath).find((path) => path !== undefined);
 }
 
 export function launchChromium(executablePath: string): Promise<Browser> {
   return chromium.launch({ executablePath, args: quietFlags });
+}
+
+/** The channel makes Playwright use WebDriver BiDi, so it needs no special build of Firefox. */
+function launchFirefox(executablePath: string): Promise<Browser> {
+  return firefox.launch({ executablePath, channel: 'moz-firefox' });
+}
+
+/**
+ * Returns the function that starts the browser of the tests, or undefined if there is no Chromium.
+ * `TEST_BROWSER=firefox` selects Firefox. @throws if the variable names a browser that is unknown or missing
+ */
+export function findBrowser(): (() => Promise<Browser>) | undefined {
+  const name = process.env.TEST_BROWSER || 'chromium';
+  if (name === 'chromium') {
+    const path = findChromium();
+    return path === undefined ? undefined : () => launchChromium(path);
+  }
+  if (name !== 'firefox') throw new Error(`TEST_BROWSER must be chromium or firefox, not ${name}`);
+  const path = firefoxNames.map(onPath).find((found) => found !== undefined);
+  if (path === undefined)
+    throw new Error(`TEST_BROWSER is firefox, but PATH has neither ${firefoxNames.join(' nor ')}`);
+  return () => launchFirefox(path);
 }

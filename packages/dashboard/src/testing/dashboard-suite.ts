@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
 import { skipWithout } from '@quorate/harness';
 import type { Browser, BrowserContextOptions, Page } from 'playwright-core';
-import { findChromium, launchChromium } from './browser.ts';
+import { findBrowser } from './browser.ts';
 import { etcd } from './cluster.ts';
 import type { Cluster } from './cluster-types.ts';
 import { Front } from './front.ts';
@@ -41,8 +41,8 @@ const stepMs = 20_000;
  * clusters `quorate dashboard` does. Each test has a page of its own, and fails if the page logs an error.
  */
 export function dashboardSuite<Tested extends Cluster>(name: string, options: SuiteOptions<Tested>): void {
-  const executable = findChromium();
-  if (executable === undefined) {
+  const launch = findBrowser();
+  if (launch === undefined) {
     test(name, { skip: skipWithout({ found: false, reason: 'no Chromium on PATH' }) }, () => {});
     return;
   }
@@ -57,7 +57,7 @@ export function dashboardSuite<Tested extends Cluster>(name: string, options: Su
       if (etcd !== undefined || endpoints.length > 1)
         command = await startDashboardCommand(endpoints, ['--insecure-skip-tls-verify']);
       front = await Front.open(command?.url ?? endpoints[0] ?? '', options.prefix);
-      browser = await launchChromium(executable);
+      browser = await launch();
     });
     after(async () => {
       await browser?.close();

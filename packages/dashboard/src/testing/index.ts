@@ -1,3 +1,3 @@
-export { findChromium, launchChromium } from './browser.ts';
+export { findBrowser } from './browser.ts';
 export { assertAccessible, assertFits, errorsOf } from './page-checks.ts';
 export { quorate } from './processes.ts';

@@ -79,7 +79,8 @@ export class Address {
       const performance = await perform(runSteps, lesson);
       const { run, stops } = performance;
       this.lesson.value = lesson;
-      return { run, performance, index: Math.min(Number(step ?? stops[Number(scene)]), run.frames.length - 1) };
+      const index = Math.min(Number(step ?? stops[Number(scene)]), run.frames.length - 1);
+      return { run, performance, index, isAtStep: step !== undefined };
     });
   }
 
@@ -111,7 +112,7 @@ export class Address {
     const index = this.player.index.value;
     if (lesson === undefined || index > (stops.at(-1) ?? 0))
       return `#run=${encodeReplay(replayOf(this.player.run.value, index))}`;
-    const scene = stops.indexOf(index);
+    const scene = this.player.narrated.value === undefined ? -1 : stops.indexOf(index);
     return `${lessonLink(lesson)}${scene < 0 ? `@${index}` : scene === 0 ? '' : `/${scene}`}`;
   }
 }

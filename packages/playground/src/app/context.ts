@@ -7,3 +7,12 @@ export const AddressContext = createContext<Address | undefined>(undefined);
 
 export const useAddress = (): Address => useContext(AddressContext) as Address;
 export const usePlayer = (): Player => useAddress().player;
+
+/**
+ * Returns a function that gives the value of `data-marked` for an element that draws these parts. The value is
+ * undefined unless the caption speaks of one of them.
+ */
+export function useMarked(): (...parts: string[]) => string | undefined {
+  const marks = usePlayer().marks.value;
+  return (...parts) => parts.filter((part) => marks.includes(part)).join(' ') || undefined;
+}

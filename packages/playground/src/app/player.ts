@@ -1,18 +1,22 @@
 import { batch, computed, type ReadonlySignal, signal } from '@preact/signals';
 import { messageOf } from '@quorate/base';
 import { limits, Run } from '../cluster/run.ts';
-import type { Performance } from '../lessons/perform.ts';
+import { partsOf } from '../lessons/caption.ts';
+import type { Scene } from '../lessons/lesson.ts';
+import { normalSpeed, type Pace, paceOf, speedFactorOf } from '../lessons/pace.ts';
+import { framesOfScene, type Performance } from '../lessons/perform.ts';
 import { type Action, defaultSettings } from '../model/actions.ts';
-import { isBusy, isPlainHeartbeat, nodeOf } from '../model/queries.ts';
+import { nodeOf } from '../model/queries.ts';
 import type { Frame } from '../model/views.ts';
 import { runSteps } from './run-steps.ts';
 
 /** Simulated milliseconds in a second, while the cluster is busy. */
-export const speeds = { Slow: 12, Normal: 36, Fast: 150, 'Real time': 1000 } as const;
+export const speeds = { Slow: 12, Normal: normalSpeed, Fast: 150, 'Real time': 1000 } as const;
 export type Speed = keyof typeof speeds;
 
 /** A step forward ends after this time if there are only heartbeats. Every election timer has ended by then. */
 const quietMsMax = 2000;
+const noParts: readonly string[] = [];
 /** A page in the background gets no animation frames, and must not catch up afterwards. */
 const animationMsMax = 100;
 
@@ -20,6 +24,16 @@ export interface PlayerDeps {
   readonly prefersNoMotion: () => boolean;
   /** The player has stopped at another place, or the run has changed. */
   readonly onSettled: () => void;
+}
+
+/** A run, and the frame at which the page opens it. */
+interface Opening {
+  readonly run: Run;
+  readonly index: number;
+  readonly performance?: Performance;
+  readonly notice?: string;
+  /** The link names a step of a lesson, not a scene. */
+  readonly isAtStep?: boolean;
 }
 
 /** Moves through the frames of a run, and lets the run continue at its end. */
@@ -32,6 +46,20 @@ export class Player {
   readonly frameCount = signal(1);
   readonly frame: ReadonlySignal<Frame> = computed(() => this.run.value.frames[this.index.value] as Frame);
   readonly isPlaying = signal(false);
+  /** The user has opened the inspector in a lesson. */
+  private readonly wantsInspector = signal(false);
+  readonly showsInspector = computed(() => this.wantsInspector.value || this.performance.value === undefined);
+  /** The scene whose text is the caption; 0 is the introduction. Without a scene, the caption describes the step. */
+  readonly narrated = signal<number | undefined>(undefined);
+  /** The parts of the page that the caption speaks of. The caption describes the end of its scene. */
+  readonly marks: ReadonlySignal<readonly string[]> = computed(() => {
+    const isAtEnd = this.performance.value?.stops[this.narrated.value ?? -1] === this.index.value;
+    return isAtEnd ? this.sceneParts.value : noParts;
+  });
+  readonly scene: ReadonlySignal<Scene | undefined> = computed(
+    () => this.performance.value?.lesson.scenes[(this.narrated.value ?? 0) - 1],
+  );
+  readonly sceneParts = computed(() => partsOf(this.scene.value?.text ?? ''));
   /** A command is running, which takes long if it replays the run. */
   readonly isBusy = signal(false);
   readonly speed = signal<Speed>('Normal');
@@ -75,9 +103,9 @@ export class Player {
   }
 
   /** Shows another run at this frame. */
-  load(make: () => Promise<{ run: Run; index: number; performance?: Performance; notice?: string }>): Promise<void> {
+  load(make: () => Promise<Opening>): Promise<void> {
     return this.command(async () => {
-      const { run, index, performance, notice = '' } = await make();
+      const { run, index, performance, notice = '', isAtStep = false } = await make();
       batch(() => {
         this.run.value = run;
         this.performance.value = performance;
@@ -86,7 +114,9 @@ export class Player {
         this.node.value = 1;
         this.readyNode.value = 1;
         this.isNodeChosen = false;
-        this.show(index);
+        if (isAtStep) this.wantsInspector.value = true;
+        if (performance === undefined || isAtStep) this.showStep(index);
+        else this.showScene(performance.stops.indexOf(index));
       });
     });
   }
@@ -113,16 +143,44 @@ export class Player {
   }
 
   /** Moves to a frame, and selects the node that it is about. */
-  private show(index: number): void {
-    const { lesson, stops = [] } = this.performance.value ?? {};
+  private showStep(index: number): void {
     batch(() => {
+      this.narrated.value = undefined;
       this.moveTo(index);
       const frame = this.frame.value;
-      const node = lesson?.scenes[stops.indexOf(index) - 1]?.shows ?? frame.node;
-      if (!this.isVisible(frame) || nodeOf(frame, node) === undefined) return;
-      this.readyNode.value = node;
-      if (!this.isNodeChosen) this.node.value = node;
+      if (this.isVisible(frame) && nodeOf(frame, frame.node) !== undefined) this.follow(frame.node);
     });
+  }
+
+  /** Moves to the end of a scene. */
+  private showScene(scene: number): void {
+    batch(() => {
+      this.narrate(scene);
+      this.moveTo(this.performance.value?.stops[scene] ?? 0);
+    });
+  }
+
+  private narrate(number: number): void {
+    this.narrated.value = number;
+    const scene = this.scene.value;
+    this.follow(scene?.shows ?? scene?.about.on ?? 1);
+  }
+
+  private follow(node: number): void {
+    this.readyNode.value = node;
+    if (!this.isNodeChosen) this.node.value = node;
+  }
+
+  /** The scene that the page is in, or the last scene for the steps after the lesson. */
+  get sceneNumber(): number {
+    const { stops = [] } = this.performance.value ?? {};
+    return this.narrated.value ?? stops.slice(0, -1).filter((stop) => stop < this.index.value).length;
+  }
+
+  /** Without the inspector, a lesson rests only at the end of a scene. */
+  setInspector(isOpen: boolean): void {
+    this.wantsInspector.value = isOpen;
+    if (!isOpen && this.narrated.value === undefined) void this.command(() => this.showScene(this.sceneNumber));
   }
 
   select(node: number): void {
@@ -132,11 +190,11 @@ export class Player {
   }
 
   seek(index: number): Promise<void> {
-    return this.command(() => this.show(Math.min(index, this.run.value.frames.length - 1)));
+    return this.command(() => this.showStep(Math.min(index, this.run.value.frames.length - 1)));
   }
 
   stepBack(): Promise<void> {
-    return this.command(() => this.show(this.lastSteps(1, this.index.value - 1)[0] ?? 0));
+    return this.command(() => this.showStep(this.lastSteps(1, this.index.value - 1)[0] ?? 0));
   }
 
   stepForward(): Promise<void> {
@@ -153,8 +211,9 @@ export class Player {
       };
       let isFound = findNext();
       if (!isFound) await run.advance(() => (isFound ||= findNext()), untilMs);
-      if (isFound) this.show(index);
+      if (isFound) this.showStep(index);
       else {
+        this.narrated.value = undefined;
         this.moveTo(index, Math.min(untilMs, run.position.atMs));
         this.notice.value = run.isOver ? endNotice : 'Two seconds have passed with no steps but heartbeats and ticks.';
       }
@@ -170,11 +229,16 @@ export class Player {
     if (this.isPlaying.value) return;
     const play = ++this.plays;
     let lastMs: number | undefined;
+    let playFor: ((elapsedMs: number) => Promise<void> | void) | undefined;
     const isCurrent = () => this.isPlaying.value && play === this.plays;
     const animate = async (nowMs: number) => {
       const elapsedMs = Math.min(nowMs - (lastMs ?? nowMs), animationMsMax);
       lastMs = nowMs;
-      await this.enqueue(() => (isCurrent() ? this.playFor(elapsedMs) : undefined));
+      await this.enqueue(() => {
+        if (!isCurrent()) return undefined;
+        playFor ??= this.beginScene() ?? ((ms) => this.playRun(ms));
+        return playFor(elapsedMs);
+      });
       if (isCurrent()) requestAnimationFrame(animate);
     };
     this.notice.value = '';
@@ -182,40 +246,72 @@ export class Player {
     requestAnimationFrame(animate);
   }
 
-  private nextStop(): number | undefined {
-    return this.performance.value?.stops.find((stop) => stop > this.index.value);
+  /** The first scene that ends after the frame. */
+  get comingScene(): number | undefined {
+    const scene = this.performance.value?.stops.findIndex((stop) => stop > this.index.value) ?? -1;
+    return scene < 0 ? undefined : scene;
   }
 
-  private async playFor(elapsedMs: number): Promise<void> {
+  /** Returns a function that plays the coming scene for some time, if there is such a scene. */
+  private beginScene(): ((elapsedMs: number) => void) | undefined {
+    const [performance, scene] = [this.performance.value, this.comingScene];
+    if (performance === undefined || !scene) return undefined;
+    const frames = framesOfScene(performance, scene);
+    const paces = paceOf(frames);
+    const start = performance.stops[scene - 1] as number;
+    let i = this.index.value - start;
+    let spentMs = 0;
+    this.narrate(scene);
+    return (elapsedMs) => {
+      spentMs += (elapsedMs * speeds[this.speed.value]) / normalSpeed;
+      for (let pace = paces[i]; pace && spentMs >= pace.holdMs + pace.travelMs; pace = paces[++i])
+        spentMs -= pace.holdMs + pace.travelMs;
+      if (i === paces.length) {
+        this.moveTo(start + i);
+        this.stopPlaying();
+        return;
+      }
+      const { holdMs, travelMs } = paces[i] as Pace;
+      const [fromMs, toMs] = [(frames[i] as Frame).atMs, (frames[i + 1] as Frame).atMs];
+      const share = spentMs > holdMs ? (spentMs - holdMs) / travelMs : 0;
+      this.moveTo(start + i, fromMs + share * (toMs - fromMs));
+    };
+  }
+
+  private async playRun(elapsedMs: number): Promise<void> {
     const run = this.run.value;
-    const stop = this.nextStop();
     const speed = Math.min(speeds['Real time'], speeds[this.speed.value] * speedFactorOf(this.frame.value));
     const untilMs = this.atMs.value + (elapsedMs * speed) / 1000;
-    if (stop === undefined && untilMs >= run.position.atMs) await run.advance(() => false, untilMs);
+    if (untilMs >= run.position.atMs) await run.advance(() => false, untilMs);
     let index = this.index.value;
-    while (index !== stop && (run.frames[index + 1]?.atMs ?? Number.POSITIVE_INFINITY) <= untilMs) index++;
-    const isAtEnd = run.isOver && untilMs >= run.position.atMs;
-    if (index === stop) this.show(index);
-    else this.moveTo(index, Math.min(untilMs, run.position.atMs));
-    if (index !== stop && !isAtEnd) return;
+    while ((run.frames[index + 1]?.atMs ?? Number.POSITIVE_INFINITY) <= untilMs) index++;
+    this.narrated.value = undefined;
+    this.moveTo(index, Math.min(untilMs, run.position.atMs));
+    if (!run.isOver || untilMs < run.position.atMs) return;
+    this.notice.value = endNotice;
+    this.stopPlaying();
+  }
+
+  private stopPlaying(): void {
     this.isPlaying.value = false;
-    if (isAtEnd) this.notice.value = endNotice;
     this.deps.onSettled();
   }
 
   /** Plays the next scene, or skips to the end of the one that is playing. */
   nextScene(): void {
-    if (this.nextStop() === undefined) return;
+    const scene = this.comingScene;
+    if (scene === undefined) return;
     this.isNodeChosen = false;
-    if (!this.isPlaying.value && !this.deps.prefersNoMotion()) this.play();
-    else void this.command(() => this.show(this.nextStop() ?? this.index.value));
+    if (scene > 0 && !this.isPlaying.value && !this.deps.prefersNoMotion()) this.play();
+    else void this.command(() => this.showScene(this.comingScene ?? scene));
   }
 
   previousScene(): Promise<void> {
     this.isNodeChosen = false;
-    return this.command(() =>
-      this.show(this.performance.value?.stops.findLast((stop) => stop < this.index.value) ?? this.index.value),
-    );
+    return this.command(() => {
+      const scene = this.performance.value?.stops.findLastIndex((stop) => stop < this.index.value);
+      if (scene !== undefined) this.showScene(Math.max(0, scene));
+    });
   }
 
   /** Takes an action at the place that the page shows. It replaces the later steps. */
@@ -232,6 +328,7 @@ export class Player {
         if ('node' in action) this.select(action.node);
         this.run.value = result.run;
         this.performance.value = undefined;
+        this.narrated.value = undefined;
         this.notice.value = '';
         this.moveTo(result.frame);
       });
@@ -241,10 +338,3 @@ export class Player {
 }
 
 const endNotice = `This run has reached its limit of ${limits.steps} steps, ${limits.actions} actions or one hour. Go back, or start a new run.`;
-
-/** Time passes faster while there is little to see. */
-function speedFactorOf({ around: { flights }, nodes }: Frame): number {
-  if (nodes.some((node) => !node.isDiskStalled && isBusy(node))) return 1;
-  if (flights.length === 0) return 16;
-  return flights.every(({ message }) => isPlainHeartbeat(message)) ? 3 : 1;
-}

@@ -28,7 +28,7 @@ import { SnapshotStore, Wal, type WalContent, walExists } from '@quorate/storage
 import { counted, entriesFromTo, messagesOf, nameOf } from '../explain/words.ts';
 import type { Settings } from '../model/actions.ts';
 import { isPlainHeartbeat } from '../model/queries.ts';
-import type { Explanation } from '../model/views.ts';
+import type { Explanation, WalView } from '../model/views.ts';
 import { ObservedRaft } from './observed-raft.ts';
 import { afterAppend, emptyDisk, ObservedWal } from './observed-wal.ts';
 import { Register } from './register.ts';
@@ -85,7 +85,7 @@ export class NodeProcess {
   private readonly files: NodeFiles;
   private readonly snapshotter: Snapshotter;
 
-  constructor(deps: ProcessDeps, files: NodeFiles, settings: Settings) {
+  constructor(deps: ProcessDeps, files: NodeFiles, settings: Settings, syncedWal: WalView) {
     const { id, random, onStep } = deps;
     const { snapshot, content } = files;
     this.deps = deps;
@@ -100,7 +100,7 @@ export class NodeProcess {
     this.raft = new ObservedRaft({ ...config, ...differences }, onStep);
     const { readies } = this.raft;
     const found = afterAppend({ ...emptyDisk, snapshotIndex: start.index }, content.hardState, content.entries);
-    this.wal = new ObservedWal({ id, wal: files.wal, readies, onStep }, found);
+    this.wal = new ObservedWal({ id, wal: files.wal, readies, onStep }, found, syncedWal);
     this.register = new Register({
       id,
       node: this.raft,
@@ -136,7 +136,7 @@ export class NodeProcess {
       const entries = entriesFromTo(1, founders.length);
       onStep({
         by: 'bootstrap',
-        text: `${me} appends ${entries} to name the founders, committed without an election.`,
+        text: `${me} appends ${entries} to name the first members, committed without an election.`,
       });
     }
     this.replica.start();

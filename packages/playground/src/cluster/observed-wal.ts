@@ -1,16 +1,30 @@
 import type { Entry, HardState } from '@quorate/raft';
 import type { Wal, WalSnapshot } from '@quorate/storage';
 import { entriesOf, listOf, nameOf } from '../explain/words.ts';
-import type { DiskView, Explanation } from '../model/views.ts';
+import {
+  cellsMax,
+  type DiskView,
+  type Explanation,
+  type HardStateView,
+  type RecordContent,
+  type WalView,
+} from '../model/views.ts';
 import type { ReadyTracker } from './ready-tracker.ts';
 import { entryViewOf } from './register.ts';
 
 export const emptyDisk: DiskView = { term: 0, vote: 0, committed: 0, snapshotIndex: 0, entries: [] };
+export const emptyWal: WalView = { records: [], syncedNumber: 0, syncedOffset: 0 };
+
+const hardStateViewOf = ({ term, vote, commit }: HardState): HardStateView => ({
+  term,
+  vote: Number(vote),
+  committed: commit,
+});
 
 /** Returns the content of a log after these records. */
 export function afterAppend(disk: DiskView, state: HardState | undefined, entries: readonly Entry[]): DiskView {
   const kept = disk.entries.filter(({ index }) => index < (entries[0]?.index ?? Number.POSITIVE_INFINITY));
-  const hardState = state && { term: state.term, vote: Number(state.vote), committed: state.commit };
+  const hardState = state && hardStateViewOf(state);
   return {
     ...disk,
     ...hardState,
@@ -39,6 +53,9 @@ export interface ObservedWalDeps {
 export class ObservedWal {
   /** What a restart would find. */
   synced: DiskView;
+  view: WalView;
+  /** The view without the records that a crash loses. */
+  syncedView: WalView;
   private readonly deps: ObservedWalDeps;
   private appended: DiskView;
   /** A snapshot counts only once the commit index in the log has reached it. */
@@ -47,15 +64,27 @@ export class ObservedWal {
   /** The log begins this sync when the one in progress ends. */
   private queued: Promise<void> | undefined;
 
-  constructor(deps: ObservedWalDeps, content: DiskView) {
+  /** @param earlier the records that the previous process has synced */
+  constructor(deps: ObservedWalDeps, content: DiskView, earlier: WalView) {
     this.deps = deps;
     this.synced = content;
     this.appended = content;
+    this.view = { ...earlier, syncedOffset: deps.wal.offset };
+    this.syncedView = this.view;
+  }
+
+  private addRecords(contents: readonly RecordContent[]): void {
+    const { records } = this.view;
+    const next = (records.at(-1)?.number ?? 0) + 1;
+    const added = contents.map((content, i) => ({ ...content, number: next + i }));
+    this.view = { ...this.view, records: [...records, ...added].slice(-cellsMax) };
   }
 
   append(state: HardState | undefined, entries: readonly Entry[]): void {
     const { id, wal, readies, onStep } = this.deps;
     wal.append(state, entries);
+    this.addRecords(entries.map((entry) => ({ kind: 'entry', ...entryViewOf(entry) })));
+    if (state !== undefined) this.addRecords([{ kind: 'state', ...hardStateViewOf(state) }]);
     this.appended = afterAppend(this.appended, state, []);
     this.adoptSnapshot();
     this.appended = afterAppend(this.appended, undefined, entries);
@@ -67,6 +96,7 @@ export class ObservedWal {
 
   saveSnapshot(snapshot: WalSnapshot): Promise<void> {
     const { id, wal, onStep } = this.deps;
+    this.addRecords([{ kind: 'snapshot', index: snapshot.index }]);
     this.uncommittedSnapshot = snapshot;
     this.adoptSnapshot();
     const synced = this.track(wal.saveSnapshot(snapshot));
@@ -95,13 +125,17 @@ export class ObservedWal {
   }
 
   private follow(flush: Promise<void>): void {
-    const { id, readies, onStep } = this.deps;
+    const { id, wal, readies, onStep } = this.deps;
     const content = this.appended;
+    const { records } = this.view;
+    const end = { syncedNumber: records.at(-1)?.number ?? 0, syncedOffset: wal.offset };
     const finishReadies = readies.syncStarted();
     this.isFlushing = true;
     const finish = () => {
       const { queued } = this;
       this.synced = content;
+      this.syncedView = { records, ...end };
+      this.view = { ...this.view, ...end };
       this.isFlushing = false;
       this.queued = undefined;
       finishReadies();

@@ -8,7 +8,14 @@ import {
   type Storage,
   toConfState,
 } from '@quorate/raft';
-import type { LogView, ProgressView, RaftView, Role } from '../model/views.ts';
+import {
+  cellsMax,
+  type LogPartsView,
+  type LogView,
+  type ProgressView,
+  type RaftView,
+  type Role,
+} from '../model/views.ts';
 import { entryViewOf, membersViewOf } from './register.ts';
 
 export const roles: Readonly<Record<StateType, Role>> = {
@@ -38,6 +45,7 @@ export class RaftViewer {
   private readonly node: RawNode;
   private readonly storage: Storage;
   private log = { key: '', view: { snapshotIndex: 0, entries: [] } as LogView };
+  private parts: { readonly key: string; readonly view: LogPartsView } | undefined;
   private members: { readonly config: object; readonly view: RaftView['members'] } | undefined;
 
   constructor(node: RawNode, storage: Storage) {
@@ -61,6 +69,7 @@ export class RaftViewer {
       elapsedTicks: inner.electionElapsed,
       timeoutTicks: inner.electionTimeout,
       log: this.logView(inner, `${lastIndex} ${lastTerm}`),
+      parts: this.partsView(inner, `${lastIndex} ${lastTerm}`),
       lastIndex,
       lastTerm,
       stableIndex: snapshot === undefined ? inner.unstableOffset - 1 : 0,
@@ -84,5 +93,24 @@ export class RaftViewer {
       this.log = { key, view: { snapshotIndex, entries: [...stable, ...unstable].map(entryViewOf) } };
     }
     return this.log.view;
+  }
+
+  private partsView({ unstableSnapshot, unstableEntries, unstableOffset }: Inspection, last: string): LogPartsView {
+    const { storage } = this;
+    const [first, end] = [storage.firstIndex(), storage.lastIndex() + 1];
+    const snapshotIndex = unstableSnapshot?.metadata.index;
+    const key = `${last} ${unstableOffset} ${snapshotIndex} ${first} ${end} ${storage.term(end - 1)}`;
+    if (key !== this.parts?.key) {
+      const stored = end > first ? storage.entries(Math.max(first, end - cellsMax), end, Number.POSITIVE_INFINITY) : [];
+      const view = {
+        unstableOffset,
+        unstableSnapshot: snapshotIndex,
+        unstableEntries: unstableEntries.slice(-cellsMax).map(entryViewOf),
+        storageOffset: first - 1,
+        storageEntries: stored.map(entryViewOf),
+      };
+      this.parts = { key, view };
+    }
+    return this.parts.view;
   }
 }

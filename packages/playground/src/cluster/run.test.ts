@@ -14,9 +14,13 @@ const rounds = Number(process.env.QUORATE_ROUNDS ?? 3);
 
 /** A restart finds exactly what the page has shown as synced before the crash. */
 function checkRestart(frame: Frame, lastUp: NodeView | undefined): void {
-  const { raft, disk } = nodeOf(frame, frame.node) as NodeView;
+  const { raft, disk, wal } = nodeOf(frame, frame.node) as NodeView;
   if (frame.step.by !== 'Wal.open' || raft === undefined || lastUp?.raft === undefined) return;
   assert.deepEqual(disk, lastUp.disk);
+  // The new process has read this offset and this hard state from the file.
+  assert.deepEqual([wal.syncedOffset, wal.syncedNumber], [lastUp.wal.syncedOffset, lastUp.wal.syncedNumber]);
+  const state = wal.records.findLast((record) => record.kind === 'state');
+  if (state) assert.deepEqual([state.term, state.vote, state.committed], [disk.term, disk.vote, disk.committed]);
   assert.deepEqual(raft.log, { snapshotIndex: disk.snapshotIndex, entries: disk.entries });
   for (const { index, term } of lastUp.raft.log.entries) {
     const survives =

@@ -3,7 +3,7 @@ import { type Scheduler, SimulatedClock, SimulatedDisk, sourceOf } from '@quorat
 import type { Settings } from '../model/actions.ts';
 import type { NodeView } from '../model/views.ts';
 import { NodeProcess, openFiles, type ProcessDeps } from './node-process.ts';
-import { emptyDisk } from './observed-wal.ts';
+import { emptyDisk, emptyWal } from './observed-wal.ts';
 
 /** Slower than a real disk, so that one can act between a write and its sync. */
 const diskSpeed = { syncMs: 12, otherMs: 3, isSteady: true };
@@ -25,6 +25,7 @@ export class SimulatedNode {
   private crashes = 0;
   private stalled: (() => void)[] = [];
   private diskAtCrash = emptyDisk;
+  private walAtCrash = emptyWal;
 
   constructor(deps: SimulatedNodeDeps, seed: number) {
     const { id, scheduler } = deps;
@@ -79,7 +80,7 @@ export class SimulatedNode {
       onFatal: whileUp(onFatal),
     };
     const deps = { ...this.deps, ...effects, clock, disk: this.disk.disk, random: this.random };
-    const started = new NodeProcess(deps, await openFiles(deps), settings);
+    const started = new NodeProcess(deps, await openFiles(deps), settings, this.walAtCrash);
     this.process = started;
     this.startedMs = scheduler.nowMs;
     started.start(Array.from({ length: settings.nodes }, (_, i) => i + 1));
@@ -88,6 +89,7 @@ export class SimulatedNode {
   /** Ends the process as a power failure does. The next start finds only what is synced. */
   crash(): void {
     this.diskAtCrash = this.process?.wal.synced ?? this.diskAtCrash;
+    this.walAtCrash = this.process?.wal.syncedView ?? this.walAtCrash;
     this.process = undefined;
     this.crashes++;
     this.stalled = [];
@@ -110,6 +112,7 @@ export class SimulatedNode {
       applied: register?.appliedIndex ?? 0,
       value: register?.value ?? 0,
       disk: wal?.synced ?? this.diskAtCrash,
+      wal: wal?.view ?? this.walAtCrash,
     };
   }
 }

@@ -29,10 +29,17 @@ export function factsOf(node: NodeView) {
   };
 }
 
+/** A step of the simulation has no function. */
+export interface StepClaim {
+  readonly step: FunctionName | undefined;
+  readonly on?: number;
+  readonly says?: string;
+}
+
 /** A statement about one frame. */
 export type Claim =
   | ({ readonly node: number | 'all' | 'some' } & Partial<ReturnType<typeof factsOf>>)
-  | { readonly step: FunctionName; readonly on?: number; readonly says?: string }
+  | StepClaim
   | ({ readonly request: number } & Partial<Pick<RequestView, 'state' | 'outcome'>>)
   | ({ readonly follower: number } & Partial<Pick<ProgressView, 'match' | 'next' | 'flow'>>)
   | { readonly inFlight: string; readonly from?: number }

@@ -3,9 +3,11 @@ import { test } from 'node:test';
 import { runSteps } from '@quorate/simulated-io/node';
 import { traceOf } from '../cluster/run.ts';
 import type { Frame } from '../model/views.ts';
+import { panelOf, partsOf } from './caption.ts';
 import { type Claim, factsOf, holds } from './claims.ts';
 import { lessons } from './index.ts';
-import { perform } from './perform.ts';
+import { paceOf } from './pace.ts';
+import { framesOfScene, perform } from './perform.ts';
 
 /** The page uses the first seed. The others show that a lesson does not depend on the luck of its timers. */
 const seeds = [1, 2, 3, 4, 5];
@@ -16,20 +18,58 @@ const describe = (claim: Claim, frame: Frame) =>
 for (const lesson of lessons) {
   test(`the lesson "${lesson.title}" shows what its text claims`, async () => {
     for (const seed of seeds) {
-      const { run, stops } = await perform(runSteps, lesson, seed);
+      const performance = await perform(runSteps, lesson, seed);
       for (const [i, scene] of lesson.scenes.entries()) {
-        const frames = run.frames.slice((stops[i] as number) + 1, (stops[i + 1] as number) + 1);
+        const frames = framesOfScene(performance, i + 1).slice(1);
         const last = frames.at(-1) as Frame;
         const where = `seed ${seed}, scene ${i + 1}`;
         assert.ok(scene.claims.length > 0, `${where} claims nothing`);
+        assert.ok(
+          frames.some((frame) => holds(scene.about, frame)),
+          `${where} lacks the step that it is about`,
+        );
         for (const claim of scene.claims) assert.ok(holds(claim, last), `${where} lacks ${describe(claim, last)}`);
         for (const claim of scene.never ?? [])
           for (const frame of frames) if (holds(claim, frame)) assert.fail(`${where} has ${describe(claim, frame)}`);
       }
-      assert.doesNotMatch(traceOf(run.frames), /Nothing happens|Replica\.fail/);
+      assert.doesNotMatch(traceOf(performance.run.frames), /Nothing happens|Replica\.fail/);
     }
   });
 }
+
+test('each caption speaks of the node whose function the page names, and highlights a part of the page', () => {
+  for (const { text, about } of lessons.flatMap(({ scenes }) => scenes)) {
+    assert.ok(about.on === undefined || new RegExp(`\\bn${about.on}\\b`).test(text), text);
+    assert.ok(partsOf(text).length > 0 && partsOf(text).every(panelOf), text);
+  }
+});
+
+test('a scene shows each change of a role or a log for a third of a second, and ends within 30 seconds', async () => {
+  const stateOf = ({ nodes }: Frame) =>
+    nodes
+      .map(factsOf)
+      .map(({ role, terms, stable, synced, committed, applied }) => [role, terms, stable, synced, committed, applied])
+      .join();
+  for (const lesson of lessons) {
+    const performance = await perform(runSteps, lesson);
+    for (let scene = 1; scene <= lesson.scenes.length; scene++) {
+      const frames = framesOfScene(performance, scene);
+      const [states, paces] = [frames.map(stateOf), paceOf(frames)];
+      const where = `${lesson.id}/${scene}`;
+      for (const [i, { holdMs }] of paces.entries())
+        assert.ok(states[i] === states[i - 1] || holdMs > 333, `${where}: ${frames[i]?.step.text}`);
+      const totalMs = paces.reduce((sum, { holdMs, travelMs }) => sum + holdMs + travelMs, 0);
+      assert.ok(totalMs < 30_000, `${where} takes ${totalMs} ms`);
+    }
+  }
+});
+
+test('the lessons keep the names and the scenes that shared links refer to', () => {
+  assert.equal(
+    lessons.map(({ id, scenes }) => `${id}/${scenes.length}`).join(' '),
+    'first-start/5 election/7 pre-vote/6 put/7 unstable/9 slow-disk/6 conflict/8 old-term/7 snapshot/6 read-index/8 members/7',
+  );
+});
 
 test('a claim about another state does not hold, and a scene that never ends fails', async () => {
   const lesson = lessons[0] as (typeof lessons)[number];

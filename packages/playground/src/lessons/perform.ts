@@ -15,6 +15,10 @@ export interface Performance {
   readonly stops: readonly number[];
 }
 
+/** Returns the frames of a scene, which begin with the last frame of the previous scene. The first scene is 1. */
+export const framesOfScene = ({ run, stops }: Performance, scene: number): Frame[] =>
+  run.frames.slice(stops[scene - 1], (stops[scene] as number) + 1);
+
 /** Runs a lesson on a new cluster. @throws when the cluster does not reach the end of a scene */
 export async function perform(runSteps: RunSteps, lesson: Lesson, seed = defaultSettings.seed): Promise<Performance> {
   const run = new Run(runSteps, { ...defaultSettings, ...lesson.settings, seed });

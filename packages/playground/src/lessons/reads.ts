@@ -4,12 +4,13 @@ export const readIndex: Lesson = {
   id: 'read-index',
   title: 'ReadIndex',
   introduction:
-    'A linearizable read must see every write that was acknowledged before it. x is 1. Why can the leader not simply answer from its state?',
+    'A linearizable read must see every write that was acknowledged before the read began. x is 1. Why can the leader not simply respond from its own state?',
   settings: plainElections,
   setup: [...elected, { actions: [at(1, 'write')], until: [{ node: 'all', applied: 5 }, { idle: true }] }],
   scenes: [
     {
-      text: 'n1 may have been replaced without knowing it. So it notes its commit index, 5, as the read index, and sends heartbeats that carry a mark for this read.',
+      text: 'A client [reads at n1](request:2). Another leader may have replaced n1 without its knowledge. So n1 notes [its commit index, 5](n1:state), as the read index, and sends [heartbeats that carry a mark for this read](MsgHeartbeat).',
+      about: { step: 'startRead', on: 1 },
       actions: [at(1, 'read')],
       until: [{ step: 'Replica.processReady', on: 1, says: 'MsgHeartbeat' }],
       claims: [
@@ -18,7 +19,8 @@ export const readIndex: Lesson = {
       ],
     },
     {
-      text: 'One response makes a majority that still follows n1. It has applied entry 5, so it answers. The read needed no entry and no sync.',
+      text: 'One response proves that a majority still follows n1. n1 has applied [entry 5](n1:5), so it [responds with x=1](request:2). The read needed no entry and no sync.',
+      about: { step: 'confirmReads', on: 1 },
       until: [{ request: 2, state: 'done' }],
       claims: [
         { request: 2, outcome: 'x=1' },
@@ -27,20 +29,23 @@ export const readIndex: Lesson = {
       never: [{ step: 'Wal.append' }],
     },
     {
-      text: 'A follower asks the leader for the read index, and answers from its own state. Among three voters the two are a majority already, so Quorate skips the heartbeats that etcd sends here.',
+      text: '[The follower n2](n2) asks n1 for the read index, and [responds from its own state](request:3). n1 and n2 are already a majority of three voters, so Quorate skips the heartbeats that etcd sends here.',
+      about: { step: 'startRead', on: 1 },
       actions: [at(2, 'read')],
       until: [{ request: 3, state: 'done' }],
       claims: [{ request: 3, outcome: 'x=1' }],
       never: [{ step: 'confirmReads' }],
     },
     {
-      text: 'n1 is cut off, and n2 wins term 3. CheckQuorum is off here; with it, n1 would step down, but not at once.',
+      text: '[n1 is cut off](n1), and [n2 wins term 3](n2). CheckQuorum is off here. With CheckQuorum, n1 would step down, but not at once.',
+      about: { step: 'Raft.becomeLeader', on: 2 },
       actions: [cutOff(1), at(2, 'timeout')],
       until: [{ node: 3, applied: 6 }, { idle: true }],
       claims: [{ node: 2, role: 'leader', term: 3 }],
     },
     {
-      text: 'n2 commits x=2, while n1 still takes itself for the leader.',
+      text: 'n2 commits [x=2](n2:7 request:4), while [n1 still believes that it leads](n1).',
+      about: { step: 'Raft.maybeCommit', on: 2 },
       actions: [at(2, 'write')],
       until: [{ request: 4, state: 'done' }],
       claims: [
@@ -49,19 +54,22 @@ export const readIndex: Lesson = {
       ],
     },
     {
-      text: 'A local read at n1, which etcd calls serializable, returns the stale x=1.',
+      text: 'A local read does not ask Raft. etcd calls such a read serializable. At n1 it returns [the stale value x=1](request:5 n1:state).',
+      about: { step: undefined, on: 1, says: 'local read' },
       actions: [at(1, 'read-local')],
       until: [{ request: 5, state: 'done' }],
       claims: [{ request: 5, outcome: 'x=1' }],
     },
     {
-      text: 'A linearizable read at n1 has to wait. Its heartbeats cannot pass the partition, so no majority confirms it.',
+      text: 'A linearizable read at n1 [has to wait](request:6). [Its heartbeats](MsgHeartbeat) cannot pass the partition, so no majority confirms the read index.',
+      about: { step: 'startRead', on: 1 },
       actions: [at(1, 'read')],
       until: [{ step: 'Replica.processReady', on: 1, says: 'MsgHeartbeat' }],
       claims: [{ request: 6, state: 'waiting' }],
     },
     {
-      text: 'When the partition ends, n1 learns of the new leader and fails the read, so that the client can repeat it. It never returns the stale value.',
+      text: 'The partition ends, and [n1 learns of the new leader](n1). n1 [fails the read](request:6), so that the client can repeat it. A linearizable read never returns the stale value.',
+      about: { step: 'PendingReads.fail', on: 1 },
       actions: [cutOff()],
       until: [{ request: 6, state: 'failed' }],
       claims: [

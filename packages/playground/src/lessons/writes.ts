@@ -4,11 +4,12 @@ export const put: Lesson = {
   id: 'put',
   title: 'The path of a put',
   introduction:
-    'A client writes x=1 through the follower n2. Raft does no I/O itself: it collects work in a `Ready`, and the replica stores, sends and applies it.',
+    'A client writes x=1 through the follower n2. Raft does no I/O itself. It collects its work in a `Ready`, and the server then sends, stores and applies what the `Ready` contains.',
   setup: elected,
   scenes: [
     {
-      text: 'Only the leader appends entries, so n2 forwards the write in a `MsgProp`. The client keeps waiting at n2.',
+      text: 'Only the leader appends entries, so n2 forwards the write in a [`MsgProp`](MsgProp). [The client waits](request:1) at n2.',
+      about: { step: 'forwardProposal', on: 2 },
       actions: [at(2, 'write')],
       until: [{ inFlight: 'MsgProp', from: 2 }],
       claims: [
@@ -17,12 +18,14 @@ export const put: Lesson = {
       ],
     },
     {
-      text: 'n1 appends entry 5 in memory. Its next `Ready` asks for two things: send the entry to the followers, and store it.',
+      text: 'n1 appends [entry 5](n1:5 unstable:5) to its log in memory. [Its next `Ready`](ready) asks the server to send the entry to the followers, and to store it.',
+      about: { step: 'RawNode.ready', on: 1 },
       until: [{ step: 'RawNode.ready', on: 1 }],
       claims: [{ node: 1, terms: '1 1 1 2 2', stable: 4, waiting: 'send append sync deliver' }],
     },
     {
-      text: 'n1 sends before it writes to its own disk, so the disks of all nodes can work at the same time. It does not wait for responses either: `next` is already 6.',
+      text: 'n1 [sends the entry](MsgApp) before it writes to its own disk, so the disks of all nodes can work at the same time. n1 does not wait for responses either: [`next` is already 6](progress:2-3).',
+      about: { step: 'Replica.processReady', on: 1, says: 'MsgApp' },
       until: [{ inFlight: 'MsgApp', from: 1 }],
       claims: [
         { node: 1, synced: 4 },
@@ -30,12 +33,14 @@ export const put: Lesson = {
       ],
     },
     {
-      text: 'A follower works in the other order. Its response promises that the entry survives a crash, so it syncs first.',
+      text: 'A follower works in the other order. [The response of n2](MsgAppResp) promises that the entry survives a crash, so n2 first [syncs the entry to its WAL](wal:5).',
+      about: { step: 'Replica.deliver', on: 2 },
       until: [{ inFlight: 'MsgAppResp', from: 2 }],
       claims: [{ node: 2, synced: 5, committed: 4, value: 0 }],
     },
     {
-      text: 'With the first response, n1 knows of two disks out of three that have entry 5. It commits the entry: no later leader can lack it.',
+      text: 'With the response of n2, n1 knows that [two of three disks](progress:1-2) have the entry. n1 commits [entry 5](n1:5), because no later leader can lack it.',
+      about: { step: 'Raft.maybeCommit', on: 1 },
       until: [{ step: 'Raft.maybeCommit', on: 1 }],
       claims: [
         { node: 1, synced: 5, committed: 5, applied: 4 },
@@ -43,7 +48,8 @@ export const put: Lesson = {
       ],
     },
     {
-      text: 'The next `Ready` of n1 tells the followers the new commit index, and has entry 5 to apply. It needs no sync.',
+      text: '[The next `Ready` of n1](ready) tells the followers the new commit index. n1 applies entry 5, so [x is 1](n1:state). [The new commit index](wal:state) needs no sync.',
+      about: { step: 'ApplyQueue.apply', on: 1 },
       until: [{ step: 'ApplyQueue.apply', on: 1 }],
       claims: [
         { node: 1, value: 1, syncedCommit: 4 },
@@ -52,7 +58,8 @@ export const put: Lesson = {
       ],
     },
     {
-      text: 'n2 applies the entry, recognises the id of its own request in it, and answers the client.',
+      text: 'n2 applies [entry 5](n2:5), and finds the id of its own request in the entry. n2 [responds to the client](request:1).',
+      about: { step: 'Proposer.complete', on: 2 },
       until: [{ step: 'Proposer.complete', on: 2 }],
       claims: [
         { node: 2, value: 1 },
@@ -66,12 +73,13 @@ export const unstable: Lesson = {
   id: 'unstable',
   title: 'From unstable to storage, and a crash',
   introduction:
-    'The log of raft has two parts: the stable entries, which it reads from the storage in memory, and the unstable entries, which it holds until the replica reports that they are synced. Unstable entries have a dashed border.',
+    'A node keeps entries in three places. Raft holds new entries in `unstable`, and reads older entries from `MemoryStorage`. Both are in memory. Only the synced records of the write-ahead log (WAL) survive a crash.',
   settings: plainElections,
   setup: elected,
   scenes: [
     {
-      text: 'Entry 5 begins in the unstable part. A crash would lose it, so the leader does not count its own copy yet: its `match` is 4.',
+      text: 'A client writes x=1, and n1 appends [entry 5 to `unstable`](unstable:5). [A crash would lose the entry](loss). So the leader does not count its own copy yet, and [its `match` is still 4](progress:1).',
+      about: { step: 'appendAndAcknowledge', on: 1 },
       actions: [at(1, 'write')],
       until: [{ step: 'appendAndAcknowledge', on: 1 }],
       claims: [
@@ -80,17 +88,20 @@ export const unstable: Lesson = {
       ],
     },
     {
-      text: 'The replica has taken the entry from a `Ready`, and added it to the storage in memory and to the buffer of the WAL. Raft keeps working during the sync.',
+      text: 'n1 takes entry 5 from a `Ready`, and copies it [to `MemoryStorage`](storage:5) and [to the buffer of the WAL](wal:5). All three copies are still in memory. etcd fills `MemoryStorage` only after the sync.',
+      about: { step: 'Wal.append', on: 1 },
       until: [{ step: 'Wal.append', on: 1 }],
       claims: [{ node: 1, stable: 4, synced: 4 }],
     },
     {
-      text: 'The sync is done, and the entry survives a crash. Raft does not know that yet.',
+      text: 'n1 has synced its WAL, so [entry 5 survives a crash](wal:5). Raft does not know that yet, and keeps [the entry in `unstable`](unstable:5).',
+      about: { step: 'Wal.flush', on: 1 },
       until: [{ step: 'Wal.flush', on: 1 }],
       claims: [{ node: 1, stable: 4, synced: 5 }],
     },
     {
-      text: 'The replica now delivers the responses that the `Ready` had for this moment. The first is a `MsgAppResp` from n1 to itself, so the leader counts its own copy.',
+      text: 'The `Ready` had two responses for the end of the sync. The first is a `MsgAppResp` from n1 to itself. The leader now counts its own copy, so [its `match` is 5](progress:1).',
+      about: { step: 'handleAppendResponse', on: 1, says: 'own copy' },
       until: [{ step: 'handleAppendResponse', on: 1, says: 'own copy' }],
       claims: [
         { node: 1, stable: 4, committed: 4 },
@@ -98,18 +109,20 @@ export const unstable: Lesson = {
       ],
     },
     {
-      text: 'The second is a `MsgStorageAppendResp`. Raft drops the entry from the unstable part, and reads it from the storage from now on.',
+      text: 'The second response is a `MsgStorageAppendResp`. n1 drops entry 5 from `unstable`, whose [offset moves to 6](unstable). From now on, Raft reads [the entry from `MemoryStorage`](storage:5).',
+      about: { step: 'Unstable.stableTo', on: 1 },
       until: [{ step: 'Unstable.stableTo', on: 1 }],
       claims: [{ node: 1, stable: 5, committed: 4 }],
     },
     {
-      text: 'The followers respond, and the write x=1 is complete.',
+      text: 'The followers sync entry 5 and respond. n1 commits and applies [the entry](entry:5), and [the client gets its response](request:1).',
+      about: { step: 'Raft.maybeCommit', on: 1 },
       until: [{ node: 'all', applied: 5 }, { idle: true }],
       claims: [{ request: 1, state: 'done' }],
-      shows: 1,
     },
     {
-      text: 'A second write becomes entry 6. It is on its way to the followers, but not on the disk of n1.',
+      text: 'A second write becomes entry 6, and n1 [sends it to the followers](MsgApp). n1 has [three copies](unstable:6 storage:6 wal:6), but none is synced. [A crash now loses the entry](loss).',
+      about: { step: 'Wal.append', on: 1, says: 'entry 6' },
       actions: [at(1, 'write')],
       until: [{ node: 1, waiting: 'sync deliver' }],
       claims: [
@@ -118,7 +131,8 @@ export const unstable: Lesson = {
       ],
     },
     {
-      text: 'n1 crashes now, and restarts without entry 6. No promise is broken: its client got an error, and nobody counted on this copy.',
+      text: 'n1 crashes and restarts. It fills `MemoryStorage` from [the synced records](wal:5), so its log [ends at entry 5](storage:5). No promise is broken: [the client got an error](request:2), and no node has counted the lost copy.',
+      about: { step: 'Wal.open', on: 1 },
       actions: [at(1, 'crash'), at(1, 'restart')],
       until: [
         { node: 2, synced: 6 },
@@ -128,10 +142,11 @@ export const unstable: Lesson = {
         { node: 1, role: 'follower', terms: '1 1 1 2 2' },
         { request: 2, state: 'failed' },
       ],
-      shows: 1,
     },
     {
-      text: 'The followers have stored entry 6, and the next leader commits it. So a write that ends with such an error may still take effect.',
+      text: 'The followers have synced entry 6. n2 becomes the leader, commits the entry and [sends it to n1](n1:6 storage:6). So a write can take effect although [its client got an error](request:2).',
+      about: { step: 'Raft.maybeCommit', on: 2 },
+      shows: 1,
       actions: [at(2, 'timeout')],
       until: [{ node: 'all', applied: 7 }],
       claims: [
@@ -150,7 +165,8 @@ export const slowDisk: Lesson = {
   setup: elected,
   scenes: [
     {
-      text: 'The disk of n1 stalls, and a client writes x=1. n1 sends entry 5 at once. Its own sync begins, but does not end.',
+      text: 'The disk of n1 stalls, and a client writes x=1. n1 [sends entry 5](MsgApp) at once. Its own sync does not end, so [the entry stays in the buffer of the WAL](wal:5) and [in `unstable`](unstable:5).',
+      about: { step: 'Replica.processReady', on: 1, says: 'MsgApp' },
       actions: [at(1, 'stall'), at(1, 'write')],
       until: [{ step: 'Wal.append', on: 1 }],
       claims: [
@@ -159,7 +175,8 @@ export const slowDisk: Lesson = {
       ],
     },
     {
-      text: 'n2 has synced the entry, and responds. That is only one disk of three, because n1 does not count its own copy before the sync.',
+      text: 'n2 has synced [entry 5](n2:5), and n1 [notes its response](progress:2). That is only one disk of three. n1 does not count [its own copy](progress:1 wal:5) before the sync.',
+      about: { step: 'handleAppendResponse', on: 1, says: 'n2' },
       until: [{ follower: 2, match: 5 }],
       claims: [
         { node: 1, committed: 4 },
@@ -167,7 +184,8 @@ export const slowDisk: Lesson = {
       ],
     },
     {
-      text: 'With n3, a majority has the entry on disk. n1 commits an entry that its own disk lacks.',
+      text: 'n3 responds too, so [a majority has the entry on disk](progress:2-3). n1 commits [entry 5](n1:5), although [its own record is not synced](wal:5).',
+      about: { step: 'Raft.maybeCommit', on: 1 },
       until: [{ step: 'Raft.maybeCommit', on: 1 }],
       claims: [
         { node: 1, committed: 5, synced: 4 },
@@ -175,12 +193,14 @@ export const slowDisk: Lesson = {
       ],
     },
     {
-      text: 'n1 takes the next `Ready` although the earlier `Ready` still waits for the disk. It applies the entry and answers the client.',
+      text: "n1 takes [the next `Ready`](ready) while the earlier `Ready` still waits for the disk. n1 applies [the unstable entry](unstable:5 n1:5) and [responds to the client](request:1). etcd's loop would wait for the sync here.",
+      about: { step: 'ApplyQueue.apply', on: 1 },
       until: [{ request: 1, state: 'done' }],
       claims: [{ node: 1, applied: 5, value: 1, stable: 4, synced: 4 }],
     },
     {
-      text: 'n1 crashes, and restarts with a working disk but without entry 5. It cannot win an election now, because the other two logs are more up to date.',
+      text: 'n1 crashes, and restarts with a working disk. Entry 5 was not synced, so its log [ends at entry 4](storage:4 wal:4). n1 cannot win an election now, because [the other two logs](n2:5 n3:5) are more up to date.',
+      about: { step: 'Wal.open', on: 1 },
       actions: [at(1, 'crash'), at(1, 'resume'), at(1, 'restart')],
       until: [{ step: 'Wal.open', on: 1 }],
       claims: [
@@ -190,14 +210,14 @@ export const slowDisk: Lesson = {
       ],
     },
     {
-      text: 'Another node wins, and sends entry 5 to n1 as to any follower that is behind. The acknowledged write is not lost.',
+      text: 'Another node wins the election. n1 [gets entry 5 from the new leader](n1:5 wal:5), like any follower that is behind. [The acknowledged write](request:1) is not lost.',
+      about: { step: 'handleAppend', on: 1, says: 'appends' },
       until: [{ node: 'all', applied: 6 }, { idle: true }],
       claims: [
         { node: 'all', value: 1, synced: 6 },
         { node: 1, role: 'follower' },
       ],
       never: [{ node: 1, role: 'leader' }],
-      shows: 1,
     },
   ],
 };

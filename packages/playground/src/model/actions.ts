@@ -6,7 +6,7 @@ export const nodesMax = 7;
 
 export interface Settings extends ElectionOptions {
   readonly seed: number;
-  /** The number of nodes that found the cluster. */
+  /** The number of nodes at the first start. */
   readonly nodes: number;
   /** Each append message has at most one entry, as if the entries were large. */
   readonly sendsSingly: boolean;

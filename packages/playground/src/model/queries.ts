@@ -9,6 +9,10 @@ export function leaderOf({ nodes }: Frame): RaftView | undefined {
   return leaders.sort((a, b) => b.term - a.term)[0];
 }
 
+/** Returns the configuration of the leader, or else of the node that has applied most. */
+export const membersIn = (frame: Frame): MembersView | undefined =>
+  (leaderOf(frame) ?? frame.nodes.toSorted((a, b) => b.applied - a.applied)[0]?.raft)?.members;
+
 /** Tells whether any Ready of the node has tasks left. */
 export const isBusy = ({ ready }: NodeView): boolean => ready !== undefined && ready.waiting.length + ready.earlier > 0;
 

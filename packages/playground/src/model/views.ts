@@ -4,6 +4,9 @@ import type { FunctionName } from './functions.ts';
 
 export type Role = 'follower' | 'pre-candidate' | 'candidate' | 'leader';
 
+/** The page shows at most this number of indexes of a log, and of records of a WAL. */
+export const cellsMax = 40;
+
 export interface EntryView {
   readonly index: number;
   readonly term: number;
@@ -40,6 +43,19 @@ export interface HardStateView {
   readonly committed: number;
 }
 
+/** The two parts of raft's log. They overlap during a sync, and raft then reads the unstable part. */
+export interface LogPartsView {
+  /** The index of the first unstable entry, even if there is none yet. */
+  readonly unstableOffset: number;
+  /** The index of the unstable snapshot. */
+  readonly unstableSnapshot: number | undefined;
+  readonly unstableEntries: readonly EntryView[];
+  /** The index before the first entry of the storage. */
+  readonly storageOffset: number;
+  /** The last entries of the storage. */
+  readonly storageEntries: readonly EntryView[];
+}
+
 /** The state of raft in a running node. */
 export interface RaftView extends HardStateView {
   readonly id: number;
@@ -48,6 +64,7 @@ export interface RaftView extends HardStateView {
   readonly elapsedTicks: number;
   readonly timeoutTicks: number;
   readonly log: LogView;
+  readonly parts: LogPartsView;
   readonly lastIndex: number;
   readonly lastTerm: number;
   /** The entries after this index are unstable. */
@@ -61,6 +78,23 @@ export interface RaftView extends HardStateView {
 
 /** What a restart would find. */
 export interface DiskView extends HardStateView, LogView {}
+
+export type RecordContent =
+  | ({ readonly kind: 'entry' } & EntryView)
+  | ({ readonly kind: 'state' } & HardStateView)
+  | { readonly kind: 'snapshot'; readonly index: number };
+
+/** The numbers of the records begin at 1. */
+export type RecordView = RecordContent & { readonly number: number };
+
+export interface WalView {
+  /** The last records, in the order in which they were appended. */
+  readonly records: readonly RecordView[];
+  /** The records after this number are not synced. */
+  readonly syncedNumber: number;
+  /** The position in the file at which the synced records end. */
+  readonly syncedOffset: number;
+}
 
 /** `send` is for the messages that leave at once, and `deliver` for those that need a durable log. */
 export type ReadyTask = 'send' | 'append' | 'apply' | 'sync' | 'deliver';
@@ -84,6 +118,7 @@ export interface NodeView {
   /** The last Ready that had more than heartbeats. */
   readonly ready: ReadyView | undefined;
   readonly disk: DiskView;
+  readonly wal: WalView;
   readonly isDiskStalled: boolean;
 }
 

@@ -1,5 +1,5 @@
-// Tests the page of an installed package in Chromium. `npm run package` runs this file with the path of the installed
-// command.
+// Tests the page of an installed package in a browser. `npm run package` runs this file with the path of the installed
+// command; without a path, it tests the checkout. With `AXE_SCENES=all`, axe checks every scene.
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
@@ -7,44 +7,136 @@ import { join } from 'node:path';
 import { after, test } from 'node:test';
 import { pathToFileURL } from 'node:url';
 import { gzipSync } from 'node:zlib';
-import { assertAccessible, assertFits } from '@quorate/dashboard/testing';
+import { assertAccessible, assertFits, quorate } from '@quorate/dashboard/testing';
 import { scratchDir, skipWithout } from '@quorate/harness';
 import { runSteps } from '@quorate/simulated-io/node';
 import type { Page } from 'playwright-core';
 import { Run, traceOf } from '../cluster/run.ts';
+import { partsOf, phrasesOf } from '../lessons/caption.ts';
 import { lessons } from '../lessons/index.ts';
+import type { Scene } from '../lessons/lesson.ts';
 import { perform } from '../lessons/perform.ts';
 import { decodeReplay, encodeReplay, replayOf } from '../link.ts';
+import { etcdFunctions } from '../model/etcd-functions.ts';
+import type { Frame } from '../model/views.ts';
 import { randomRun } from './random-run.ts';
-import { press, type ServedPlayground, servePlayground, settled, traceOfPage } from './served-playground.ts';
+import { press, type ServedPlayground, servePlayground, settled, traceOfPage, windows } from './served-playground.ts';
 
-const command = process.argv[2] ?? '';
-const served = await servePlayground([process.execPath, command]);
+const command = process.argv[2] === undefined ? [quorate] : [process.execPath, process.argv[2]];
+const checksAllScenes = process.env.AXE_SCENES === 'all';
+const served = await servePlayground(command);
 const playground = served as ServedPlayground;
 const options = { skip: served === undefined && skipWithout({ found: false, reason: 'no Chromium on PATH' }) };
 after(() => served?.stop());
 
 const textOf = async (page: Page, selector: string) => (await page.locator(selector).textContent()) ?? '';
 
-/** The lessons take turns in the widths and colours. */
-const looks = [{}, { colorScheme: 'dark' }, { viewport: { width: 320, height: 700 } }] as const;
+const stepOf = (page: Page) => page.getByRole('slider').inputValue();
+
+/** Returns the selectors that match no element, or whose first element the user cannot see completely. */
+function unseen(page: Page, selectors: readonly string[]): Promise<string[]> {
+  const isUnseen = (selector: string) => {
+    const element = document.querySelector(selector);
+    if (element === null) return true;
+    const { left, right, top, bottom } = element.getBoundingClientRect();
+    // The corners are round.
+    const points = [
+      [left + 3, top + 3],
+      [right - 3, bottom - 3],
+    ] as const;
+    return points.some(
+      ([x, y]) =>
+        !document.elementsFromPoint(x, y).includes(element) ||
+        (!element.closest('.buttons') && document.elementFromPoint(x, y)?.closest('.buttons')),
+    );
+  };
+  return page.evaluate(`${JSON.stringify(selectors)}.filter(${isUnseen})`);
+}
+
+/** Checks what the reader sees at the end of a scene, on a laptop and on a phone. */
+async function checkScene(page: Page, { text, about }: Scene, last: Frame): Promise<void> {
+  const caption = phrasesOf(text).map((phrase) => phrase.text.replaceAll('`', ''));
+  assert.deepEqual(await page.locator('.caption').allTextContents(), [caption.join('')]);
+  assert.ok(!(await textOf(page, 'main')).includes(last.step.text), 'the page has no sentence about the last step');
+  const functions = about.step === undefined ? [] : [etcdFunctions.get(about.step)?.name, about.step];
+  assert.deepEqual(await page.locator('.source code').allTextContents(), functions);
+  const controls = await page.locator('main :is(button, input, select):not(.diagram *, .choice *)').allTextContents();
+  assert.match(controls.join(), /^Previous,(Next|Next lesson|Free play),Inspector$/);
+  const always = ['.caption', '.next', '.logs-card'];
+  const marks = partsOf(text).map((part) => `[data-marked~="${part}"]`);
+  const result = last.around.requests.length === 0 ? [] : ['.clients-card'];
+  for (const [window, selectors] of [
+    [windows.phone, always],
+    [windows.laptop, [...always, ...result, ...marks]],
+  ] as const) {
+    await page.setViewportSize(window);
+    await settled(page);
+    assert.deepEqual(await unseen(page, selectors), [], `hidden at a width of ${window.width}: ${text}`);
+    await assertFits(page);
+  }
+}
+
+/** The lessons take turns in these windows for axe. */
+const axeWindows = [windows.laptop, windows.phone, { width: 320, height: 700 }];
 
 for (const [i, lesson] of lessons.entries()) {
-  test(`the lesson "${lesson.title}" runs as in Node.js, and passes axe`, options, async () => {
+  test(`the lesson "${lesson.title}" shows its scenes as in Node.js, and passes axe`, options, async () => {
     const { run, stops } = await perform(runSteps, lesson);
     const check = async (page: Page) => {
-      for (const [scene, { text }] of lesson.scenes.entries()) {
-        await press(page, scene === 0 ? 'Begin' : 'Next');
-        assert.equal(await textOf(page, '.scene'), text.replaceAll('`', ''));
-        assert.equal(await page.getByRole('slider').inputValue(), String(stops[scene + 1]));
+      for (const [index, scene] of lesson.scenes.entries()) {
+        await press(page, 'Next');
+        await checkScene(page, scene, run.frames[stops[index + 1] as number] as Frame);
+        if (index !== 3 && !checksAllScenes) continue;
+        await page.setViewportSize(axeWindows[i % axeWindows.length] ?? windows.laptop);
+        await assertAccessible(page);
         await assertFits(page);
-        if (scene === 2 || scene === lesson.scenes.length - 1) await assertAccessible(page);
       }
+      await press(page, 'Inspector');
+      assert.equal(await stepOf(page), String(stops.at(-1)));
+      await assertAccessible(page);
       assert.equal(await traceOfPage(page), traceOf(run.frames));
     };
-    await playground.withPage(`#lesson=${lesson.id}`, check, looks[i % looks.length]);
+    await playground.withPage(`#lesson=${lesson.id}`, check, { colorScheme: i % 2 === 0 ? 'light' : 'dark' });
   });
 }
+
+test(
+  'three rows show the offsets and the entries of a node, and a joint configuration marks its voters',
+  options,
+  async () => {
+    await playground.withPage('#lesson=unstable/2', async (page) => {
+      const [unstable, storage, wal = ''] = await page.locator('.store').allTextContents();
+      assert.equal(unstable, 'unstable offset 55 x=1 ');
+      assert.equal(storage, 'MemoryStorage offset 01 voter n1 2 voter n2 3 voter n3 4 empty 5 x=1 ');
+      assert.match(wal, /^WAL synced to byte [1-9]\d+1 voter n1 .* 4 empty .*5 x=1 unsynced$/s);
+      assert.equal(await textOf(page, '.loss'), 'A crash now loses entry 5 and commit index 4.');
+    });
+    await playground.withPage('#lesson=members/5', async (page) => {
+      const tags = (await page.locator('.node .tags').allTextContents()).map((text) => text.trim());
+      assert.deepEqual(tags, ['old new', 'old', 'old', 'new', 'new']);
+      assert.deepEqual(await page.locator('.voters-card li').allTextContents(), [
+        'old voters n1 has it n2 lacks it n3 lacks it no majority',
+        'new voters n1 has it n4 has it n5 has it a majority',
+      ]);
+    });
+  },
+);
+
+test("in the inspector, the caption describes each step and names etcd's function", options, async () => {
+  await playground.withPage('#lesson=unstable/4', async (page) => {
+    await press(page, 'Inspector');
+    await press(page, 'Step');
+    assert.deepEqual(await page.locator('.caption, .source').allTextContents(), [
+      'n1 reports the sync, so raft removes entry 5 from the unstable log.',
+      'etcd: unstable.stableTo in log_unstable.go Quorate: Unstable.stableTo in packages/raft/src/log/unstable.ts',
+    ]);
+    assert.deepEqual(await unseen(page, ['.clients-card']), []);
+    await press(page, 'Close inspector');
+    assert.match(await textOf(page, '.caption'), /^The second response/);
+    await page.keyboard.press('ArrowRight');
+    await page.waitForURL(/#lesson=unstable\/6$/);
+  });
+});
 
 test('the same seed and actions give the same trace in Node.js and in the browser', options, async () => {
   for (const seed of [6, 9, 11]) {
@@ -61,7 +153,7 @@ test('the controls take their actions, and the copied link replays them in Node.
   const use = async (page: Page) => {
     const takes = async (button: string, expected: RegExp, isPlayed = true) => {
       await press(page, button);
-      assert.match(await textOf(page, '.sentence'), expected, button);
+      assert.match(await textOf(page, '.caption'), expected, button);
       // A step ends with this notice when the cluster has nothing more to do.
       while (isPlayed && !(await textOf(page, '.status')).includes('Two seconds have passed')) {
         await page.locator('body').press('ArrowRight');
@@ -69,6 +161,7 @@ test('the controls take their actions, and the copied link replays them in Node.
       }
     };
     const select = (id: number) => press(page, new RegExp(`^n${id} \\S+ term`));
+    await press(page, 'Inspector');
     await select(1);
     await takes('Write', /n1 queues a client's write x=1/, false);
     while ((await page.locator('.flight:not(.heartbeat)').count()) === 0) await press(page, 'Step');
@@ -93,7 +186,7 @@ test('the controls take their actions, and the copied link replays them in Node.
     await takes('Change members', /n1 drops the change/, false);
     await page.getByLabel('PreVote').click();
     await settled(page);
-    assert.match(await textOf(page, '.sentence'), /PreVote off and CheckQuorum on/);
+    assert.match(await textOf(page, '.caption'), /PreVote off and CheckQuorum on/);
     await press(page, 'Back');
     await takes('Write', /write x=2/, false);
     await press(page, 'Copy link');
@@ -114,7 +207,9 @@ test('with motion, a scene plays up to its end, and the keyboard plays and pause
       return seen;
     });
     await page.keyboard.press('Shift+ArrowRight');
-    await page.locator('.sentence', { hasText: 'n2 sends MsgAppResp to n1' }).waitFor();
+    await page.locator('.slot.moving').first().waitFor();
+    assert.match(await textOf(page, '.caption'), /^A follower works in the other order/);
+    await page.locator('[data-marked="wal:5"]').waitFor();
     await page.getByRole('button', { name: 'Next' }).waitFor();
     assert.ok((await places.evaluate(({ size }) => size)) > 4, 'the message has moved');
     await page.getByRole('link', { name: 'Free play' }).click();
@@ -130,16 +225,17 @@ test('with motion, a scene plays up to its end, and the keyboard plays and pause
 test('a chosen node stays chosen, and a reload between two scenes stays in the lesson', options, async () => {
   await playground.withPage('#lesson=put/3', async (page) => {
     await press(page, /^n3 follower/);
+    await press(page, 'Inspector');
     await press(page, 'Step');
     assert.deepEqual(
       [await textOf(page, '.node-card h2'), await textOf(page, '.ready-card h2')],
       ['Node n3', 'Ready of n1'],
     );
-    const sentence = await textOf(page, '.sentence');
+    const sentence = await textOf(page, '.caption');
     await page.waitForURL(/#lesson=put@\d+$/);
     await page.reload();
     await settled(page);
-    assert.deepEqual([await textOf(page, '.scene-count'), await textOf(page, '.sentence')], ['4 of 7', sentence]);
+    assert.deepEqual([await textOf(page, '.scene-count'), await textOf(page, '.caption')], ['Scene 4 of 7', sentence]);
   });
 });
 
@@ -155,8 +251,8 @@ test('a damaged or oversized link gets a message, and the page still works', opt
   for (const [hash, expected] of Object.entries(links)) {
     await playground.withPage(`#${hash}`, async (page) => {
       assert.match(await textOf(page, '[role=alert]'), expected);
-      await press(page, 'Begin');
-      assert.match(await textOf(page, '.source'), /^bootstrap/);
+      await press(page, 'Next');
+      assert.match(await textOf(page, '.source'), /Quorate: bootstrap/);
       await page.waitForURL(/#lesson=first-start\/1$/);
     });
   }
@@ -167,12 +263,13 @@ test(
   options,
   async () => {
     const folder = scratchDir('playground');
-    const write = () => spawnSync(process.execPath, [command, 'playground', '--out', folder], { encoding: 'utf8' });
+    const [program = '', ...args] = command;
+    const write = () => spawnSync(program, [...args, 'playground', '--out', folder], { encoding: 'utf8' });
     assert.deepEqual([write().status, write().status], [0, 0]);
     const bytes = readdirSync(folder).reduce((sum, name) => sum + gzipSync(readFileSync(join(folder, name))).length, 0);
     assert.ok(bytes < 300_000, `${bytes} bytes`);
     const index = join(folder, 'index.html');
-    const check = async (page: Page) => assert.match(await textOf(page, '.sentence'), /n2 sends MsgProp/);
+    const check = async (page: Page) => assert.match(await textOf(page, '.caption'), /n2 forwards the write/);
     await playground.withPage('#lesson=put/1', check, {}, pathToFileURL(index).href);
     writeFileSync(index, 'mine');
     assert.match(write().stderr, /belongs to another page/);

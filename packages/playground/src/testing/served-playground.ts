@@ -1,8 +1,11 @@
 /// <reference lib="dom" preserve="true" />
 import assert from 'node:assert/strict';
-import { errorsOf, findChromium, launchChromium, quorate } from '@quorate/dashboard/testing';
+import { errorsOf, findBrowser, quorate } from '@quorate/dashboard/testing';
 import { Child } from '@quorate/harness';
-import type { Browser, BrowserContextOptions, Page } from 'playwright-core';
+import type { BrowserContextOptions, Page } from 'playwright-core';
+
+/** The space that a page has in the browser of a small laptop, and of a phone. */
+export const windows = { laptop: { width: 1366, height: 680 }, phone: { width: 390, height: 664 } } as const;
 
 export interface ServedPlayground {
   readonly url: string;
@@ -23,16 +26,16 @@ export interface ServedPlayground {
 export async function servePlayground([program = quorate, ...args]: readonly string[] = []): Promise<
   ServedPlayground | undefined
 > {
-  const executable = findChromium();
-  if (executable === undefined) return undefined;
+  const launch = findBrowser();
+  if (launch === undefined) return undefined;
   const child = new Child(program, [...args, 'playground', '--listen-addr=127.0.0.1:0']);
   const [, url = ''] = await child.waitForLog(/ready on (http:\S+\/)\./);
-  const browser: Browser = await launchChromium(executable);
+  const browser = await launch();
   return {
     url,
     async withPage(hash, use, options = {}, base = url) {
       const context = await browser.newContext({
-        viewport: { width: 1360, height: 860 },
+        viewport: windows.laptop,
         reducedMotion: 'reduce',
         ...options,
       });

@@ -231,6 +231,11 @@ export class Wal {
     return this.needsSync;
   }
 
+  /** The position in the last segment at which the next record begins. */
+  get offset(): number {
+    return this.slabPosition + slabSize(this.encoder.slab);
+  }
+
   /** Lists the segments that {@link purge} must keep, in ascending order. */
   get segments(): readonly SegmentName[] {
     return this.writer.segments;
@@ -267,7 +272,7 @@ export class Wal {
       if (this.mustBeDurable(hardState)) this.needsSync = true;
       this.state = hardState;
     }
-    if (this.slabPosition + slabSize(encoder.slab) >= this.segmentBytes) this.cut();
+    if (this.offset >= this.segmentBytes) this.cut();
     this.encodeSeconds.observe((this.deps.clock.nowMs() - startMs) / 1000);
   }
 

@@ -1,7 +1,17 @@
 import type { ComponentChildren } from 'preact';
-import { useId } from 'preact/hooks';
+import { useId, useLayoutEffect, useRef } from 'preact/hooks';
+import { panelOf } from '../../lessons/caption.ts';
 import { type Action, refusalOf } from '../../model/actions.ts';
 import { usePlayer } from '../context.ts';
+
+/** The pixels that a highlight takes beside its element. */
+const markWidth = 4;
+
+/** Returns the classes of a card. A narrow window shows the cards that the caption speaks of right after the logs. */
+export function useCardClass(name: string): string {
+  const isNamed = usePlayer().sceneParts.value.some((part) => panelOf(part) === name);
+  return `card ${name}-card${isNamed ? ' named' : ''}`;
+}
 
 export function Card({
   title,
@@ -14,8 +24,31 @@ export function Card({
 }) {
   const id = useId();
   return (
-    <section class={`card ${name}-card`} aria-labelledby={id}>
+    <section class={useCardClass(name)} aria-labelledby={id}>
       <h2 id={id}>{title}</h2>
+      {children}
+    </section>
+  );
+}
+
+interface ScrollerProps {
+  readonly label: string;
+  /** Selects the element that is scrolled into view. */
+  readonly end: string;
+  readonly children: ComponentChildren;
+}
+
+/** Scrolls sideways, and follows the end of its content. */
+export function Scroller({ label, end, children }: ScrollerProps) {
+  const scroller = useRef<HTMLElement>(null);
+  useLayoutEffect(() => {
+    const area = scroller.current;
+    const last = area?.querySelector<HTMLElement>(end);
+    if (area && last) area.scrollLeft = last.offsetLeft + last.offsetWidth + markWidth - area.clientWidth;
+  }, [end]);
+  return (
+    // biome-ignore lint/a11y/noNoninteractiveTabindex: the keyboard scrolls it
+    <section class="scrolls" aria-label={label} tabIndex={0} ref={scroller}>
       {children}
     </section>
   );

@@ -3,7 +3,9 @@ import { messageTypeName } from '@quorate/raft';
 import { nameOf } from '../../explain/words.ts';
 import { allMembers, coveredAt, isPlainHeartbeat } from '../../model/queries.ts';
 import type { Flight, Frame, NodeView } from '../../model/views.ts';
-import { useAddress, usePlayer } from '../context.ts';
+import { useAddress, useMarked, usePlayer } from '../context.ts';
+import { useCardClass } from './controls.tsx';
+import { VoterTags } from './voters.tsx';
 
 /** All lengths are percent of the diagram. */
 interface Point {
@@ -41,6 +43,7 @@ function roleOf({ id, raft, disk }: NodeView, removed: readonly number[]): strin
 
 function NodeButton({ node, place, role }: { readonly node: NodeView; readonly place: Point; readonly role: string }) {
   const player = usePlayer();
+  const marked = useMarked();
   const { id, raft, disk, isDiskStalled } = node;
   const { term, vote } = raft ?? disk;
   const hasTimer = raft !== undefined && ['follower', 'candidate', 'pre-candidate'].includes(role);
@@ -50,6 +53,7 @@ function NodeButton({ node, place, role }: { readonly node: NodeView; readonly p
       class={`node ${role}`}
       style={styleAt(place)}
       aria-pressed={player.node.value === id}
+      data-marked={marked(nameOf(id))}
       onClick={() => player.select(id)}
     >
       <strong>{nameOf(id)}</strong> <span class="role">{role}</span> <span>term {term}</span>{' '}
@@ -57,6 +61,7 @@ function NodeButton({ node, place, role }: { readonly node: NodeView; readonly p
       <span class={hasTimer ? 'timer' : 'timer unused'}>
         {hasTimer && <span style={{ width: `${100 * Math.min(1, raft.elapsedTicks / raft.timeoutTicks)}%` }} />}
       </span>
+      <VoterTags id={id} />
       {isDiskStalled && <span class="stalled">disk stalled</span>}
     </button>
   );
@@ -98,11 +103,13 @@ interface FlightProps {
 
 function FlightButton({ flight, place, angle }: FlightProps) {
   const player = usePlayer();
+  const marked = useMarked();
   const { id, message } = flight;
   const type = shortTypeOf(flight);
   const isSmall = isPlainHeartbeat(message);
   const select = () => {
     player.message.value = id;
+    player.setInspector(true);
     void player.pause();
   };
   // A moving button is hard to click, so the press already selects it.
@@ -113,6 +120,7 @@ function FlightButton({ flight, place, angle }: FlightProps) {
       style={styleAt(place)}
       aria-pressed={player.message.value === id}
       aria-label={`${type} from ${nameOf(message.from)} to ${nameOf(message.to)}`}
+      data-marked={isSmall ? undefined : marked(messageTypeName(message.type))}
       onPointerDown={select}
       onClick={select}
     >
@@ -185,7 +193,7 @@ export function Diagram() {
   const { cutOff, removed } = frame.around;
   const places = placesOf(frame);
   return (
-    <section class="card diagram-card" aria-label="Nodes and messages">
+    <section class={useCardClass('diagram')} aria-label="Nodes and messages">
       <div class={frame.nodes.length > 3 ? 'diagram' : 'diagram few'}>
         <Links />
         {frame.nodes.map((node) => (

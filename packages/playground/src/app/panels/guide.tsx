@@ -1,58 +1,56 @@
 import { useComputed } from '@preact/signals';
 import { useEffect, useRef, useState } from 'preact/hooks';
 import { lessons } from '../../lessons/index.ts';
-import type { Performance } from '../../lessons/perform.ts';
+import type { Lesson } from '../../lessons/lesson.ts';
 import { nodesMax } from '../../model/actions.ts';
 import { lessonLink } from '../address.ts';
 import { useAddress, usePlayer } from '../context.ts';
+import { Caption } from './caption.tsx';
 import { Switch } from './controls.tsx';
 
-function withCode(text: string) {
-  return text.split('`').map((part, i) => (i % 2 === 0 ? part : <code key={i}>{part}</code>));
+function openLink(hash: string): void {
+  window.location.hash = hash;
 }
 
-function LessonGuide({ performance: { lesson, stops } }: { readonly performance: Performance }) {
+function LessonChoice({ lesson }: { readonly lesson: Lesson }) {
   const player = usePlayer();
-  const reached = useComputed(
-    () => player.performance.value?.stops.filter((stop) => stop < player.index.value).length ?? 0,
-  ).value;
-  const isFinished = useComputed(() => player.index.value >= (player.performance.value?.stops.at(-1) ?? 0)).value;
-  const scene = Math.min(reached, stops.length - 1);
+  const scene = useComputed(() => player.sceneNumber).value;
+  return (
+    <div class="choice">
+      <select aria-label="Lesson" value={lessonLink(lesson)} onChange={(event) => openLink(event.currentTarget.value)}>
+        {lessons.map((other, i) => (
+          <option key={other.id} value={lessonLink(other)}>
+            {i + 1}. {other.title}
+          </option>
+        ))}
+      </select>
+      <span class="quiet scene-count">
+        {scene === 0 ? 'Introduction' : `Scene ${scene} of ${lesson.scenes.length}`}
+      </span>
+    </div>
+  );
+}
+
+function LessonButtons({ lesson }: { readonly lesson: Lesson }) {
+  const player = usePlayer();
+  const isAtStart = useComputed(() => player.sceneNumber === 0).value;
+  const isFinished = useComputed(() => player.comingScene === undefined).value;
+  const isOpen = player.showsInspector.value;
   const next = lessons[lessons.indexOf(lesson) + 1];
-  const open = (hash: string) => {
-    window.location.hash = hash;
-  };
-  const goOn = () => (isFinished ? open(next === undefined ? '#free' : lessonLink(next)) : player.nextScene());
+  const goOn = () => (isFinished ? openLink(next === undefined ? '#free' : lessonLink(next)) : player.nextScene());
   const finish = next === undefined ? 'Free play' : 'Next lesson';
   return (
-    <>
-      <div class="toolbar">
-        <select
-          class="grow"
-          aria-label="Lesson"
-          value={lessonLink(lesson)}
-          onChange={(event) => open(event.currentTarget.value)}
-        >
-          {lessons.map((other, i) => (
-            <option key={other.id} value={lessonLink(other)}>
-              {i + 1}. {other.title}
-            </option>
-          ))}
-        </select>
-        <span class="quiet scene-count">
-          {scene} of {lesson.scenes.length}
-        </span>
-        <button type="button" aria-disabled={scene === 0} onClick={() => player.previousScene()}>
-          Previous
-        </button>
-        <button type="button" class="primary next" onClick={goOn}>
-          {isFinished ? finish : player.isPlaying.value ? 'Skip' : scene === 0 ? 'Begin' : 'Next'}
-        </button>
-      </div>
-      <p class="scene" aria-live="polite">
-        {withCode(lesson.scenes[scene - 1]?.text ?? lesson.introduction)}
-      </p>
-    </>
+    <div class="buttons">
+      <button type="button" aria-disabled={isAtStart} onClick={() => player.previousScene()}>
+        Previous
+      </button>
+      <button type="button" class="primary next" onClick={goOn}>
+        {isFinished ? finish : player.isPlaying.value ? 'Skip' : 'Next'}
+      </button>
+      <button type="button" class="link inspect" aria-expanded={isOpen} onClick={() => player.setInspector(!isOpen)}>
+        {isOpen ? 'Close inspector' : 'Inspector'}
+      </button>
+    </div>
   );
 }
 
@@ -80,36 +78,35 @@ function NewRun() {
     </label>
   );
   return (
-    <>
-      <form class="toolbar" onSubmit={start}>
-        {numberField('Nodes', 'nodes', 1, nodesMax)}
-        {numberField('Seed', 'seed', 0, 999_999)}
-        <Switch isOn={settings.sendsSingly} onChange={(sendsSingly) => setSettings({ ...settings, sendsSingly })}>
-          One entry a message
-        </Switch>
-        <button type="submit">New run</button>
-      </form>
-      <p class="scene">
-        Select a node and act on it, or select a message to drop or delay it. An action after going back replaces the
-        later steps.
-        <span class="quiet keys">
-          {' '}
-          Keys: <kbd>Space</kbd> plays, <kbd>←</kbd> <kbd>→</kbd> step.
-        </span>
-      </p>
-    </>
+    <form class="toolbar choice" onSubmit={start}>
+      {numberField('Nodes', 'nodes', 1, nodesMax)}
+      {numberField('Seed', 'seed', 0, 999_999)}
+      <Switch isOn={settings.sendsSingly} onChange={(sendsSingly) => setSettings({ ...settings, sendsSingly })}>
+        One entry a message
+      </Switch>
+      <button type="submit">New run</button>
+    </form>
+  );
+}
+
+function Hint() {
+  return (
+    <p class="quiet hint">
+      Select a node and act on it, or select a message to drop or delay it. Keys: <kbd>Space</kbd> plays, <kbd>←</kbd>{' '}
+      <kbd>→</kbd> step.
+    </p>
   );
 }
 
 export function Guide() {
-  const performance = usePlayer().performance.value;
+  const lesson = usePlayer().performance.value?.lesson;
   const section = useRef<HTMLElement>(null);
   const hasHadFocus = useRef(false);
   // A change between a lesson and free play removes the control that has the focus.
   useEffect(() => {
     if (hasHadFocus.current && document.activeElement === document.body)
       section.current?.focus({ preventScroll: true });
-  }, [performance === undefined]);
+  }, [lesson === undefined]);
   const noteFocus = () => {
     hasHadFocus.current = true;
   };
@@ -119,9 +116,11 @@ export function Guide() {
       ref={section}
       tabIndex={-1}
       onFocusIn={noteFocus}
-      aria-label={performance === undefined ? 'Free play' : 'Lesson'}
+      aria-label={lesson === undefined ? 'Free play' : 'Lesson'}
     >
-      {performance === undefined ? <NewRun /> : <LessonGuide performance={performance} />}
+      {lesson === undefined ? <NewRun /> : <LessonChoice lesson={lesson} />}
+      <Caption />
+      {lesson === undefined ? <Hint /> : <LessonButtons lesson={lesson} />}
     </section>
   );
 }

@@ -1,14 +1,16 @@
 import { useComputed } from '@preact/signals';
-import { useEffect, useMemo, useRef } from 'preact/hooks';
+import { useMemo } from 'preact/hooks';
 import { nameOf } from '../../explain/words.ts';
 import { lastIndexOf, syncedIndexOf } from '../../model/queries.ts';
-import type { LogView, NodeView } from '../../model/views.ts';
-import { usePlayer } from '../context.ts';
+import { cellsMax, type LogView, type NodeView } from '../../model/views.ts';
+import { useMarked, usePlayer } from '../context.ts';
+import { Scroller } from './controls.tsx';
+import { VoterTags } from './voters.tsx';
 
-/** The table shows this number of indexes, up to the highest one. */
-const columnsMax = 40;
-const columnsMin = 10;
+const columnsMin = 8;
 const termColours = 6;
+
+export const colourOf = (term: number): string => `term-${term % termColours}`;
 
 interface Row {
   readonly id: number;
@@ -18,16 +20,18 @@ interface Row {
   readonly synced: number;
   readonly committed: number;
   readonly applied: number;
+  readonly value: number;
 }
 
 function rowOf(node: NodeView): Row {
-  const { id, raft, disk, applied } = node;
+  const { id, raft, disk, applied, value } = node;
   const log = raft?.log ?? disk;
   const stable = raft?.stableIndex ?? lastIndexOf(log);
   return {
     id,
     log,
     applied,
+    value,
     stable,
     isDown: raft === undefined,
     synced: syncedIndexOf(node),
@@ -45,23 +49,26 @@ interface CellProps {
   readonly states: string;
   readonly title: string;
   readonly detail: string;
+  readonly marked: string | undefined;
 }
 
-function Cell({ kind, states, title, detail }: CellProps) {
+function Cell({ kind, states, title, detail, marked }: CellProps) {
   // Preact skips an element that it has drawn before, and most cells stay as they are.
   return useMemo(
     () => (
-      <div class={`entry ${kind} ${states}`}>
+      <div class={`entry ${kind} ${states}`} data-marked={marked}>
         <span>{title} </span>
         <span>{detail} </span>
         <span class="hidden">{states}</span>
       </div>
     ),
-    [kind, states, title, detail],
+    [kind, states, title, detail, marked],
   );
 }
 
 function LogRow({ row, first, last }: { readonly row: Row; readonly first: number; readonly last: number }) {
+  const marked = useMarked();
+  const name = nameOf(row.id);
   const { snapshotIndex, entries } = row.log;
   const snapshotColumns = snapshotIndex - first + 1;
   const shown = entries.filter(({ index }) => index >= first);
@@ -69,21 +76,30 @@ function LogRow({ row, first, last }: { readonly row: Row; readonly first: numbe
   return (
     <tr class={row.isDown ? 'down' : ''}>
       <th scope="row">
-        <strong>{nameOf(row.id)}</strong>{' '}
-        <span class="quiet">{row.isDown ? 'on disk' : `commit ${row.committed}`}</span>
+        <strong>{name}</strong> <VoterTags id={row.id} />{' '}
+        <span class="quiet" data-marked={marked(`${name}:state`)}>
+          {row.isDown ? 'down; on disk' : `commit ${row.committed}, x=${row.value}`}
+        </span>
       </th>
       {snapshotColumns > 0 && (
         <td colSpan={snapshotColumns}>
-          <Cell kind="snapshot" states={statesAt(row, snapshotIndex)} title="snapshot" detail={`to ${snapshotIndex}`} />
+          <Cell
+            kind="snapshot"
+            states={statesAt(row, snapshotIndex)}
+            title="snapshot"
+            detail={`to ${snapshotIndex}`}
+            marked={marked(`${name}:snapshot`)}
+          />
         </td>
       )}
       {shown.map(({ index, term, label }) => (
         <td key={index}>
           <Cell
-            kind={`term-${term % termColours}`}
+            kind={colourOf(term)}
             states={statesAt(row, index)}
             title={label}
             detail={`term ${term}`}
+            marked={marked(`${name}:${index}`, `entry:${index}`)}
           />
         </td>
       ))}
@@ -98,7 +114,6 @@ function LogRow({ row, first, last }: { readonly row: Row; readonly first: numbe
 
 function Legend() {
   const kinds = {
-    stable: 'stable',
     unstable: 'unstable',
     'unstable unsynced': 'a crash loses it',
     committed: 'committed',
@@ -118,7 +133,6 @@ function Legend() {
 
 export function Logs() {
   const player = usePlayer();
-  const scroller = useRef<HTMLElement>(null);
   // Most steps change no log, and then the table is not drawn again.
   void useComputed(() =>
     player.frame.value.nodes
@@ -130,29 +144,21 @@ export function Logs() {
   const rows = player.frame.peek().nodes.map(rowOf);
   const highest = Math.max(...rows.map(({ log }) => lastIndexOf(log)));
   const last = Math.max(columnsMin, highest);
-  const first = Math.max(1, last - columnsMax + 1);
+  const first = Math.max(1, last - cellsMax + 1);
   const indexes = Array.from({ length: last - first + 1 }, (_, i) => first + i);
-  useEffect(() => {
-    const area = scroller.current;
-    const column = area?.querySelector<HTMLElement>(`thead th:nth-child(${highest - first + 2})`);
-    if (area && column) area.scrollLeft = column.offsetLeft + column.offsetWidth - area.clientWidth;
-  }, [highest, first]);
   return (
     <div class="card logs-card">
       <div class="toolbar">
-        <h2 id="logs-title" class="grow">
-          Logs
-        </h2>
+        <h2 class="grow">Logs</h2>
         <Legend />
       </div>
-      {/* biome-ignore lint/a11y/noNoninteractiveTabindex: the keyboard scrolls it */}
-      <section class="scrolls" aria-labelledby="logs-title" tabIndex={0} ref={scroller}>
+      <Scroller label="Logs" end={`[data-index="${Math.max(1, highest)}"]`}>
         <table>
           <thead>
             <tr>
               <th scope="col">index</th>
               {indexes.map((index) => (
-                <th key={index} scope="col">
+                <th key={index} scope="col" data-index={index}>
                   {index}
                 </th>
               ))}
@@ -164,7 +170,7 @@ export function Logs() {
             ))}
           </tbody>
         </table>
-      </section>
+      </Scroller>
     </div>
   );
 }

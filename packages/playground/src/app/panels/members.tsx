@@ -1,7 +1,7 @@
 import { useComputed } from '@preact/signals';
 import { useState } from 'preact/hooks';
 import { nameOf } from '../../explain/words.ts';
-import { leaderOf } from '../../model/queries.ts';
+import { membersIn } from '../../model/queries.ts';
 import type { Frame } from '../../model/views.ts';
 import { usePlayer } from '../context.ts';
 import { ActionButton, Card, Switch } from './controls.tsx';
@@ -9,9 +9,8 @@ import { ActionButton, Card, Switch } from './controls.tsx';
 const parts = ['voter', 'learner', 'no member'] as const;
 type Part = (typeof parts)[number];
 
-/** Returns the part of each node in the configuration of the leader, or else of the node that has applied most. */
 function partsOf(frame: Frame): [number, Part][] {
-  const members = (leaderOf(frame) ?? frame.nodes.toSorted((a, b) => b.applied - a.applied)[0]?.raft)?.members;
+  const members = membersIn(frame);
   const partOf = (id: number): Part =>
     members?.voters.includes(id) ? 'voter' : members?.learners.includes(id) ? 'learner' : 'no member';
   return frame.nodes.filter(({ id }) => !frame.around.removed.includes(id)).map(({ id }) => [id, partOf(id)]);

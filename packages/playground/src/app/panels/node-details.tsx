@@ -1,9 +1,9 @@
 import { useComputed } from '@preact/signals';
-import { entriesFromTo, entriesOf, listOf, membersOf, nameOf } from '../../explain/words.ts';
+import { entriesOf, membersOf, nameOf } from '../../explain/words.ts';
 import type { NodeAction } from '../../model/actions.ts';
-import { leaderOf, nodeOf, syncedIndexOf } from '../../model/queries.ts';
+import { leaderOf, nodeOf } from '../../model/queries.ts';
 import type { DiskView, HardStateView, NodeView } from '../../model/views.ts';
-import { usePlayer } from '../context.ts';
+import { useMarked, usePlayer } from '../context.ts';
 import { ActionButton, Card, Facts } from './controls.tsx';
 
 /** Returns the selected node, or the first one in a frame that lacks it. */
@@ -19,20 +19,6 @@ function describeDisk(disk: DiskView): string {
   if (disk.term === 0 && disk.entries.length === 0) return 'nothing';
   const snapshot = disk.snapshotIndex > 0 ? `, snapshot to ${disk.snapshotIndex}` : '';
   return `${describeHardState(disk)}${snapshot}${disk.entries.length > 0 ? `, ${entriesOf(disk.entries)}` : ''}`;
-}
-
-function describeLoss(node: NodeView): string | undefined {
-  const { raft, disk } = node;
-  if (raft === undefined) return undefined;
-  const synced = Math.max(syncedIndexOf(node), raft.log.snapshotIndex);
-  const parts = [
-    raft.term !== disk.term && `term ${raft.term}`,
-    raft.vote !== 0 && (raft.vote !== disk.vote || raft.term !== disk.term) && `the vote for ${nameOf(raft.vote)}`,
-    raft.log.snapshotIndex > disk.snapshotIndex && `the snapshot to ${raft.log.snapshotIndex}`,
-    synced < raft.lastIndex && entriesFromTo(synced + 1, raft.lastIndex),
-    raft.committed !== disk.committed && `commit index ${raft.committed}`,
-  ].filter((part) => part !== false);
-  return listOf(parts) || 'nothing';
 }
 
 function NodeActions({ node }: { readonly node: NodeView }) {
@@ -74,7 +60,6 @@ export function NodeDetails() {
       <Facts
         facts={{
           Synced: describeDisk(disk),
-          'A crash loses': describeLoss(node),
           State: raft === undefined ? 'the node is down' : `x=${value}, applied ${applied}`,
           Leader: raft && (raft.leader === 0 ? 'none' : nameOf(raft.leader)),
           Timer: raft && raft.role !== 'leader' && `tick ${raft.elapsedTicks} of ${raft.timeoutTicks}`,
@@ -89,6 +74,7 @@ export function Progress() {
   const { frame } = usePlayer();
   const { raft } = useSelectedNode();
   const newest = useComputed(() => leaderOf(frame.value)).value;
+  const marked = useMarked();
   const leader = raft?.role === 'leader' ? raft : newest;
   return (
     <Card title={leader === undefined ? 'Progress' : `Progress at ${nameOf(leader.id)}`} name="progress">
@@ -107,7 +93,7 @@ export function Progress() {
           </thead>
           <tbody>
             {leader.progress.map(({ id, match, next, flow, inflight, isPaused }) => (
-              <tr key={id}>
+              <tr key={id} data-marked={marked(`progress:${id}`)}>
                 <th scope="row">{nameOf(id)}</th>
                 <td>{match}</td>
                 <td>{next}</td>

@@ -1,6 +1,7 @@
 import { saveFile, type ThemeChoice, ThemeSelect } from '@quorate/dashboard/parts';
 import { useState } from 'preact/hooks';
 import { traceOf } from '../../cluster/run.ts';
+import { type Panel, panelsOf } from '../../lessons/caption.ts';
 import { lessonLink } from '../address.ts';
 import { useAddress, usePlayer } from '../context.ts';
 import { Diagram } from './diagram.tsx';
@@ -11,6 +12,8 @@ import { MessageDetails } from './message-details.tsx';
 import { NodeDetails, Progress } from './node-details.tsx';
 import { ReadyDetails } from './ready-details.tsx';
 import { Clients, History, Transport } from './steps.tsx';
+import { Stores } from './stores.tsx';
+import { Voters } from './voters.tsx';
 
 function Header({ theme }: { readonly theme: ThemeChoice }) {
   const address = useAddress();
@@ -43,7 +46,7 @@ function Header({ theme }: { readonly theme: ThemeChoice }) {
           Free play
         </a>
       </nav>
-      <div class="session">
+      <div class={player.showsInspector.value ? 'session' : 'session spare'}>
         {link !== undefined && (
           <input
             aria-label="Link"
@@ -56,9 +59,11 @@ function Header({ theme }: { readonly theme: ThemeChoice }) {
         <button type="button" onClick={copyLink}>
           Copy link
         </button>
-        <button type="button" onClick={saveTrace}>
-          Save trace
-        </button>
+        {player.showsInspector.value && (
+          <button type="button" onClick={saveTrace}>
+            Save trace
+          </button>
+        )}
         <ThemeSelect choice={theme} />
       </div>
     </header>
@@ -82,28 +87,48 @@ function Problem() {
   );
 }
 
+function Status() {
+  const notice = usePlayer().notice.value;
+  return (
+    <div role="status" class="status">
+      {notice !== '' && <p class="message warning">{notice}</p>}
+      <p class="message warning replaying">Replaying the run…</p>
+    </div>
+  );
+}
+
+/** A lesson shows only the panels that it speaks of, until the user opens the inspector. */
 function Content() {
-  const { isBusy } = usePlayer();
+  const { isBusy, performance, showsInspector } = usePlayer();
+  const lesson = performance.value?.lesson;
+  const showsAll = showsInspector.value;
+  const panels = lesson === undefined ? [] : panelsOf(lesson);
+  const shows = (panel: Panel) => showsAll || panels.includes(panel);
   return (
     <main aria-busy={isBusy}>
       <Problem />
       <div class="head">
         <Guide />
-        <Transport />
+        {showsAll && <Transport />}
+        <Status />
       </div>
       <div class="body">
-        <div class="side">
+        <div class="column">
           <Diagram />
-          <MessageDetails />
           <Clients />
+          {showsAll && <MessageDetails />}
         </div>
-        <div class="details">
+        <div class="column">
           <Logs />
-          <NodeDetails />
-          <ReadyDetails />
-          <Progress />
-          <History />
-          <Members />
+          {shows('stores') && <Stores />}
+          {shows('voters') && <Voters />}
+          {showsAll && <History />}
+        </div>
+        <div class="column">
+          {showsAll && <NodeDetails />}
+          {shows('progress') && <Progress />}
+          {shows('ready') && <ReadyDetails />}
+          {showsAll && <Members />}
         </div>
       </div>
     </main>

@@ -3,6 +3,7 @@ import { sortMessages } from '@quorate/replica/core';
 import { roles } from '../../cluster/raft-viewer.ts';
 import { counted, entriesOf, messagesOf, nameOf } from '../../explain/words.ts';
 import type { ReadyTask } from '../../model/views.ts';
+import { useMarked } from '../context.ts';
 import { Card, Facts } from './controls.tsx';
 import { describeEntries } from './message-details.tsx';
 import { describeHardState, useSelectedNode } from './node-details.tsx';
@@ -45,13 +46,14 @@ function fieldsOf({
 
 export function ReadyDetails() {
   const { id, ready } = useSelectedNode('readyNode');
+  const marked = useMarked();
   return (
     <Card title={`${ready?.waiting.length === 0 ? 'Last Ready' : 'Ready'} of ${nameOf(id)}`} name="ready">
       {ready === undefined ? (
         <p class="quiet">A Ready is the work that raft hands to the replica. This node has none.</p>
       ) : (
         <>
-          <ol class="tasks">
+          <ol class="tasks" data-marked={marked('ready')}>
             {ready.done.map((task) => (
               <li key={task} class="done">
                 {taskNames[task]}

@@ -1,8 +1,8 @@
 import { useComputed } from '@preact/signals';
 import { nameOf } from '../../explain/words.ts';
-import { functionFiles } from '../../model/functions.ts';
+import { etcdFunctions } from '../../model/etcd-functions.ts';
 import type { Frame } from '../../model/views.ts';
-import { usePlayer } from '../context.ts';
+import { useMarked, usePlayer } from '../context.ts';
 import { type Speed, speeds } from '../player.ts';
 import { Card, Switch } from './controls.tsx';
 
@@ -28,27 +28,6 @@ function Timeline() {
   );
 }
 
-function CurrentStep() {
-  const player = usePlayer();
-  const shown = useComputed(() => player.run.value.frames[player.lastSteps(1)[0] ?? 0] as Frame).value;
-  const { by, text } = shown.step;
-  // A screen reader cannot follow a playing run.
-  return (
-    <div class="step" aria-live={player.isPlaying.value ? 'off' : 'polite'}>
-      <p class="sentence">{text}</p>
-      <p class="source">
-        {by === undefined ? (
-          <span class="quiet">The simulation takes this step.</span>
-        ) : (
-          <>
-            <code>{by}</code> <span class="quiet">in {functionFiles[by]}</span>
-          </>
-        )}
-      </p>
-    </div>
-  );
-}
-
 export function Transport() {
   const player = usePlayer();
   const isPlaying = player.isPlaying.value;
@@ -59,32 +38,25 @@ export function Transport() {
     player.showsRoutine.value = isOn;
   };
   return (
-    <section class="transport" aria-label="Player">
-      <div class="toolbar">
-        <button type="button" onClick={() => player.stepBack()}>
-          Back
-        </button>
-        <button type="button" class="play" onClick={() => (isPlaying ? player.pause() : player.play())}>
-          {isPlaying ? 'Pause' : 'Play'}
-        </button>
-        <button type="button" onClick={() => player.stepForward()}>
-          Step
-        </button>
-        <Timeline />
-        <select aria-label="Speed" value={player.speed.value} onChange={(event) => setSpeed(event.currentTarget.value)}>
-          {Object.keys(speeds).map((speed) => (
-            <option key={speed}>{speed}</option>
-          ))}
-        </select>
-        <Switch isOn={player.showsRoutine.value} onChange={showRoutine}>
-          Heartbeat steps
-        </Switch>
-      </div>
-      <CurrentStep />
-      <div role="status" class="status">
-        {player.notice.value !== '' && <p class="message warning">{player.notice.value}</p>}
-        <p class="message warning replaying">Replaying the run…</p>
-      </div>
+    <section class="transport toolbar" aria-label="Player">
+      <button type="button" onClick={() => player.stepBack()}>
+        Back
+      </button>
+      <button type="button" class="play" onClick={() => (isPlaying ? player.pause() : player.play())}>
+        {isPlaying ? 'Pause' : 'Play'}
+      </button>
+      <button type="button" onClick={() => player.stepForward()}>
+        Step
+      </button>
+      <Timeline />
+      <select aria-label="Speed" value={player.speed.value} onChange={(event) => setSpeed(event.currentTarget.value)}>
+        {Object.keys(speeds).map((speed) => (
+          <option key={speed}>{speed}</option>
+        ))}
+      </select>
+      <Switch isOn={player.showsRoutine.value} onChange={showRoutine}>
+        Heartbeat steps
+      </Switch>
     </section>
   );
 }
@@ -103,7 +75,8 @@ export function History() {
             <li key={position}>
               <button type="button" class="plain" onClick={() => player.seek(index)}>
                 <span class="mono quiet">{secondsOf(atMs)}</span>
-                <span>{step.text}</span>
+                <span class="grow">{step.text}</span>
+                {step.by && <code class="quiet">{etcdFunctions.get(step.by)?.name}</code>}
               </button>
             </li>
           );
@@ -116,12 +89,14 @@ export function History() {
 export function Clients() {
   const player = usePlayer();
   const requests = useComputed(() => player.frame.value.around.requests).value;
+  const marked = useMarked();
+  if (requests.length === 0 && !player.showsInspector.value) return null;
   return (
     <Card title="Clients" name="clients">
       {requests.length === 0 && <p class="quiet">No request yet.</p>}
       <ol>
         {requests.toReversed().map(({ id, node, what, state, outcome }) => (
-          <li key={id}>
+          <li key={id} data-marked={marked(`request:${id}`)}>
             <span>
               {what} at {nameOf(node)}
             </span>{' '}

@@ -1,0 +1,155 @@
+import { useComputed } from '@preact/signals';
+import { useLayoutEffect, useMemo, useRef } from 'preact/hooks';
+import { emptyWal } from '../../cluster/observed-wal.ts';
+import { entriesFromTo, listOf, nameOf } from '../../explain/words.ts';
+import { nodeOf, syncedIndexOf } from '../../model/queries.ts';
+import {
+  type Move,
+  movesBetween,
+  type Place,
+  type Slot,
+  type StoreCell,
+  type StoreName,
+  storesOf,
+} from '../../model/stores.ts';
+import type { NodeView } from '../../model/views.ts';
+import { useAddress, useMarked } from '../context.ts';
+import { Card, Scroller } from './controls.tsx';
+import { colourOf } from './logs.tsx';
+import { useSelectedNode } from './node-details.tsx';
+
+const moveMs = 600;
+
+function describeLoss(node: NodeView): string {
+  const { raft, disk } = node;
+  if (raft === undefined) return 'The node is down, and has only its synced records.';
+  const synced = Math.max(syncedIndexOf(node), raft.log.snapshotIndex);
+  const parts = [
+    raft.term !== disk.term && `term ${raft.term}`,
+    raft.vote !== 0 && (raft.vote !== disk.vote || raft.term !== disk.term) && `the vote for ${nameOf(raft.vote)}`,
+    raft.log.snapshotIndex > disk.snapshotIndex && `the snapshot to ${raft.log.snapshotIndex}`,
+    synced < raft.lastIndex && entriesFromTo(synced + 1, raft.lastIndex),
+    raft.committed !== disk.committed && `commit index ${raft.committed}`,
+  ].filter((part) => part !== false);
+  return `A crash now loses ${listOf(parts) || 'nothing'}.`;
+}
+
+interface RowProps {
+  readonly store: StoreName;
+  readonly title: string;
+  readonly offset: string;
+  readonly slots: readonly Slot[];
+  /** A line is drawn before this position. */
+  readonly boundary: number | undefined;
+}
+
+function Row({ store, title, offset, slots, boundary }: RowProps) {
+  const marked = useMarked();
+  const lastState = slots.findLast(({ cell }) => cell?.kind === 'state')?.cell;
+  const draw = (cell: StoreCell, position: number) => {
+    const { kind, name, term, isReplaced } = cell;
+    const isUnsynced = store === 'wal' && position >= (boundary ?? 0);
+    const states = [isUnsynced && 'unsynced', isReplaced && 'replaced'].filter(Boolean).join(' ');
+    const style = `${term === undefined ? kind : colourOf(term)}${store === 'unstable' ? ' unstable' : ''}`;
+    const isNamed = kind !== 'state' || cell === lastState;
+    return (
+      <div
+        class={`entry ${style} ${states}`}
+        data-marked={isNamed ? marked(`${store}:${isReplaced ? 'replaced' : name}`) : undefined}
+      >
+        <span>{cell.title} </span>
+        <span>{cell.detail} </span>
+        <span class="hidden">{states}</span>
+      </div>
+    );
+  };
+  return (
+    <div class="store" data-store={store}>
+      <h3 data-marked={marked(store)}>
+        <code>{title}</code> <span class="quiet">{offset}</span>
+      </h3>
+      <Scroller label={title} end={`[data-position="${slots.at(-1)?.position}"]`}>
+        {slots.map(({ position, cell }) => (
+          <div key={position} class={position === boundary ? 'slot boundary' : 'slot'} data-position={position}>
+            {cell && draw(cell, position)}
+          </div>
+        ))}
+      </Scroller>
+    </div>
+  );
+}
+
+/** Lets a copy of the cell fly from one row to the other. The rows would clip the cell itself. */
+function animate(rows: HTMLElement, { from, to }: Move): void {
+  const slotAt = ({ store, position }: Place) =>
+    rows.querySelector(`[data-store="${store}"] [data-position="${position}"]`);
+  const [source, target] = [slotAt(from), slotAt(to)];
+  if (source === null || target === null) return;
+  const origin = rows.getBoundingClientRect();
+  const keyframes = [source, target].map((slot) => {
+    const { x, y } = slot.getBoundingClientRect();
+    return { translate: `${x - origin.x}px ${y - origin.y}px` };
+  });
+  const copy = rows.appendChild(target.cloneNode(true) as HTMLElement);
+  copy.className = 'slot moving';
+  copy.ariaHidden = 'true';
+  copy.firstElementChild?.removeAttribute('data-marked');
+  copy.animate(keyframes, { duration: moveMs, easing: 'ease-in-out' }).onfinish = () => copy.remove();
+  target.firstElementChild?.animate({ opacity: [0.3, 0.3] }, moveMs);
+}
+
+function Rows({ id }: { readonly id: number }) {
+  const address = useAddress();
+  const { frame, index } = address.player;
+  // Most steps change no row, and then the rows are not drawn again.
+  const parts = useComputed(() => nodeOf(frame.value, id)?.raft?.parts).value;
+  const wal = useComputed(() => nodeOf(frame.value, id)?.wal).value ?? emptyWal;
+  const stores = useMemo(() => storesOf(parts, wal), [parts, wal]);
+  const rows = useRef<HTMLDivElement>(null);
+  const shown = useRef({ stores, index: index.peek() });
+  useLayoutEffect(() => {
+    const before = shown.current;
+    shown.current = { stores, index: index.peek() };
+    if (rows.current === null || address.prefersNoMotion || index.peek() <= before.index) return;
+    for (const move of movesBetween(before.stores, stores)) animate(rows.current, move);
+  }, [stores]);
+  const offsetOf = (offset: number | undefined) => (offset === undefined ? 'not running' : `offset ${offset}`);
+  return (
+    <div class="stores" ref={rows}>
+      <Row
+        store="unstable"
+        title="unstable"
+        offset={offsetOf(parts?.unstableOffset)}
+        slots={stores.unstable}
+        boundary={parts?.unstableOffset}
+      />
+      <Row
+        store="storage"
+        title="MemoryStorage"
+        offset={offsetOf(parts?.storageOffset)}
+        slots={stores.storage}
+        boundary={parts && parts.storageOffset + 1}
+      />
+      <Row
+        store="wal"
+        title="WAL"
+        offset={`synced to byte ${wal.syncedOffset}`}
+        slots={stores.wal}
+        boundary={wal.syncedNumber + 1}
+      />
+    </div>
+  );
+}
+
+export function Stores() {
+  const node = useSelectedNode();
+  const marked = useMarked();
+  return (
+    <Card title={`Where ${nameOf(node.id)} keeps its entries`} name="stores">
+      <Rows key={node.id} id={node.id} />
+      <p class="loss" data-marked={marked('loss')}>
+        {describeLoss(node)}
+      </p>
+    </Card>
+  );
+}
