@@ -24,16 +24,26 @@ export function launchChromium(executablePath: string): Promise<Browser> {
   return chromium.launch({ executablePath, args: quietFlags });
 }
 
+export interface LaunchOptions {
+  /** Firefox ignores `reducedMotion` of a context, so it reduces the motion of all pages unless this is set. */
+  readonly allowsMotion?: boolean;
+}
+
 /** The channel makes Playwright use WebDriver BiDi, so it needs no special build of Firefox. */
-function launchFirefox(executablePath: string): Promise<Browser> {
-  return firefox.launch({ executablePath, channel: 'moz-firefox' });
+function launchFirefox(executablePath: string, { allowsMotion = false }: LaunchOptions = {}): Promise<Browser> {
+  const firefoxUserPrefs = {
+    'ui.prefersReducedMotion': allowsMotion ? 0 : 1,
+    'dom.events.testing.asyncClipboard': true,
+  };
+  return firefox.launch({ executablePath, channel: 'moz-firefox', firefoxUserPrefs });
 }
 
 /**
  * Returns the function that starts the browser of the tests, or undefined if there is no Chromium.
- * `TEST_BROWSER=firefox` selects Firefox. @throws if the variable names a browser that is unknown or missing
+ * `TEST_BROWSER=firefox` selects Firefox.
+ * @throws if the variable names a browser that is unknown or missing
  */
-export function findBrowser(): (() => Promise<Browser>) | undefined {
+export function findBrowser(): ((options?: LaunchOptions) => Promise<Browser>) | undefined {
   const name = process.env.TEST_BROWSER || 'chromium';
   if (name === 'chromium') {
     const path = findChromium();
@@ -43,5 +53,5 @@ export function findBrowser(): (() => Promise<Browser>) | undefined {
   const path = firefoxNames.map(onPath).find((found) => found !== undefined);
   if (path === undefined)
     throw new Error(`TEST_BROWSER is firefox, but PATH has neither ${firefoxNames.join(' nor ')}`);
-  return () => launchFirefox(path);
+  return (options) => launchFirefox(path, options);
 }

@@ -51,15 +51,19 @@ export class Player {
   readonly showsInspector = computed(() => this.wantsInspector.value || this.performance.value === undefined);
   /** The scene whose text is the caption; 0 is the introduction. Without a scene, the caption describes the step. */
   readonly narrated = signal<number | undefined>(undefined);
-  /** The parts of the page that the caption speaks of. The caption describes the end of its scene. */
-  readonly marks: ReadonlySignal<readonly string[]> = computed(() => {
-    const isAtEnd = this.performance.value?.stops[this.narrated.value ?? -1] === this.index.value;
-    return isAtEnd ? this.sceneParts.value : noParts;
-  });
   readonly scene: ReadonlySignal<Scene | undefined> = computed(
     () => this.performance.value?.lesson.scenes[(this.narrated.value ?? 0) - 1],
   );
-  readonly sceneParts = computed(() => partsOf(this.scene.value?.text ?? ''));
+  /** The text of the scene or of the introduction. */
+  readonly narration: ReadonlySignal<string | undefined> = computed(() =>
+    this.narrated.value === 0 ? this.performance.value?.lesson.introduction : this.scene.value?.text,
+  );
+  /** The parts of the page that the caption speaks of. */
+  readonly captionParts = computed(() => partsOf(this.narration.value ?? ''));
+  /** The highlighted parts. A caption describes the end of its scene, so there are none earlier. */
+  readonly marks: ReadonlySignal<readonly string[]> = computed(() =>
+    this.performance.value?.stops[this.narrated.value ?? -1] === this.index.value ? this.captionParts.value : noParts,
+  );
   /** A command is running, which takes long if it replays the run. */
   readonly isBusy = signal(false);
   readonly speed = signal<Speed>('Normal');

@@ -29,7 +29,7 @@ export const firstStart: Lesson = {
       claims: [{ node: 'all', term: 2, leader: 1, terms: '1 1 1 2' }],
     },
     {
-      text: 'n2 crashes and restarts. It finds a WAL, so it does not bootstrap. It reads [its entries](storage:1-4) and [its last hard state](wal:state) from the WAL. Its commit index is [only 3](n2:state), because a new commit index alone is not synced.',
+      text: 'n2 crashes and restarts. It does not bootstrap, because it finds a WAL with [its entries](storage:1-4) and [its hard state](wal:state): term, vote and commit index. The commit index is [only 3](n2:state), because a new commit index alone is not synced.',
       about: { step: 'Wal.open', on: 2 },
       actions: [at(2, 'crash'), at(2, 'restart')],
       until: [{ step: 'Wal.open', on: 2 }],
@@ -54,7 +54,7 @@ export const election: Lesson = {
   setup: [bootstrapped],
   scenes: [
     {
-      text: 'The timer of n1 ends first. [n1 begins term 2 and votes for itself](n1). The term and the vote are only in memory so far, so [a crash would lose them](loss).',
+      text: 'This lesson lets n1 time out first. [n1 begins term 2 and votes for itself](n1). The term and the vote are only in memory so far, so [a crash would lose them](loss).',
       about: { step: 'Raft.becomeCandidate', on: 1 },
       actions: [at(1, 'timeout')],
       until: [{ step: 'Raft.becomeCandidate', on: 1 }],
@@ -88,7 +88,7 @@ export const election: Lesson = {
       claims: [{ node: 'all', leader: 1 }],
     },
     {
-      text: 'n1 crashes, and the timers of n2 and n3 end at the same moment. [Each candidate has voted for itself](n2 n3), and refuses its vote to the other. The vote is split, so term 3 has no leader.',
+      text: 'n1 crashes, and this lesson lets n2 and n3 time out together. [Each candidate has voted for itself](n2 n3), and refuses its vote to the other. The vote is split, so term 3 has no leader.',
       about: { step: 'handleVoteRequest', on: 3, says: 'refuses' },
       actions: [at(1, 'crash'), at(2, 'timeout'), at(3, 'timeout')],
       until: [{ step: 'handleVoteResponse', says: 'refusal' }],
@@ -112,7 +112,7 @@ export const preVote: Lesson = {
   id: 'pre-vote',
   title: 'PreVote and CheckQuorum',
   introduction:
-    'Plain Raft has two weaknesses in a partition, and each of these options mends one weakness. Both options are off at first, and n1 leads in term 2.',
+    'Plain Raft has two weaknesses in a partition, and each of the two options removes one weakness. Both options are off at first, and n1 leads in term 2.',
   settings: plainElections,
   setup: elected,
   scenes: [
@@ -159,7 +159,7 @@ export const preVote: Lesson = {
       never: [{ node: 1, role: 'follower' }],
     },
     {
-      text: 'Now the leader is cut off. With CheckQuorum, n1 notices that no majority responds. [n1 steps down](n1) in the same term.',
+      text: 'Now the leader is cut off. With CheckQuorum, n1 notices that no majority responds. [n1 steps down](n1) in the same term. The other two nodes can elect a new leader.',
       about: { step: 'checkQuorum', on: 1 },
       actions: [cutOff(1)],
       until: [{ step: 'checkQuorum', on: 1 }],

@@ -27,7 +27,7 @@ export interface Lesson {
   /** The name in links. */
   readonly id: string;
   readonly title: string;
-  /** The page shows it before the first scene. */
+  /** The caption before the first scene. */
   readonly introduction: string;
   readonly settings?: Partial<Settings>;
   /** What has happened before the lesson begins. */

@@ -16,7 +16,7 @@ export const members: Lesson = {
       never: [{ step: 'bootstrap' }],
     },
     {
-      text: 'The disks of n2 and n3 stall. n1 and n4 have [entry 6](n1:6 n4:6), but a learner does not count for a quorum. Only [one of three voters](voters:new) has the entry, so [the write waits](request:1).',
+      text: 'The disks of n2 and n3 stall. n1 and n4 have synced [entry 6](n1:6 n4:6), but a learner does not count for a quorum. Only [one of three voters](voters:new) has the entry, so [the write waits](request:1).',
       about: { step: 'handleAppendResponse', on: 1, says: 'n4 has entry 6' },
       actions: [at(2, 'stall'), at(3, 'stall'), at(1, 'write')],
       until: [{ follower: 4, match: 6 }],

@@ -4,7 +4,7 @@ export const readIndex: Lesson = {
   id: 'read-index',
   title: 'ReadIndex',
   introduction:
-    'A linearizable read must see every write that was acknowledged before the read began. x is 1. Why can the leader not simply respond from its own state?',
+    'A linearizable read must see every write that was acknowledged before the read began. The value of x is 1. Why can the leader not simply respond from its own state?',
   settings: plainElections,
   setup: [...elected, { actions: [at(1, 'write')], until: [{ node: 'all', applied: 5 }, { idle: true }] }],
   scenes: [

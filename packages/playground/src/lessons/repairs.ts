@@ -35,7 +35,7 @@ export const conflict: Lesson = {
       ],
     },
     {
-      text: '[n3 takes over](n3) in term 4. A new leader knows nothing about the other logs. For n1 it [guesses that `next` is 7](progress:1), and sends a probe.',
+      text: 'n3 takes over in term 4. A new leader knows nothing about the other logs. For n1 it [guesses that `next` is 7](progress:1), and sends a probe.',
       about: { step: 'Raft.becomeLeader', on: 3 },
       shows: 1,
       actions: [at(3, 'timeout')],

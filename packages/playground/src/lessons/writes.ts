@@ -18,13 +18,13 @@ export const put: Lesson = {
       ],
     },
     {
-      text: 'n1 appends [entry 5](n1:5 unstable:5) to its log in memory. [Its next `Ready`](ready) asks the server to send the entry to the followers, and to store it.',
+      text: 'n1 appends [entry 5](n1:5) to its log in memory. [Its next `Ready`](ready) asks the server to send the entry to the followers, and to store it.',
       about: { step: 'RawNode.ready', on: 1 },
       until: [{ step: 'RawNode.ready', on: 1 }],
       claims: [{ node: 1, terms: '1 1 1 2 2', stable: 4, waiting: 'send append sync deliver' }],
     },
     {
-      text: 'n1 [sends the entry](MsgApp) before it writes to its own disk, so the disks of all nodes can work at the same time. n1 does not wait for responses either: [`next` is already 6](progress:2-3).',
+      text: 'n1 [sends the entry](MsgApp ready) before it writes to its own disk, so the disks of all nodes can work at the same time. n1 does not wait for responses either: [`next` is already 6](progress:2-3).',
       about: { step: 'Replica.processReady', on: 1, says: 'MsgApp' },
       until: [{ inFlight: 'MsgApp', from: 1 }],
       claims: [
@@ -73,7 +73,7 @@ export const unstable: Lesson = {
   id: 'unstable',
   title: 'From unstable to storage, and a crash',
   introduction:
-    'A node keeps entries in three places. Raft holds new entries in `unstable`, and reads older entries from `MemoryStorage`. Both are in memory. Only the synced records of the write-ahead log (WAL) survive a crash.',
+    'A node keeps entries in [three places](unstable storage wal). Raft holds new entries in `unstable`, and reads older entries from `MemoryStorage`. Both are in memory. Only the synced records of the write-ahead log (WAL) survive a crash.',
   settings: plainElections,
   setup: elected,
   scenes: [
@@ -121,7 +121,7 @@ export const unstable: Lesson = {
       claims: [{ request: 1, state: 'done' }],
     },
     {
-      text: 'A second write becomes entry 6, and n1 [sends it to the followers](MsgApp). n1 has [three copies](unstable:6 storage:6 wal:6), but none is synced. [A crash now loses the entry](loss).',
+      text: 'A second write becomes entry 6. n1 has [three copies](unstable:6 storage:6 wal:6), but none is synced, so [a crash now loses the entry](loss). The entry is already [on its way to the followers](MsgApp).',
       about: { step: 'Wal.append', on: 1, says: 'entry 6' },
       actions: [at(1, 'write')],
       until: [{ node: 1, waiting: 'sync deliver' }],
@@ -175,7 +175,7 @@ export const slowDisk: Lesson = {
       ],
     },
     {
-      text: 'n2 has synced [entry 5](n2:5), and n1 [notes its response](progress:2). That is only one disk of three. n1 does not count [its own copy](progress:1 wal:5) before the sync.',
+      text: 'n2 has synced [entry 5](n2:5), and n1 [notes its response](progress:2). So far n1 knows of only one disk of three. n1 does not count [its own copy](progress:1 wal:5) before the sync.',
       about: { step: 'handleAppendResponse', on: 1, says: 'n2' },
       until: [{ follower: 2, match: 5 }],
       claims: [

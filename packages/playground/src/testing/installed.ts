@@ -35,22 +35,16 @@ const stepOf = (page: Page) => page.getByRole('slider').inputValue();
 
 /** Returns the selectors that match no element, or whose first element the user cannot see completely. */
 function unseen(page: Page, selectors: readonly string[]): Promise<string[]> {
-  const isUnseen = (selector: string) => {
-    const element = document.querySelector(selector);
-    if (element === null) return true;
-    const { left, right, top, bottom } = element.getBoundingClientRect();
-    // The corners are round.
-    const points = [
-      [left + 3, top + 3],
-      [right - 3, bottom - 3],
-    ] as const;
-    return points.some(
-      ([x, y]) =>
-        !document.elementsFromPoint(x, y).includes(element) ||
-        (!element.closest('.buttons') && document.elementFromPoint(x, y)?.closest('.buttons')),
-    );
-  };
-  return page.evaluate(`${JSON.stringify(selectors)}.filter(${isUnseen})`);
+  const findUnseen = (all: readonly string[]) =>
+    all.filter((selector) => {
+      const element = document.querySelector(selector);
+      if (element === null) return true;
+      const { left, right, top, bottom } = element.getBoundingClientRect();
+      const isAt = (x: number, y: number) => element.contains(document.elementFromPoint(x, y));
+      // The corners are round.
+      return !isAt(left + 4, top + 4) || !isAt(right - 4, bottom - 4);
+    });
+  return page.evaluate(findUnseen, selectors);
 }
 
 /** Checks what the reader sees at the end of a scene, on a laptop and on a phone. */
@@ -64,11 +58,14 @@ async function checkScene(page: Page, { text, about }: Scene, last: Frame): Prom
   assert.match(controls.join(), /^Previous,(Next|Next lesson|Free play),Inspector$/);
   const always = ['.caption', '.next', '.logs-card'];
   const marks = partsOf(text).map((part) => `[data-marked~="${part}"]`);
-  const result = last.around.requests.length === 0 ? [] : ['.clients-card'];
-  for (const [window, selectors] of [
-    [windows.phone, always],
-    [windows.laptop, [...always, ...result, ...marks]],
-  ] as const) {
+  const result = last.around.requests.length === 0 ? [] : ['.clients-card li'];
+  const expected = [
+    { window: windows.phone, selectors: always },
+    { window: windows.laptop, selectors: [...always, ...result, ...marks] },
+  ];
+  // Beginning with the current window saves a layout.
+  if (page.viewportSize()?.width === windows.laptop.width) expected.reverse();
+  for (const { window, selectors } of expected) {
     await page.setViewportSize(window);
     await settled(page);
     assert.deepEqual(await unseen(page, selectors), [], `hidden at a width of ${window.width}: ${text}`);
@@ -130,7 +127,7 @@ test("in the inspector, the caption describes each step and names etcd's functio
       'n1 reports the sync, so raft removes entry 5 from the unstable log.',
       'etcd: unstable.stableTo in log_unstable.go Quorate: Unstable.stableTo in packages/raft/src/log/unstable.ts',
     ]);
-    assert.deepEqual(await unseen(page, ['.clients-card']), []);
+    assert.deepEqual(await unseen(page, ['.clients-card li']), []);
     await press(page, 'Close inspector');
     assert.match(await textOf(page, '.caption'), /^The second response/);
     await page.keyboard.press('ArrowRight');

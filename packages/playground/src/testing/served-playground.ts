@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { errorsOf, findBrowser, quorate } from '@quorate/dashboard/testing';
 import { Child } from '@quorate/harness';
-import type { BrowserContextOptions, Page } from 'playwright-core';
+import type { Browser, BrowserContextOptions, Page } from 'playwright-core';
 
 /** The space that a page has in the browser of a small laptop, and of a phone. */
 export const windows = { laptop: { width: 1366, height: 680 }, phone: { width: 390, height: 664 } } as const;
@@ -30,10 +30,13 @@ export async function servePlayground([program = quorate, ...args]: readonly str
   if (launch === undefined) return undefined;
   const child = new Child(program, [...args, 'playground', '--listen-addr=127.0.0.1:0']);
   const [, url = ''] = await child.waitForLog(/ready on (http:\S+\/)\./);
-  const browser = await launch();
+  const browsers = new Map<boolean, Browser>();
   return {
     url,
     async withPage(hash, use, options = {}, base = url) {
+      const allowsMotion = options.reducedMotion === 'no-preference';
+      const browser = browsers.get(allowsMotion) ?? (await launch({ allowsMotion }));
+      browsers.set(allowsMotion, browser);
       const context = await browser.newContext({
         viewport: windows.laptop,
         reducedMotion: 'reduce',
@@ -55,7 +58,7 @@ export async function servePlayground([program = quorate, ...args]: readonly str
       );
     },
     async stop() {
-      await browser.close();
+      for (const browser of browsers.values()) await browser.close();
       await child.stop();
     },
   };

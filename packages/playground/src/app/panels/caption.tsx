@@ -33,7 +33,7 @@ export function Caption() {
       : undefined,
   ).value;
   const scene = player.scene.value;
-  const phrases = phrasesOf(scene?.text ?? player.performance.value?.lesson.introduction ?? '');
+  const phrases = phrasesOf(player.narration.value ?? '');
   // A screen reader cannot follow the steps of a playing run.
   return (
     <div class="voice" aria-live={step !== undefined && player.isPlaying.value ? 'off' : 'polite'}>

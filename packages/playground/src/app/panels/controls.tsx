@@ -7,10 +7,10 @@ import { usePlayer } from '../context.ts';
 /** The pixels that a highlight takes beside its element. */
 const markWidth = 4;
 
-/** Returns the classes of a card. A narrow window shows the cards that the caption speaks of right after the logs. */
-export function useCardClass(name: string): string {
-  const isNamed = usePlayer().sceneParts.value.some((part) => panelOf(part) === name);
-  return `card ${name}-card${isNamed ? ' named' : ''}`;
+/** Returns the attributes of a card. A narrow window shows the cards in the order in which the caption speaks of them. */
+export function useCard(name: string) {
+  const rank = usePlayer().captionParts.value.findIndex((part) => panelOf(part) === name);
+  return { class: `card ${name}-card${rank < 0 ? '' : ' named'}`, style: { '--rank': rank } };
 }
 
 export function Card({
@@ -24,7 +24,7 @@ export function Card({
 }) {
   const id = useId();
   return (
-    <section class={useCardClass(name)} aria-labelledby={id}>
+    <section {...useCard(name)} aria-labelledby={id}>
       <h2 id={id}>{title}</h2>
       {children}
     </section>
@@ -38,14 +38,28 @@ interface ScrollerProps {
   readonly children: ComponentChildren;
 }
 
-/** Scrolls sideways, and follows the end of its content. */
+/** Scrolls sideways. It shows the end of its content, unless that hides a highlighted cell. */
 export function Scroller({ label, end, children }: ScrollerProps) {
   const scroller = useRef<HTMLElement>(null);
+  const marks = usePlayer().marks.value;
   useLayoutEffect(() => {
-    const area = scroller.current;
-    const last = area?.querySelector<HTMLElement>(end);
-    if (area && last) area.scrollLeft = last.offsetLeft + last.offsetWidth + markWidth - area.clientWidth;
-  }, [end]);
+    const area = scroller.current as HTMLElement;
+    const boxOf = (selector: string) => area.querySelector(selector)?.getBoundingClientRect();
+    const scroll = () => {
+      const { left, right } = area.getBoundingClientRect();
+      const toEnd = (boxOf(end)?.right ?? right) + markWidth - right;
+      // The headers of the rows do not scroll.
+      const start = left + (boxOf('th')?.width ?? 0) + markWidth;
+      area.scrollLeft += Math.min(
+        toEnd,
+        (boxOf('.entry[data-marked]:not(.snapshot)')?.left ?? Number.POSITIVE_INFINITY) - start,
+      );
+    };
+    // The observer also reports the first size.
+    const observer = new ResizeObserver(scroll);
+    observer.observe(area);
+    return () => observer.disconnect();
+  }, [end, marks]);
   return (
     // biome-ignore lint/a11y/noNoninteractiveTabindex: the keyboard scrolls it
     <section class="scrolls" aria-label={label} tabIndex={0} ref={scroller}>

@@ -4,7 +4,7 @@ import { nameOf } from '../../explain/words.ts';
 import { allMembers, coveredAt, isPlainHeartbeat } from '../../model/queries.ts';
 import type { Flight, Frame, NodeView } from '../../model/views.ts';
 import { useAddress, useMarked, usePlayer } from '../context.ts';
-import { useCardClass } from './controls.tsx';
+import { useCard } from './controls.tsx';
 import { VoterTags } from './voters.tsx';
 
 /** All lengths are percent of the diagram. */
@@ -193,7 +193,7 @@ export function Diagram() {
   const { cutOff, removed } = frame.around;
   const places = placesOf(frame);
   return (
-    <section class={useCardClass('diagram')} aria-label="Nodes and messages">
+    <section {...useCard('diagram')} aria-label="Nodes and messages">
       <div class={frame.nodes.length > 3 ? 'diagram' : 'diagram few'}>
         <Links />
         {frame.nodes.map((node) => (

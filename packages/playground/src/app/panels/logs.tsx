@@ -69,16 +69,18 @@ function Cell({ kind, states, title, detail, marked }: CellProps) {
 function LogRow({ row, first, last }: { readonly row: Row; readonly first: number; readonly last: number }) {
   const marked = useMarked();
   const name = nameOf(row.id);
+  const isNew = lastIndexOf(row.log) === 0;
+  const stopped = isNew ? 'not running' : 'log on disk';
   const { snapshotIndex, entries } = row.log;
   const snapshotColumns = snapshotIndex - first + 1;
   const shown = entries.filter(({ index }) => index >= first);
   const rest = last - Math.max(first - 1, lastIndexOf(row.log));
   return (
-    <tr class={row.isDown ? 'down' : ''}>
+    <tr class={row.isDown && !isNew ? 'down' : ''}>
       <th scope="row">
         <strong>{name}</strong> <VoterTags id={row.id} />{' '}
         <span class="quiet" data-marked={marked(`${name}:state`)}>
-          {row.isDown ? 'down; on disk' : `commit ${row.committed}, x=${row.value}`}
+          {row.isDown ? stopped : `commit ${row.committed}, x=${row.value}`}
         </span>
       </th>
       {snapshotColumns > 0 && (
@@ -112,13 +114,15 @@ function LogRow({ row, first, last }: { readonly row: Row; readonly first: numbe
   );
 }
 
-function Legend() {
-  const kinds = {
-    unstable: 'unstable',
-    'unstable unsynced': 'a crash loses it',
-    committed: 'committed',
-    applied: 'applied',
-  };
+const logKinds = {
+  unstable: 'unstable',
+  'unstable unsynced': 'a crash loses it',
+  committed: 'committed',
+  applied: 'applied',
+};
+
+/** `kinds` has the classes of a cell, and their meaning. */
+export function Legend({ kinds }: { readonly kinds: Readonly<Record<string, string>> }) {
   return (
     <ul class="legend" aria-hidden="true">
       {Object.entries(kinds).map(([states, meaning]) => (
@@ -150,7 +154,7 @@ export function Logs() {
     <div class="card logs-card">
       <div class="toolbar">
         <h2 class="grow">Logs</h2>
-        <Legend />
+        <Legend kinds={logKinds} />
       </div>
       <Scroller label="Logs" end={`[data-index="${Math.max(1, highest)}"]`}>
         <table>

@@ -71,11 +71,12 @@ export function NodeDetails() {
 }
 
 export function Progress() {
-  const { frame } = usePlayer();
+  const { frame, scene } = usePlayer();
   const { raft } = useSelectedNode();
   const newest = useComputed(() => leaderOf(frame.value)).value;
   const marked = useMarked();
-  const leader = raft?.role === 'leader' ? raft : newest;
+  // A caption speaks of the newest leader, even if its scene selects an old leader.
+  const leader = raft?.role === 'leader' && scene.value === undefined ? raft : newest;
   return (
     <Card title={leader === undefined ? 'Progress' : `Progress at ${nameOf(leader.id)}`} name="progress">
       {leader === undefined ? (

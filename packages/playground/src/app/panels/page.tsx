@@ -99,11 +99,13 @@ function Status() {
 
 /** A lesson shows only the panels that it speaks of, until the user opens the inspector. */
 function Content() {
-  const { isBusy, performance, showsInspector } = usePlayer();
+  const { isBusy, performance, showsInspector, captionParts } = usePlayer();
   const lesson = performance.value?.lesson;
   const showsAll = showsInspector.value;
   const panels = lesson === undefined ? [] : panelsOf(lesson);
   const shows = (panel: Panel) => showsAll || panels.includes(panel);
+  // The last Ready of a node often has nothing to do with the scene.
+  const showsReady = showsAll || captionParts.value.includes('ready');
   return (
     <main aria-busy={isBusy}>
       <Problem />
@@ -127,7 +129,7 @@ function Content() {
         <div class="column">
           {showsAll && <NodeDetails />}
           {shows('progress') && <Progress />}
-          {shows('ready') && <ReadyDetails />}
+          {showsReady && <ReadyDetails />}
           {showsAll && <Members />}
         </div>
       </div>

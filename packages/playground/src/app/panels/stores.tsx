@@ -15,14 +15,14 @@ import {
 import type { NodeView } from '../../model/views.ts';
 import { useAddress, useMarked } from '../context.ts';
 import { Card, Scroller } from './controls.tsx';
-import { colourOf } from './logs.tsx';
+import { colourOf, Legend } from './logs.tsx';
 import { useSelectedNode } from './node-details.tsx';
 
 const moveMs = 600;
 
 function describeLoss(node: NodeView): string {
   const { raft, disk } = node;
-  if (raft === undefined) return 'The node is down, and has only its synced records.';
+  if (raft === undefined) return 'A node that is not running has only its synced records.';
   const synced = Math.max(syncedIndexOf(node), raft.log.snapshotIndex);
   const parts = [
     raft.term !== disk.term && `term ${raft.term}`,
@@ -70,7 +70,11 @@ function Row({ store, title, offset, slots, boundary }: RowProps) {
       </h3>
       <Scroller label={title} end={`[data-position="${slots.at(-1)?.position}"]`}>
         {slots.map(({ position, cell }) => (
-          <div key={position} class={position === boundary ? 'slot boundary' : 'slot'} data-position={position}>
+          <div
+            key={position}
+            class={position + 1 === boundary ? 'slot before-offset' : position === boundary ? 'slot at-offset' : 'slot'}
+            data-position={position}
+          >
             {cell && draw(cell, position)}
           </div>
         ))}
@@ -147,9 +151,12 @@ export function Stores() {
   return (
     <Card title={`Where ${nameOf(node.id)} keeps its entries`} name="stores">
       <Rows key={node.id} id={node.id} />
-      <p class="loss" data-marked={marked('loss')}>
-        {describeLoss(node)}
-      </p>
+      <div class="toolbar">
+        <p class="loss" data-marked={marked('loss')}>
+          {describeLoss(node)}
+        </p>
+        <Legend kinds={{ state: 'hard state', unsynced: 'not synced' }} />
+      </div>
     </Card>
   );
 }
