@@ -41,6 +41,8 @@ export async function bundlePage(page) {
     target: ['chrome111', 'firefox113', 'safari16.4'],
     jsx: 'automatic',
     jsxImportSource: 'preact',
+    // The content security policy forbids WebAssembly, and Firefox logs each attempt as an error.
+    define: { 'globalThis.WebAssembly': 'undefined' },
     legalComments: 'none',
     // `npm start` bundles the pages without compiling the packages.
     plugins: [workspaceSources([]), unusedBuiltins],

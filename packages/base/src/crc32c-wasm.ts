@@ -94,7 +94,7 @@ export type BlockUpdate = (crc: number, bytes: Uint8Array, start: number, end: n
  * @param tables the 16 tables, one after the other.
  */
 export function makeBlockUpdate(tables: Int32Array): BlockUpdate | undefined {
-  const { WebAssembly: api } = globalThis as { WebAssembly?: WebAssemblyApi };
+  const api = (globalThis as { WebAssembly?: WebAssemblyApi }).WebAssembly;
   if (api === undefined) return undefined;
   try {
     const { memory, update } = new api.Instance(new api.Module(assemble())).exports;

@@ -1,5 +1,6 @@
 import { onPath } from '@quorate/harness';
-import { type Browser, chromium, firefox } from 'playwright-core';
+import { type Browser, chromium } from 'playwright-core';
+import { type LaunchOptions, launchFirefox } from './firefox.ts';
 
 /** Without them, the browser looks for updates and other services of its maker. */
 const quietFlags = [
@@ -22,20 +23,6 @@ export function findChromium(): string | undefined {
 
 export function launchChromium(executablePath: string): Promise<Browser> {
   return chromium.launch({ executablePath, args: quietFlags });
-}
-
-export interface LaunchOptions {
-  /** Firefox ignores `reducedMotion` of a context, so it reduces the motion of all pages unless this is set. */
-  readonly allowsMotion?: boolean;
-}
-
-/** The channel makes Playwright use WebDriver BiDi, so it needs no special build of Firefox. */
-function launchFirefox(executablePath: string, { allowsMotion = false }: LaunchOptions = {}): Promise<Browser> {
-  const firefoxUserPrefs = {
-    'ui.prefersReducedMotion': allowsMotion ? 0 : 1,
-    'dom.events.testing.asyncClipboard': true,
-  };
-  return firefox.launch({ executablePath, channel: 'moz-firefox', firefoxUserPrefs });
 }
 
 /**
