@@ -40,8 +40,8 @@ export async function launchFirefox(executablePath: string, { allowsMotion }: La
 }
 
 /**
- * Gives the newest page the event `download` for each complete file. Firefox saves a blob, but reports it without an id,
- * and Playwright drops such a report.
+ * Gives the newest page the event `download` for each complete file. Firefox saves a blob, but reports it without an
+ * id, and Playwright drops such a report.
  */
 function reportDownloads(browser: Browser, folder: string): void {
   const names = readdirSync(folder);

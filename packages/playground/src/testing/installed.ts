@@ -135,6 +135,16 @@ test("in the inspector, the caption describes each step and names etcd's functio
   });
 });
 
+test('a phone shows the next caption, although the reader has scrolled to another panel', options, async () => {
+  const use = async (page: Page) => {
+    await page.locator('.progress-card').scrollIntoViewIfNeeded();
+    assert.deepEqual(await unseen(page, ['.caption', '.next']), ['.caption']);
+    await press(page, 'Next');
+    assert.deepEqual(await unseen(page, ['.caption', '.next', '.logs-card']), []);
+  };
+  await playground.withPage('#lesson=unstable/2', use, { viewport: windows.phone });
+});
+
 test('the same seed and actions give the same trace in Node.js and in the browser', options, async () => {
   for (const seed of [6, 9, 11]) {
     const run = await randomRun(seed, 120);

@@ -7,7 +7,9 @@ import { usePlayer } from '../context.ts';
 /** The pixels that a highlight takes beside its element. */
 const markWidth = 4;
 
-/** Returns the attributes of a card. A narrow window shows the cards in the order in which the caption speaks of them. */
+/**
+ * Returns the attributes of a card. A narrow window shows the cards in the order in which the caption speaks of them.
+ */
 export function useCard(name: string) {
   const rank = usePlayer().captionParts.value.findIndex((part) => panelOf(part) === name);
   return { class: `card ${name}-card${rank < 0 ? '' : ' named'}`, style: { '--rank': rank } };
@@ -55,7 +57,8 @@ export function Scroller({ label, end, children }: ScrollerProps) {
         (boxOf('.entry[data-marked]:not(.snapshot)')?.left ?? Number.POSITIVE_INFINITY) - start,
       );
     };
-    // The observer also reports the first size.
+    // The animation of an entry measures the cells before the observer reports anything.
+    scroll();
     const observer = new ResizeObserver(scroll);
     observer.observe(area);
     return () => observer.disconnect();

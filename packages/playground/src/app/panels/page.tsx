@@ -1,5 +1,5 @@
 import { saveFile, type ThemeChoice, ThemeSelect } from '@quorate/dashboard/parts';
-import { useState } from 'preact/hooks';
+import { useLayoutEffect, useRef, useState } from 'preact/hooks';
 import { traceOf } from '../../cluster/run.ts';
 import { type Panel, panelsOf } from '../../lessons/caption.ts';
 import { lessonLink } from '../address.ts';
@@ -99,15 +99,20 @@ function Status() {
 
 /** A lesson shows only the panels that it speaks of, until the user opens the inspector. */
 function Content() {
-  const { isBusy, performance, showsInspector, captionParts } = usePlayer();
+  const { isBusy, performance, showsInspector, narration, captionParts } = usePlayer();
   const lesson = performance.value?.lesson;
   const showsAll = showsInspector.value;
   const panels = lesson === undefined ? [] : panelsOf(lesson);
   const shows = (panel: Panel) => showsAll || panels.includes(panel);
   // The last Ready of a node often has nothing to do with the scene.
   const showsReady = showsAll || captionParts.value.includes('ready');
+  const main = useRef<HTMLElement>(null);
+  // In a narrow window the caption scrolls with the panels, and the reader must see each new caption.
+  useLayoutEffect(() => {
+    if (!showsAll) main.current?.scrollTo(0, 0);
+  }, [narration.value, showsAll]);
   return (
-    <main aria-busy={isBusy}>
+    <main aria-busy={isBusy} ref={main}>
       <Problem />
       <div class="head">
         <Guide />

@@ -104,17 +104,18 @@ function animate(rows: HTMLElement, { from, to }: Move): void {
 
 function Rows({ id }: { readonly id: number }) {
   const address = useAddress();
-  const { frame, index } = address.player;
+  const { frame, index, run } = address.player;
   // Most steps change no row, and then the rows are not drawn again.
   const parts = useComputed(() => nodeOf(frame.value, id)?.raft?.parts).value;
   const wal = useComputed(() => nodeOf(frame.value, id)?.wal).value ?? emptyWal;
   const stores = useMemo(() => storesOf(parts, wal), [parts, wal]);
   const rows = useRef<HTMLDivElement>(null);
-  const shown = useRef({ stores, index: index.peek() });
+  const shown = useRef({ stores, index: index.peek(), run: run.peek() });
   useLayoutEffect(() => {
     const before = shown.current;
-    shown.current = { stores, index: index.peek() };
-    if (rows.current === null || address.prefersNoMotion || index.peek() <= before.index) return;
+    shown.current = { stores, index: index.peek(), run: run.peek() };
+    const isForward = run.peek() === before.run && index.peek() > before.index;
+    if (rows.current === null || address.prefersNoMotion || !isForward) return;
     for (const move of movesBetween(before.stores, stores)) animate(rows.current, move);
   }, [stores]);
   const offsetOf = (offset: number | undefined) => (offset === undefined ? 'not running' : `offset ${offset}`);
