@@ -1,7 +1,19 @@
 import type { ComponentChildren } from 'preact';
-import { useId } from 'preact/hooks';
+import { useId, useLayoutEffect, useRef } from 'preact/hooks';
+import { panelOf } from '../../lessons/caption.ts';
 import { type Action, refusalOf } from '../../model/actions.ts';
 import { usePlayer } from '../context.ts';
+
+/** The pixels that a highlight takes beside its element. */
+const markWidth = 4;
+
+/**
+ * Returns the attributes of a card. A narrow window shows the cards in the order in which the caption speaks of them.
+ */
+export function useCard(name: string) {
+  const rank = usePlayer().captionParts.value.findIndex((part) => panelOf(part) === name);
+  return { class: `card ${name}-card${rank < 0 ? '' : ' named'}`, style: { '--rank': rank } };
+}
 
 export function Card({
   title,
@@ -14,8 +26,46 @@ export function Card({
 }) {
   const id = useId();
   return (
-    <section class={`card ${name}-card`} aria-labelledby={id}>
+    <section {...useCard(name)} aria-labelledby={id}>
       <h2 id={id}>{title}</h2>
+      {children}
+    </section>
+  );
+}
+
+interface ScrollerProps {
+  readonly label: string;
+  /** Selects the element that is scrolled into view. */
+  readonly end: string;
+  readonly children: ComponentChildren;
+}
+
+/** Scrolls sideways. It shows the end of its content, unless that hides a highlighted cell. */
+export function Scroller({ label, end, children }: ScrollerProps) {
+  const scroller = useRef<HTMLElement>(null);
+  const marks = usePlayer().marks.value;
+  useLayoutEffect(() => {
+    const area = scroller.current as HTMLElement;
+    const boxOf = (selector: string) => area.querySelector(selector)?.getBoundingClientRect();
+    const scroll = () => {
+      const { left, right } = area.getBoundingClientRect();
+      const toEnd = (boxOf(end)?.right ?? right) + markWidth - right;
+      // The headers of the rows do not scroll.
+      const start = left + (boxOf('th')?.width ?? 0) + markWidth;
+      area.scrollLeft += Math.min(
+        toEnd,
+        (boxOf('.entry[data-marked]:not(.snapshot)')?.left ?? Number.POSITIVE_INFINITY) - start,
+      );
+    };
+    // The animation of an entry measures the cells before the observer reports anything.
+    scroll();
+    const observer = new ResizeObserver(scroll);
+    observer.observe(area);
+    return () => observer.disconnect();
+  }, [end, marks]);
+  return (
+    // biome-ignore lint/a11y/noNoninteractiveTabindex: the keyboard scrolls it
+    <section class="scrolls" aria-label={label} tabIndex={0} ref={scroller}>
       {children}
     </section>
   );
