@@ -4,3 +4,5 @@ export { goBooleans, type IntegerKind, isIntegerOf, readGoInteger } from './go-n
 export { printable } from './printable.ts';
 export { formatTime, parseTime } from './rfc3339.ts';
 export { canonicalAddress, isBindable, isSecure, type MemberUrl, parseMemberUrl, parseMemberUrls } from './urls.ts';
+export { goEscapes, goQuote, shownName } from './go-quote.ts';
+export { shellWord } from './shell-word.ts';

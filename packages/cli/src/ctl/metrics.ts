@@ -3,6 +3,7 @@ import { readFileSync } from 'node:fs';
 import { get as getHttp, type IncomingMessage } from 'node:http';
 import { get as getHttps } from 'node:https';
 import type { TlsOptions } from '@quorate/client';
+import { connectedIds } from '@quorate/doctor';
 import { endpointAddress } from '@quorate/text-formats';
 
 const metricsCharactersMax = 16 * 1024 * 1024;
@@ -51,12 +52,4 @@ export async function connectedMembers(
   const text = await readMetrics(endpoint, tls, timeoutMs).catch(() => '');
   const ids = connectedIds(text);
   return ids.length === 0 ? undefined : new Set(ids);
-}
-
-/** Returns the ids of a member and of its connected peers from the text of its metrics. */
-export function connectedIds(text: string): bigint[] {
-  const samples = text.matchAll(
-    /^etcd_(?:server_id\{server_id|network_active_peers\{.*Remote)="([0-9a-f]+)"\} [1-9]/gm,
-  );
-  return [...samples].map(([, id]) => BigInt(`0x${id}`));
 }

@@ -1,7 +1,7 @@
 import { prefixRangeEnd, services } from '@quorate/api';
 import type { Client, ConnectOptions } from '@quorate/client';
 import { printable } from '@quorate/text-formats';
-import { shellWord } from '../command-line/shell-word.ts';
+import { shellWord } from '@quorate/text-formats';
 
 const { Range, Put, DeleteRange } = services.KV.methods;
 const rolesTimeoutMs = 1_000;

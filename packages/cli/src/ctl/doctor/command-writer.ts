@@ -1,15 +1,7 @@
+import { type CommandWriter, slowTimeout } from '@quorate/doctor';
 import type { Invocation } from '../../command-line/command.ts';
-import { shellWord } from '../../command-line/shell-word.ts';
+import { shellWord } from '@quorate/text-formats';
 import { variableOf } from '../environment.ts';
-
-interface CommandOptions {
-  readonly isSlow: boolean;
-  /** The command connects to `--dest-endpoints` too, which needs its own credentials. */
-  readonly hasDestination?: boolean;
-}
-
-/** Returns a command line of ctl for some endpoints. The words must be quoted already. */
-export type CommandWriter = (endpoints: readonly string[], words: string, options?: CommandOptions) => string;
 
 const copiedFlags = [
   'cacert',
@@ -21,7 +13,6 @@ const copiedFlags = [
   'password-file',
 ];
 const destinationFlags = ['cacert', 'cert', 'key', 'insecure-transport', 'user', 'password-file'];
-const slowTimeout = '10m';
 
 /** Writes commands that connect as this invocation does. They never contain a password or a token. */
 export function commandWriter({ program, flags, tree }: Invocation): CommandWriter {

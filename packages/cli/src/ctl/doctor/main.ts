@@ -3,10 +3,10 @@ import { Progress } from '../../command-line/progress.ts';
 import { badArguments } from '../arguments.ts';
 import { withSession } from '../session.ts';
 import { commandWriter } from './command-writer.ts';
-import { diagnose } from './diagnose.ts';
+import { diagnose } from '@quorate/doctor';
 import { readDirectory } from './observe/directories.ts';
 import { observe } from './observe/observe.ts';
-import { reportRendering } from './report.ts';
+import { reportRendering } from './rendering.ts';
 
 /** These codes follow those of etcd's tools, which all mean that the command itself has failed. */
 const findingExitCodes = { warning: 6, critical: 7 } as const;

@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { ManualClock } from '@quorate/base/testing';
-import { ClusterView } from '../cluster-view.ts';
-import type { MetricsDetails } from '../observations.ts';
-import { responder } from '../testing/examples.ts';
+import { ClusterView } from '@quorate/doctor';
+import type { MetricsDetails } from '@quorate/doctor';
+import { responder } from '@quorate/doctor/testing';
 import { watchConnections } from './connections.ts';
 
 type Timeline = (ms: number) => Partial<MetricsDetails>;

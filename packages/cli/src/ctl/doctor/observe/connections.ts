@@ -1,5 +1,5 @@
 import { type Clock, delay } from '@quorate/base';
-import type { ClusterView } from '../cluster-view.ts';
+import type { ClusterView } from '@quorate/doctor';
 import {
   type Connection,
   type Connections,
@@ -9,7 +9,7 @@ import {
   type MetricsDetails,
   metricsOf,
   type Reading,
-} from '../observations.ts';
+} from '@quorate/doctor';
 
 /** A member probes one URL of each peer at this interval, and moves on to the next URL after a failure. */
 const probeMs = 4_000;

@@ -5,7 +5,7 @@ import { connect as connectWithTls, type DetailedPeerCertificate, TLSSocket } fr
 import type { TlsOptions } from '@quorate/client';
 import { endpointAddress } from '@quorate/text-formats';
 import { connectionOptions, usesTls } from '../../metrics.ts';
-import type { Certificate } from '../observations.ts';
+import type { Certificate } from '@quorate/doctor';
 
 const chainLengthMax = 8;
 

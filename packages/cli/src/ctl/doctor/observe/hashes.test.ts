@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { isFailure, type Responder } from '../observations.ts';
+import { isFailure, type Responder } from '@quorate/doctor';
 import { readHashes } from './hashes.ts';
 import type { Prober } from './prober.ts';
 

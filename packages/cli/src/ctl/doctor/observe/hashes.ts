@@ -1,7 +1,7 @@
 import { services } from '@quorate/api';
-import { lagMin } from '../../output/verdict.ts';
-import { comparableGroups } from '../checks/data.ts';
-import { type Failure, type Hash, isFailure, type Responder } from '../observations.ts';
+import { lagMin } from '@quorate/doctor';
+import { comparableGroups } from '@quorate/doctor';
+import { type Failure, type Hash, isFailure, type Responder } from '@quorate/doctor';
 import type { CallProblem, Prober } from './prober.ts';
 
 const { Status, HashKV } = services.Maintenance.methods;

@@ -1,7 +1,7 @@
 import { services } from '@quorate/api';
 import { NodeClock } from '@quorate/base/node';
 import type { Session } from '../../session.ts';
-import { ClusterView, isSameAddress } from '../cluster-view.ts';
+import { ClusterView, isSameAddress } from '@quorate/doctor';
 import {
   type Certificate,
   type FailedEndpoint,
@@ -11,7 +11,7 @@ import {
   type Prefixes,
   type Responder,
   statusOf,
-} from '../observations.ts';
+} from '@quorate/doctor';
 import { watchConnections } from './connections.ts';
 import { handshake, ownCertificates } from './handshake.ts';
 import { readHashes } from './hashes.ts';

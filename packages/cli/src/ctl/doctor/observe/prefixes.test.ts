@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { mvccpb } from '@quorate/api';
-import { isFailure, type PrefixSize } from '../observations.ts';
+import { isFailure, type PrefixSize } from '@quorate/doctor';
 import { surveyPrefixes } from './prefixes.ts';
 
 /** Returns keys that each have 100 bytes together with their value. */

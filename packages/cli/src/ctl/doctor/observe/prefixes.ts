@@ -1,5 +1,5 @@
 import { type etcdserverpb, type KeyRange, prefixRangeEnd } from '@quorate/api';
-import { type Failure, isFailure, type Prefixes, type PrefixSize } from '../observations.ts';
+import { type Failure, isFailure, type Prefixes, type PrefixSize } from '@quorate/doctor';
 
 /** The report has so many prefixes on each level. */
 const shownMax = 5;

@@ -4,8 +4,8 @@ import { formatDuration } from '@quorate/text-formats';
 import { describeFailure } from '../../call-failure.ts';
 import { readMetrics, usesTls } from '../../metrics.ts';
 import type { Session } from '../../session.ts';
-import { type Failure, isFailure, type Reading } from '../observations.ts';
-import { readingOf } from './reading.ts';
+import { type Failure, isFailure, type Reading } from '@quorate/doctor';
+import { readingOf } from '@quorate/doctor';
 
 const { Authenticate } = services.Auth.methods;
 const { Range } = services.KV.methods;

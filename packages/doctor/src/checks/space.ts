@@ -1,5 +1,5 @@
 import { humanBytes } from '@quorate/base';
-import { isFragmented, quotaShareMin } from '../../output/verdict.ts';
+import { isFragmented, quotaShareMin } from '../thresholds.ts';
 import { idsOf } from '../cluster-view.ts';
 import { type Finding, type Result, type Step, step } from '../finding.ts';
 import { hasAutopilot, isFailure, metricsOf, type Responder } from '../observations.ts';

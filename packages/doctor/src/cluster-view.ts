@@ -1,5 +1,5 @@
 import { endpointAddress } from '@quorate/text-formats';
-import { shownName } from '../../command-line/go-text.ts';
+import { shownName } from '@quorate/text-formats';
 import { groupsOf, listed } from './finding.ts';
 import {
   type FailedEndpoint,
@@ -163,7 +163,7 @@ export class ClusterView {
   /** Returns the name of a member, escaped for terminals. A member without a known name has its endpoint or its id. */
   nameOf(id: bigint): string {
     const name = this.memberOf(id)?.name ?? '';
-    return shownName(Buffer.from(name || (this.responderOf(id)?.endpoint ?? id.toString(16))));
+    return shownName(name || (this.responderOf(id)?.endpoint ?? id.toString(16)));
   }
 
   namesOf(ids: readonly bigint[]): string {

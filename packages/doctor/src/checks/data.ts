@@ -1,4 +1,4 @@
-import { shellWord } from '../../../command-line/shell-word.ts';
+import { shellWord } from '@quorate/text-formats';
 import { idsOf, isWorking } from '../cluster-view.ts';
 import { type Finding, groupsOf, type Result, type Step, step } from '../finding.ts';
 import {

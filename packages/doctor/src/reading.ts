@@ -1,7 +1,6 @@
 import type { etcdserverpb } from '@quorate/api';
 import { bucketsOf, parseMetrics, type Sample, slowMembersOf } from '@quorate/base';
-import { connectedIds } from '../../metrics.ts';
-import { type Alarm, type Failure, isFailure, type MetricsDetails, type Reading } from '../observations.ts';
+import { type Alarm, type Failure, isFailure, type MetricsDetails, type Reading } from './observations.ts';
 
 const names = {
   id: 'etcd_server_id',
@@ -127,4 +126,12 @@ function peerDetails(
       [...byPeer('roundTripCount')].map(([id, count]) => [id, { count, seconds: seconds.get(id) ?? 0 }]),
     ),
   };
+}
+
+/** Returns the ids of a member and of its connected peers from the text of its metrics. */
+export function connectedIds(text: string): bigint[] {
+  const samples = text.matchAll(
+    /^etcd_(?:server_id\{server_id|network_active_peers\{.*Remote)="([0-9a-f]+)"\} [1-9]/gm,
+  );
+  return [...samples].map(([, id]) => BigInt(`0x${id}`));
 }

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { isFailure, metricsOf } from '../observations.ts';
+import { isFailure, metricsOf } from './observations.ts';
 import { readingOf } from './reading.ts';
 
 test('instances count only while their gauge is 1', () => {

@@ -1,4 +1,4 @@
-import { shellWord } from '../../../command-line/shell-word.ts';
+import { shellWord } from '@quorate/text-formats';
 import { type Step, step } from '../finding.ts';
 import type { ListedMember } from '../observations.ts';
 import type { Context } from './context.ts';

@@ -1,4 +1,4 @@
-import { shownName } from '../../../command-line/go-text.ts';
+import { shownName } from '@quorate/text-formats';
 import type { ClusterView } from '../cluster-view.ts';
 import type { CommandWriter } from '../command-writer.ts';
 import { groupsOf, type Skipped } from '../finding.ts';
@@ -23,4 +23,4 @@ export function skippedFor(
   });
 }
 
-export const shownPath = ({ path }: { readonly path: string }): string => shownName(Buffer.from(path));
+export const shownPath = ({ path }: { readonly path: string }): string => shownName(path);

@@ -1,4 +1,4 @@
-import { shellWord } from '../../../command-line/shell-word.ts';
+import { shellWord } from '@quorate/text-formats';
 import { isSameAddress, type ViewedMember } from '../cluster-view.ts';
 import { type Finding, type Step, step } from '../finding.ts';
 import { metricsOf } from '../observations.ts';

@@ -1,5 +1,5 @@
-import { shownName } from '../../../command-line/go-text.ts';
-import { shellWord } from '../../../command-line/shell-word.ts';
+import { shownName } from '@quorate/text-formats';
+import { shellWord } from '@quorate/text-formats';
 import { type Finding, listed, type Step, step } from '../finding.ts';
 import type { ListedMember } from '../observations.ts';
 import { type Context, shownPath } from './context.ts';
@@ -65,7 +65,7 @@ function stepsWithoutSource(situation: Situation): Step[] {
 
 function nameOf({ view, members }: Situation, id: bigint): string {
   const name = members.find((member) => member.id === id)?.name;
-  return name ? shownName(Buffer.from(name)) : view.nameOf(id);
+  return name ? shownName(name) : view.nameOf(id);
 }
 
 function describe(situation: Situation, { id, directory, committedIndex }: Candidate): string {

@@ -1,26 +1,15 @@
 import { humanBytes } from '@quorate/base';
 import { printable } from '@quorate/text-formats';
-import { textField } from '@quorate/transfer';
-import { shownName } from '../../command-line/go-text.ts';
-import { jsonLine, type Rendering } from '../../command-line/output.ts';
+import { shownName } from '@quorate/text-formats';
 import type { ClusterView } from './cluster-view.ts';
 import type { Diagnosis } from './diagnose.ts';
 import { counted, type Finding, groupsOf, listed } from './finding.ts';
-import { type Prefixes, type PrefixSize, statusOf } from './observations.ts';
+import type { Prefixes, PrefixSize } from './observations.ts';
 
 const spaceCodes: readonly Finding['code'][] = ['alarm-nospace', 'quota-near'];
 
-export function reportRendering(diagnosis: Diagnosis): Rendering {
-  return {
-    simple: (out) => {
-      // Members and certificates supply parts of the text, which must not start lines of their own.
-      for (const line of reportLines(diagnosis)) out.line(printable(line));
-    },
-    json: () => jsonLine(reportObject(diagnosis)),
-  };
-}
-
-function reportLines(diagnosis: Diagnosis): string[] {
+/** Returns the report for a terminal. */
+export function reportLines(diagnosis: Diagnosis): string[] {
   const { findings, skipped, prefixes, view } = diagnosis;
   const skippedLines = groupsOf(skipped, ({ reason }) => reason).map(
     (group) => `Skipped ${listed(group.map(({ check }) => check))}: ${group[0].reason}`,
@@ -33,7 +22,9 @@ function reportLines(diagnosis: Diagnosis): string[] {
     prefixes !== undefined && showsPrefixes ? prefixLines(prefixes) : [],
     skippedLines,
   ];
-  return sections.flatMap((lines) => (lines.length === 0 ? [] : ['', ...lines])).slice(1);
+  const lines = sections.flatMap((section) => (section.length === 0 ? [] : ['', ...section])).slice(1);
+  // Members and certificates supply parts of the text, which must not start lines of their own.
+  return lines.map(printable);
 }
 
 function verdictText({ status, findings, skipped, view }: Diagnosis): string {
@@ -78,51 +69,4 @@ function prefixLines({ largest, isPartial }: Prefixes): string[] {
     ...(isPartial ? ['partial, so a prefix may be missing'] : []),
   ];
   return [`Largest prefixes (${remarks.join('; ')}):`, ...largest.flatMap((size) => linesOf(size))];
-}
-
-/** Ids are hexadecimal strings, as commands take them. A JSON number would lose digits. */
-function reportObject({ status, view, findings, skipped, prefixes }: Diagnosis): object {
-  const hex = (id: bigint | undefined): string | undefined => id?.toString(16);
-  const sizeObject = ({ prefix, children, ...rest }: PrefixSize): object => ({
-    ...textField('prefix', prefix),
-    ...rest,
-    children: children.map(sizeObject),
-  });
-  const unlisted = view.responders
-    .filter(({ now }) => !view.members.some(({ id }) => id === now.id))
-    .map(({ now: { id, isLearner } }) => ({ id, isLearner, name: '', presence: 'responds' }));
-  const members = [...view.members, ...unlisted].map(({ id, name, isLearner, presence }) => {
-    const responder = view.responderOf(id);
-    const known = { id: hex(id), name, isLearner, presence };
-    if (responder === undefined) return known;
-    const { now, endpoint } = responder;
-    const { version, isLeader, committedIndex, appliedIndex, revision, bytes, bytesInUse } = now;
-    const log = { term: statusOf(now)?.term, committedIndex, appliedIndex, revision };
-    return {
-      ...known,
-      endpoint,
-      version,
-      isLeader,
-      ...log,
-      bytes,
-      bytesInUse,
-      quotaBytes: now.quotaBytes || undefined,
-    };
-  });
-  return {
-    status,
-    clusterId: hex(view.clusterId),
-    instance: view.instance,
-    findings: findings.map(({ code, severity, summary, members: ids, recoverFrom, steps }) => ({
-      code,
-      severity,
-      summary,
-      members: ids.map(hex),
-      recoverFrom: hex(recoverFrom),
-      steps,
-    })),
-    skipped,
-    members,
-    prefixes: prefixes && { ...prefixes, largest: prefixes.largest.map(sizeObject) },
-  };
 }

@@ -1,4 +1,3 @@
-import { ByteText } from '../../../command-line/output.ts';
 import { type Diagnosis, diagnose } from '../diagnose.ts';
 import type {
   Directory,
@@ -10,7 +9,7 @@ import type {
   Responder,
   StatusDetails,
 } from '../observations.ts';
-import { reportRendering } from '../report.ts';
+import { reportLines } from '../report.ts';
 
 export function listed(id: bigint, changes: Partial<ListedMember> = {}): ListedMember {
   return {
@@ -97,11 +96,7 @@ export function hashes(...list: readonly Partial<Hash>[]): Partial<Observations>
   };
 }
 
-export function textOf(diagnosis: Diagnosis): string {
-  const out = new ByteText();
-  reportRendering(diagnosis).simple?.(out);
-  return Buffer.from(out.toBytes()).toString();
-}
+export const textOf = (diagnosis: Diagnosis): string => `${reportLines(diagnosis).join('\n')}\n`;
 
 export function directory(id: bigint, term: number, index: number, changes: Partial<Directory> = {}): Directory {
   return { path: `d${id}`, id, clusterId: 0xcn, last: { term, index }, committedIndex: 10, members: three, ...changes };

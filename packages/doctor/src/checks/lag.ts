@@ -1,4 +1,4 @@
-import { lagMin } from '../../output/verdict.ts';
+import { lagMin } from '../thresholds.ts';
 import type { ClusterView } from '../cluster-view.ts';
 import { type Result, step } from '../finding.ts';
 import type { Responder } from '../observations.ts';

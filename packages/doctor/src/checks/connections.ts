@@ -1,4 +1,4 @@
-import { shellWord } from '../../../command-line/shell-word.ts';
+import { shellWord } from '@quorate/text-formats';
 import type { ClusterView, ViewedMember } from '../cluster-view.ts';
 import { type Result, type Step, step } from '../finding.ts';
 import { type Connection, isFailure, metricsOf } from '../observations.ts';

@@ -1,3 +1,4 @@
+import { formatTime } from '@quorate/text-formats';
 import { counted, type Finding, groupsOf, listed, step } from '../finding.ts';
 import type { Certificate } from '../observations.ts';
 import type { Context } from './context.ts';
@@ -8,7 +9,7 @@ const warningMsMax = 30 * dayMs;
 /** Programs renew short-lived certificates before this share of their lifetime is left. */
 const warningShare = 0.2;
 
-const timeText = (ms: number): string => `${new Date(ms).toISOString().slice(0, 16).replace('T', ' ')} UTC`;
+const timeText = (ms: number): string => `${formatTime(ms).slice(0, 16).replace('T', ' ')} UTC`;
 
 export function checkCertificates({ observations: { certificates, nowMs }, view }: Context): Finding[] {
   const keyOf = ({ endpoint, subject, notAfterMs }: Certificate) =>

@@ -1,0 +1,9 @@
+export { comparableGroups } from './checks/data.ts';
+export { ClusterView, isSameAddress, isWorking, type ViewedMember } from './cluster-view.ts';
+export { type CommandWriter, slowTimeout } from './command-writer.ts';
+export { type Diagnosis, diagnose } from './diagnose.ts';
+export type { Finding, Step } from './finding.ts';
+export * from './observations.ts';
+export { connectedIds, readingOf } from './reading.ts';
+export { reportLines } from './report.ts';
+export { isFragmented, lagMin, quotaShareMin } from './thresholds.ts';
