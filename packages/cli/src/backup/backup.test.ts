@@ -32,6 +32,13 @@ test('the commands find deleted keys, bring them back, and restore a member', as
   await backup.stop();
 
   assert.match((await run('list', ...from)).stdout, /revisions 1 to 6, .*\(1 snapshot, .*, encrypted\)/);
+  assert.equal((await run('list', ...from)).stderr, '');
+  const dayLater = t.mock.method(Date, 'now', () => new Date().getTime() + 86_400_000);
+  const old = await run('list', '--write-out=json', ...from);
+  assert.match(old.stderr, /^Warning: the newest backup is 24h0m\d+s old\. Changes after \S+ cannot be restored/);
+  assert.deepEqual([old.code, JSON.parse(old.stdout).periods.length], [0, 1]);
+  for (const age of ['2d', '0']) assert.equal((await run('list', `--warn-age=${age}`, ...from)).stderr, '');
+  dayLater.mock.restore();
   assert.match((await run('log', 'a/', '--deletes', ...from)).stdout, /^6 {2}\S+ {2}delete {2}a\/\\x1b1 and 1 more\n$/);
   assert.match((await run('verify', `--temp-dir=${folder}`, ...from)).stdout, /revisions 1 to 6: ok/);
   const { stdout: input } = await run('export', 'a/', '--revision=5', '--leases', `--temp-dir=${folder}`, ...from);

@@ -8,9 +8,11 @@ import {
   stretchesOf,
 } from '@quorate/backup/parts';
 import { humanBytes } from '@quorate/base';
+import { formatDuration } from '@quorate/text-formats';
 import type { Invocation } from '../command-line/command.ts';
 import { localTime } from '../local-time.ts';
-import { timelineOf, wantsJson, withSource } from './source.ts';
+import { type Source, timelineOf, wantsJson, withSource } from './source.ts';
+import { durationOf } from './times.ts';
 
 /** An idle job writes more often than this. */
 const silenceMs = 30_000;
@@ -19,18 +21,23 @@ const silenceMs = 30_000;
 export function list(invocation: Invocation): Promise<void> {
   const { flags, program } = invocation;
   const isJson = wantsJson(flags);
+  const warnAgeMs = durationOf(flags, 'warn-age', { allowsZero: true });
   return withSource(invocation, async (source) => {
     const { timelines: all, latest } = new Succession(await loadTimelines(source, timelineOf(flags)));
     const timelines = all.map((timeline) => {
       const periods = periodsOf(timeline);
       const [gaps, lost] = [gapsOf(timeline, periods), lostFilesOf(timeline, periods)];
-      return { id: timeline.id, periods: periods.map(describe), gaps, lost };
+      const untilMs = Math.max(...periods.map((period) => period.untilMs));
+      return { id: timeline.id, periods: periods.map(describe), gaps, lost, untilMs };
     });
     if (latest.length > 1) {
       source.note(
         `Warning: these timelines overlap, so a restore needs --timeline: ${latest.map(({ id }) => id).join(', ')}`,
       );
     }
+    const newestMs = Math.max(...timelines.map(({ untilMs }) => untilMs));
+    // A single timeline may have ended long ago, while the job continues another one.
+    if (warnAgeMs > 0 && !flags.isSet('timeline')) warnOfAge(source, newestMs, warnAgeMs);
     if (isJson) {
       const [periods, gaps, lost] = (['periods', 'gaps', 'lost'] as const).map((key) =>
         timelines.flatMap((one): object[] => one[key]),
@@ -52,6 +59,15 @@ export function list(invocation: Invocation): Promise<void> {
       program.stdout.write(`timeline ${id}\n${[...lines, ...losses].join('')}`);
     }
   });
+}
+
+function warnOfAge({ note }: Source, newestMs: number, warnAgeMs: number): void {
+  const ageMs = Date.now() - newestMs;
+  if (!Number.isFinite(ageMs) || ageMs <= warnAgeMs) return;
+  const age = formatDuration(Math.ceil(ageMs / 1_000) * 1_000);
+  note(
+    `Warning: the newest backup is ${age} old. Changes after ${localTime(newestMs)} cannot be restored. Check that "quorate backup run" runs and reaches the cluster.`,
+  );
 }
 
 function describe(period: Period) {

@@ -77,7 +77,13 @@ const root: Command = {
     {
       name: 'list',
       summary: 'Shows the periods that can be restored',
-      flags: [...readFlags, formatFlag],
+      flags: [
+        ...readFlags,
+        flag('warn-age', 'string', 'warns if the newest moment that can be restored is older than this; 0 never warns', {
+          default: '5m',
+        }),
+        formatFlag,
+      ],
       argumentProblem: maximumArguments(0),
       run: async (invocation) => (await import('./list.ts')).list(invocation),
     },

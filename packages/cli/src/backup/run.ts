@@ -15,7 +15,7 @@ import { endingSignals } from '../end-on-signals.ts';
 import { withExitCodes } from '../utl/failures.ts';
 import { connectionFlags } from './connection-flags.ts';
 import { readKeyFile } from './keys.ts';
-import { parseLongDurationMs } from './times.ts';
+import { durationOf } from './times.ts';
 
 const statusMs = 250;
 
@@ -26,7 +26,7 @@ export function runJob(invocation: Invocation): Promise<void> {
   const durations = {
     intervalMs: durationOf(flags, 'interval'),
     snapshotIntervalMs: durationOf(flags, 'snapshot-interval'),
-    hashIntervalMs: durationOf(flags, 'hash-interval'),
+    hashIntervalMs: durationOf(flags, 'hash-interval', { allowsZero: true }),
     retentionMs: durationOf(flags, 'retention'),
   };
   const isShown = program.stderr.isTTY === true;
@@ -64,15 +64,6 @@ export function runJob(invocation: Invocation): Promise<void> {
       await client.close();
     }
   });
-}
-
-function durationOf(flags: FlagValues, name: string): number {
-  const ms = parseLongDurationMs(flags.text(name));
-  if (typeof ms === 'number' && (ms > 0 || name === 'hash-interval')) return ms;
-  const cause = typeof ms === 'string' ? ms : 'it must be longer than 0';
-  throw badArguments(
-    `--${name} must be a duration such as 500ms, 6h or 7d, not ${JSON.stringify(flags.text(name))}: ${cause}`,
-  );
 }
 
 /** An empty flag, as from a variable that is not set, must not result in a backup without encryption. */

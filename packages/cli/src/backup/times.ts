@@ -1,4 +1,5 @@
 import { parseDurationMs } from '@quorate/text-formats';
+import type { FlagValues } from '../command-line/flag.ts';
 import { badArguments } from '../ctl/arguments.ts';
 import { localTime, offsetMs } from '../local-time.ts';
 import { examples, readWrittenTime, type WrittenTime, weekdays } from './written-time.ts';
@@ -108,3 +109,13 @@ function isoDateOf({ date }: WrittenTime, wallNowMs: number): string {
 }
 
 const two = (value: number): string => String(value).padStart(2, '0');
+
+/** Reads a flag with a duration. @throws ExitError that names the cause */
+export function durationOf(flags: FlagValues, name: string, { allowsZero = false } = {}): number {
+  const ms = parseLongDurationMs(flags.text(name));
+  if (typeof ms === 'number' && (ms > 0 || allowsZero)) return ms;
+  const cause = typeof ms === 'string' ? ms : 'it must be longer than 0';
+  throw badArguments(
+    `--${name} must be a duration such as 500ms, 6h or 7d, not ${JSON.stringify(flags.text(name))}: ${cause}`,
+  );
+}
