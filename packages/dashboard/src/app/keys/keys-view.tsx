@@ -94,7 +94,7 @@ function ChosenFolder({ tree }: { readonly tree: KeyTree }) {
   return (
     <div class="toolbar">
       <p class="grow">
-        <span class="quiet">Create and delete in</span> <KeyName value={folder} />
+        <span class="quiet">Create, export and delete in</span> <KeyName value={folder} />
       </p>
       <button type="button" class="link" onClick={() => tree.choose()}>
         Whole tree
@@ -195,7 +195,7 @@ export function KeysView() {
         />
       )}
       {dialog === 'delete' && <DeleteFolderDialog prefix={folder} onClose={close} onDeleted={refresh} />}
-      {dialog === 'export' && <ExportDialog prefix={prefix} revision={revision} onClose={close} />}
+      {dialog === 'export' && <ExportDialog prefix={folder} revision={revision} onClose={close} />}
       {dialog === 'import' && <ImportDialog onClose={close} onImported={refresh} />}
     </div>
   );

@@ -9,6 +9,7 @@ import { formatCount } from '../shell/format.ts';
 import { ErrorMessage } from '../shell/load.tsx';
 import { formatRoute } from '../shell/router.ts';
 import { KeyName, Line } from '../shell/text.tsx';
+import { kubernetesTitle } from '../value/kubernetes.ts';
 import { LiveChanges, type TimedChange, type WatchState, watchesMax } from './live-changes.ts';
 
 type TypeFilter = 'all' | 'put' | 'delete';
@@ -42,7 +43,7 @@ function ChangeRow({ change }: { readonly change: TimedChange }) {
         <KeyName value={current.key} />
       </a>
       <span class="preview quiet">
-        <Line text={preview(current.value, previewBytesMax)} />
+        <Line text={kubernetesTitle(current.value) ?? preview(current.value, previewBytesMax)} />
       </span>
       <button
         type="button"

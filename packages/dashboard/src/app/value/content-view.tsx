@@ -5,7 +5,7 @@ import { formatBytes } from '../shell/format.ts';
 import { Line, ScrollArea, TextBlock } from '../shell/text.tsx';
 import { contentNames, contentOf, hexLines } from './content.ts';
 import { JsonView } from './json-view.tsx';
-import type { KubernetesObject } from './kubernetes.ts';
+import { type KubernetesObject, kubernetesObjectOf } from './kubernetes.ts';
 
 const hexPageBytes = 8_192;
 
@@ -55,11 +55,11 @@ function YamlView({ text }: { readonly text: string }) {
   );
 }
 
-function KubernetesView({ object }: { readonly object: KubernetesObject }) {
-  const { apiVersion, kind, namespace, name, content } = object;
+function KubernetesFacts({ object }: { readonly object: KubernetesObject | undefined }) {
+  if (object === undefined) return null;
+  const { apiVersion, kind, namespace, name } = object;
   const rows = Object.entries({ Kind: kind, Name: name, Namespace: namespace, 'API version': apiVersion });
   return (
-    <>
       <dl class="facts">
         {rows
           .filter(([, text]) => text !== '')
@@ -72,9 +72,6 @@ function KubernetesView({ object }: { readonly object: KubernetesObject }) {
             </div>
           ))}
       </dl>
-      <p class="quiet">The fields of the stored message, by their numbers:</p>
-      <JsonView node={content} />
-    </>
   );
 }
 
@@ -93,9 +90,9 @@ function Representation({ value, as }: { readonly value: ByteString; readonly as
     case 'yaml':
       return <YamlView text={content.text} />;
     case 'json':
-      return <JsonView node={content.node} />;
+      return (<><KubernetesFacts object={kubernetesObjectOf(content.node)} /><JsonView node={content.node} /></>);
     case 'kubernetes':
-      return <KubernetesView object={content.object} />;
+      return (<><KubernetesFacts object={content.object} /><p class="quiet">The fields outside the metadata have their protobuf numbers as names.</p><JsonView node={content.object.content} /></>);
     case 'bytes':
       return <HexView value={value} />;
     default:

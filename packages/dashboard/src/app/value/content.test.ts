@@ -4,6 +4,7 @@ import { fromText } from '../../gateway/bytes.ts';
 import { comparableText, contentOf, hexLines } from './content.ts';
 import { encodingOf, fromEditableText, toEditableText } from './editable.ts';
 import { formatJson, parseJson } from './json.ts';
+import { kubernetesObjectOf, kubernetesTitle } from './kubernetes.ts';
 
 const kindOf = (text: string) => contentOf(fromText(text)).kind;
 
@@ -42,8 +43,37 @@ test('a Kubernetes object is shown with its kind, name and namespace', () => {
   assert.ok(content.kind === 'kubernetes');
   const { apiVersion, kind, name, namespace } = content.object;
   assert.deepEqual([apiVersion, kind, name, namespace], ['apps/v1', 'Deployment', 'web', 'default']);
-  assert.match(comparableText(value), /"3": "default"/);
+  assert.match(comparableText(value), /"namespace": "default"/);
   assert.equal(contentOf('k8s\0\xff').kind, 'bytes');
+});
+
+test('the metadata of a Kubernetes object has the names of its fields', () => {
+  const label = (key: string, text: string) => field(11, field(1, key) + field(2, text));
+  const owner = field(13, `${field(1, 'ReplicaSet')}\x30\x01`);
+  // The tags of field 17 and of the unknown field 18 have two bytes.
+  const managed = `\x8a\x01${field(1, field(7, field(1, '{"f:a":{}}'))).slice(1)}\x90\x01\x07`;
+  const times = field(8, '\x08\x80\xe2\xcf\xaa\x06\x10\0') + field(9, '\x08\xff\xff\xff\xff\xff\x7f');
+  const metadata = field(1, 'web') + field(2, '') + times + label('app', 'shop') + owner + label('tier', '') + managed;
+  const value = `k8s\0${field(1, field(1, 'v1') + field(2, 'Pod'))}${field(2, field(1, metadata) + field(2, 'rest'))}`;
+  assert.deepEqual(JSON.parse(comparableText(value).replace('v1 Pod', '')), {
+    metadata: {
+      name: 'web',
+      creationTimestamp: '2023-11-14T22:13:20Z',
+      deletionTimestamp: { 1: 4_398_046_511_103 },
+      labels: { app: 'shop', tier: '' },
+      ownerReferences: [{ kind: 'ReplicaSet', controller: true }],
+      managedFields: [{ fieldsV1: { 'f:a': {} } }],
+      18: 7,
+    },
+    2: 'rest',
+  });
+  assert.equal(kubernetesTitle(value), 'Pod web');
+});
+
+test('a custom resource in JSON has its kind, and other JSON has none', () => {
+  const objectOf = (text: string) => kubernetesObjectOf(parseJson(text) ?? assert.fail());
+  assert.equal(objectOf('{"apiVersion":"a.io/v1","kind":"Backup","metadata":{"name":"daily"}}')?.kind, 'Backup');
+  assert.equal(objectOf('{"kind":"fruit","metadata":{"name":"apple"}}'), undefined);
 });
 
 test('bytes are shown with their offsets', () => {

@@ -1,5 +1,6 @@
 import type { ByteString } from '../../gateway/bytes.ts';
 import type { JsonNode } from './json.ts';
+import { objectSchema } from './kubernetes-metadata.ts';
 import { bytesField, describeMessage, readFields, textField } from './protobuf.ts';
 
 const magic = 'k8s\0';
@@ -29,6 +30,28 @@ export function readKubernetesObject(value: ByteString): KubernetesObject | unde
     kind: textField(type, 2),
     namespace: textField(metadata, 3),
     name: textField(metadata, 1),
-    content: describeMessage(object),
+    content: describeMessage(object, objectSchema),
   };
+}
+
+/** The API server stores custom resources as JSON. Returns undefined for other JSON. */
+export function kubernetesObjectOf(content: JsonNode): KubernetesObject | undefined {
+  const metadata = memberOf(content, 'metadata');
+  const [apiVersion, kind, name] = [textOf(content, 'apiVersion'), textOf(content, 'kind'), textOf(metadata, 'name')];
+  if (apiVersion === '' || kind === '' || name === '') return undefined;
+  return { apiVersion, kind, namespace: textOf(metadata, 'namespace'), name, content };
+}
+
+const memberOf = (node: JsonNode | undefined, name: string): JsonNode | undefined =>
+  node?.kind === 'object' ? node.entries.find(([one]) => one === name)?.[1] : undefined;
+
+function textOf(node: JsonNode | undefined, name: string): string {
+  const member = memberOf(node, name);
+  return member?.kind === 'string' ? member.text : '';
+}
+
+/** Returns the kind and the name of a stored object, such as `Pod default/web`, or undefined for other values. */
+export function kubernetesTitle(value: ByteString): string | undefined {
+  const object = readKubernetesObject(value);
+  return object && `${object.kind} ${[object.namespace, object.name].filter(Boolean).join('/')}`;
 }

@@ -69,26 +69,65 @@ export function bytesField(fields: readonly Field[] | undefined, number: number)
 
 const depthMax = 12;
 
-/**
- * Shows a message whose schema is unknown: fields have their numbers as names, and bytes are text, a message or
- * hexadecimal digits.
- */
-export function describeMessage(fields: readonly Field[], depth = 0): JsonNode {
-  return {
-    kind: 'object',
-    entries: fields.map(({ number, value }) => [
-      String(number),
-      'digits' in value ? { kind: 'literal', source: value.digits } : describeBytes(value.bytes, depth + 1),
-    ]),
-  };
+/** Tells how a known field is shown. */
+export interface FieldSchema {
+  readonly name: string;
+  /** Returns undefined if the value does not have the expected form. */
+  readonly read?: (value: Field['value']) => JsonNode | undefined;
+  /** A `list` collects all occurrences of the field. A `map` collects messages with a key (1) and a value (2). */
+  readonly repeats?: 'list' | 'map';
 }
+
+/** The known fields of a message, by their numbers. */
+export type Schema = Readonly<Record<number, FieldSchema>>;
+
+/**
+ * Shows a message. Unknown fields have their numbers as names, and their bytes are text, a message or hexadecimal
+ * digits. Known fields without a value are left out.
+ */
+export function describeMessage(fields: readonly Field[], schema: Schema = {}, depth = 0): JsonNode {
+  const entries: [string, JsonNode][] = [];
+  const collected = new Set<number>();
+  for (const field of fields) {
+    const { number, value } = field;
+    const known = schema[number];
+    const nodeOf = (one: Field): JsonNode => known?.read?.(one.value) ?? describeValue(one.value, depth);
+    if (known === undefined) entries.push([String(number), nodeOf(field)]);
+    else if (known.repeats === undefined) {
+      if (!('bytes' in value) || value.bytes !== '') entries.push([known.name, nodeOf(field)]);
+    } else if (!collected.has(number)) {
+      collected.add(number);
+      const all = fields.filter((one) => one.number === number);
+      const map = known.repeats === 'map' ? describeMap(all, depth) : undefined;
+      entries.push([known.name, map ?? { kind: 'array', items: all.map(nodeOf) }]);
+    }
+  }
+  return { kind: 'object', entries };
+}
+
+/** Returns the fields of a value that is a message. */
+export const fieldsIn = (value: Field['value']): readonly Field[] | undefined =>
+  'bytes' in value ? readFields(value.bytes) : undefined;
+
+function describeMap(fields: readonly Field[], depth: number): JsonNode | undefined {
+  const entries: [string, JsonNode][] = [];
+  for (const { value } of fields) {
+    const pair = fieldsIn(value);
+    if (pair === undefined) return undefined;
+    entries.push([textField(pair, 1), describeBytes(bytesField(pair, 2) ?? '', depth + 1)]);
+  }
+  return { kind: 'object', entries };
+}
+
+const describeValue = (value: Field['value'], depth: number): JsonNode =>
+  'digits' in value ? { kind: 'literal', source: value.digits } : describeBytes(value.bytes, depth + 1);
 
 function describeBytes(bytes: ByteString, depth: number): JsonNode {
   const text = toText(bytes);
   // Lengths and tags are control characters, so printable text is hardly ever a message.
   if (text !== undefined && !/[^\P{Cc}\t\n]/u.test(text)) return { kind: 'string', text };
   const fields = depth < depthMax ? readFields(bytes) : undefined;
-  if (fields !== undefined && fields.length > 0) return describeMessage(fields, depth);
+  if (fields !== undefined && fields.length > 0) return describeMessage(fields, {}, depth);
   if (text !== undefined) return { kind: 'string', text };
   const digits = Array.from(bytes, (byte) => byte.charCodeAt(0).toString(16).padStart(2, '0')).join(' ');
   return { kind: 'literal', source: digits };
