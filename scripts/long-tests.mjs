@@ -8,7 +8,9 @@ const longTests = [
   'dashboard/app/cluster/cluster-view',
   'dashboard/app/history/time',
   'dashboard/app/keys/keys-view',
+  'dashboard/app/load/',
   'dashboard/app/login/',
+  'dashboard/app/monitor/outage',
   'dashboard/app/value/editing',
   // These tests run the real etcd.
   'rafthttp/node/etcd-members',

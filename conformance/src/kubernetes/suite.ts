@@ -6,6 +6,7 @@ import type { Options } from '../options.ts';
 import type { Report } from '../support/report.ts';
 import { kubernetesProgram } from './api-server.ts';
 import { checkControllers } from './controllers.ts';
+import { checkGreedyTenant } from './greedy-tenant.ts';
 import { checkRestore } from './restore.ts';
 
 /** The scenario gets its own network, mounts and process ids, so the kernel removes all of them when it ends. */
@@ -27,6 +28,7 @@ async function runInNamespaces(site: DeploySite, { dnsSeconds }: Options): Promi
 export function runKubernetesSuite(options: Options, report: Report): Promise<void> {
   const parts = [
     { name: 'controllers', run: checkControllers },
+    { name: 'load', run: checkGreedyTenant },
     { name: 'scenario', run: runInNamespaces },
   ];
   return runOnSites(parts, options, report);

@@ -7,38 +7,25 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { startTestCluster } from '@quorate/testing';
 import { findChromium, launchChromium } from '../dist/testing/browser.js';
-import { startDashboardCommand } from '../dist/testing/processes.js';
 import { put, writeSampleKeys, writeSampleLeases, writeSampleUsers } from '../dist/testing/sample-content.js';
+import { startSampleLoad } from '../dist/testing/sample-load.js';
 
 /** @typedef {import('playwright-core').Page} Page */
 
 /** @param {Page} page @param {string} name */
 const button = (page, name) => page.getByRole('button', { name, exact: true });
 
-/** Fills the plots with made-up metrics, while the clock of the page runs faster. @param {Page} page */
-async function measure(page, minutes = 60) {
-  let text = await (await page.request.get(new URL('../metrics', page.url()).href)).text();
-  const add = (/** @type {RegExp} */ pattern, /** @type {number} */ count) => {
-    text = text.replace(pattern, (_, name, value) => `${name} ${Number(value) + Math.round(count)}`);
-  };
-  const bounds = [...Array.from({ length: 14 }, (_, i) => 0.001 * 2 ** i), '\\+Inf'];
-  await page.route('**/metrics', (route) => route.fulfill({ body: text }));
-  for (let minute = 0; minute < minutes; minute++) {
-    const load = 3_000 + 1_500 * Math.sin(minute / 7) + 600 * Math.random();
-    for (const [index, bound] of bounds.entries()) {
-      const share = 1 - Math.exp(-(index + 1) * (1.6 + 0.5 * Math.cos(minute / 5) + 0.4 * Math.random()));
-      add(new RegExp(`(etcd_disk_wal_fsync_duration_seconds_bucket{le="${bound}"}) (.*)`), load * share);
-      add(new RegExp(`(etcd_disk_backend_commit_duration_seconds_bucket{le="${bound}"}) (.*)`), load * share ** 2);
-    }
-    add(/(grpc_server_handled_total{grpc_code="OK",grpc_method="Put".*}) (.*)/, load);
-    add(/(grpc_server_handled_total{grpc_code="Unavailable",grpc_method="Put".*}) (.*)/, minute === 40 ? 50 : 0);
-    const response = page.waitForResponse('**/metrics');
-    await page.clock.fastForward(60_000);
-    await response;
-  }
-}
+/** Waits until the plots cover a minute. @param {Page} page */
+const measure = (page) =>
+  page
+    .getByText(/ min \d+ s ago/)
+    .first()
+    .waitFor({ timeout: 90_000 });
 
-/** @type {Record<string, { path: string, ready: string, act?: (page: Page, endpoint: string) => Promise<unknown> }>} */
+/**
+ * @type {Record<string, { path: string, ready: string, killed?: number, act?: (page: Page, endpoint: string) =>
+ * Promise<unknown> }>}
+ */
 const views = {
   keys: { path: 'keys?prefix=/services/&key=/services/web/10.0.0.3', ready: 'eu-west' },
   tree: { path: 'keys', ready: 'sessions' },
@@ -84,12 +71,12 @@ const views = {
   },
   create: { path: 'keys', ready: 'sessions', act: (page) => button(page, 'Create…').click() },
   live: {
-    path: 'live',
+    path: 'live?prefix=/jobs/',
     ready: 'Watching',
     act: async (page, endpoint) => {
       for (let i = 1; i <= 8; i++) await put(endpoint, `/jobs/${i}`, `{"state":"done","attempts":${i}}`);
-      await put(endpoint, '/sessions/new', 'user-241');
-      await page.getByText('/sessions/new').waitFor();
+      await put(endpoint, '/jobs/next', '9');
+      await page.getByText('/jobs/next').waitFor();
     },
   },
   cluster: { path: 'cluster', ready: 'member-3', act: (page) => measure(page) },
@@ -100,19 +87,32 @@ const views = {
     ready: 'config-editor',
     act: (page) => page.getByRole('textbox', { name: 'Key' }).fill('/config/shop/banner'),
   },
-  degraded: {
+  load: { path: 'load', ready: 'The busiest client', act: (page) => measure(page) },
+  degraded: { path: 'cluster', ready: 'Unreachable', killed: 1 },
+  'degraded-keys': { path: 'keys', ready: 'Next step', killed: 1 },
+  'no-quorum': { path: 'keys?key=/config/shop/settings.yaml', ready: 'majority is lost', killed: 2 },
+  'no-quorum-cluster': {
     path: 'cluster',
-    ready: 'member-3',
-    act: async (page, endpoint) => {
-      await follower?.kill();
-      await page.goto(`${endpoint}/dashboard/#/cluster`);
-      await page.getByText('Unreachable').waitFor();
-      await measure(page, 6);
-    },
+    ready: 'majority is lost',
+    killed: 2,
+    act: (page) => page.getByText('Further steps').click(),
   },
+  'no-quorum-leases': { path: 'leases', ready: 'majority is lost', killed: 2 },
 };
 
-const documented = ['keys', 'editor', 'degraded', 'search', 'history', 'live', 'cluster', 'leases', 'access'];
+const documented = [
+  'keys',
+  'editor',
+  'degraded',
+  'no-quorum',
+  'load',
+  'search',
+  'history',
+  'live',
+  'cluster',
+  'leases',
+  'access',
+];
 const docsFolder = fileURLToPath(new URL('../../../docs/images', import.meta.url));
 
 const isForDocs = process.argv.length === 2;
@@ -121,11 +121,11 @@ const executable = findChromium() ?? assert.fail('no Chromium on PATH');
 mkdirSync(folder, { recursive: true });
 const cluster = await startTestCluster({ members: 3, flags: { 'election-timeout': 2_000 } });
 const { endpoint } = await cluster.leader();
-const follower = cluster.members.findLast((member) => member.endpoint !== endpoint);
+const followers = cluster.members.filter((member) => member.endpoint !== endpoint);
 await writeSampleKeys(endpoint);
 await writeSampleLeases(endpoint);
 await writeSampleUsers(endpoint);
-const server = await startDashboardCommand(cluster.endpoints);
+const stopLoad = await startSampleLoad(cluster.endpoints, false);
 const browser = await launchChromium(executable);
 const sizes = isForDocs
   ? [{ width: 1200, height: 780 }]
@@ -137,22 +137,22 @@ for (const colorScheme of /** @type {const} */ (['light', 'dark'])) {
   if (isForDocs && colorScheme === 'dark') continue;
   for (const viewport of sizes) {
     const context = await browser.newContext({ colorScheme, viewport });
-    for (const [name, { path, ready, act }] of Object.entries(views)) {
+    for (const [name, { path, ready, killed = 0, act }] of Object.entries(views)) {
       if (names.length > 0 && !names.includes(name)) continue;
       const page = await context.newPage();
-      await page.clock.install();
-      await page.goto(`${server.url}dashboard/#/${path}`);
+      for (const member of followers.slice(0, killed)) await member.kill();
+      await page.goto(`${endpoint}/dashboard/#/${path}`);
       await page.getByText(ready).first().waitFor();
       await act?.(page, endpoint);
       await page.getByText('Loading…').first().waitFor({ state: 'detached' });
       const file = isForDocs ? `dashboard-${name}.png` : `${name}-${colorScheme}-${viewport.width}.png`;
       await page.screenshot({ path: join(folder, file) });
       await page.close();
-      if (name === 'degraded') await follower?.start();
+      await Promise.all(followers.slice(0, killed).map((member) => member.start()));
     }
     await context.close();
   }
 }
 await browser.close();
-await server.stop();
+await stopLoad();
 await cluster.stop();

@@ -1,5 +1,4 @@
-import { endpointAddress } from '@quorate/text-formats';
-import { shownName } from '@quorate/text-formats';
+import { endpointAddress, shownName } from '@quorate/text-formats';
 import { groupsOf, listed } from './finding.ts';
 import {
   type FailedEndpoint,

@@ -4,6 +4,6 @@ export { type CommandWriter, slowTimeout } from './command-writer.ts';
 export { type Diagnosis, diagnose } from './diagnose.ts';
 export type { Finding, Step } from './finding.ts';
 export * from './observations.ts';
-export { connectedIds, readingOf } from './reading.ts';
+export { connectedIds, readingOf, type StatusFields } from './reading.ts';
 export { reportLines } from './report.ts';
 export { isFragmented, lagMin, quotaShareMin } from './thresholds.ts';

@@ -28,9 +28,14 @@ const names = {
   backendCommit: 'etcd_disk_backend_commit_duration_seconds_bucket',
 } as const;
 
+/** The fields of the response to Status that the doctor uses. */
+export type StatusFields = Omit<etcdserverpb.StatusResponse, 'header' | 'storageVersion'> & {
+  readonly header?: Omit<etcdserverpb.ResponseHeader, 'raftTerm'> | undefined;
+};
+
 /** Combines the status and the metrics of an endpoint. One of them is enough. */
 export function readingOf(
-  status: etcdserverpb.StatusResponse | Failure,
+  status: StatusFields | Failure,
   page: { readonly text: string } | Failure,
 ): Reading | Failure {
   const measured = isFailure(page) ? page : fromMetrics(page.text);

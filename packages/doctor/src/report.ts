@@ -1,6 +1,5 @@
 import { humanBytes } from '@quorate/base';
-import { printable } from '@quorate/text-formats';
-import { shownName } from '@quorate/text-formats';
+import { printable, shownName } from '@quorate/text-formats';
 import type { ClusterView } from './cluster-view.ts';
 import type { Diagnosis } from './diagnose.ts';
 import { counted, type Finding, groupsOf, listed } from './finding.ts';

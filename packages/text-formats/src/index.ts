@@ -1,8 +1,8 @@
 export { durationProblem, formatDuration, parseDurationMs } from './duration.ts';
 export { endpointAddress, endpointProblem } from './endpoint.ts';
 export { goBooleans, type IntegerKind, isIntegerOf, readGoInteger } from './go-numbers.ts';
+export { goEscapes, goQuote, shownName } from './go-quote.ts';
 export { printable } from './printable.ts';
 export { formatTime, parseTime } from './rfc3339.ts';
-export { canonicalAddress, isBindable, isSecure, type MemberUrl, parseMemberUrl, parseMemberUrls } from './urls.ts';
-export { goEscapes, goQuote, shownName } from './go-quote.ts';
 export { shellWord } from './shell-word.ts';
+export { canonicalAddress, isBindable, isSecure, type MemberUrl, parseMemberUrl, parseMemberUrls } from './urls.ts';

@@ -33,7 +33,8 @@ test('the commands find deleted keys, bring them back, and restore a member', as
 
   assert.match((await run('list', ...from)).stdout, /revisions 1 to 6, .*\(1 snapshot, .*, encrypted\)/);
   assert.equal((await run('list', ...from)).stderr, '');
-  const dayLater = t.mock.method(Date, 'now', () => new Date().getTime() + 86_400_000);
+  const tomorrowMs = Date.now() + 86_400_000;
+  const dayLater = t.mock.method(Date, 'now', () => tomorrowMs);
   const old = await run('list', '--write-out=json', ...from);
   assert.match(old.stderr, /^Warning: the newest backup is 24h0m\d+s old\. Changes after \S+ cannot be restored/);
   assert.deepEqual([old.code, JSON.parse(old.stdout).periods.length], [0, 1]);

@@ -79,9 +79,14 @@ const root: Command = {
       summary: 'Shows the periods that can be restored',
       flags: [
         ...readFlags,
-        flag('warn-age', 'string', 'warns if the newest moment that can be restored is older than this; 0 never warns', {
-          default: '5m',
-        }),
+        flag(
+          'warn-age',
+          'string',
+          'warns if the newest moment that can be restored is older than this; 0 never warns',
+          {
+            default: '5m',
+          },
+        ),
         formatFlag,
       ],
       argumentProblem: maximumArguments(0),

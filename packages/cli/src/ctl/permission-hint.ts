@@ -1,7 +1,6 @@
 import { prefixRangeEnd, services } from '@quorate/api';
 import type { Client, ConnectOptions } from '@quorate/client';
-import { printable } from '@quorate/text-formats';
-import { shellWord } from '@quorate/text-formats';
+import { printable, shellWord } from '@quorate/text-formats';
 
 const { Range, Put, DeleteRange } = services.KV.methods;
 const rolesTimeoutMs = 1_000;

@@ -45,6 +45,8 @@ export class Forwarder {
   }
 
   async forward(request: IncomingMessage, response: ServerResponse): Promise<void> {
+    // The page asks each endpoint for its state, and names the endpoints in its advice.
+    response.setHeader('Quorate-Endpoints', this.endpoints.map(({ origin }) => origin).join(','));
     const body = await readBody(request);
     if (body === undefined) {
       respond(response, 413, 'the request is too large');

@@ -1,7 +1,7 @@
 import { render } from 'preact';
 import { Gateway } from '../gateway/gateway.ts';
-import { MetricsHistory } from './cluster/metrics-history.ts';
 import { Session } from './login/session.ts';
+import { ClusterMonitor } from './monitor/cluster-monitor.ts';
 import { App } from './shell/app.tsx';
 import { DashboardContext } from './shell/context.ts';
 import { Notices } from './shell/notices.ts';
@@ -21,9 +21,10 @@ if (root !== null) {
     router: new Router(window),
     theme: new ThemeChoice(window),
     notices: new Notices(),
-    metrics: new MetricsHistory(),
+    monitor: new ClusterMonitor(gateway),
   };
-  dashboard.metrics.start();
+  dashboard.monitor.start();
+  session.user.subscribe(() => dashboard.monitor.forget());
   window.addEventListener('beforeunload', (event) => {
     if (drafts.size > 0) event.preventDefault();
   });

@@ -11,6 +11,7 @@ export type FailureKind =
   | 'compacted'
   | 'noSpace'
   | 'notLeader'
+  | 'learner'
   | 'other';
 
 /** A call to the cluster failed. */
@@ -35,6 +36,7 @@ const kinds: readonly [pattern: RegExp, kind: FailureKind][] = [
   [/required revision has been compacted/, 'compacted'],
   [/database space exceeded/, 'noSpace'],
   [/no leader|leader changed/, 'noLeader'],
+  [/rpc not supported for learner/, 'learner'],
   [/etcdserver: not leader/, 'notLeader'],
   [/etcdserver: request timed out/, 'noLeader'],
 ];
@@ -49,8 +51,7 @@ function kindOf(code: number, message: string): FailureKind {
 
 const sentences: Readonly<Partial<Record<FailureKind, string>>> = {
   unreachable: 'The server cannot be reached. Check that the member runs and that the network connects it.',
-  noLeader:
-    'The cluster has no leader, so it cannot answer now. It elects one as soon as a majority of the members is running.',
+  noLeader: 'This needs a quorum. It works again as soon as a majority of the members runs and has a leader.',
   login: 'You are not signed in.',
   wrongPassword: 'The user name or the password is wrong.',
   permission: 'Your user has no permission for this. Ask an administrator for a role that includes it.',
@@ -59,6 +60,7 @@ const sentences: Readonly<Partial<Record<FailureKind, string>>> = {
   compacted: 'This revision has been compacted, so its data is no longer available.',
   noSpace:
     'The database has reached its quota and accepts no writes. The page “Cluster” shows how to free space and clear the alarm.',
+  learner: 'This member is a learner, which serves only its local keys. Open the dashboard of a voter.',
   notLeader: 'Only the leader can do this. Open the dashboard of the leader and try again.',
 };
 

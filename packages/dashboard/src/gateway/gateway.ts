@@ -1,5 +1,6 @@
+import { type Signal, signal } from '@preact/signals';
 import { GrpcStatus } from '@quorate/api';
-import { GatewayError } from './errors.ts';
+import { GatewayError, isFailure } from './errors.ts';
 import { jsonLines } from './lines.ts';
 import type { CallPath, Calls } from './messages.ts';
 
@@ -15,11 +16,26 @@ export interface GatewayDeps {
 export interface CallOptions {
   readonly signal?: AbortSignal | undefined;
   /**
-   * The number of the endpoint that shall answer, if a proxy has several. A member ignores it, so the caller must look
-   * at the `member_id` in the header of the response.
+   * The index in `Gateway.endpoints` of the endpoint that shall answer.
    */
   readonly endpoint?: number | undefined;
 }
+
+interface SendOptions extends CallOptions {
+  /** The member rejects the call at once if it has no leader, and ends a stream when it loses the leader. */
+  readonly requiresLeader?: boolean;
+}
+
+/**
+ * Tells what the server can do:
+ * - `full`: everything
+ * - `local`: it has no quorum, and serves only its own data, which may be stale
+ * - `none`: it does not respond
+ */
+export type Service = 'full' | 'local' | 'none';
+
+/** A member serves these calls without a quorum. */
+const localPaths: readonly CallPath[] = ['maintenance/defragment', 'quorate/sizes'];
 
 interface ErrorBody {
   readonly code?: number;
@@ -49,6 +65,12 @@ function errorOf(status: number, body: string): GatewayError {
 
 /** Calls the JSON gateway. The token of the session stays in this object. */
 export class Gateway {
+  /** A read that fails for lack of a quorum sets it to `local`. The monitor makes all other changes. */
+  readonly service: Signal<Service> = signal('full');
+  /** The addresses to which `quorate dashboard` forwards, known after its first response. A member has none. */
+  endpoints: readonly string[] = [];
+  /** Calls without an endpoint go to this one. By default `quorate dashboard` chooses any endpoint that responds. */
+  preferredEndpoint: number | undefined;
   private readonly deps: GatewayDeps;
   private token = '';
   private user = '';
@@ -77,31 +99,47 @@ export class Gateway {
     if (usedToken === this.token) await this.deps.login();
   }
 
-  /** Makes a call. If the cluster wants a login, the call waits for it and is sent again. */
+  /**
+   * Makes a call. If the cluster wants a login, the call waits for it and is sent again. Without a quorum, a read
+   * returns the local data of the member.
+   */
   async call<Path extends CallPath>(
     path: Path,
     request: Calls[Path][0],
-    { signal, endpoint }: CallOptions = {},
+    options: CallOptions = {},
   ): Promise<Calls[Path][1]> {
-    const address = endpoint === undefined ? path : `${path}?endpoint=${endpoint}`;
-    const response = await this.withLogin(address, request, signal);
-    return (await response.json()) as Calls[Path][1];
+    const isRead = path === 'kv/range';
+    const isLocal = this.service.peek() === 'local';
+    if (isLocal && !isRead && !localPaths.includes(path)) throw new GatewayError('no leader', GrpcStatus.Unavailable);
+    const sent = isRead && isLocal ? { ...request, serializable: true } : request;
+    try {
+      const response = await this.withLogin(path, sent, { ...options, requiresLeader: isRead && !isLocal });
+      return (await response.json()) as Calls[Path][1];
+    } catch (error) {
+      if (!isRead || isLocal || !isFailure(error, 'noLeader')) throw error;
+      this.service.value = 'local';
+      return this.call(path, request, options);
+    }
   }
 
-  /** Makes a call without a token, for the login itself. */
-  async callWithoutLogin<Path extends CallPath>(path: Path, request: Calls[Path][0]): Promise<Calls[Path][1]> {
-    return (await (await this.send(path, request, undefined, '')).json()) as Calls[Path][1];
+  /** Makes a call exactly as it is given. It never asks for a login. */
+  async callOnce<Path extends CallPath>(
+    path: Path,
+    request: Calls[Path][0],
+    token: string,
+    options: SendOptions = {},
+  ): Promise<Calls[Path][1]> {
+    return (await (await this.send(path, request, token, options)).json()) as Calls[Path][1];
+  }
+
+  /** Returns the text of `/metrics`. */
+  async metrics({ endpoint, signal }: CallOptions): Promise<string> {
+    return (await this.fetch('../metrics', { endpoint, signal }, {})).text();
   }
 
   /** Makes a call whose response is a stream. */
-  async *stream<Result>(
-    path: string,
-    request: object,
-    signal?: AbortSignal,
-    onOpen: () => void = () => {},
-  ): AsyncGenerator<Result, void, undefined> {
-    const response = await this.withLogin(path, request, signal);
-    onOpen();
+  async *stream<Result>(path: string, request: object, options: SendOptions): AsyncGenerator<Result, void, undefined> {
+    const response = await this.withLogin(path, request, options);
     if (response.body === null) return;
     for await (const line of jsonLines(response.body)) {
       const { result, error } = line as { result?: Result; error?: object };
@@ -110,37 +148,40 @@ export class Gateway {
     }
   }
 
-  private async withLogin(path: string, request: object, signal: AbortSignal | undefined): Promise<Response> {
+  private async withLogin(path: string, request: object, options: SendOptions): Promise<Response> {
     for (;;) {
       const { token } = this;
       try {
-        return await this.send(path, request, signal, token);
+        return await this.send(path, request, token, {
+          ...options,
+          endpoint: options.endpoint ?? this.preferredEndpoint,
+        });
       } catch (error) {
-        if (!(error instanceof GatewayError) || error.kind !== 'login') throw error;
+        if (!isFailure(error, 'login')) throw error;
         await this.renewLogin(token);
       }
     }
   }
 
-  private async send(path: string, request: object, signal: AbortSignal | undefined, token: string): Promise<Response> {
+  private send(path: string, request: object, token: string, options: SendOptions): Promise<Response> {
+    const headers = {
+      'Content-Type': 'application/json',
+      ...(token === '' ? {} : { Authorization: token }),
+      ...(options.requiresLeader ? { 'Grpc-Metadata-Hasleader': 'true' } : {}),
+    };
+    return this.fetch(path, options, { method: 'POST', headers, body: JSON.stringify(request) });
+  }
+
+  private async fetch(path: string, { endpoint, signal }: CallOptions, init: RequestInit): Promise<Response> {
+    const address = `${this.deps.baseUrl}${path}${endpoint === undefined ? '' : `?endpoint=${endpoint}`}`;
     let response: Response;
     try {
-      response = await this.deps.fetch(this.deps.baseUrl + path, {
-        method: 'POST',
-        headers: {
-          'Content-Type': 'application/json',
-          ...(token === '' ? {} : { Authorization: token }),
-          // Without this, a watch stays open and silent when its member loses the leader.
-          ...(path === 'watch' ? { 'Grpc-Metadata-Hasleader': 'true' } : {}),
-        },
-        body: JSON.stringify(request),
-        cache: 'no-store',
-        ...(signal === undefined ? {} : { signal }),
-      });
+      response = await this.deps.fetch(address, { ...init, cache: 'no-store', signal: signal ?? null });
     } catch (error) {
       if (signal?.aborted) throw error;
       throw new GatewayError('no answer', 14, 'unreachable');
     }
+    this.endpoints = response.headers.get('Quorate-Endpoints')?.split(',') ?? this.endpoints;
     if (response.ok) return response;
     throw errorOf(response.status, await response.text());
   }

@@ -1,6 +1,8 @@
 // The messages of the JSON gateway, with the fields that the page uses. 64-bit numbers are strings, bytes are base64,
 // and zero values are left out.
 
+import type { LoadRequest, LoadResponse, SizesRequest, SizesResponse } from '@quorate/api';
+
 export interface Header {
   readonly cluster_id?: string;
   readonly member_id?: string;
@@ -51,7 +53,9 @@ export interface StatusResponse {
   readonly dbSizeQuota?: string;
   readonly leader?: string;
   readonly raftIndex?: string;
+  readonly raftTerm?: string;
   readonly raftAppliedIndex?: string;
+  readonly downgradeInfo?: { readonly enabled?: boolean; readonly targetVersion?: string };
   readonly errors?: readonly string[];
   readonly isLearner?: boolean;
 }
@@ -62,11 +66,6 @@ export interface Member {
   readonly peerURLs?: readonly string[];
   readonly clientURLs?: readonly string[];
   readonly isLearner?: boolean;
-}
-
-export interface Alarm {
-  readonly memberID?: string;
-  readonly alarm?: string;
 }
 
 export interface LeaseTimeToLive {
@@ -92,6 +91,7 @@ export interface Calls {
       revision?: number;
       keys_only?: boolean;
       count_only?: boolean;
+      serializable?: boolean;
       sort_order?: 'ASCEND';
       sort_target?: 'CREATE';
     },
@@ -120,13 +120,12 @@ export interface Calls {
   ];
   'cluster/member/remove': [request: { ID: string }, response: object];
   'cluster/member/promote': [request: { ID: string }, response: object];
-  'maintenance/alarm': [
-    request: { action: 'GET' | 'DEACTIVATE'; memberID?: string; alarm?: string },
-    response: { readonly alarms?: readonly Alarm[] },
-  ];
+  'maintenance/alarm': [request: { action: 'DEACTIVATE'; memberID: string; alarm: string }, response: object];
   'maintenance/status': [request: object, response: StatusResponse];
   'maintenance/defragment': [request: object, response: object];
   'maintenance/transfer-leadership': [request: { targetID: string }, response: object];
+  'quorate/load': [request: LoadRequest, response: LoadResponse];
+  'quorate/sizes': [request: SizesRequest, response: SizesResponse];
   'auth/status': [request: object, response: { readonly enabled?: boolean }];
   'auth/authenticate': [request: { name: string; password: string }, response: { readonly token?: string }];
   'auth/user/list': [request: object, response: { readonly users?: readonly string[] }];

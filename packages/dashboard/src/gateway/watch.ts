@@ -20,6 +20,8 @@ export interface WatchOptions {
   /** Watches the keys up to this one and not a prefix. */
   readonly end?: ByteString;
   readonly withPrevious?: boolean;
+  /** With false, the watch sends the history that the member has even without a leader, and then stays silent. */
+  readonly requiresLeader?: boolean;
   readonly onChanges: (changes: readonly KeyChange[]) => void;
   /** The watch is active, also after each interruption. */
   readonly onOpen?: () => void;
@@ -73,6 +75,7 @@ async function watchOnce(
     single = false,
     end = prefixEnd(key),
     withPrevious = false,
+    requiresLeader = true,
     onChanges,
     onOpen = () => {},
     onCompacted = () => {},
@@ -86,7 +89,7 @@ async function watchOnce(
     ...(position.next === 0 ? {} : { start_revision: position.next }),
     prev_kv: withPrevious,
   };
-  for await (const response of gateway.stream<WatchResponse>('watch', { create_request }, signal)) {
+  for await (const response of gateway.stream<WatchResponse>('watch', { create_request }, { signal, requiresLeader })) {
     if (response.compact_revision !== undefined) {
       position.next = Number(response.compact_revision);
       await onCompacted(position.next);

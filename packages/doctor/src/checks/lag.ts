@@ -1,7 +1,7 @@
-import { lagMin } from '../thresholds.ts';
 import type { ClusterView } from '../cluster-view.ts';
 import { type Result, step } from '../finding.ts';
 import type { Responder } from '../observations.ts';
+import { lagMin } from '../thresholds.ts';
 import type { Context } from './context.ts';
 
 /** Compares with the earlier reading of the others, so that the writes between two readings do not count as lag. */

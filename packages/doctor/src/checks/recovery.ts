@@ -1,5 +1,4 @@
-import { shownName } from '@quorate/text-formats';
-import { shellWord } from '@quorate/text-formats';
+import { shellWord, shownName } from '@quorate/text-formats';
 import { type Finding, listed, type Step, step } from '../finding.ts';
 import type { ListedMember } from '../observations.ts';
 import { type Context, shownPath } from './context.ts';

@@ -1,8 +1,8 @@
 import { humanBytes } from '@quorate/base';
-import { isFragmented, quotaShareMin } from '../thresholds.ts';
 import { idsOf } from '../cluster-view.ts';
 import { type Finding, type Result, type Step, step } from '../finding.ts';
 import { hasAutopilot, isFailure, metricsOf, type Responder } from '../observations.ts';
+import { isFragmented, quotaShareMin } from '../thresholds.ts';
 import { type Context, skippedFor } from './context.ts';
 import { alarmsOf } from './data.ts';
 

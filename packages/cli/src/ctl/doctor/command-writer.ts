@@ -1,6 +1,6 @@
 import { type CommandWriter, slowTimeout } from '@quorate/doctor';
-import type { Invocation } from '../../command-line/command.ts';
 import { shellWord } from '@quorate/text-formats';
+import type { Invocation } from '../../command-line/command.ts';
 import { variableOf } from '../environment.ts';
 
 const copiedFlags = [

@@ -1,9 +1,9 @@
+import { diagnose } from '@quorate/doctor';
 import { type Invocation, SilentExit } from '../../command-line/command.ts';
 import { Progress } from '../../command-line/progress.ts';
 import { badArguments } from '../arguments.ts';
 import { withSession } from '../session.ts';
 import { commandWriter } from './command-writer.ts';
-import { diagnose } from '@quorate/doctor';
 import { readDirectory } from './observe/directories.ts';
 import { observe } from './observe/observe.ts';
 import { reportRendering } from './rendering.ts';

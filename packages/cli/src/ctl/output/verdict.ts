@@ -1,6 +1,6 @@
-import { isFragmented, lagMin, quotaShareMin } from '@quorate/doctor';
 import type { etcdserverpb } from '@quorate/api';
 import { humanBytes } from '@quorate/base';
+import { isFragmented, lagMin, quotaShareMin } from '@quorate/doctor';
 import { printable } from '@quorate/text-formats';
 import type { Answer } from './endpoints.ts';
 

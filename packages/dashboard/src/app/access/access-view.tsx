@@ -1,5 +1,6 @@
 import { useState } from 'preact/hooks';
 import { rootRole } from '../../gateway/readable-ranges.ts';
+import { ActionButton } from '../shell/action-button.tsx';
 import { useDashboard } from '../shell/context.ts';
 import { Loaded, useLoad } from '../shell/load.tsx';
 import { Line } from '../shell/text.tsx';
@@ -27,9 +28,7 @@ function Users({ state: { users }, onOpen }: ListProps) {
         <h2 id="users-title" class="grow">
           Users
         </h2>
-        <button type="button" onClick={() => onOpen({ kind: 'addUser' })}>
-          Add user…
-        </button>
+        <ActionButton onClick={() => onOpen({ kind: 'addUser' })}>Add user…</ActionButton>
       </div>
       {users.length === 0 && <p class="message quiet">The cluster has no users.</p>}
       <ul class="cards" aria-labelledby="users-title">
@@ -47,20 +46,15 @@ function Users({ state: { users }, onOpen }: ListProps) {
               ))}
             </p>
             <div class="toolbar">
-              <button
-                type="button"
-                aria-label={`Roles of ${user.name}`}
-                onClick={() => onOpen({ kind: 'roles', user })}
-              >
+              <ActionButton aria-label={`Roles of ${user.name}`} onClick={() => onOpen({ kind: 'roles', user })}>
                 Roles…
-              </button>
-              <button
-                type="button"
+              </ActionButton>
+              <ActionButton
                 aria-label={`Delete the user ${user.name}`}
                 onClick={() => onOpen({ kind: 'deleteUser', user })}
               >
                 Delete…
-              </button>
+              </ActionButton>
             </div>
           </li>
         ))}
@@ -81,9 +75,7 @@ function Roles({ state: { roles }, onOpen }: ListProps) {
         <h2 id="roles-title" class="grow">
           Roles
         </h2>
-        <button type="button" onClick={() => onOpen({ kind: 'addRole' })}>
-          Add role…
-        </button>
+        <ActionButton onClick={() => onOpen({ kind: 'addRole' })}>Add role…</ActionButton>
       </div>
       {roles.length === 0 && <p class="message quiet">The cluster has no roles.</p>}
       <ul class="cards" aria-labelledby="roles-title">
@@ -97,28 +89,26 @@ function Roles({ state: { roles }, onOpen }: ListProps) {
               {(role.name === rootRole ? [] : role.grants).map((grant) => (
                 <li key={`${grant.key} ${grant.end}`}>
                   {verbOf(grant)} <RangeName range={grant} />{' '}
-                  <button type="button" class="link" onClick={() => onOpen({ kind: 'revoke', role, grant })}>
+                  <ActionButton class="link" onClick={() => onOpen({ kind: 'revoke', role, grant })}>
                     Remove…
-                  </button>
+                  </ActionButton>
                 </li>
               ))}
               {role.name !== rootRole && role.grants.length === 0 && <li class="quiet">no permissions</li>}
             </ul>
             <div class="toolbar">
-              <button
-                type="button"
+              <ActionButton
                 aria-label={`Add permission to ${role.name}`}
                 onClick={() => onOpen({ kind: 'grant', role })}
               >
                 Add permission…
-              </button>
-              <button
-                type="button"
+              </ActionButton>
+              <ActionButton
                 aria-label={`Delete the role ${role.name}`}
                 onClick={() => onOpen({ kind: 'deleteRole', role })}
               >
                 Delete…
-              </button>
+              </ActionButton>
             </div>
           </li>
         ))}

@@ -1,62 +1,48 @@
+import { type Alarm, type ClusterView, statusOf } from '@quorate/doctor';
 import { useState } from 'preact/hooks';
-import type { Alarm } from '../../gateway/messages.ts';
+import { ActionButton } from '../shell/action-button.tsx';
 import { useDashboard } from '../shell/context.ts';
 import { ActionDialog } from '../shell/dialog.tsx';
-import type { ClusterState } from './cluster-state.ts';
 import { nameOf } from './member-actions.tsx';
 
-interface Explanation {
-  readonly problem: string;
-  readonly solution: string;
-}
-
-const explanations: Readonly<Record<string, Explanation>> = {
-  NOSPACE: {
-    problem: 'The database has reached its quota, and the cluster accepts no writes.',
-    solution: 'Compact the history below, defragment the member, and clear the alarm then.',
-  },
-  CORRUPT: {
-    problem: 'The data of this member differs from that of the others.',
-    solution: 'Remove the member, delete its data, and add it again. Clear the alarm then.',
-  },
+/** The doctor explains the alarms. This tells how the buttons of the page do the same as its commands. */
+const solutions: Readonly<Record<string, string>> = {
+  NOSPACE: 'Compact the history below, defragment the members, and then clear the alarm.',
+  CORRUPT: 'Clear it only when all members have the same data.',
 };
 
-/** Lists the alarms with what to do about them. */
-export function Alarms({ cluster, onDone }: { readonly cluster: ClusterState; readonly onDone: () => void }) {
-  const { gateway, notices } = useDashboard();
+/** Lists the alarms, each with a button that clears it. */
+export function Alarms({ view }: { readonly view: ClusterView }) {
+  const { gateway, monitor, notices } = useDashboard();
   const [chosen, setChosen] = useState<Alarm>();
-  const memberOf = ({ memberID }: Alarm): string => {
-    const state = cluster.members.find(({ member }) => member.ID === memberID);
-    return state === undefined ? 'a former member' : nameOf(state);
-  };
+  // The member with the newest log comes first, and knows which alarms have ended.
+  const alarms = view.responders.map(({ now }) => statusOf(now)).find(Boolean)?.alarms ?? [];
   return (
     <>
-      {cluster.alarms.map((alarm) => {
-        const { problem, solution } = explanations[alarm.alarm ?? ''] ?? { problem: '', solution: '' };
+      {alarms.map((alarm) => {
+        const member = view.memberOf(alarm.memberId);
         return (
-          <div key={`${alarm.memberID} ${alarm.alarm}`} class="message error" role="alert">
+          <div key={`${alarm.memberId} ${alarm.name}`} class="message error" role="alert">
             <p>
               <strong>
-                Alarm {alarm.alarm} of {memberOf(alarm)}.
+                Alarm {alarm.name} of {member === undefined ? 'a former member' : nameOf(member)}.
               </strong>{' '}
-              {problem} {solution}
+              {solutions[alarm.name]}
             </p>
-            <button type="button" onClick={() => setChosen(alarm)}>
-              Clear the alarm…
-            </button>
+            <ActionButton onClick={() => setChosen(alarm)}>Clear the alarm…</ActionButton>
           </div>
         );
       })}
       {chosen && (
         <ActionDialog
-          title={`Clear the alarm ${chosen.alarm}`}
+          title={`Clear the alarm ${chosen.name}`}
           action="Clear"
           onClose={() => setChosen(undefined)}
           onAction={async () => {
-            const { memberID = '0', alarm = 'NONE' } = chosen;
+            const [memberID, alarm] = [String(chosen.memberId), chosen.name];
             await gateway.call('maintenance/alarm', { action: 'DEACTIVATE', memberID, alarm });
             notices.show('The alarm is cleared');
-            onDone();
+            monitor.refresh();
           }}
         >
           <p>The cluster works as usual again. If the cause remains, the alarm comes back.</p>

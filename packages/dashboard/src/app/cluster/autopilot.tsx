@@ -3,7 +3,7 @@ import { formatCount } from '../shell/format.ts';
 
 /** Lists what the autopilot of the measured member has done. */
 export function Autopilot({ titleEnd }: { readonly titleEnd: string }) {
-  const { actions } = useDashboard().metrics.state.value;
+  const { actions } = useDashboard().monitor.metrics.state.value;
   if (actions === undefined) return null;
   return (
     <section aria-labelledby="autopilot-title">

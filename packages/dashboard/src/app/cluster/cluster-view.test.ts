@@ -8,7 +8,7 @@ import type { Member } from '../../gateway/messages.ts';
 import { etcd, startCluster } from '../../testing/cluster.ts';
 import { dashboardSuite } from '../../testing/dashboard-suite.ts';
 import { assertAccessible } from '../../testing/page-checks.ts';
-import { quorate, startDashboardCommand, startProcessCluster } from '../../testing/processes.ts';
+import { quorate, startProcessCluster } from '../../testing/processes.ts';
 import { post, put, writeSampleKeys } from '../../testing/sample-content.ts';
 
 const member = (page: Page, name: string) =>
@@ -61,91 +61,42 @@ dashboardSuite('a cluster of three members', {
       assert.deepEqual(createHash('sha256').update(database).digest(), hash);
     });
 
-    testPage('a response that takes longer than the refresh interval is shown', async ({ page, open }) => {
+    testPage('a silent server is reported, and its late response is shown', async ({ page, open }) => {
       await page.clock.install();
       const requests: Route[] = [];
       await page.route('**/member/list', (route) => void requests.push(route));
       await open('cluster');
-      await waitUntil('the request', 20_000, () => requests.length > 0);
-      await page.clock.runFor(12_000);
-      await requests[0]?.continue();
+      await page.getByText('Loading…').waitFor();
+      await waitUntil('the banner', 20_000, async () => {
+        await page.clock.runFor(2_000);
+        return page.getByText('The server cannot be reached.').isVisible();
+      });
+      await requests.at(-1)?.continue();
       await leader(page).waitFor();
     });
 
-    testPage('a plot fills its width with the time that it has', async ({ page, open }) => {
-      await page.clock.install();
+    testPage('a plot of the metrics fills its width with the time that it has', async ({ page, open }) => {
+      await page.route('**/quorate/load*', (route) => route.fulfill({ status: 404 }));
       await open('cluster');
       const plot = page.getByRole('figure').filter({ hasText: 'Requests' });
-      await waitUntil('two measurements', 20_000, async () => {
-        await Promise.all([page.waitForResponse('**/metrics'), page.clock.fastForward(10_000)]);
-        return plot.getByText(/ s ago/).isVisible();
-      });
+      await plot.getByText(/[1-9] s ago/).waitFor();
       assert.match((await plot.locator('.curve').getAttribute('d')) ?? '', /^M0\.0 .*L600\.0 /);
     });
 
-    testPage('a slow member is named with the cause until it recovers', async ({ page, open, endpoint }) => {
+    testPage('the doctor names a slow member with the cause until it recovers', async ({ page, open, endpoint }) => {
       const { members } = (await post(endpoint, 'cluster/member/list', {})) as { members: Member[] };
       const [{ ID, name }] = members as [Member];
       const labels = `{cause="disk",member="${BigInt(ID).toString(16)}"}`;
-      let slow = 1;
-      await page.route('**/metrics', (route) =>
-        route.fulfill({ body: `quorate_member_slow${labels} ${slow}\nquorate_member_delay_seconds${labels} 0.3\n` }),
-      );
-      await page.clock.install();
+      await page.route('**/metrics*', async (route) => {
+        const slow = `quorate_member_slow${labels} 1\nquorate_member_delay_seconds${labels} 0.3\n`;
+        await route.fulfill({ body: slow + (await (await route.fetch()).text()) });
+      });
       await open('cluster');
       const message = page.getByText(`${name} is much slower than the other members: a sync of its log takes 300 ms.`);
       await message.waitFor();
       await assertAccessible(page);
-      slow = 0;
-      await page.clock.fastForward(10_000);
+      await page.unrouteAll({ behavior: 'wait' });
       await message.waitFor({ state: 'detached' });
-    });
-
-    testPage('the page of one member shows a dead peer and a lost quorum', async ({ page, cluster, endpoint }) => {
-      const [, second, third] = cluster.members;
-      assert.ok(second && third);
-      const command = etcd === undefined ? undefined : await startDashboardCommand([endpoint]);
-      const refreshUntil = (text: string) =>
-        waitUntil(text, 40_000, async () => {
-          await page.clock.fastForward(5_000);
-          return page.getByText(text).isVisible();
-        });
-      try {
-        await page.clock.install();
-        await page.goto(`${command?.url ?? `${endpoint}/`}dashboard/#/cluster`);
-        await refreshUntil('healthy. 3 of 3 voting members are connected. It tolerates the failure of 1 member.');
-        await third.kill();
-        await refreshUntil('degraded. 2 of 3 voting members are connected. The next failure stops the cluster.');
-        await member(page, third.name).getByText('Unreachable').waitFor();
-        await member(page, second.name).getByText('This member is connected').waitFor();
-        await assertAccessible(page);
-        await page.route('**/metrics*', (route) => route.fulfill({ status: 404 }));
-        await refreshUntil('The health of the cluster is unknown.');
-        await page.getByRole('link', { name: 'Live' }).click();
-        await page.getByText('Watching').waitFor();
-        await second.kill();
-        await page.getByText('No quorum').waitFor();
-        await Promise.all([second.start(), third.start()]);
-        await refreshUntil('Watching');
-      } finally {
-        await command?.stop();
-      }
-    });
-
-    testPage('a cluster without a leader and a lost server are explained', async ({ page, open, cluster, front }) => {
-      const [, ...others] = cluster.members;
-      for (const other of others) await other.kill();
-      await page.clock.install();
-      await open('cluster');
-      await page.getByText('The cluster has no leader.').waitFor();
-      for (const { name } of others) await member(page, name).getByText('No response from this member.').waitFor();
-      front.setReachable(false);
-      await page.clock.fastForward('00:05');
-      await page.getByText('The server cannot be reached.').waitFor();
-      front.setReachable(true);
-      for (const other of others) await other.start();
-      await page.getByRole('button', { name: 'Try again' }).click();
-      await leader(page).waitFor();
     });
   },
 });

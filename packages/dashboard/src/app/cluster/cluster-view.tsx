@@ -1,75 +1,65 @@
+import { BusiestClient } from '../load/busiest-client.tsx';
+import { MemberPlots, MetricsPlots } from '../load/plots.tsx';
+import { type Examination, loadOf } from '../monitor/examine-cluster.ts';
+import { Examined } from '../monitor/examined.tsx';
 import { useDashboard } from '../shell/context.ts';
-import { formatId, formatMilliseconds } from '../shell/format.ts';
-import { Loaded, useLoad } from '../shell/load.tsx';
+import { formatRoute } from '../shell/router.ts';
 import { Alarms } from './alarms.tsx';
 import { Autopilot } from './autopilot.tsx';
-import { type ClusterState, readCluster } from './cluster-state.ts';
+import { Findings } from './findings.tsx';
 import { Health } from './health.tsx';
 import { Maintenance } from './maintenance.tsx';
 import { nameOf } from './member-actions.tsx';
 import { Members } from './members.tsx';
-import type { Measurement } from './metrics-history.ts';
-import { Plot } from './plot.tsx';
-import { SlowMembers } from './slow-members.tsx';
 
-const refreshMs = 5_000;
-
-const formatRate = (value: number): string => `${value >= 10 || value === 0 ? Math.round(value) : value.toFixed(1)}/s`;
-
-/** The metrics are those of one member, which the titles name. */
-function Measured({ cluster }: { readonly cluster: ClusterState }) {
-  const { memberId } = useDashboard().metrics.state.value;
-  const member = cluster.members.find((state) => formatId(state.member.ID) === memberId);
-  const titleEnd = member === undefined ? '' : ` of ${nameOf(member)}`;
+function Content({ examination }: { readonly examination: Examination }) {
+  const { monitor } = useDashboard();
+  const { view, findings } = examination;
+  const load = loadOf(examination);
+  // The metrics are those of one member, which the titles name.
+  const measured = view.members.find(({ id }) => id.toString(16) === monitor.metrics.state.value.memberId);
+  const titleEnd = measured === undefined ? '' : ` of ${nameOf(measured)}`;
   return (
     <>
+      <Health examination={examination} />
+      <Alarms view={view} />
+      <Findings findings={findings} />
+      <section aria-labelledby="members-title">
+        <div class="toolbar">
+          <h2 id="members-title" class="grow">
+            Members
+          </h2>
+          <Maintenance
+            revision={Math.max(0, ...view.responders.map(({ now }) => now.revision))}
+            onDone={monitor.refresh}
+          />
+        </div>
+        <Members examination={examination} />
+      </section>
+      <section aria-labelledby="plots-title">
+        <h2 id="plots-title">Load{load === undefined && titleEnd}</h2>
+        {load === undefined ? (
+          <MetricsPlots />
+        ) : (
+          <>
+            <p>
+              <BusiestClient tables={load} /> <a href={formatRoute('load')}>All clients and prefixes</a>
+            </p>
+            <MemberPlots />
+          </>
+        )}
+      </section>
       <Autopilot titleEnd={titleEnd} />
-      <Plots titleEnd={titleEnd} />
     </>
   );
 }
 
-function Plots({ titleEnd }: { readonly titleEnd: string }) {
-  const { measurements, isUnavailable } = useDashboard().metrics.state.value;
-  const points = (value: (measurement: Measurement) => number | undefined) =>
-    measurements.map((measurement) => ({ timeMs: measurement.timeMs, value: value(measurement) }));
-  return (
-    <section aria-labelledby="plots-title">
-      <h2 id="plots-title">Load{titleEnd}</h2>
-      <p class="quiet">
-        {isUnavailable
-          ? 'The metrics cannot be read now. The member may serve them on another port.'
-          : 'The page measures while it is open, and keeps the last hour.'}
-      </p>
-      <div class="plots">
-        <Plot title="Log sync, 99 %" points={points(({ logSyncMs }) => logSyncMs)} format={formatMilliseconds} />
-        <Plot title="Database commit, 99 %" points={points(({ commitMs }) => commitMs)} format={formatMilliseconds} />
-        <Plot title="Requests" points={points(({ requestsPerSecond }) => requestsPerSecond)} format={formatRate} />
-        <Plot title="Errors" points={points(({ errorsPerSecond }) => errorsPerSecond)} format={formatRate} />
-      </div>
-    </section>
-  );
-}
-
-/** Shows the members, their alarms and the load, with the actions of an operator. */
+/** Shows the health, the members and their load, with the actions of an operator. */
 export function ClusterView() {
-  const { gateway } = useDashboard();
-  const loading = useLoad((signal) => readCluster(gateway, signal), [], refreshMs);
   return (
     <div class="page">
       <h1>Cluster</h1>
-      <Loaded loading={loading}>
-        {(cluster) => (
-          <>
-            <Health cluster={cluster} isOutdated={'problem' in loading.state} />
-            <Alarms cluster={cluster} onDone={loading.reload} />
-            <SlowMembers cluster={cluster} />
-            <Maintenance revision={cluster.revision} onDone={loading.reload} />
-            <Members cluster={cluster} onDone={loading.reload} />
-            <Measured cluster={cluster} />
-          </>
-        )}
-      </Loaded>
+      <Examined>{(examination) => <Content examination={examination} />}</Examined>
     </div>
   );
 }

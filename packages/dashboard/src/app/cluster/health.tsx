@@ -1,5 +1,6 @@
+import type { Examination } from '../monitor/examine-cluster.ts';
+import { useDashboard } from '../shell/context.ts';
 import { formatCount } from '../shell/format.ts';
-import type { ClusterState } from './cluster-state.ts';
 
 interface Summary {
   readonly level: 'good' | 'warning' | 'error';
@@ -7,49 +8,41 @@ interface Summary {
   readonly text: string;
 }
 
-function summarize({ leader, members, alarms, quorum }: ClusterState): Summary {
-  const { voters, majority, connected, unknown, spare } = quorum;
-  const all = formatCount(voters, 'voting member');
-  if (leader === undefined || spare + unknown < 0) {
-    const title = `The cluster has no ${leader === undefined ? 'leader' : 'quorum'}.`;
-    return {
-      level: 'error',
-      title,
-      text: `It accepts no writes until ${majority} of its ${all} run and reach each other.`,
-    };
+const unknown = (text: string): Summary => ({ level: 'warning', title: 'The health of the cluster is unknown.', text });
+
+function summarize({ view, findings }: Examination): Summary {
+  const { voters, majority, working } = view;
+  if (voters.length === 0) return unknown('The page cannot read the list of the members.');
+  const all = formatCount(voters.length, 'voting member');
+  if (view.isDown) {
+    const text = `It accepts no writes until ${majority} of its ${all} run and reach each other.`;
+    return { level: 'error', title: `The cluster has no ${view.hasLeader ? 'quorum' : 'leader'}.`, text };
   }
-  if (unknown > 0) {
-    const text = `It has a leader, but the page can read neither a status nor metrics about ${unknown} of its ${all}.`;
-    return { level: 'warning', title: 'The health of the cluster is unknown.', text };
-  }
+  const unseen = voters.filter(({ presence }) => presence === 'unknown').length;
+  if (unseen > 0)
+    return unknown(
+      `It has a leader, but the page can read neither a status nor metrics about ${unseen} of its ${all}.`,
+    );
+  const spare = working.length - majority;
   const tolerance =
-    spare === 0
-      ? 'The next failure stops the cluster.'
-      : `It tolerates the failure of ${formatCount(spare, 'member')}.`;
-  const text = `${connected} of ${all} ${connected === 1 ? 'is' : 'are'} connected. ${tolerance}`;
-  if (alarms.length > 0) return { level: 'error', title: 'The cluster has an alarm.', text };
-  if (members.some(({ condition }) => condition !== 'connected'))
-    return { level: 'warning', title: 'The cluster is degraded.', text };
+    spare <= 0 ? 'The next failure stops the cluster.' : `It tolerates the failure of ${formatCount(spare, 'member')}.`;
+  const text = `${working.length} of ${all} ${working.length === 1 ? 'is' : 'are'} connected. ${tolerance}`;
+  const worst = findings[0]?.severity;
+  if (worst === 'critical') return { level: 'error', title: 'The cluster has a critical problem.', text };
+  if (working.length < voters.length) return { level: 'warning', title: 'The cluster is degraded.', text };
+  if (worst === 'warning') return { level: 'warning', title: 'The cluster needs attention.', text };
   return { level: 'good', title: 'The cluster is healthy.', text };
 }
 
-const outdated: Summary = {
-  level: 'warning',
-  title: 'The health of the cluster is unknown.',
-  text: 'Below is the last state that the page has read.',
-};
-
 /** Tells whether the cluster is healthy, and how many failures it tolerates. */
-export function Health({ cluster, isOutdated }: { readonly cluster: ClusterState; readonly isOutdated: boolean }) {
-  const { level, title, text } = isOutdated ? outdated : summarize(cluster);
+export function Health({ examination }: { readonly examination: Examination }) {
+  const isOutdated = useDashboard().gateway.service.value === 'none';
+  const { level, title, text } = isOutdated
+    ? unknown('Below is the last state that the page has read.')
+    : summarize(examination);
   return (
-    <div class={`message health ${level}`} role="status">
-      <p>
-        <strong>{title}</strong> {text}
-      </p>
-      {cluster.endpointProblems.map((problem) => (
-        <p key={problem}>{problem}</p>
-      ))}
-    </div>
+    <p class={`message health ${level}`} role="status">
+      <strong>{title}</strong> {text}
+    </p>
   );
 }

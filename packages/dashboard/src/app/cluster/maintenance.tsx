@@ -1,4 +1,5 @@
 import { useState } from 'preact/hooks';
+import { ActionButton } from '../shell/action-button.tsx';
 import { useDashboard } from '../shell/context.ts';
 import { ActionDialog, useCloseSignal } from '../shell/dialog.tsx';
 import { Checkbox, TextField } from '../shell/fields.tsx';
@@ -80,6 +81,7 @@ function SnapshotDialog({ onClose }: DialogProps) {
     <ActionDialog
       title="Download a snapshot"
       action="Download"
+      isLocal
       onClose={onClose}
       onAction={async () => {
         const onProgress = (received: number, total: number) => setProgress({ received, total });
@@ -89,6 +91,9 @@ function SnapshotDialog({ onClose }: DialogProps) {
       <p>
         The snapshot has all keys, users and roles. <code>etcdutl snapshot restore</code> makes a new cluster from it.
       </p>
+      {gateway.service.value === 'local' && (
+        <p class="message warning">Without a quorum, the snapshot may lack the latest changes.</p>
+      )}
       {progress && (
         <div>
           <progress aria-label="Download" value={progress.received} max={progress.total} />
@@ -109,15 +114,11 @@ export function Maintenance({ revision, onDone }: { readonly revision: number; r
   const props = { onClose: () => setOpen(undefined), onDone };
   return (
     <div class="toolbar">
-      <button type="button" onClick={() => setOpen('add')}>
-        Add member…
-      </button>
-      <button type="button" onClick={() => setOpen('compact')}>
-        Compact…
-      </button>
-      <button type="button" onClick={() => setOpen('snapshot')}>
+      <ActionButton onClick={() => setOpen('add')}>Add member…</ActionButton>
+      <ActionButton onClick={() => setOpen('compact')}>Compact…</ActionButton>
+      <ActionButton isLocal onClick={() => setOpen('snapshot')}>
         Snapshot…
-      </button>
+      </ActionButton>
       {open === 'add' && <AddMemberDialog {...props} />}
       {open === 'compact' && <CompactDialog {...props} revision={revision} />}
       {open === 'snapshot' && <SnapshotDialog {...props} />}

@@ -1,107 +1,134 @@
-import { formatBytes, formatId, formatNumber } from '../shell/format.ts';
+import type { MemberLoad } from '@quorate/api';
+import { type Reading, statusOf, type ViewedMember } from '@quorate/doctor';
+import { DashboardLink } from '../monitor/dashboard-link.tsx';
+import { type Examination, loadOf } from '../monitor/examine-cluster.ts';
+import { formatBytes, formatCount, formatMilliseconds, formatNumber, formatRate } from '../shell/format.ts';
 import { Line } from '../shell/text.tsx';
-import type { ClusterState, MemberState } from './cluster-state.ts';
 import { MemberActions, nameOf } from './member-actions.tsx';
 
-/** Quotas below 3.6 are not in the status. This is the default of all versions. */
+/** etcd before 3.6 has its quota only in the metrics. This is the default of all versions. */
 const defaultQuota = 2 * 1024 ** 3;
 
-function DatabaseSize({ state }: { readonly state: MemberState }) {
-  const { dbSize = '0', dbSizeInUse = '0', dbSizeQuota } = state.status ?? {};
-  const quota = Number(dbSizeQuota ?? defaultQuota);
+interface MemberProps {
+  readonly member: ViewedMember;
+  readonly examination: Examination;
+}
+
+function DatabaseSize({
+  name,
+  now: { bytes, bytesInUse, quotaBytes },
+}: {
+  readonly name: string;
+  readonly now: Reading;
+}) {
+  const quota = quotaBytes || defaultQuota;
   return (
     <div class="database">
       <dt>Database</dt>
       <dd>
-        <meter
-          min={0}
-          max={quota}
-          high={quota * 0.8}
-          value={Number(dbSize)}
-          aria-label={`Database of ${nameOf(state)}`}
-        />
-        {formatBytes(Number(dbSize))} of {formatBytes(quota)}
-        {dbSizeQuota === undefined && ' (default quota)'}, {formatBytes(Number(dbSizeInUse))} in use
+        {quota > 0 && <meter min={0} max={quota} high={quota * 0.8} value={bytes} aria-label={`Database of ${name}`} />}
+        {formatBytes(bytes)}
+        {quota > 0 && ` of ${formatBytes(quota)}`}
+        {quotaBytes === 0 && ' (default quota)'}, {formatBytes(bytesInUse)} in use
       </dd>
     </div>
   );
 }
 
-function MissingStatus({ state: { member, condition } }: { readonly state: MemberState }) {
-  if (condition === 'unreachable')
+function loadFacts({ total, latency }: MemberLoad): Readonly<Record<string, string>> {
+  return {
+    Requests: formatRate(total.requests),
+    'Latency, median / 99 %': latency
+      ? `${formatMilliseconds(latency.medianMs)} / ${formatMilliseconds(latency.p99Ms)}`
+      : '–',
+  };
+}
+
+function Facts({ member, examination, now }: MemberProps & { readonly now: Reading }) {
+  const { view } = examination;
+  const reported = loadOf(examination)?.members ?? [];
+  const loads = new Map(reported.flatMap((one) => (one.state === 'reporting' ? [[one.id, one.load]] : [])));
+  const load = loads.get(member.id.toString(16));
+  // The members make their reports at the same time, so the writes between two responses do not count as lag.
+  const states = load === undefined ? view.responders.map((one) => one.now) : [...loads.values()];
+  const { appliedIndex, revision } = load ?? now;
+  const lag = Math.max(...states.map(({ committedIndex }) => committedIndex)) - appliedIndex;
+  const isLagKnown = now.isLeader || (states.length > 1 && now.hasLeader);
+  const facts = {
+    Revision: formatNumber(revision),
+    Lag: lag > 0 ? formatCount(lag, 'entry', 'entries') : isLagKnown ? 'none' : 'unknown',
+    ...(load && loadFacts(load)),
+  };
+  return (
+    <dl class="facts">
+      {Object.entries(facts).map(([label, text]) => (
+        <div key={label}>
+          <dt>{label}</dt>
+          <dd>{text}</dd>
+        </div>
+      ))}
+      <DatabaseSize name={nameOf(member)} now={now} />
+    </dl>
+  );
+}
+
+const isMissing = ({ presence }: ViewedMember): boolean => presence === 'down' || presence === 'hangs';
+
+function MissingStatus({ member }: { readonly member: ViewedMember }) {
+  if (member.name === '') return <p class="problem">This member has not started yet.</p>;
+  if (isMissing(member))
     return (
       <p class="problem">
-        {member.name
-          ? 'No response from this member. Check that it runs and that its peers can reach it.'
-          : 'This member has not started yet.'}
+        No response from this member. Check that it runs, and that its peers reach it at {member.peerUrls.join(', ')}.
       </p>
     );
-  const url = member.clientURLs?.find((one) => /^https?:\/\//.test(one));
   return (
     <p class="quiet">
-      {condition === 'connected' ? 'This member is connected to the cluster.' : 'The state of this member is unknown.'}{' '}
-      {url !== undefined && (
-        <a href={`${url.replace(/\/$/, '')}/dashboard/#/cluster`} rel="noreferrer">
-          Open the dashboard of this one
-        </a>
-      )}
+      {member.presence === 'connected'
+        ? 'This member is connected to the cluster.'
+        : 'The state of this member is unknown.'}{' '}
+      <DashboardLink member={member}>Open its dashboard</DashboardLink>
     </p>
   );
 }
 
-function MemberCard({
-  state,
-  cluster,
-  onDone,
-}: {
-  readonly state: MemberState;
-  readonly cluster: ClusterState;
-  readonly onDone: () => void;
-}) {
-  const { member, role, condition, status, lag } = state;
-  const name = nameOf(state);
+function roleOf({ member, examination: { view } }: MemberProps): 'Leader' | 'Follower' | 'Learner' | undefined {
+  if (member.isLearner) return 'Learner';
+  if (isMissing(member) || view.isDown || view.responderOf(member.id)?.now.hasLeader === false) return undefined;
+  const named = view.responders.map(({ now }) => statusOf(now)?.leader).find(Boolean);
+  const leader = view.leader?.now.id ?? named;
+  if (leader === undefined) return undefined;
+  return member.id === leader ? 'Leader' : 'Follower';
+}
+
+function MemberCard(props: MemberProps) {
+  const { member, examination } = props;
+  const now = examination.view.responderOf(member.id)?.now;
+  const role = roleOf(props);
+  const problem = isMissing(member) ? 'Unreachable' : now?.hasLeader === false ? 'Without leader' : undefined;
   return (
-    <li class={`member ${condition}`}>
+    <li class={`member ${problem === undefined ? '' : 'failed'}`}>
       <div class="member-title">
-        <h2>
-          <Line text={name} />
-        </h2>
-        {(role === 'Learner' || condition === 'connected' || condition === 'unknown') && (
-          <span class={`badge ${role.toLowerCase()}`}>{role}</span>
-        )}
-        {condition === 'unreachable' && <span class="badge failed">Unreachable</span>}
-        {condition === 'leaderless' && <span class="badge failed">Without leader</span>}
-        <span class="quiet mono">{formatId(member.ID)}</span>
+        <h3>
+          <Line text={nameOf(member)} />
+        </h3>
+        {role && <span class={`badge ${role.toLowerCase()}`}>{role}</span>}
+        {problem && <span class="badge critical">{problem}</span>}
+        <span class="quiet mono">{member.id.toString(16)}</span>
+        <span class="quiet mono">{member.clientUrls.join(', ')}</span>
+        {now?.version && <span class="quiet">version {now.version}</span>}
       </div>
-      {status === undefined ? (
-        <MissingStatus state={state} />
-      ) : (
-        <dl class="facts">
-          <div>
-            <dt>Version</dt>
-            <dd>{status.version}</dd>
-          </div>
-          <div>
-            <dt>Revision</dt>
-            <dd>{formatNumber(Number(status.header?.revision ?? 0))}</dd>
-          </div>
-          <div>
-            <dt>Lag</dt>
-            <dd>{lag === undefined ? 'unknown' : lag === 0 ? 'none' : `${formatNumber(lag)} entries`}</dd>
-          </div>
-          <DatabaseSize state={state} />
-        </dl>
-      )}
-      <MemberActions state={state} leaderEndpoint={cluster.leader?.endpoint} onDone={onDone} />
+      {now === undefined ? <MissingStatus member={member} /> : <Facts {...props} now={now} />}
+      <MemberActions {...props} isFollower={role === 'Follower'} />
     </li>
   );
 }
 
-export function Members({ cluster, onDone }: { readonly cluster: ClusterState; readonly onDone: () => void }) {
+export function Members({ examination }: { readonly examination: Examination }) {
   return (
     <ul class="members" aria-label="Members">
-      {cluster.members.map((state) => (
-        <MemberCard key={state.member.ID} state={state} cluster={cluster} onDone={onDone} />
+      {examination.view.members.map((member) => (
+        <MemberCard key={member.id} member={member} examination={examination} />
       ))}
     </ul>
   );

@@ -27,7 +27,7 @@ export async function downloadSnapshot(
   for await (const { blob = '', remaining_bytes = '0' } of gateway.stream<SnapshotResponse>(
     'maintenance/snapshot',
     {},
-    signal,
+    { signal },
   )) {
     const part = toBytes(atob(blob));
     parts.push(part);

@@ -2,6 +2,7 @@ import { useEffect, useMemo, useState } from 'preact/hooks';
 import type { ByteString } from '../../gateway/bytes.ts';
 import { explain } from '../../gateway/errors.ts';
 import { type KeyValue, readKey } from '../../gateway/keys.ts';
+import { ActionButton } from '../shell/action-button.tsx';
 import { useDashboard } from '../shell/context.ts';
 import { formatNumber } from '../shell/format.ts';
 import { ErrorMessage } from '../shell/load.tsx';
@@ -31,11 +32,7 @@ function VersionDetails({
         <button type="button" onClick={() => router.change({ at: String(revision), show: undefined })}>
           Show all keys as of this revision
         </button>
-        {type === 'put' && onRestore && (
-          <button type="button" onClick={onRestore}>
-            Restore this version…
-          </button>
-        )}
+        {type === 'put' && onRestore && <ActionButton onClick={onRestore}>Restore this version…</ActionButton>}
       </div>
       {previous !== undefined && <DifferenceView before={previous} after={value} />}
       {type === 'put' && <ContentView key={revision} value={value} />}

@@ -47,6 +47,7 @@ export class KeyHistory {
       await watch(this.gateway, this.key, {
         single: true,
         startRevision: 1,
+        requiresLeader: false,
         signal,
         onOpen: () => this.update({ isLoading: this.newestRevision < current }),
         onChanges: (changes) => this.add(changes, current),

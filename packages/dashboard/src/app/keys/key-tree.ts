@@ -26,6 +26,8 @@ export type Row = { readonly id: string; readonly depth: number } & (
   | { readonly kind: 'failed'; readonly prefix: ByteString; readonly error: unknown }
 );
 
+export const rowId = (kind: 'key' | 'folder', key: ByteString): string => `${kind} ${key}`;
+
 export interface KeyTreeOptions {
   /** The tree shows the keys with this prefix. */
   readonly prefix: ByteString;
@@ -138,13 +140,13 @@ export class KeyTree {
     for (const child of folder.children) {
       if (child.kind === 'key') {
         const name = displayName(child.key.slice(nameStart));
-        rows.push({ id: `key ${child.key}`, depth, kind: 'key', key: child.key, name });
+        rows.push({ id: rowId('key', child.key), depth, kind: 'key', key: child.key, name });
         continue;
       }
       const { prefix: childPrefix, count } = child;
       const isOpen = this.folders.value.get(childPrefix)?.isOpen === true;
       const name = displayName(childPrefix.slice(nameStart));
-      rows.push({ id: `folder ${childPrefix}`, depth, kind: 'folder', prefix: childPrefix, name, count, isOpen });
+      rows.push({ id: rowId('folder', childPrefix), depth, kind: 'folder', prefix: childPrefix, name, count, isOpen });
       this.addRows(childPrefix, depth + 1, rows);
     }
     if (folder.state === 'loading') rows.push({ id: `loading ${prefix}`, depth, kind: 'loading' });

@@ -65,7 +65,10 @@ dashboardSuite('the keys', {
       await page.getByText(/^Found in 1 of \d{3} keys/).waitFor();
       await page.getByLabel('Search the values too').check();
       await page.getByText(/^Found in 2 of/).waitFor();
-      assert.deepEqual(await page.getByRole('treeitem').allTextContents(), ['/zoo/deep/Käfig', '/zoo/other/1']);
+      assert.deepEqual(await page.getByRole('treeitem').locator('.line').allTextContents(), [
+        '/zoo/deep/Käfig',
+        '/zoo/other/1',
+      ]);
       assert.ok(await button(page, 'Delete all…').isDisabled());
       await assertAccessible(page);
       await page.getByRole('searchbox', { name: 'Find' }).fill('sessions');
@@ -178,6 +181,14 @@ dashboardSuite('the keys', {
         await storedValue(endpoint, '/imported/shop/banner'),
         await storedValue(endpoint, '/config/shop/banner'),
       );
+    });
+
+    testPage('an export has the keys of the marked folder', async ({ page, open }) => {
+      await open('keys?prefix=/services/');
+      await item(page, 'mail/').click();
+      await button(page, 'Export…').click();
+      const [download] = await Promise.all([page.waitForEvent('download'), button(page, 'Export').click()]);
+      assert.equal(JSON.parse(await readFile(await download.path(), 'utf8')).key, '/services/mail/10.0.1.7');
     });
 
     testPage('an import shows mistakes and a preview first, and keeps leases', async ({ page, open, endpoint }) => {

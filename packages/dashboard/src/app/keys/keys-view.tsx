@@ -1,6 +1,7 @@
-import { useEffect, useMemo, useState } from 'preact/hooks';
+import { useEffect, useMemo, useRef, useState } from 'preact/hooks';
 import { type ByteString, displayName, fromText } from '../../gateway/bytes.ts';
 import { OwnRanges } from '../access/own-ranges.tsx';
+import { ActionButton } from '../shell/action-button.tsx';
 import { useDashboard } from '../shell/context.ts';
 import { SelectField, TextField } from '../shell/fields.tsx';
 import { formatNumber } from '../shell/format.ts';
@@ -10,6 +11,7 @@ import { CreateDialog } from './create-dialog.tsx';
 import { DeleteFolderDialog } from './delete-folder-dialog.tsx';
 import { KeyTree } from './key-tree.ts';
 import { SearchResults } from './search-results.tsx';
+import { SizeSummary, useTreeSizes } from './size-summary.tsx';
 import { ExportDialog, ImportDialog } from './transfer-dialogs.tsx';
 import { TreeView } from './tree-view.tsx';
 
@@ -81,9 +83,7 @@ function EmptyTree({ prefix, onCreate }: { readonly prefix: ByteString; readonly
   return (
     <div class="message quiet">
       <p>{prefix === '' ? 'The cluster has no keys yet.' : 'No key has this prefix.'}</p>
-      <button type="button" onClick={onCreate}>
-        Create a key
-      </button>
+      <ActionButton onClick={onCreate}>Create a key</ActionButton>
     </div>
   );
 }
@@ -105,7 +105,7 @@ function ChosenFolder({ tree }: { readonly tree: KeyTree }) {
 
 /** Shows the keys as a tree, and the selected key beside it. */
 export function KeysView() {
-  const { gateway, router } = useDashboard();
+  const { gateway, monitor, router } = useDashboard();
   const { prefix = '', key: selected, at = '', separator: chosen = '/' } = router.route.value.parameters;
   const separator = chosen === 'none' ? '' : chosen;
   const revision = Number(at) || 0;
@@ -132,6 +132,13 @@ export function KeysView() {
     setRefreshes((count) => count + 1);
     tree.refresh();
   };
+  const changes = monitor.changes.value;
+  const shownChanges = useRef(changes);
+  useEffect(() => {
+    if (shownChanges.current !== changes) refresh();
+    shownChanges.current = changes;
+  }, [changes]);
+  const measuring = useTreeSizes(tree, rows, refreshes);
   return (
     <div class={`split ${selected === undefined ? '' : 'has-selection'}`}>
       <section class="tree-pane" aria-labelledby="keys-title">
@@ -158,25 +165,30 @@ export function KeysView() {
         {text !== '' ? (
           <SearchResults tree={tree} text={text} refreshes={refreshes} selected={selected} onSelect={select} />
         ) : rows.length > 0 ? (
-          <TreeView tree={tree} rows={rows} selected={selected} onSelect={select} />
+          <TreeView
+            tree={tree}
+            rows={rows}
+            sizes={measuring.measured?.sizes.value}
+            selected={selected}
+            onSelect={select}
+          />
         ) : (
           <EmptyTree prefix={prefix} onCreate={() => setDialog('create')} />
         )}
+        {text === '' && <SizeSummary tree={tree} measuring={measuring} />}
         {text === '' && <ChosenFolder tree={tree} />}
         <div class="toolbar bottom">
-          <button type="button" class="primary" onClick={() => setDialog('create')}>
+          <ActionButton class="primary" onClick={() => setDialog('create')}>
             Create…
-          </button>
-          <button type="button" onClick={() => setDialog('import')}>
-            Import…
-          </button>
+          </ActionButton>
+          <ActionButton onClick={() => setDialog('import')}>Import…</ActionButton>
           {/* These act on a whole prefix, and not on the results of a search. */}
-          <button type="button" disabled={text !== ''} onClick={() => setDialog('export')}>
+          <ActionButton isLocal disabled={text !== ''} onClick={() => setDialog('export')}>
             Export…
-          </button>
-          <button type="button" disabled={text !== '' || revision > 0} onClick={() => setDialog('delete')}>
+          </ActionButton>
+          <ActionButton disabled={text !== '' || revision > 0} onClick={() => setDialog('delete')}>
             Delete all…
-          </button>
+          </ActionButton>
         </div>
       </section>
       {selected === undefined ? (

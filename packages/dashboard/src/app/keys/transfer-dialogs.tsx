@@ -42,9 +42,11 @@ export function ExportDialog({ prefix, revision, onClose }: ExportDialogProps) {
   const [count, setCount] = useState<number>();
   const [warnings, setWarnings] = useState<readonly string[]>([]);
   const signal = useCloseSignal();
+  // Only the leader knows the TTL of a lease.
+  const isLocal = gateway.service.value === 'local';
   const save = async () => {
     const { exportKeys } = await import('./transfer.ts');
-    const options = { revision, format, hasLeases: leases === 'with', signal, onProgress: setCount };
+    const options = { revision, format, hasLeases: leases === 'with' && !isLocal, signal, onProgress: setCount };
     const result = await exportKeys(gateway, prefix, options);
     if (result.file.size === 0) throw new Error('There are no keys to export.');
     saveFile(format === 'json' ? 'keys.jsonl' : 'keys.yaml', result.file);
@@ -55,6 +57,7 @@ export function ExportDialog({ prefix, revision, onClose }: ExportDialogProps) {
     <ActionDialog
       title="Export keys"
       action="Export"
+      isLocal
       cancelLabel={warnings.length > 0 ? 'Close' : 'Cancel'}
       onClose={onClose}
       onAction={save}
@@ -65,7 +68,11 @@ export function ExportDialog({ prefix, revision, onClose }: ExportDialogProps) {
         {revision > 0 && ` as of revision ${revision}`} to a file.
       </p>
       <SelectField<ExportFormat> label="Format" value={format} onChange={setFormat} options={formats} />
-      <SelectField<typeof leases> label="Leases" value={leases} onChange={setLeases} options={leaseChoices} />
+      {isLocal ? (
+        <p class="message warning">Without a quorum, the file has no leases and may lack the latest changes.</p>
+      ) : (
+        <SelectField<typeof leases> label="Leases" value={leases} onChange={setLeases} options={leaseChoices} />
+      )}
       {count !== undefined && <p role="status">{formatCount(count, 'key')} read</p>}
       <WarningList warnings={warnings} />
     </ActionDialog>

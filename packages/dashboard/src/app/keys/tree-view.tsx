@@ -1,13 +1,17 @@
+import type { Sizes } from '@quorate/api';
 import { useRef } from 'preact/hooks';
 import type { ByteString } from '../../gateway/bytes.ts';
 import { explain } from '../../gateway/errors.ts';
-import { formatNumber } from '../shell/format.ts';
+import { formatBytes, formatNumber } from '../shell/format.ts';
 import { Line } from '../shell/text.tsx';
 import type { KeyTree, Row } from './key-tree.ts';
+import { describeSizes } from './size-summary.tsx';
 
 interface TreeViewProps {
   readonly tree: KeyTree;
   readonly rows: readonly Row[];
+  /** The sizes by the id of the row; undefined if the tree has none. */
+  readonly sizes?: ReadonlyMap<string, Sizes> | undefined;
   readonly selected: ByteString | undefined;
   readonly onSelect: (key: ByteString) => void;
 }
@@ -36,8 +40,17 @@ function RowContent({ row }: { readonly row: Row }) {
   }
 }
 
+/** Shows the space that a row takes, with its history. */
+function Size({ sizes }: { readonly sizes: Sizes | undefined }) {
+  return (
+    <span class="size" title={sizes && describeSizes(sizes)}>
+      {sizes && formatBytes(sizes.liveBytes + sizes.historyBytes)}
+    </span>
+  );
+}
+
 /** Shows folders and keys. The arrow keys move and open as in other trees, and Tab leaves the tree. */
-export function TreeView({ tree, rows, selected, onSelect }: TreeViewProps) {
+export function TreeView({ tree, rows, sizes, selected, onSelect }: TreeViewProps) {
   const element = useRef<HTMLDivElement>(null);
   const activate = (row: Row) => {
     if (row.kind === 'key') {
@@ -81,6 +94,7 @@ export function TreeView({ tree, rows, selected, onSelect }: TreeViewProps) {
           onKeyDown={(event) => onKeyDown(event, row, index)}
         >
           <RowContent row={row} />
+          {sizes !== undefined && sizes.size > 0 && <Size sizes={sizes.get(row.id)} />}
         </div>
       ))}
     </div>

@@ -6,8 +6,9 @@ import { readPages } from '../../gateway/pages.ts';
 
 export interface LeaseState {
   readonly id: string;
-  readonly remainingSeconds: number;
-  readonly grantedSeconds: number;
+  /** The times are unknown without a quorum. */
+  readonly remainingSeconds?: number;
+  readonly grantedSeconds?: number;
   readonly keys: readonly ByteString[];
 }
 
@@ -22,6 +23,8 @@ export interface Contest {
 
 export interface LeasesState {
   readonly total: number;
+  /** The member has no quorum, so the leases are those that its keys name. */
+  readonly isLocal: boolean;
   /** Leases are missing because the user may not read their keys. */
   readonly isRestricted: boolean;
   /** The search for leases has ended after this number of keys, although more follow. */
@@ -75,18 +78,23 @@ async function readContest(gateway: Gateway, name: ByteString, signal: AbortSign
   return holder && { name, holder, waiting, isTruncated: more };
 }
 
-/** Lists the leases. If the cluster denies that, the keys that the user may read name theirs. */
-async function listLeases(gateway: Gateway, signal: AbortSignal) {
-  const list = await ifPermitted(gateway.call('lease/leases', {}, { signal }));
-  if (list !== undefined) return { ids: (list.leases ?? []).map(({ ID = '0' }) => ID), isDenied: false };
-  const ids = new Set<string>();
+/** Finds the leases of the keys that the user may read. */
+async function searchLeases(gateway: Gateway, signal: AbortSignal) {
+  const keysById = new Map<string, ByteString[]>();
   let keysSearched = 0;
+  let isComplete = true;
   for await (const { entries, remaining } of readPages(gateway, '', { revision: 0, permittedOnly: true, signal })) {
-    for (const { lease } of entries) if (lease !== '0') ids.add(lease);
+    for (const { key, lease } of entries) {
+      if (lease === '0') continue;
+      if (!keysById.has(lease)) keysById.set(lease, []);
+      keysById.get(lease)?.push(key);
+    }
     keysSearched += entries.length;
-    if (keysSearched >= keysSearchedMax && remaining > 0) return { ids: [...ids], isDenied: true, keysSearched };
+    isComplete = remaining <= 0;
+    if (keysSearched >= keysSearchedMax) break;
   }
-  return { ids: [...ids], isDenied: true };
+  const found = [...keysById].map(([id, keys]): LeaseState => ({ id, keys }));
+  return { found, keysSearched: isComplete ? undefined : keysSearched };
 }
 
 async function readLease(gateway: Gateway, id: string, signal: AbortSignal): Promise<LeaseState> {
@@ -99,16 +107,28 @@ async function readLease(gateway: Gateway, id: string, signal: AbortSignal): Pro
 }
 
 export async function readLeases(gateway: Gateway, signal: AbortSignal): Promise<LeasesState> {
-  const { ids, isDenied, keysSearched } = await listLeases(gateway, signal);
-  const read = await mapInParallel(ids.slice(0, leasesReadMax), (id) => ifPermitted(readLease(gateway, id, signal)));
+  const isLocal = gateway.service.peek() === 'local';
+  const list = isLocal ? undefined : await ifPermitted(gateway.call('lease/leases', {}, { signal }));
+  const { found, keysSearched } =
+    list === undefined
+      ? await searchLeases(gateway, signal)
+      : {
+          found: (list.leases ?? []).map(({ ID = '0' }): LeaseState => ({ id: ID, keys: [] })),
+          keysSearched: undefined,
+        };
+  const first = found.slice(0, leasesReadMax);
+  const read = isLocal ? first : await mapInParallel(first, ({ id }) => ifPermitted(readLease(gateway, id, signal)));
   // A lease may have expired since the list was read.
-  const leases = read.filter((lease) => lease !== undefined).filter(({ remainingSeconds }) => remainingSeconds >= 0);
+  const leases = read
+    .filter((lease) => lease !== undefined)
+    .filter(({ remainingSeconds = 0 }) => remainingSeconds >= 0);
   const names = new Set(leases.flatMap(({ id, keys }) => keys.map((key) => contestNameOf(key, id) ?? '')));
   names.delete('');
   const contests = await mapInParallel([...names].sort(), (name) => readContest(gateway, name, signal));
   return {
-    total: ids.length,
-    isRestricted: isDenied || read.includes(undefined),
+    total: found.length,
+    isLocal,
+    isRestricted: !isLocal && (list === undefined || read.some((lease) => lease === undefined)),
     keysSearched,
     leases,
     contests: contests.filter((contest) => contest !== undefined),

@@ -1,5 +1,6 @@
 import { useState } from 'preact/hooks';
 import { preview } from '../../gateway/bytes.ts';
+import { ActionButton } from '../shell/action-button.tsx';
 import { useDashboard } from '../shell/context.ts';
 import { ActionDialog } from '../shell/dialog.tsx';
 import { formatCount, formatId, formatNumber, formatSeconds } from '../shell/format.ts';
@@ -10,6 +11,8 @@ import { type Contest, type LeaseState, type LeasesState, leasesReadMax, readLea
 
 const refreshMs = 10_000;
 const keysShown = 5;
+
+const timeText = (seconds: number | undefined): string => (seconds === undefined ? 'unknown' : formatSeconds(seconds));
 
 function Contests({ contests }: { readonly contests: readonly Contest[] }) {
   if (contests.length === 0) return <p class="message quiet">Nobody holds a lock or takes part in an election.</p>;
@@ -50,7 +53,15 @@ function Contests({ contests }: { readonly contests: readonly Contest[] }) {
 
 function Leases({ state, onRevoke }: { readonly state: LeasesState; readonly onRevoke: (lease: LeaseState) => void }) {
   if (state.leases.length === 0)
-    return <p class="message quiet">{state.isRestricted ? 'You may read none.' : 'The cluster has no leases.'}</p>;
+    return (
+      <p class="message quiet">
+        {state.isRestricted
+          ? 'You may read none.'
+          : state.isLocal
+            ? 'No key has a lease.'
+            : 'The cluster has no leases.'}
+      </p>
+    );
   return (
     <table>
       <thead>
@@ -70,8 +81,8 @@ function Leases({ state, onRevoke }: { readonly state: LeasesState; readonly onR
             <th scope="row" class="mono">
               {formatId(lease.id)}
             </th>
-            <td data-label="Expires in">{formatSeconds(lease.remainingSeconds)}</td>
-            <td data-label="Granted">{formatSeconds(lease.grantedSeconds)}</td>
+            <td data-label="Expires in">{timeText(lease.remainingSeconds)}</td>
+            <td data-label="Granted">{timeText(lease.grantedSeconds)}</td>
             <td data-label="Keys">
               <ul>
                 {lease.keys.slice(0, keysShown).map((key) => (
@@ -88,9 +99,9 @@ function Leases({ state, onRevoke }: { readonly state: LeasesState; readonly onR
               </ul>
             </td>
             <td>
-              <button type="button" aria-label={`Revoke ${formatId(lease.id)}`} onClick={() => onRevoke(lease)}>
+              <ActionButton aria-label={`Revoke ${formatId(lease.id)}`} onClick={() => onRevoke(lease)}>
                 Revoke…
-              </button>
+              </ActionButton>
             </td>
           </tr>
         ))}
@@ -110,9 +121,11 @@ export function LeasesView() {
       <Loaded loading={loading}>
         {(state) => (
           <>
-            {state.isRestricted && (
+            {(state.isRestricted || state.isLocal) && (
               <p class="message warning">
-                You see only the leases whose keys your roles allow you to read.
+                {state.isLocal
+                  ? 'Without a quorum, you see only the leases that have keys.'
+                  : 'You see only the leases whose keys your roles allow you to read.'}
                 {state.keysSearched !== undefined &&
                   ` The page has searched the first ${formatCount(state.keysSearched, 'key')} for them.`}
               </p>

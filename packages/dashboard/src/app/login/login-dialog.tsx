@@ -16,6 +16,7 @@ export function LoginDialog() {
       title="Sign in"
       action="Sign in"
       cancelLabel="Not now"
+      isLocal={withToken}
       onClose={() => session.decline()}
       onAction={async () => {
         if (withToken) session.useToken(gateway, token.trim());

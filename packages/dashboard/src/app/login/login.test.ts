@@ -1,5 +1,4 @@
 import assert from 'node:assert/strict';
-import type { Page } from 'playwright-core';
 import { etcd, startCluster } from '../../testing/cluster.ts';
 import { dashboardSuite } from '../../testing/dashboard-suite.ts';
 import { assertAccessible } from '../../testing/page-checks.ts';
@@ -12,13 +11,7 @@ import {
   writeSampleKeys,
   writeSampleUsers,
 } from '../../testing/sample-content.ts';
-
-async function signIn(page: Page, user: string, password = samplePassword): Promise<void> {
-  const dialog = page.getByRole('dialog', { name: 'Sign in' });
-  await dialog.getByLabel('User').fill(user);
-  await dialog.getByLabel('Password').fill(password);
-  await dialog.getByRole('button', { name: 'Sign in' }).click();
-}
+import { signIn } from '../../testing/sign-in.ts';
 
 async function tokenOf(endpoint: string, name: string): Promise<string> {
   return (await post<{ token: string }>(endpoint, 'auth/authenticate', { name, password: samplePassword })).token;

@@ -48,7 +48,7 @@ export class Session {
   };
 
   async authenticate(gateway: Gateway, name: string, password: string): Promise<void> {
-    const { token = '' } = await gateway.callWithoutLogin('auth/authenticate', { name, password });
+    const { token = '' } = await gateway.callOnce('auth/authenticate', { name, password }, '');
     this.useToken(gateway, token, name);
   }
 

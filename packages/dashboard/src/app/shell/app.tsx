@@ -5,7 +5,9 @@ import { ClusterView } from '../cluster/cluster-view.tsx';
 import { KeysView } from '../keys/keys-view.tsx';
 import { LeasesView } from '../leases/leases-view.tsx';
 import { LiveView } from '../live/live-view.tsx';
+import { LoadView } from '../load/load-view.tsx';
 import { LoginDialog } from '../login/login-dialog.tsx';
+import { OutageBanner } from '../monitor/outage-banner.tsx';
 import { useDashboard } from './context.ts';
 import { NoticeArea } from './notice-area.tsx';
 import { formatRoute, type View, views } from './router.ts';
@@ -15,6 +17,7 @@ const pages: Readonly<Record<View, { readonly title: string; readonly Content: F
   keys: { title: 'Keys', Content: KeysView },
   live: { title: 'Live', Content: LiveView },
   cluster: { title: 'Cluster', Content: ClusterView },
+  load: { title: 'Load', Content: LoadView },
   leases: { title: 'Leases', Content: LeasesView },
   access: { title: 'Access', Content: AccessView },
 };
@@ -64,6 +67,7 @@ export function App() {
         Skip to the content
       </button>
       <Header />
+      <OutageBanner />
       <main id="main" tabIndex={-1} class={`view-${view}`}>
         <Content key={`${view} ${session.signOuts.value}`} />
       </main>

@@ -1,8 +1,8 @@
 import { createContext } from 'preact';
 import { useContext } from 'preact/hooks';
 import type { Gateway } from '../../gateway/gateway.ts';
-import type { MetricsHistory } from '../cluster/metrics-history.ts';
 import type { Session } from '../login/session.ts';
+import type { ClusterMonitor } from '../monitor/cluster-monitor.ts';
 import type { Drafts } from '../value/drafts.ts';
 import type { Notices } from './notices.ts';
 import type { Router } from './router.ts';
@@ -15,7 +15,7 @@ export interface Dashboard {
   readonly router: Router;
   readonly theme: ThemeChoice;
   readonly notices: Notices;
-  readonly metrics: MetricsHistory;
+  readonly monitor: ClusterMonitor;
   readonly drafts: Drafts;
 }
 

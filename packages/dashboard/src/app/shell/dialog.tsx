@@ -1,6 +1,7 @@
 import type { ComponentChildren } from 'preact';
 import { useEffect, useId, useRef, useState } from 'preact/hooks';
 import { isAbort } from '../../gateway/errors.ts';
+import { useObstacle } from './action-button.tsx';
 import { TextField } from './fields.tsx';
 import { ErrorMessage } from './load.tsx';
 import { visibleParts } from './visible-text.ts';
@@ -54,6 +55,8 @@ interface ActionDialogProps extends DialogProps {
   /** The user must type this text before the action is possible, or `yes` if no keyboard has its characters. */
   readonly confirmation?: string | undefined;
   readonly disabled?: boolean;
+  /** A member can do the action without a quorum. */
+  readonly isLocal?: boolean;
   readonly cancelLabel?: string;
   /**
    * Runs the action. The dialog closes after it, unless it returns `stayOpen` or throws an error, which the dialog
@@ -71,6 +74,7 @@ export function ActionDialog(props: ActionDialogProps) {
   const [typed, setTyped] = useState('');
   const [busy, setBusy] = useState(false);
   const [error, setError] = useState<unknown>();
+  const obstacle = useObstacle(props.isLocal);
   const submit = async (event: Event) => {
     event.preventDefault();
     setBusy(true);
@@ -102,6 +106,11 @@ export function ActionDialog(props: ActionDialogProps) {
           />
         )}
         {error !== undefined && <ErrorMessage error={error} />}
+        {obstacle !== undefined && (
+          <p class="message warning" role="status">
+            {obstacle} The dialog keeps your input.
+          </p>
+        )}
         <div class="actions">
           <button type="button" onClick={onClose}>
             {cancelLabel}
@@ -109,7 +118,9 @@ export function ActionDialog(props: ActionDialogProps) {
           <button
             type="submit"
             class={dangerous ? 'danger' : 'primary'}
-            disabled={busy || props.disabled || (confirmation !== undefined && typed !== confirmation)}
+            disabled={
+              busy || obstacle !== undefined || props.disabled || (confirmation !== undefined && typed !== confirmation)
+            }
           >
             {busy ? 'Please wait…' : action}
           </button>

@@ -15,8 +15,20 @@ export function formatNumber(value: number): string {
 }
 
 /** Returns a number with its noun, for example `1 key` or `2,000 keys`. */
-export function formatCount(count: number, noun: string): string {
-  return `${formatNumber(count)} ${noun}${count === 1 ? '' : 's'}`;
+export function formatCount(count: number, noun: string, plural = `${noun}s`): string {
+  return `${formatNumber(count)} ${count === 1 ? noun : plural}`;
+}
+
+export function formatRate(perSecond: number): string {
+  return `${perSecond >= 10 || perSecond === 0 ? formatNumber(Math.round(perSecond)) : perSecond.toFixed(1)}/s`;
+}
+
+export const formatByteRate = (perSecond: number): string => `${formatBytes(perSecond)}/s`;
+
+/** @param share from 0 to 1 */
+export function formatPercent(share: number): string {
+  const percent = 100 * share;
+  return `${percent >= 10 || percent === 0 ? Math.round(percent) : percent.toFixed(1)}\u00a0%`;
 }
 
 export function formatSeconds(seconds: number): string {

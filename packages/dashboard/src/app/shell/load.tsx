@@ -1,6 +1,7 @@
 import type { ComponentChildren } from 'preact';
 import { useCallback, useEffect, useRef, useState } from 'preact/hooks';
-import { explain, isAbort } from '../../gateway/errors.ts';
+import { explain, isAbort, isFailure } from '../../gateway/errors.ts';
+import { useDashboard } from './context.ts';
 
 export type LoadState<Value> =
   | { readonly status: 'loading' }
@@ -15,7 +16,7 @@ export interface Loading<Value> {
 }
 
 /**
- * Loads a value when the view appears and when an input changes.
+ * Loads a value when the view appears, when an input changes, and when an outage begins or ends.
  * @param refreshMs loads again at this interval while the page is visible
  */
 export function useLoad<Value>(
@@ -24,6 +25,7 @@ export function useLoad<Value>(
   refreshMs?: number,
 ): Loading<Value> {
   const [state, setState] = useState<LoadState<Value>>({ status: 'loading' });
+  const changes = useDashboard().monitor.changes.value;
   const [round, setRound] = useState(0);
   const latest = useRef(load);
   latest.current = load;
@@ -48,7 +50,7 @@ export function useLoad<Value>(
       },
     );
     return () => controller.abort();
-  }, [identity, round]);
+  }, [identity, round, changes]);
   const reload = useCallback(() => setRound((last) => last + 1), []);
   useEffect(() => {
     if (refreshMs === undefined) return;
@@ -82,15 +84,22 @@ export function Loaded<Value>({
   readonly loading: Loading<Value>;
   readonly children: (value: Value) => ComponentChildren;
 }) {
+  const isOutage = useDashboard().gateway.service.value !== 'full';
+  // The banner explains an outage, and the value is loaded again when it ends.
+  const isExplained = (error: unknown) => isOutage && (isFailure(error, 'noLeader') || isFailure(error, 'unreachable'));
   switch (state.status) {
     case 'loading':
       return <p class="message quiet">Loading…</p>;
     case 'failed':
+      if (isExplained(state.error))
+        return <p class="message quiet">This appears when the cluster serves requests again.</p>;
       return <ErrorMessage error={state.error} onRetry={reload} />;
     case 'ready':
       return (
         <>
-          {state.problem !== undefined && <ErrorMessage error={state.problem} onRetry={reload} />}
+          {state.problem !== undefined && !isExplained(state.problem) && (
+            <ErrorMessage error={state.problem} onRetry={reload} />
+          )}
           {children(state.value)}
         </>
       );

@@ -1,7 +1,7 @@
 import { type Signal, signal } from '@preact/signals';
 import type { ByteString } from '../../gateway/bytes.ts';
 
-export const views = ['keys', 'live', 'cluster', 'leases', 'access'] as const;
+export const views = ['keys', 'live', 'cluster', 'load', 'leases', 'access'] as const;
 export type View = (typeof views)[number];
 
 export interface Route {

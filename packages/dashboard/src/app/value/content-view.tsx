@@ -60,18 +60,18 @@ function KubernetesFacts({ object }: { readonly object: KubernetesObject | undef
   const { apiVersion, kind, namespace, name } = object;
   const rows = Object.entries({ Kind: kind, Name: name, Namespace: namespace, 'API version': apiVersion });
   return (
-      <dl class="facts">
-        {rows
-          .filter(([, text]) => text !== '')
-          .map(([label, text]) => (
-            <div key={label}>
-              <dt>{label}</dt>
-              <dd>
-                <Line text={text} />
-              </dd>
-            </div>
-          ))}
-      </dl>
+    <dl class="facts">
+      {rows
+        .filter(([, text]) => text !== '')
+        .map(([label, text]) => (
+          <div key={label}>
+            <dt>{label}</dt>
+            <dd>
+              <Line text={text} />
+            </dd>
+          </div>
+        ))}
+    </dl>
   );
 }
 
@@ -90,9 +90,20 @@ function Representation({ value, as }: { readonly value: ByteString; readonly as
     case 'yaml':
       return <YamlView text={content.text} />;
     case 'json':
-      return (<><KubernetesFacts object={kubernetesObjectOf(content.node)} /><JsonView node={content.node} /></>);
+      return (
+        <>
+          <KubernetesFacts object={kubernetesObjectOf(content.node)} />
+          <JsonView node={content.node} />
+        </>
+      );
     case 'kubernetes':
-      return (<><KubernetesFacts object={content.object} /><p class="quiet">The fields outside the metadata have their protobuf numbers as names.</p><JsonView node={content.object.content} /></>);
+      return (
+        <>
+          <KubernetesFacts object={content.object} />
+          <p class="quiet">The fields outside the metadata have their protobuf numbers as names.</p>
+          <JsonView node={content.object.content} />
+        </>
+      );
     case 'bytes':
       return <HexView value={value} />;
     default:

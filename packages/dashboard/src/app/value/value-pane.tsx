@@ -2,6 +2,7 @@ import { useEffect, useRef, useState } from 'preact/hooks';
 import type { ByteString } from '../../gateway/bytes.ts';
 import { deleteKey, type KeyValue } from '../../gateway/keys.ts';
 import { HistoryView } from '../history/history-view.tsx';
+import { ActionButton } from '../shell/action-button.tsx';
 import { useDashboard } from '../shell/context.ts';
 import { ActionDialog } from '../shell/dialog.tsx';
 import { formatNumber } from '../shell/format.ts';
@@ -114,13 +115,11 @@ function CurrentValue({
         <ContentView value={keyValue.value}>
           {revision === 0 && (
             <>
-              <button type="button" onClick={() => setEdited(keyValue)}>
-                Edit
-              </button>
+              <ActionButton onClick={() => setEdited(keyValue)}>Edit</ActionButton>
               {actions.map((action) => (
-                <button key={action} type="button" onClick={() => setDialog({ action, source: keyValue })}>
+                <ActionButton key={action} onClick={() => setDialog({ action, source: keyValue })}>
                   {action}…
-                </button>
+                </ActionButton>
               ))}
             </>
           )}

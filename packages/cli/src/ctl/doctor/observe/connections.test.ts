@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { ManualClock } from '@quorate/base/testing';
-import { ClusterView } from '@quorate/doctor';
 import type { MetricsDetails } from '@quorate/doctor';
+import { ClusterView } from '@quorate/doctor';
 import { responder } from '@quorate/doctor/testing';
 import { watchConnections } from './connections.ts';
 

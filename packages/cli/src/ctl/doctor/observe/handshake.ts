@@ -3,9 +3,9 @@ import { once } from 'node:events';
 import { connect, isIP, type Socket } from 'node:net';
 import { connect as connectWithTls, type DetailedPeerCertificate, TLSSocket } from 'node:tls';
 import type { TlsOptions } from '@quorate/client';
+import type { Certificate } from '@quorate/doctor';
 import { endpointAddress } from '@quorate/text-formats';
 import { connectionOptions, usesTls } from '../../metrics.ts';
-import type { Certificate } from '@quorate/doctor';
 
 const chainLengthMax = 8;
 

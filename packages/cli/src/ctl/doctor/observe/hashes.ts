@@ -1,7 +1,5 @@
 import { services } from '@quorate/api';
-import { lagMin } from '@quorate/doctor';
-import { comparableGroups } from '@quorate/doctor';
-import { type Failure, type Hash, isFailure, type Responder } from '@quorate/doctor';
+import { comparableGroups, type Failure, type Hash, isFailure, lagMin, type Responder } from '@quorate/doctor';
 import type { CallProblem, Prober } from './prober.ts';
 
 const { Status, HashKV } = services.Maintenance.methods;

@@ -1,17 +1,18 @@
 import { services } from '@quorate/api';
 import { NodeClock } from '@quorate/base/node';
-import type { Session } from '../../session.ts';
-import { ClusterView, isSameAddress } from '@quorate/doctor';
 import {
   type Certificate,
+  ClusterView,
   type FailedEndpoint,
   type Failure,
   isFailure,
+  isSameAddress,
   type Observations,
   type Prefixes,
   type Responder,
   statusOf,
 } from '@quorate/doctor';
+import type { Session } from '../../session.ts';
 import { watchConnections } from './connections.ts';
 import { handshake, ownCertificates } from './handshake.ts';
 import { readHashes } from './hashes.ts';

@@ -1,11 +1,10 @@
 import { type Method, services } from '@quorate/api';
 import { type CallPolicy, type Client, type Credentials, callPolicies, EtcdError } from '@quorate/client';
+import { type Failure, isFailure, type Reading, readingOf } from '@quorate/doctor';
 import { formatDuration } from '@quorate/text-formats';
 import { describeFailure } from '../../call-failure.ts';
 import { readMetrics, usesTls } from '../../metrics.ts';
 import type { Session } from '../../session.ts';
-import { type Failure, isFailure, type Reading } from '@quorate/doctor';
-import { readingOf } from '@quorate/doctor';
 
 const { Authenticate } = services.Auth.methods;
 const { Range } = services.KV.methods;

@@ -1,15 +1,7 @@
 import { type Signal, signal } from '@preact/signals';
-import {
-  type Buckets,
-  bucketsOf,
-  parseMetrics,
-  quantileBetween,
-  type Sample,
-  type SlowMember,
-  slowMembersOf,
-} from '@quorate/base';
+import { type Buckets, bucketsOf, parseMetrics, quantileBetween, type Sample } from '@quorate/base';
 import { type AutopilotAction, autopilotActions } from './autopilot-actions.ts';
-import { fetchMetrics } from './metrics.ts';
+import { historyMs } from './load-history.ts';
 
 /** What happened between two readings. Undefined means that nothing was measured. */
 export interface Measurement {
@@ -26,7 +18,6 @@ export interface MetricsState {
   readonly measurements: readonly Measurement[];
   /** It is undefined for a member without an autopilot. */
   readonly actions?: readonly AutopilotAction[] | undefined;
-  readonly slowMembers: readonly SlowMember[];
   /** The last reading has failed. */
   readonly isUnavailable: boolean;
 }
@@ -39,9 +30,6 @@ interface Reading {
   readonly requests: number;
   readonly errors: number;
 }
-
-const historyMs = 60 * 60 * 1_000;
-const intervalMs = 10_000;
 
 const metricNames = {
   id: 'etcd_server_id',
@@ -84,18 +72,21 @@ function measure(before: Reading, after: Reading): Measurement {
   };
 }
 
-/** Reads the metrics of the member at an interval and keeps the last hour in memory. */
+/** Keeps the last hour of the metrics of one member. The plots use it if the member does not report its load. */
 export class MetricsHistory {
   readonly state: Signal<MetricsState> = signal({
     memberId: '',
     measurements: [],
-    slowMembers: [],
     isUnavailable: false,
   });
   private last: Reading | undefined;
 
-  /** Adds the text of `/metrics`. */
-  add(text: string, timeMs: number): void {
+  /** @param text the text of `/metrics`; undefined if it cannot be read */
+  add(text: string | undefined, timeMs: number): void {
+    if (text === undefined) {
+      this.state.value = { ...this.state.value, isUnavailable: true };
+      return;
+    }
     const reading = readingOf(text, timeMs);
     const { last } = this;
     this.last = reading;
@@ -110,21 +101,7 @@ export class MetricsHistory {
       memberId: reading.memberId,
       measurements,
       actions: autopilotActions(text),
-      slowMembers: slowMembersOf(text),
       isUnavailable: false,
     };
-  }
-
-  /** Reads the metrics until the page is closed. */
-  start(): void {
-    const read = async () => {
-      try {
-        this.add(await fetchMetrics(), Date.now());
-      } catch {
-        this.state.value = { ...this.state.value, slowMembers: [], isUnavailable: true };
-      }
-    };
-    read();
-    setInterval(read, intervalMs);
   }
 }

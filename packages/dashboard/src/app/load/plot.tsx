@@ -4,12 +4,16 @@ import { formatSeconds } from '../shell/format.ts';
 export interface Point {
   readonly timeMs: number;
   readonly value: number | undefined;
+  /** The plot shows it while the pointer is at the point. */
+  readonly remark?: string | undefined;
 }
 
 interface PlotProps {
   readonly title: string;
   readonly points: readonly Point[];
   readonly format: (value: number) => string;
+  /** The values are bytes, whose round numbers are multiples of powers of 1,024. */
+  readonly isBinary?: boolean;
 }
 
 const width = 600;
@@ -41,12 +45,13 @@ function pathOf(points: readonly Point[], xOf: (timeMs: number) => number, maxim
 }
 
 /** Plots a value over the measured time. The pointer shows older values. */
-export function Plot({ title, points, format }: PlotProps) {
+export function Plot({ title, points, format, isBinary = false }: PlotProps) {
   const [pointed, setPointed] = useState<Point>();
   const measured = points.filter((point): point is Point & { value: number } => point.value !== undefined);
   const last = measured.at(-1);
   const highest = Math.max(0, ...measured.map(({ value }) => value));
-  const maximum = niceMaximum(highest);
+  const unit = isBinary && highest >= 1 ? 1_024 ** Math.floor(Math.log2(highest) / 10) : 1;
+  const maximum = unit * niceMaximum(highest / unit);
   const endMs = points.at(-1)?.timeMs ?? 0;
   const spanMs = endMs - (points[0]?.timeMs ?? 0);
   const xOf = (timeMs: number) => width * (1 - (endMs - timeMs) / (spanMs || 1));
@@ -82,7 +87,7 @@ export function Plot({ title, points, format }: PlotProps) {
       </svg>
       <div class="axis quiet" aria-hidden="true">
         <span>{pointed ? new Date(pointed.timeMs).toLocaleTimeString('en-GB') : start}</span>
-        <span>now</span>
+        <span class="remark">{pointed?.remark ?? 'now'}</span>
       </div>
     </figure>
   );

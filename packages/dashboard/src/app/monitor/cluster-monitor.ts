@@ -1,0 +1,118 @@
+import { batch, type Signal, signal } from '@preact/signals';
+import { isFailure } from '@quorate/doctor';
+import { GatewayError } from '../../gateway/errors.ts';
+import type { Gateway } from '../../gateway/gateway.ts';
+import { type Examination, examineCluster, loadOf, responds } from './examine-cluster.ts';
+import { LoadHistory } from './load-history.ts';
+import { MetricsHistory } from './metrics-history.ts';
+import { attempt, responseMs } from './read-endpoint.ts';
+
+const intervalMs = 2_000;
+/** The page reports a silent server after `responseMs`, but still accepts its response for this time. */
+const patienceMs = 30_000;
+
+const noResponse = new GatewayError('no answer', 14, 'unreachable');
+
+/** Examines the cluster at an interval while the page is visible, so that every view knows about an outage. */
+export class ClusterMonitor {
+  /** The last result. It stays while the server does not respond. */
+  readonly examination: Signal<Examination | undefined> = signal(undefined);
+  /** Tells why the server does not respond. */
+  readonly error: Signal<unknown> = signal(undefined);
+  /** Counts how often the server has lost or regained its quorum, or has come back. The views then read again. */
+  readonly changes: Signal<number> = signal(0);
+  readonly metrics = new MetricsHistory();
+  readonly load = new LoadHistory();
+  private readonly gateway: Gateway;
+  private round = new AbortController();
+  private timer: ReturnType<typeof setTimeout> | undefined;
+  /** The number of views that show the load or the state of all members. */
+  private viewers = 0;
+
+  constructor(gateway: Gateway) {
+    this.gateway = gateway;
+  }
+
+  start(): void {
+    let last = this.gateway.service.peek();
+    this.gateway.service.subscribe((service) => {
+      if (service === last) return;
+      last = service;
+      if (service !== 'none') this.changes.value = this.changes.peek() + 1;
+      // A read has noticed the loss first.
+      if (service === 'local' && this.examination.peek()?.source.read === 'served') this.refresh();
+    });
+    document.addEventListener('visibilitychange', () => this.refresh());
+    this.refresh();
+  }
+
+  /** Reads the load too, until the returned function is called. */
+  addViewer(): () => void {
+    this.viewers++;
+    this.refresh();
+    return () => void this.viewers--;
+  }
+
+  /** Drops what the last user was allowed to see. */
+  forget(): void {
+    this.examination.value = undefined;
+    this.load.clear();
+    this.refresh();
+  }
+
+  /** Examines the cluster now. */
+  readonly refresh = (): void => {
+    this.round.abort();
+    clearTimeout(this.timer);
+    if (document.hidden) return;
+    this.round = new AbortController();
+    const { signal } = this.round;
+    this.examine(signal)
+      .catch((error: unknown) => signal.aborted || this.fail(error instanceof DOMException ? noResponse : error))
+      .then(() => {
+        if (!signal.aborted) this.timer = setTimeout(this.refresh, intervalMs);
+      });
+  };
+
+  private async examine(signal: AbortSignal): Promise<void> {
+    const { gateway } = this;
+    const previous = this.examination.peek();
+    // Each use renews a token. An idle page must let it expire, so the metrics have to do while all is well.
+    const isWell = previous?.view.members.length && previous.findings.every(({ severity }) => severity === 'note');
+    const token = isWell && this.viewers === 0 ? '' : gateway.currentToken;
+    const caller = { gateway, token, signal };
+    const silence = setTimeout(() => signal.aborted || this.fail(noResponse), responseMs);
+    const list = await attempt(
+      caller,
+      (timeout) => gateway.callOnce('cluster/member/list', {}, token, { signal: timeout }),
+      patienceMs,
+    );
+    clearTimeout(silence);
+    signal.throwIfAborted();
+    if (isFailure(list) && !list.isRejection) throw list.error;
+    const historyAfterMs = this.viewers > 0 ? this.load.completeUntilMs : undefined;
+    const examination = await examineCluster(caller, { list, previous, historyAfterMs });
+    if (!signal.aborted) batch(() => this.accept(examination));
+  }
+
+  private accept(examination: Examination): void {
+    const { endpoints, source } = examination;
+    const { gateway } = this;
+    // `quorate dashboard` leaves an endpoint that fails, but not one that has lost its quorum.
+    const hasWeakEndpoint = endpoints.some((one) => responds(one) && one.read !== 'served');
+    gateway.preferredEndpoint = hasWeakEndpoint ? source.endpoint : undefined;
+    this.metrics.add(endpoints.find(({ metricsText }) => metricsText !== undefined)?.metricsText, Date.now());
+    const load = loadOf(examination);
+    if (load !== undefined) this.load.add(load.members);
+    this.examination.value = examination;
+    this.error.value = undefined;
+    gateway.service.value = source.read === 'served' ? 'full' : 'local';
+  }
+
+  private fail(error: unknown): void {
+    batch(() => {
+      this.error.value = error;
+      this.gateway.service.value = 'none';
+    });
+  }
+}

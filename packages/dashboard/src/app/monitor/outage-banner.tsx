@@ -1,0 +1,78 @@
+import { type Finding, isFailure } from '@quorate/doctor';
+import { explain } from '../../gateway/errors.ts';
+import { useDashboard } from '../shell/context.ts';
+import { formatNumber } from '../shell/format.ts';
+import { formatRoute } from '../shell/router.ts';
+import { DashboardLink } from './dashboard-link.tsx';
+import { type Examination, endpointOf } from './examine-cluster.ts';
+
+/** Besides the critical findings, every view shows these. */
+const absenceCodes: readonly Finding['code'][] = [
+  'member-down',
+  'member-hangs',
+  'member-not-examined',
+  'member-without-leader',
+];
+const findingsShownMax = 2;
+
+/** Links to the pages of the members that may work better than the source of this page. */
+function OtherMembers({ examination }: { readonly examination: Examination | undefined }) {
+  const others = examination?.view.voters.filter(({ id }) => endpointOf(examination, id) === undefined) ?? [];
+  if (others.length === 0) return null;
+  return (
+    <p class="other-members">
+      Try the dashboard of another member:
+      {others.map((member) => (
+        <DashboardLink key={member.id} member={member}>
+          {member.name} ({member.clientUrls[0]})
+        </DashboardLink>
+      ))}
+    </p>
+  );
+}
+
+function LocalData({ examination }: { readonly examination: Examination | undefined }) {
+  const source = examination?.source.reading;
+  const now = source === undefined || isFailure(source) ? undefined : source;
+  const name = (now && examination?.view.memberOf(now.id)?.name) || 'this member';
+  return (
+    <p>
+      <strong>{now?.isLearner ? 'This member is a learner' : 'No quorum'}: the data may be stale.</strong> The page
+      shows the local data of {name}
+      {now && ` at revision ${formatNumber(now.revision)}`}, and cannot make changes.
+      {!now?.isLearner && ' It continues by itself when the quorum is back.'}
+    </p>
+  );
+}
+
+/** Tells in every view that a member is dead, the quorum is lost or the server is silent, and what to do first. */
+export function OutageBanner() {
+  const { gateway, monitor, router } = useDashboard();
+  const service = gateway.service.value;
+  const examination = monitor.examination.value;
+  // The view of the cluster has all findings itself.
+  const current = service === 'none' || router.route.value.view === 'cluster' ? [] : (examination?.findings ?? []);
+  const findings = current.filter(({ severity, code }) => severity === 'critical' || absenceCodes.includes(code));
+  if (service === 'full' && findings.length === 0) return null;
+  const isCritical = service !== 'full' || findings[0]?.severity === 'critical';
+  return (
+    <aside class={`outage ${isCritical ? 'critical' : ''}`} aria-label="Outage">
+      <div role="alert">
+        {service === 'none' && (
+          <p>
+            <strong>{explain(monitor.error.value)}</strong> What you see may be stale. The page keeps trying
+            {gateway.endpoints.length === 0 && ` ${location.host}`}.
+          </p>
+        )}
+        {service === 'local' && <LocalData examination={examination} />}
+        {findings.slice(0, findingsShownMax).map(({ code, members, summary, steps }) => (
+          <p key={`${code} ${members}`}>
+            {summary} <strong>Next step:</strong> {steps[0]?.text.replace(/:$/, '.')}{' '}
+            <a href={formatRoute('cluster')}>All steps</a>
+          </p>
+        ))}
+      </div>
+      {service !== 'full' && <OtherMembers examination={examination} />}
+    </aside>
+  );
+}
