@@ -1,6 +1,7 @@
 import { BusiestClient } from '../load/busiest-client.tsx';
 import { MemberPlots, MetricsPlots } from '../load/plots.tsx';
 import { type Examination, loadOf } from '../monitor/examine-cluster.ts';
+import { counts } from '../monitor/reported-members.ts';
 import { Examined } from '../monitor/examined.tsx';
 import { useDashboard } from '../shell/context.ts';
 import { formatRoute } from '../shell/router.ts';
@@ -15,7 +16,8 @@ import { Members } from './members.tsx';
 function Content({ examination }: { readonly examination: Examination }) {
   const { monitor } = useDashboard();
   const { view, findings } = examination;
-  const load = loadOf(examination);
+  const report = loadOf(examination);
+  const load = report?.members.some(counts) ? report : undefined;
   // The metrics are those of one member, which the titles name.
   const measured = view.members.find(({ id }) => id.toString(16) === monitor.metrics.state.value.memberId);
   const titleEnd = measured === undefined ? '' : ` of ${nameOf(measured)}`;

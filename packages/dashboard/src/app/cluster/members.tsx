@@ -57,7 +57,7 @@ function Facts({ member, examination, now }: MemberProps & { readonly now: Readi
   const facts = {
     Revision: formatNumber(revision),
     Lag: lag > 0 ? formatCount(lag, 'entry', 'entries') : isLagKnown ? 'none' : 'unknown',
-    ...(load && loadFacts(load)),
+    ...(load?.isCounting && loadFacts(load)),
   };
   return (
     <dl class="facts">

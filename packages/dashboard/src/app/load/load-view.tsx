@@ -11,6 +11,7 @@ import { isFailure } from '@quorate/doctor';
 import { useState } from 'preact/hooks';
 import { fromText } from '../../gateway/bytes.ts';
 import { isFailure as failsWith, GatewayError } from '../../gateway/errors.ts';
+import { counts } from '../monitor/reported-members.ts';
 import { Examined } from '../monitor/examined.tsx';
 import { useDashboard } from '../shell/context.ts';
 import { SelectField } from '../shell/fields.tsx';
@@ -88,7 +89,7 @@ function Load({ load: latest }: { readonly load: LoadResponse }) {
   const reporting = load.members.filter((member) => member.state === 'reporting');
   const chosen = reporting.find(({ id }) => id === router.route.value.parameters.member);
   const tables = chosen?.load ?? load;
-  const silent = load.members.filter(({ state }) => state !== 'reporting');
+  const silent = load.members.filter((member) => !counts(member));
   const names = reporting.map(({ id, name }) => [id, name] as const).sort(([, a], [, b]) => a.localeCompare(b));
   return (
     <>
@@ -116,7 +117,7 @@ function Load({ load: latest }: { readonly load: LoadResponse }) {
           {silent
             .map(
               ({ id, name, state }) =>
-                `${name || id} (${state === 'unsupported' ? 'it does not count them' : 'no response'})`,
+                `${name || id} (${state === 'unreachable' ? 'no response' : 'it does not count them'})`,
             )
             .join(', ')}
           .
@@ -159,11 +160,11 @@ export function LoadView() {
       <h1>Load</h1>
       <Examined>
         {({ load }) =>
-          load !== undefined && !isFailure(load) ? (
+          load !== undefined && !isFailure(load) && load.members.some(counts) ? (
             <Load load={load} />
           ) : (
             <>
-              {load !== undefined && <Reason error={load.error} />}
+              {load !== undefined && (isFailure(load) ? <Reason error={load.error} /> : <p class="message warning">The members run with <code>--count-load=false</code>, so they do not count their load.</p>)}
               <MetricsPlots />
             </>
           )

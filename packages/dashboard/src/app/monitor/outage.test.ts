@@ -65,6 +65,7 @@ dashboardSuite('an outage', {
         await button(page, 'Export…').click();
         const [download] = await Promise.all([page.waitForEvent('download'), button(page, 'Export').click()]);
         assert.match(await readFile(await download.path(), 'utf8'), /last value/);
+        await page.keyboard.press('Escape');
         await button(page, 'History').click();
         await page.getByRole('button', { name: /^Created/ }).waitFor();
         await checkViews(page, second.endpoint);

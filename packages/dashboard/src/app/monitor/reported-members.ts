@@ -3,6 +3,9 @@ import type { FailedEndpoint, ListedMember, MetricsDetails, Reading } from '@quo
 
 // The page of a member cannot call the other members. Their state comes with the report of the load.
 
+/** Tells whether the report has the requests of a member. */
+export const counts = (member: LoadMember): boolean => member.state === 'reporting' && member.load.isCounting;
+
 export const listedMemberOf = ({ id, name, isLearner, peerUrls, clientUrls }: LoadMember): ListedMember => ({
   id: BigInt(`0x${id}`),
   name,
