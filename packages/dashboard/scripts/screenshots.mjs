@@ -30,7 +30,7 @@ const views = {
   keys: { path: 'keys?prefix=/services/&key=/services/web/10.0.0.3', ready: 'eu-west' },
   tree: { path: 'keys', ready: 'sessions' },
   yaml: { path: 'keys?prefix=/config/&key=/config/shop/settings.yaml', ready: 'recommendations' },
-  kubernetes: { path: 'keys?key=/registry/configmaps/default/app', ready: 'ConfigMap' },
+  kubernetes: { path: 'keys?key=/registry/configmaps/default/app', ready: 'API version' },
   bytes: { path: 'keys?key=/files/logo.bin', ready: '00000010' },
   history: {
     path: 'keys?prefix=/config/&key=/config/shop/settings.yaml&show=history',
@@ -89,7 +89,7 @@ const views = {
   },
   load: { path: 'load', ready: 'The busiest client', act: (page) => measure(page) },
   degraded: { path: 'cluster', ready: 'Unreachable', killed: 1 },
-  'degraded-keys': { path: 'keys', ready: 'Next step', killed: 1 },
+  'degraded-keys': { path: 'keys', ready: 'is down', killed: 1 },
   'no-quorum': { path: 'keys?key=/config/shop/settings.yaml', ready: 'majority is lost', killed: 2 },
   'no-quorum-cluster': {
     path: 'cluster',
@@ -142,7 +142,7 @@ for (const colorScheme of /** @type {const} */ (['light', 'dark'])) {
       const page = await context.newPage();
       for (const member of followers.slice(0, killed)) await member.kill();
       await page.goto(`${endpoint}/dashboard/#/${path}`);
-      await page.getByText(ready).first().waitFor();
+      await page.getByText(ready).filter({ visible: true }).first().waitFor();
       await act?.(page, endpoint);
       await page.getByText('Loading…').first().waitFor({ state: 'detached' });
       const file = isForDocs ? `dashboard-${name}.png` : `${name}-${colorScheme}-${viewport.width}.png`;

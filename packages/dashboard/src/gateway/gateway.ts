@@ -108,18 +108,36 @@ export class Gateway {
     request: Calls[Path][0],
     options: CallOptions = {},
   ): Promise<Calls[Path][1]> {
-    const isRead = path === 'kv/range';
-    const isLocal = this.service.peek() === 'local';
-    if (isLocal && !isRead && !localPaths.includes(path)) throw new GatewayError('no leader', GrpcStatus.Unavailable);
-    const sent = isRead && isLocal ? { ...request, serializable: true } : request;
+    const send = async (sent: object, requiresLeader = false): Promise<Calls[Path][1]> =>
+      (await this.withLogin(path, sent, { ...options, requiresLeader })).json();
+    if (path === 'kv/range')
+      return this.read(
+        () => send(request, true),
+        () => send({ ...request, serializable: true }),
+      );
+    if (this.service.peek() === 'local' && !localPaths.includes(path))
+      throw new GatewayError('no leader', GrpcStatus.Unavailable);
+    return send(request);
+  }
+
+  /** Reads linearizably, unless the quorum is lost before or during the read. */
+  private async read<Result>(linearizably: () => Promise<Result>, locally: () => Promise<Result>): Promise<Result> {
+    if (this.service.peek() === 'local') return locally();
+    let unsubscribe = () => {};
+    // A read that has begun just before the loss would wait for its timeout.
+    const loss = new Promise<undefined>((resolve) => {
+      unsubscribe = this.service.subscribe((service) => service === 'local' && resolve(undefined));
+    });
     try {
-      const response = await this.withLogin(path, sent, { ...options, requiresLeader: isRead && !isLocal });
-      return (await response.json()) as Calls[Path][1];
+      const result = await Promise.race([linearizably(), loss]);
+      if (result !== undefined) return result;
     } catch (error) {
-      if (!isRead || isLocal || !isFailure(error, 'noLeader')) throw error;
+      if (!isFailure(error, 'noLeader')) throw error;
       this.service.value = 'local';
-      return this.call(path, request, options);
+    } finally {
+      unsubscribe();
     }
+    return locally();
   }
 
   /** Makes a call exactly as it is given. It never asks for a login. */

@@ -130,7 +130,7 @@ function Load({ load: latest }: { readonly load: LoadResponse }) {
         <SlowRequests members={chosen ? [chosen] : load.members} />
       </section>
       <p class="quiet">
-        The tables cover the last ten seconds. A share is the largest part that a row has of the requests, the time, or
+        The tables cover the last ten seconds. The largest share is the largest part that a row has of the requests, the time, or
         the bytes read or written. An event loop of 100 % keeps one member busy.
       </p>
     </>

@@ -34,7 +34,7 @@ export function RateTable<Row extends LoadRow & { readonly depth?: number }>(pro
       <thead>
         <tr>
           <th scope="col">{noun}</th>
-          {heading('share', 'Share')}
+          {heading('share', 'Largest share')}
           {rates.map((rate) => heading(rate, rateColumns[rate].title))}
         </tr>
       </thead>
@@ -45,7 +45,7 @@ export function RateTable<Row extends LoadRow & { readonly depth?: number }>(pro
               {children(row)}
             </th>
             <td data-label="Share">
-              <meter value={shareOf(row, total)} aria-hidden="true" />
+              <span class="share" style={{ '--share': shareOf(row, total) }} />
               {formatPercent(shareOf(row, total))}
             </td>
             {rates.map((rate) => (

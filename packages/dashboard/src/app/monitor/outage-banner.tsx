@@ -15,13 +15,13 @@ const absenceCodes: readonly Finding['code'][] = [
 ];
 const findingsShownMax = 2;
 
-/** Links to the pages of the members that may work better than the source of this page. */
+/** Links to the pages of the members that may still have a quorum. */
 function OtherMembers({ examination }: { readonly examination: Examination | undefined }) {
   const others = examination?.view.voters.filter(({ id }) => endpointOf(examination, id) === undefined) ?? [];
   if (others.length === 0) return null;
   return (
     <p class="other-members">
-      Try the dashboard of another member:
+      If only this member is cut off, the dashboard of another member works:
       {others.map((member) => (
         <DashboardLink key={member.id} member={member}>
           {member.name} ({member.clientUrls[0]})
@@ -72,7 +72,7 @@ export function OutageBanner() {
           </p>
         ))}
       </div>
-      {service !== 'full' && <OtherMembers examination={examination} />}
+      {service !== 'full' && gateway.endpoints.length === 0 && <OtherMembers examination={examination} />}
     </aside>
   );
 }

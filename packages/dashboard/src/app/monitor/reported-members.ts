@@ -54,6 +54,6 @@ export function reportedReading(member: LoadMember, load: MemberLoad, own: Metri
 export function missingEndpoints({ id, clientUrls }: ListedMember, reported: readonly LoadMember[]): FailedEndpoint[] {
   const member = reported.find((one) => one.id === id.toString(16));
   const isUnreachable = member?.state === 'unreachable';
-  const problem = isUnreachable ? member.problem : 'no status';
+  const problem = isUnreachable ? `no status through its peer URL: ${member.problem}` : 'no status';
   return clientUrls.map((endpoint) => ({ endpoint, problem, isGiven: isUnreachable, hangs: false }));
 }
