@@ -107,7 +107,7 @@ for (let round = 0; round < rounds; round++) {
   add('its first 100 folders are counted, ms', performance.now() - startMs);
   startMs = performance.now();
   await item(/^0\//).click();
-  await item(/^0$/).waitFor();
+  await item(/^0(?: |$)/).waitFor();
   add('a folder with 1,000 keys opens, ms', performance.now() - startMs);
   startMs = performance.now();
   await page.getByRole('searchbox', { name: 'Find' }).fill(`/${keyCount - 1}`);

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { readFile } from 'node:fs/promises';
 import type { Page } from 'playwright-core';
-import { startCluster } from '../../testing/cluster.ts';
+import { etcd, startCluster } from '../../testing/cluster.ts';
 import { dashboardSuite } from '../../testing/dashboard-suite.ts';
 import { assertAccessible } from '../../testing/page-checks.ts';
 import { post, put, writeSampleKeys } from '../../testing/sample-content.ts';
@@ -31,7 +31,7 @@ dashboardSuite('the keys', {
       await item(page, 'Show more').click();
       await item(page, 'Show more').click();
       await item(page, '1ce121').waitFor();
-      assert.equal(await item(page, /^[0-9a-f]{6}$/).count(), 240);
+      assert.equal(await item(page, /^[0-9a-f]{6}\b/).count(), 240);
     });
 
     testPage('the keyboard moves in the tree and opens a key', async ({ page, open }) => {
@@ -43,8 +43,21 @@ dashboardSuite('the keys', {
         await page.keyboard.press(key);
       await page.getByRole('heading', { name: '/config/shop/feature-flags' }).waitFor();
       await page.keyboard.press('Home');
-      assert.equal(await page.evaluate(() => document.activeElement?.textContent), 'shop/3');
+      assert.equal(await page.locator(':focus .line').textContent(), 'shop/');
     });
+
+    if (etcd === undefined)
+      testPage('a large database is measured only on demand', async ({ page, open }) => {
+        await page.route('**/maintenance/status', async (route) => {
+          const status = await (await route.fetch()).json();
+          await route.fulfill({ json: { ...status, dbSizeInUse: String(2 ** 26 + 1) } });
+        });
+        await open('keys?prefix=/config/');
+        await button(page, 'Measure the sizes').click();
+        await item(page, /^shop\/ 3 \d+ B$/).waitFor();
+        await page.getByText(/^Whole tree: \d+ B in 3 keys, [1-9]\d+ B of history$/).waitFor();
+        await page.unrouteAll({ behavior: 'wait' });
+      });
 
     testPage('keys are found by prefix and by text', async ({ page, open }) => {
       await open('keys');

@@ -9,7 +9,7 @@ import { type KeyTree, type Row, rowId } from './key-tree.ts';
 import { TreeSizes } from './tree-sizes.ts';
 
 /** The page measures a larger database only on demand, because that takes the member seconds. */
-const automaticBytesMax = 256 * 1024 * 1024;
+const automaticBytesMax = 64 * 1024 * 1024;
 
 export const describeSizes = ({ keys, liveBytes, historyBytes }: Sizes): string =>
   `${formatBytes(liveBytes)} in ${formatCount(keys, 'key')}, ${formatBytes(historyBytes)} of history`;
