@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict';
+import { waitUntil } from '@quorate/testing/network';
 import { etcd, startCluster } from '../../testing/cluster.ts';
 import { dashboardSuite } from '../../testing/dashboard-suite.ts';
 import { assertAccessible } from '../../testing/page-checks.ts';
@@ -51,6 +52,19 @@ dashboardSuite('the login', {
       assert.deepEqual(stored, ['']);
       await page.reload();
       await page.getByRole('dialog', { name: 'Sign in' }).waitFor();
+    });
+
+    testPage('an idle page reads only the metrics, so that its token can expire', async ({ page, open }) => {
+      await open('access');
+      await signIn(page, 'root');
+      await page.getByRole('heading', { name: 'config-editor' }).waitFor();
+      const paths: string[] = [];
+      page.on('request', (request) => paths.push(new URL(request.url()).pathname));
+      await waitUntil(
+        'three rounds of metrics alone',
+        20_000,
+        () => String(paths.slice(-3)) === '/metrics,/metrics,/metrics',
+      );
     });
 
     testPage('a token from elsewhere works too', async ({ page, open, endpoint }) => {

@@ -13,7 +13,7 @@ dashboardSuite('TLS', {
         const cause = /the TLS handshake failed: .*certificate.*--cacert/;
         for (const view of ['keys', 'live', 'cluster']) {
           await page.goto(`${command.url}dashboard/#/${view}`);
-          await page.locator(`.view-${view}`).getByText(cause).waitFor();
+          await page.getByRole('complementary', { name: 'Outage' }).getByText(cause).waitFor();
         }
         await waitUntil('the log line', 20_000, () => cause.test(command.log()));
         assert.equal(command.log().match(/handshake/g)?.length, 1);

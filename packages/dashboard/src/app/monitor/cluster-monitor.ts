@@ -1,17 +1,18 @@
 import { batch, type Signal, signal } from '@preact/signals';
+import { GrpcStatus } from '@quorate/api';
 import { isFailure } from '@quorate/doctor';
 import { GatewayError } from '../../gateway/errors.ts';
 import type { Gateway } from '../../gateway/gateway.ts';
-import { type Examination, examineCluster, loadOf, responds } from './examine-cluster.ts';
+import { type Examination, type ExamineOptions, examineCluster, loadOf, responds } from './examine-cluster.ts';
 import { LoadHistory } from './load-history.ts';
 import { MetricsHistory } from './metrics-history.ts';
-import { attempt, responseMs } from './read-endpoint.ts';
+import { attempt, type Caller, notAsked, responseMs } from './read-endpoint.ts';
 
 const intervalMs = 2_000;
 /** The page reports a silent server after `responseMs`, but still accepts its response for this time. */
 const patienceMs = 30_000;
 
-const noResponse = new GatewayError('no answer', 14, 'unreachable');
+const noResponse = new GatewayError('no answer', GrpcStatus.Unavailable);
 
 /** Examines the cluster at an interval while the page is visible, so that every view knows about an outage. */
 export class ClusterMonitor {
@@ -77,22 +78,28 @@ export class ClusterMonitor {
   private async examine(signal: AbortSignal): Promise<void> {
     const { gateway } = this;
     const previous = this.examination.peek();
-    // Each use renews a token. An idle page must let it expire, so the metrics have to do while all is well.
-    const isWell = previous?.view.members.length && previous.findings.every(({ severity }) => severity === 'note');
-    const token = isWell && this.viewers === 0 ? '' : gateway.currentToken;
-    const caller = { gateway, token, signal };
-    const silence = setTimeout(() => signal.aborted || this.fail(noResponse), responseMs);
-    const list = await attempt(
-      caller,
-      (timeout) => gateway.callOnce('cluster/member/list', {}, token, { signal: timeout }),
-      patienceMs,
-    );
-    clearTimeout(silence);
-    signal.throwIfAborted();
-    if (isFailure(list) && !list.isRejection) throw list.error;
+    const caller = { gateway, token: gateway.currentToken, signal };
+    const isWell =
+      gateway.service.peek() === 'full' &&
+      previous !== undefined &&
+      previous.view.members.length > 0 &&
+      previous.findings.every(({ severity }) => severity === 'note');
+    // Each use renews a token, but an idle page must let it expire.
+    const isQuiet = isWell && this.viewers === 0 && caller.token !== '';
+    const list = isQuiet ? notAsked : await this.readMembers(caller);
     const historyAfterMs = this.viewers > 0 ? this.load.completeUntilMs : undefined;
-    const examination = await examineCluster(caller, { list, previous, historyAfterMs });
+    const examination = await examineCluster(caller, { list, previous, isQuiet, historyAfterMs });
     if (!signal.aborted) batch(() => this.accept(examination));
+  }
+
+  /** @throws if the server does not respond */
+  private async readMembers(caller: Caller): Promise<ExamineOptions['list']> {
+    const silence = setTimeout(() => caller.signal.aborted || this.fail(noResponse), responseMs);
+    const call = (signal: AbortSignal) => this.gateway.callOnce('cluster/member/list', {}, caller.token, { signal });
+    const list = await attempt(caller, call, patienceMs);
+    clearTimeout(silence);
+    if (isFailure(list) && !list.isRejection) throw list.error;
+    return list;
   }
 
   private accept(examination: Examination): void {

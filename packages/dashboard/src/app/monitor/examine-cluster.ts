@@ -15,7 +15,14 @@ import {
 import { shellWord } from '@quorate/text-formats';
 import { isFailure as failsWith } from '../../gateway/errors.ts';
 import type { Member } from '../../gateway/messages.ts';
-import { attempt, type Caller, type CallFailure, type EndpointState, readEndpoint } from './read-endpoint.ts';
+import {
+  attempt,
+  type Caller,
+  type CallFailure,
+  type EndpointState,
+  readEndpoint,
+  readEndpointQuietly,
+} from './read-endpoint.ts';
 import { listedMemberOf, missingEndpoints, reportedReading } from './reported-members.ts';
 
 /** The state of the cluster, as the doctor sees it. */
@@ -35,6 +42,8 @@ export interface ExamineOptions {
   /** The response to the call for the member list. */
   readonly list: { readonly members?: readonly Member[] } | CallFailure;
   readonly previous: Examination | undefined;
+  /** Reads only the metrics of the endpoints that are well. */
+  readonly isQuiet: boolean;
   /** Asks for the load, with the history after this time. */
   readonly historyAfterMs: number | undefined;
 }
@@ -61,10 +70,11 @@ export const endpointOf = ({ endpoints }: Examination, id: bigint): EndpointStat
 
 /** @throws the error of the first endpoint if no endpoint responds */
 export async function examineCluster(caller: Caller, options: ExamineOptions): Promise<Examination> {
-  const { list, previous, historyAfterMs } = options;
+  const { list, previous, isQuiet, historyAfterMs } = options;
   const { gateway } = caller;
   const indexes = gateway.endpoints.length === 0 ? [undefined] : [...gateway.endpoints.keys()];
-  const endpoints = await Promise.all(indexes.map((endpoint) => readEndpoint(caller, endpoint)));
+  const read = isQuiet ? readEndpointQuietly : readEndpoint;
+  const endpoints = await Promise.all(indexes.map((endpoint) => read(caller, endpoint)));
   const source = sourceOf(endpoints);
   if (isFailure(source.reading) && !responds(source)) throw source.reading.error;
   // In a mixed cluster only the Quorate members report the load.

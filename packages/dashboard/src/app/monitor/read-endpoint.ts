@@ -38,6 +38,7 @@ export async function attempt<Result>(
   const abort = () => controller.abort();
   const timer = setTimeout(abort, timeoutMs);
   signal.addEventListener('abort', abort);
+  if (signal.aborted) abort();
   try {
     return await call(controller.signal);
   } catch (error) {
@@ -85,12 +86,15 @@ async function readLinearizably(caller: Caller, endpoint: number | undefined): P
   return isDenied ? 'served' : result;
 }
 
+const readMetrics = (caller: Caller, endpoint: number | undefined) =>
+  attempt(caller, async (signal) => ({ text: await caller.gateway.metrics({ endpoint, signal }) }));
+
 /** Reads the status and the metrics of an endpoint, and tests whether it has a quorum. */
 export async function readEndpoint(caller: Caller, endpoint: number | undefined): Promise<EndpointState> {
   const { gateway, token } = caller;
   const [status, page, read] = await Promise.all([
     attempt(caller, (signal) => gateway.callOnce('maintenance/status', {}, token, { endpoint, signal })),
-    attempt(caller, async (signal) => ({ text: await gateway.metrics({ endpoint, signal }) })),
+    readMetrics(caller, endpoint),
     readLinearizably(caller, endpoint),
   ]);
   const metricsText = isFailure(page) ? undefined : page.text;
@@ -99,4 +103,16 @@ export async function readEndpoint(caller: Caller, endpoint: number | undefined)
   const reading = readingOf(isFailure(status) ? status : statusFieldsOf(status), page);
   // The result is a failure only if the status is one.
   return { endpoint, reading: isFailure(reading) ? (status as CallFailure) : reading, read, metricsText };
+}
+
+/** The result of a call that the page has not made. */
+export const notAsked: CallFailure = { problem: 'not asked', isRejection: true, error: undefined };
+
+/** Reads an endpoint without the token, as long as its metrics show a voter with a leader. */
+export async function readEndpointQuietly(caller: Caller, endpoint: number | undefined): Promise<EndpointState> {
+  const page = await readMetrics(caller, endpoint);
+  const reading = readingOf(notAsked, page);
+  if (isFailure(page) || isFailure(reading) || !reading.hasLeader || reading.isLearner)
+    return readEndpoint(caller, endpoint);
+  return { endpoint, reading, read: 'served', metricsText: page.text };
 }
