@@ -15,6 +15,13 @@ dashboardSuite('three programs that cause load', {
   async start() {
     const cluster = await startCluster({ members: 3, flags: { 'election-timeout': 2_000, 'bcrypt-cost': 4 } });
     const [endpoint = ''] = cluster.endpoints;
+    // The members reject the calls for users until they have agreed on the version of the cluster.
+    await waitUntil('the version', 60_000, () =>
+      post(endpoint, 'auth/user/list', {}).then(
+        () => true,
+        () => false,
+      ),
+    );
     await writeSampleUsers(endpoint);
     await writeProgramUsers(endpoint);
     await post(endpoint, 'auth/enable', {});
