@@ -30,7 +30,7 @@ const subjectTable: readonly (readonly [topic: string, title: string, names: str
   ['raft', 'Raft', 'heartbeat-interval *election-* pre-vote raft-* snapshot-*'],
   ['storage', 'Storage', 'backend-* max-snapshots max-wals memory-mlock corrupt-* compact-hash-* unsafe-* v2-*'],
   ['log', 'Log', 'logger log-* enable-log-rotation warning-*'],
-  ['monitoring', 'Metrics, profiles and tracing', 'metrics enable-pprof *distributed-tracing*'],
+  ['monitoring', 'Metrics, profiles and tracing', 'metrics count-load enable-pprof *distributed-tracing*'],
 ];
 
 /** Returns the documented flags by subject. The last subject, `other`, exists only if a flag matches no subject. */

@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import type { Page } from 'playwright-core';
+import { waitUntil } from '@quorate/testing/network';
 import { etcd, startCluster } from '../../testing/cluster.ts';
 import { dashboardSuite } from '../../testing/dashboard-suite.ts';
 import { assertAccessible } from '../../testing/page-checks.ts';
@@ -12,13 +12,7 @@ import {
   writeSampleKeys,
   writeSampleUsers,
 } from '../../testing/sample-content.ts';
-
-async function signIn(page: Page, user: string, password = samplePassword): Promise<void> {
-  const dialog = page.getByRole('dialog', { name: 'Sign in' });
-  await dialog.getByLabel('User').fill(user);
-  await dialog.getByLabel('Password').fill(password);
-  await dialog.getByRole('button', { name: 'Sign in' }).click();
-}
+import { signIn } from '../../testing/sign-in.ts';
 
 async function tokenOf(endpoint: string, name: string): Promise<string> {
   return (await post<{ token: string }>(endpoint, 'auth/authenticate', { name, password: samplePassword })).token;
@@ -58,6 +52,19 @@ dashboardSuite('the login', {
       assert.deepEqual(stored, ['']);
       await page.reload();
       await page.getByRole('dialog', { name: 'Sign in' }).waitFor();
+    });
+
+    testPage('an idle page reads only the metrics, so that its token can expire', async ({ page, open }) => {
+      await open('access');
+      await signIn(page, 'root');
+      await page.getByRole('heading', { name: 'config-editor' }).waitFor();
+      const paths: string[] = [];
+      page.on('request', (request) => paths.push(new URL(request.url()).pathname));
+      await waitUntil(
+        'three rounds of metrics alone',
+        20_000,
+        () => String(paths.slice(-3)) === '/metrics,/metrics,/metrics',
+      );
     });
 
     testPage('a token from elsewhere works too', async ({ page, open, endpoint }) => {

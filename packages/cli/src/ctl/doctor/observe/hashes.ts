@@ -1,7 +1,5 @@
 import { services } from '@quorate/api';
-import { lagMin } from '../../output/verdict.ts';
-import { comparableGroups } from '../checks/data.ts';
-import { type Failure, type Hash, isFailure, type Responder } from '../observations.ts';
+import { comparableGroups, type Failure, type Hash, isFailure, lagMin, type Responder } from '@quorate/doctor';
 import type { CallProblem, Prober } from './prober.ts';
 
 const { Status, HashKV } = services.Maintenance.methods;

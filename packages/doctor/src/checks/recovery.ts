@@ -1,0 +1,186 @@
+import { shellWord, shownName, listed } from '@quorate/text-formats';
+import { type Finding, type Step, step } from '../finding.ts';
+import type { ListedMember } from '../observations.ts';
+import { type Context, shownPath } from './context.ts';
+import { decideFirstText, hasOtherHistory } from './histories.ts';
+import { type Candidate, type Comparison, compareMembers, isDiskKnown } from './recovery-source.ts';
+import { addedText, addWords, joinCommand, promoteText } from './replacement.ts';
+
+type Situation = Context & Comparison;
+
+export const startText =
+  'Start or reconnect the missing members, with their data directories unchanged. That loses nothing.';
+const restoreText = 'its member/snap/db with "quorate utl snapshot restore --skip-hash-check"';
+const droppedEntriesText = `etcd 3.4 may drop entries that it has applied. If new members then have other data, restore the cluster from ${restoreText}.`;
+const condition = 'Only if a majority is lost for good';
+
+/** Chooses the member from which a cluster without a majority starts again, and returns the steps. */
+export function recovery(context: Context): Pick<Finding, 'steps' | 'recoverFrom'> {
+  // The positions in the logs of different histories say nothing about which is newer.
+  if (hasOtherHistory(context)) return { steps: [step(decideFirstText)] };
+  const situation = { ...context, ...compareMembers(context) };
+  const source = situation.candidates.find(({ obstacle }) => obstacle === undefined);
+  if (source === undefined) return { steps: stepsWithoutSource(situation) };
+  const name = nameOf(situation, source.id);
+  const steps = [
+    ...unsyncedWrites(situation, source),
+    ...intactMajority(situation),
+    { ...step(`${condition}, recover from ${describe(situation, source)}.`), details: caveats(situation, source) },
+    ...comparison(situation, source),
+    {
+      ...step(
+        `Stop all members and copy the data directory of ${name}. Then start only ${name} with this flag, and leave it out at later starts:`,
+        forceCommand(situation, source),
+      ),
+      details: situation.program === 'quorate' ? [] : [droppedEntriesText],
+    },
+    ...rejoin(situation, source),
+  ];
+  return { steps, recoverFrom: source.id };
+}
+
+/** Keeps a person from stopping a member whose memory has the only copy of acknowledged writes. */
+function unsyncedWrites(situation: Situation, source: Candidate): Step[] {
+  const { candidates, command } = situation;
+  const lastOnDisk = Math.max(source.committedIndex, source.directory?.last.index ?? 0);
+  const [holder] = candidates
+    .flatMap(({ responder, committedIndex }) =>
+      responder !== undefined && responder.now.committedIndex > Math.max(committedIndex, lastOnDisk) ? responder : [],
+    )
+    .sort((a, b) => b.now.committedIndex - a.now.committedIndex);
+  if (holder === undefined) return [];
+  const name = nameOf(situation, holder.now.id);
+  const text = `Do not stop ${name} yet. It has the entries up to ${holder.now.committedIndex} in memory, but its disk is behind. Wait until that disk works, and run the doctor again. If the disk does not return, save the keys first:`;
+  const save = `${command([holder.endpoint], 'get "" --prefix --consistency=s -w json')} > keys.json`;
+  const { revision } = holder.now;
+  const details = [
+    'Without a majority, no login with a password works. With authentication, use a client certificate, or pass a token from an earlier login with --auth-jwt-token instead of --user.',
+    'A member whose disk hangs cannot shut down. End it with SIGKILL when the keys are saved.',
+    `After the recovery, read the revision of the new cluster before clients write to it. If the revision is ${revision} or higher, do not import keys.json, because the import would undo newer writes.`,
+    `If the revision is below ${revision}, run "quorate ctl import --original-leases keys.json". Then restart all clients, because they may have seen higher revisions.`,
+    'The import restores only values. It does not repeat deletes, or changes of leases, users and roles. A key whose lease is lost never expires.',
+  ];
+  return [{ ...step(text, save), details }];
+}
+
+/** Keeps a person from forcing a new cluster where a start is enough. */
+function intactMajority(situation: Situation): Step[] {
+  const voters = situation.members.filter(({ isLearner }) => !isLearner);
+  const intact = voters.filter(({ id }) =>
+    situation.candidates.some((one) => one.id === id && one.obstacle === undefined),
+  );
+  if (intact.length <= voters.length / 2) return [];
+  const names = listed(intact.map(({ id }) => nameOf(situation, id)).sort());
+  return [step(`The data of a majority is left: ${names}. Start and connect that majority, and skip the other steps.`)];
+}
+
+function stepsWithoutSource(situation: Situation): Step[] {
+  const { candidates, remarks, command } = situation;
+  const reasons = candidates.map(({ id, obstacle }) => `${nameOf(situation, id)} is no source, because ${obstacle}.`);
+  const verdict = `${condition}, start a new cluster from the voter with the newest data. The doctor cannot name it yet.`;
+  const learner = candidates.find(({ responder }) => responder?.now.isLearner === true)?.responder;
+  const restore = `If the data of all voters is lost, restore a new cluster from a snapshot of the learner, or for etcd 3.4 from ${restoreText}:`;
+  return [
+    { ...step(verdict), details: [...reasons, ...remarks] },
+    ...comparison(situation, undefined),
+    ...(learner === undefined ? [] : [step(restore, command([learner.endpoint], 'snapshot save learner.db'))]),
+  ];
+}
+
+function nameOf({ view, members }: Situation, id: bigint): string {
+  const name = members.find((member) => member.id === id)?.name;
+  return name ? shownName(name) : view.nameOf(id);
+}
+
+function describe(situation: Situation, { id, directory, committedIndex }: Candidate): string {
+  const log =
+    directory && `${shownPath(directory)}: last entry ${directory.last.index} of term ${directory.last.term}, `;
+  return `${nameOf(situation, id)} (${log ?? ''}committed up to ${committedIndex})`;
+}
+
+/** Returns the members that have run, but whose data the doctor has not seen. */
+const unseenIn = ({ members, candidates }: Situation): ListedMember[] =>
+  members.filter(({ id, name }) => name !== '' && !candidates.some((one) => one.id === id));
+
+function caveats(situation: Situation, source: Candidate): string[] {
+  const { candidates, members, remarks, program } = situation;
+  const rank = candidates.indexOf(source);
+  const older = candidates.slice(rank + 1).map((one) => describe(situation, one));
+  const unseen = members.length === 0 ? ['other members'] : unseenIn(situation).map(({ id }) => nameOf(situation, id));
+  const sentences = [
+    ...candidates.slice(0, rank).map((one) => `${describe(situation, one)} is no source, because ${one.obstacle}.`),
+    ...remarks,
+  ];
+  if (older.length > 0) sentences.push(`It was compared with ${listed(older)}.`);
+  const { directory, responder, committedIndex } = source;
+  const longer = candidates.filter(
+    (one) => directory === undefined && (one.directory?.last.index ?? 0) > committedIndex,
+  );
+  if (longer.length > 0)
+    sentences.push(
+      `The log of ${listed(longer.map(({ id }) => nameOf(situation, id)))} goes further, and may be newer. Compare all logs first.`,
+    );
+  if (program === 'quorate' && older.length > 0 && !isDiskKnown(source))
+    sentences.push(
+      'A disk can lack entries that its member reports as committed. Compare the logs before you recover.',
+    );
+  if (directory !== undefined && directory.members === undefined && responder === undefined)
+    sentences.push(
+      `The database of ${nameOf(situation, source.id)} was not read. Unless the member has --wal-dir, stop the member, and inspect its data directory again.`,
+    );
+  if (program !== 'quorate' && (directory?.last.index ?? 0) > committedIndex)
+    sentences.push(
+      'Unlike Quorate, etcd drops the entries after the committed ones, so there the highest committed entry decides.',
+    );
+  if (unseen.length > 0)
+    sentences.push(
+      `The doctor has not seen the data of ${listed(unseen.sort())}, which may be newer, and may still be served behind a partition.`,
+    );
+  return sentences;
+}
+
+/** Returns the step that shows the doctor the logs, unless it has all that matter. */
+function comparison(situation: Situation, source: Candidate | undefined): Step[] {
+  const { observations, candidates, members, command } = situation;
+  const hasAllLogs = candidates.length === 1 || candidates.every(({ directory }) => directory !== undefined);
+  if (source !== undefined && members.length > 0 && unseenIn(situation).length === 0 && hasAllLogs) return [];
+  const given = [...observations.responders, ...observations.failed].filter(({ isGiven }) => isGiven);
+  return [
+    step(
+      'To compare the members, stop each one whose disk is left, and run the first command on its machine. If a member has --wal-dir, inspect that directory instead. Bring the files here for the second:',
+      'quorate utl inspect -w json DATA_DIR > member-NAME.json',
+      command(given.map(({ endpoint }) => endpoint).sort(), 'doctor member-*.json'),
+    ),
+  ];
+}
+
+/**
+ * No call tells the flags of a member. The shell rejects the placeholder, so that nobody starts an empty cluster by
+ * accident.
+ */
+function forceCommand({ members, program }: Situation, { id, isLearner }: Candidate): string {
+  const name = members.find((member) => member.id === id)?.name;
+  return `${isLearner ? 'quorate' : (program ?? '<quorate or etcd>')} --force-new-cluster ${name ? `--name=${shellWord(name)} ` : ''}<its other flags>`;
+}
+
+function rejoin(situation: Situation, { id, responder }: Candidate): Step[] {
+  const { view, members, command } = situation;
+  const source = members.filter((member) => member.id === id);
+  const endpoints = responder === undefined ? (source[0]?.clientUrls ?? []) : [responder.endpoint];
+  const others = endpoints.length === 0 ? [] : members.filter((member) => member.id !== id && member.name !== '');
+  const adding = (text: string, added: readonly ListedMember[]): Step =>
+    step(`${text}${added.length > 0 ? ':' : '.'}`, ...added.map((member) => command(endpoints, addWords(member))));
+  const voters = others.filter(({ isLearner }) => !isLearner);
+  const learners = others.filter(({ isLearner }) => isLearner);
+  const automatic =
+    'For each other member that has --autopilot, move its data directory and any --wal-dir aside, and start it with this flag, which it can keep. It joins by itself:';
+  const manual = `the other voters one at a time. After adding one, ${addedText}. ${promoteText}`;
+  const isUnknown = view.responders.length === 0;
+  // A learner that stays one takes the room that each voter needs to join.
+  const last = `When all voters are back, add each learner that runs without --autopilot. Then ${addedText}`;
+  return [
+    ...(view.hasAutopilot || isUnknown ? [step(automatic, joinCommand(source))] : []),
+    ...(view.hasAutopilot ? [] : [adding(`${isUnknown ? 'Without --autopilot, add' : 'Add'} ${manual}`, voters)]),
+    ...(learners.length === 0 ? [] : [adding(last, learners)]),
+  ];
+}

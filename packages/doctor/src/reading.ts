@@ -1,0 +1,144 @@
+import type { etcdserverpb } from '@quorate/api';
+import { bucketsOf, parseMetrics, type Sample, slowMembersOf } from '@quorate/base';
+import { type Alarm, type Failure, isFailure, type MetricsDetails, type Reading } from './observations.ts';
+
+const names = {
+  id: 'etcd_server_id',
+  version: 'etcd_server_version',
+  hasLeader: 'etcd_server_has_leader',
+  isLeader: 'etcd_server_is_leader',
+  isLearner: 'etcd_server_is_learner',
+  committedIndex: 'etcd_server_proposals_committed_total',
+  appliedIndex: 'etcd_server_proposals_applied_total',
+  syncedIndex: 'quorate_wal_synced_index',
+  revision: 'etcd_debugging_mvcc_current_revision',
+  compactRevision: 'etcd_debugging_mvcc_compact_revision',
+  keys: 'etcd_debugging_mvcc_keys_total',
+  bytes: 'etcd_mvcc_db_total_size_in_bytes',
+  bytesInUse: 'etcd_mvcc_db_total_size_in_use_in_bytes',
+  quotaBytes: 'etcd_server_quota_backend_bytes',
+  hasAutopilot: 'quorate_autopilot_enabled',
+  autopilotCompacts: 'quorate_autopilot_compacts',
+  instance: 'quorate_cluster_instance',
+  otherInstance: 'quorate_cluster_other_instance',
+  advertisedUrl: 'quorate_network_advertised_peer_url',
+  isReachable: 'quorate_network_peer_reachable',
+  roundTripCount: 'etcd_network_peer_round_trip_time_seconds_count',
+  roundTripSeconds: 'etcd_network_peer_round_trip_time_seconds_sum',
+  walFsync: 'etcd_disk_wal_fsync_duration_seconds_bucket',
+  backendCommit: 'etcd_disk_backend_commit_duration_seconds_bucket',
+} as const;
+
+/** The fields of the response to Status that the doctor uses. */
+export type StatusFields = Omit<etcdserverpb.StatusResponse, 'header' | 'storageVersion'> & {
+  readonly header?: Omit<etcdserverpb.ResponseHeader, 'raftTerm'> | undefined;
+};
+
+/** Combines the status and the metrics of an endpoint. One of them is enough. */
+export function readingOf(
+  status: StatusFields | Failure,
+  page: { readonly text: string } | Failure,
+): Reading | Failure {
+  const measured = isFailure(page) ? page : fromMetrics(page.text);
+  if (isFailure(status)) return isFailure(measured) ? status : { ...measured, status };
+  const { header, leader, downgradeInfo } = status;
+  const id = header?.memberId ?? 0n;
+  // A load balancer may send the two requests to different members.
+  const own = isFailure(measured) || measured.id === id ? measured : { problem: '/metrics is that of another member' };
+  return {
+    id,
+    version: status.version,
+    hasLeader: leader !== 0n,
+    isLeader: leader === id,
+    isLearner: status.isLearner,
+    committedIndex: status.raftIndex,
+    appliedIndex: status.raftAppliedIndex,
+    revision: header?.revision ?? 0,
+    bytes: status.dbSize,
+    bytesInUse: status.dbSizeInUse,
+    quotaBytes: status.dbSizeQuota || (isFailure(own) ? 0 : own.quotaBytes),
+    status: {
+      clusterId: header?.clusterId ?? 0n,
+      leader,
+      term: status.raftTerm,
+      alarms: status.errors.flatMap(alarmIn),
+      downgradeTarget: downgradeInfo?.enabled === true ? downgradeInfo.targetVersion : undefined,
+    },
+    metrics: isFailure(own) ? own : own.metrics,
+  };
+}
+
+/** The status has the alarms as text. The call Alarm needs a leader, and appends an entry to the log. */
+function alarmIn(error: string): Alarm[] {
+  const name = /alarm:\s*(\w+)/.exec(error)?.[1];
+  return name === undefined ? [] : [{ name, memberId: BigInt(/memberID:\s*(\d+)/.exec(error)?.[1] ?? 0) }];
+}
+
+const isId = (text: string): boolean => /^[\da-f]+$/.test(text);
+
+function fromMetrics(text: string): Omit<Reading, 'status'> | Failure {
+  const samples = parseMetrics(text, new Set(Object.values(names)));
+  const first = (name: keyof typeof names) => samples.get(names[name])?.[0];
+  const value = (name: keyof typeof names): number => first(name)?.value ?? 0;
+  const id = first('id')?.labels.server_id ?? '';
+  if (!isId(id)) return { problem: '/metrics is not that of a member' };
+  return {
+    id: BigInt(`0x${id}`),
+    version: first('version')?.labels.server_version ?? '',
+    hasLeader: value('hasLeader') === 1,
+    isLeader: value('isLeader') === 1,
+    isLearner: value('isLearner') === 1,
+    committedIndex: value('committedIndex'),
+    appliedIndex: value('appliedIndex'),
+    revision: value('revision'),
+    bytes: value('bytes'),
+    bytesInUse: value('bytesInUse'),
+    quotaBytes: value('quotaBytes'),
+    metrics: {
+      isQuorate: text.includes('\nquorate_'),
+      autopilot: value('hasAutopilot') === 1 ? { compacts: value('autopilotCompacts') === 1 } : undefined,
+      connected: connectedIds(text),
+      ...peerDetails((name) => samples.get(names[name]) ?? []),
+      compactRevision: first('compactRevision')?.value,
+      syncedIndex: first('syncedIndex')?.value,
+      keys: value('keys'),
+      walFsync: bucketsOf(samples.get(names.walFsync)),
+      backendCommit: bucketsOf(samples.get(names.backendCommit)),
+      slowMembers: slowMembersOf(text),
+    },
+  };
+}
+
+function peerDetails(
+  samplesOf: (name: keyof typeof names) => readonly Sample[],
+): Pick<MetricsDetails, 'instance' | 'otherInstances' | 'probes' | 'roundTrips'> {
+  // A gauge stays with the value 0 when its labels no longer apply.
+  const labelsOf = (name: keyof typeof names) =>
+    samplesOf(name).flatMap(({ labels, value }) => (value === 1 ? [labels] : []));
+  const byPeer = (name: keyof typeof names): Map<bigint, number> =>
+    new Map(
+      samplesOf(name).flatMap(({ labels: { To = '' }, value }) => (isId(To) ? [[BigInt(`0x${To}`), value]] : [])),
+    );
+  const advertisedUrls = labelsOf('advertisedUrl').flatMap(({ url }) => url ?? []);
+  const failing = [...byPeer('isReachable')].flatMap(([id, value]) => (value === 0 ? id : []));
+  const seconds = byPeer('roundTripSeconds');
+  return {
+    instance: labelsOf('instance')[0]?.instance || undefined,
+    otherInstances: labelsOf('otherInstance').map(({ peer_url = '', instance = '' }) => ({
+      peerUrl: peer_url,
+      instance,
+    })),
+    probes: advertisedUrls.length === 0 ? undefined : { advertisedUrls, failing },
+    roundTrips: new Map(
+      [...byPeer('roundTripCount')].map(([id, count]) => [id, { count, seconds: seconds.get(id) ?? 0 }]),
+    ),
+  };
+}
+
+/** Returns the ids of a member and of its connected peers from the text of its metrics. */
+export function connectedIds(text: string): bigint[] {
+  const samples = text.matchAll(
+    /^etcd_(?:server_id\{server_id|network_active_peers\{.*Remote)="([0-9a-f]+)"\} [1-9]/gm,
+  );
+  return [...samples].map(([, id]) => BigInt(`0x${id}`));
+}
