@@ -30,6 +30,7 @@ const longTests = [
   'simulator/determinism',
   'simulator/faults/disk-corruption',
   'simulator/faults/quota',
+  'simulator/limits/',
   'simulator/replica-model/',
   'simulator/scenarios',
   'state-machine/apply/long-entry',

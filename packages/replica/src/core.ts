@@ -16,6 +16,7 @@ export type {
   StateMachine,
 } from './loop/contract.ts';
 export { leaderLeaseShare } from './loop/failover.ts';
+export type { Connection } from './loop/fair-queue.ts';
 export {
   InitialElectionTickAdvance,
   type InitialElectionTickAdvanceOptions,

@@ -1,10 +1,9 @@
-import type { Clock, Logger } from '@quorate/base';
+import type { Clock, Logger, RateLimitedLogger } from '@quorate/base';
 import type { PeerDialer } from '../peer-http.ts';
 import type { PeerLimits } from '../peer-limits.ts';
 import type { RaftPeerSource } from '../peer-source.ts';
 import type { LocalPeer } from '../protocol/headers.ts';
 import type { PeerMetrics } from './peer-metrics.ts';
-import type { RateLimitedLogger } from './rate-limited-logger.ts';
 import type { Reports } from './reports.ts';
 import type { UrlMetrics } from './url-metrics.ts';
 

@@ -1,5 +1,5 @@
 import { checkPeerUrls, etcdVersion } from '@quorate/api';
-import { type Clock, type Logger, type Metrics, noMetrics } from '@quorate/base';
+import { type Clock, type Logger, type Metrics, noMetrics, RateLimitedLogger } from '@quorate/base';
 import { type Message, MessageType, messageTypeName } from '@quorate/raft';
 import type { PeerDialer, PeerHandler, PeerSink, PeerSinkEvents } from '../peer-http.ts';
 import { defaultPeerLimits, type PeerLimits } from '../peer-limits.ts';
@@ -9,7 +9,6 @@ import { Peer, Remote } from './peer.ts';
 import type { PeerContext } from './peer-context.ts';
 import { PeerMetrics } from './peer-metrics.ts';
 import { isForRaft, type PeerRegistry } from './peer-registry.ts';
-import { RateLimitedLogger } from './rate-limited-logger.ts';
 import { Reports } from './reports.ts';
 import type { StreamKind } from './stream-kind.ts';
 import { UrlMetrics } from './url-metrics.ts';

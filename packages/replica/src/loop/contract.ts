@@ -107,6 +107,11 @@ export interface ReplicaLimits {
    * as in etcd.
    */
   readonly applyGapMax: number;
+  /** The requests of connections may have at least this number of bytes proposed and not applied. Others wait. */
+  readonly windowBytesMin: number;
+  /** The number and the size of the requests that wait for this reason. The replica rejects further requests. */
+  readonly delayedRequestsMax: number;
+  readonly delayedBytesMax: number;
   /**
    * Bytes of the entries that arrive while a snapshot is installed. The replica drops further ones, and the leader
    * repeats them.
@@ -125,6 +130,9 @@ export const defaultLimits: ReplicaLimits = {
   waitingReadsMax: 100_000,
   receivedMessagesMax: 4096,
   applyGapMax: 5_000,
+  windowBytesMin: 512 * 1024,
+  delayedRequestsMax: 100_000,
+  delayedBytesMax: 384 * 1024 * 1024,
   installBacklogBytesMax: 64 * 1024 * 1024,
   unsyncedBytesMax: 128 * 1024 * 1024,
   sliceMs: 4,

@@ -45,6 +45,8 @@ const waitingChangesMax = 1000;
 export class Proposer<Result, Failure, Author> {
   readonly ids: RequestIds;
   readonly failures: Failures<Failure>;
+  /** The sequence after that of the newest applied proposal. */
+  appliedEndSequence = 0;
   private readonly deps: ProposerDeps<Failure, Author>;
   private readonly options: Required<ProposerOptions>;
   private readonly pendingCalls: WaitingCalls<Result, Failure>;
@@ -68,6 +70,15 @@ export class Proposer<Result, Failure, Author> {
   /** The number of calls without a result. */
   get pending(): number {
     return this.pendingCalls.size;
+  }
+
+  /** All calls so far have lower sequences. */
+  get endSequence(): number {
+    return this.pendingCalls.endSequence;
+  }
+
+  get requestTimeoutMs(): number {
+    return this.options.requestTimeoutMs;
   }
 
   /** Returns whether raft has received all proposals. */
@@ -199,6 +210,7 @@ export class Proposer<Result, Failure, Author> {
     if (sequence < 0) return;
     const call = this.pendingCalls.remove(sequence);
     if (call === undefined) return;
+    if (sequence >= this.appliedEndSequence) this.appliedEndSequence = sequence + 1;
     const { removedKind, removedSinceMs } = this.pendingCalls;
     call.applied(result);
     this.completedKinds.push(removedKind);

@@ -2,6 +2,8 @@
 export interface ReplicaMetrics {
   /** A proposal was applied (`isApplied`) or has failed. `tookMs` is the time since it was made. */
   requestEnded(kind: number, tookMs: number, isApplied: boolean): void;
+  /** A request is proposed after it has waited this time for its turn. */
+  requestDelayed(waitedMs: number): void;
   /** The member knows a new leader. */
   leaderChanged(): void;
   /** ReadIndex requests that timed out. */
@@ -17,6 +19,7 @@ export interface ReplicaMetrics {
 
 export const noReplicaMetrics: ReplicaMetrics = {
   requestEnded() {},
+  requestDelayed() {},
   leaderChanged() {},
   readIndexesSlow() {},
   readIndexesFailed() {},

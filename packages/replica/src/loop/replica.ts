@@ -9,9 +9,11 @@ import {
   toConfState,
 } from '@quorate/raft';
 import type { PeerTransport } from '@quorate/rafthttp';
+import { Admission, type AdmissionStatus } from './admission.ts';
 import { ApplyQueue } from './apply-queue.ts';
 import { defaultLimits, type ReplicaDeps, type ReplicaLimits, type ReplicaOptions } from './contract.ts';
 import { Failover } from './failover.ts';
+import type { Connection } from './fair-queue.ts';
 import { Inbox } from './inbox.ts';
 import { LogWriter } from './log-writer.ts';
 import { LostProposals } from './lost-proposals.ts';
@@ -25,7 +27,6 @@ import { SnapshotRestore } from './snapshot-restore.ts';
 import type { OwnDelays } from './speed-meter.ts';
 import { markRestoring, Successors } from './successors.ts';
 import { Ticker } from './ticker.ts';
-import { TurnTime } from './turn-time.ts';
 
 const readRetryMs = 500;
 const resolved = Promise.resolve();
@@ -45,7 +46,7 @@ export class Replica<Result, Failure, Author = never> {
   private readonly failures: Failures<Failure>;
   private readonly proposer: Proposer<Result, Failure, Author>;
   private readonly lostProposals: LostProposals;
-  private readonly turnTime: TurnTime;
+  private readonly admission: Admission<Result, Failure, Author>;
   private readonly ticker: Ticker;
   /**
    * A read runs only when `machine.appliedIndex` has reached its read index, and never during the installation of a
@@ -74,8 +75,6 @@ export class Replica<Result, Failure, Author = never> {
    * entries.
    */
   private appliedTerm = 0;
-  /** True while proposals wait for the disk to catch up. */
-  private isWaitingForDisk = false;
   private readonly nextTurn = () => this.turn();
 
   constructor(deps: ReplicaDeps<Result, Failure, Author>, options: ReplicaOptions) {
@@ -86,7 +85,7 @@ export class Replica<Result, Failure, Author = never> {
     this.proposer = proposer;
     this.failures = proposer.failures;
     this.lostProposals = new LostProposals((id) => this.network.activeSince(id), 2 * options.heartbeatMs);
-    this.turnTime = new TurnTime(clock);
+    this.admission = this.makeAdmission();
     // Contexts must be unique in the cluster, because a leader distinguishes ReadIndex requests by their context alone.
     this.reads = new PendingReads({
       timeoutMs: options.readTimeoutMs,
@@ -120,6 +119,13 @@ export class Replica<Result, Failure, Author = never> {
       this.limits.receivedMessagesMax,
     );
     this.ticker = this.makeTicker();
+  }
+
+  private makeAdmission(): Admission<Result, Failure, Author> {
+    const applyGap = () => this.commitIndex - this.deps.machine.appliedIndex;
+    const isBehind = () => this.applying.isBusy || this.isLogBehind;
+    const onWork = () => this.schedule();
+    return new Admission({ ...this.deps, applyGap, isBehind, onWork }, { ...this.options, ...this.limits });
   }
 
   private makeTicker(): Ticker {
@@ -171,6 +177,7 @@ export class Replica<Result, Failure, Author = never> {
       // Reads do not fail while there is no leader: the next leader receives their ReadIndex requests.
       if (!isFirst) this.reads.failAll(this.failures.leaderChanged);
       this.successors.clear();
+      this.admission.leaderChanged();
       metrics.leaderChanged();
     };
     const activeSince = (id: bigint) => this.network.activeSince(id);
@@ -180,7 +187,11 @@ export class Replica<Result, Failure, Author = never> {
 
   /** The number of proposals without a result. */
   get pendingProposals(): number {
-    return this.proposer.pending;
+    return this.proposer.pending + this.admission.status.delayedRequests;
+  }
+
+  get admissionStatus(): AdmissionStatus {
+    return this.admission.status;
   }
 
   /** The current raft configuration. */
@@ -200,7 +211,7 @@ export class Replica<Result, Failure, Author = never> {
     this.ticker.stop();
     this.failover.stop();
     this.applying.stop();
-    this.proposer.failAll(this.failures.stopped);
+    this.admission.stop();
     this.reads.failAll(this.failures.stopped);
   }
 
@@ -270,13 +281,19 @@ export class Replica<Result, Failure, Author = never> {
     return this.deps.log.sync();
   }
 
-  /** Proposes a request. `request` is copied before this returns. */
-  propose(kind: number, request: Uint8Array, call: ProposalOutcome<Result, Failure>, author?: Author): void {
-    if (
-      this.accepts(call, this.applyGapsFor(kind)) &&
-      this.proposer.add(kind, request, call, this.turnTime.nowMs(), author)
-    )
-      this.schedule();
+  /**
+   * Proposes a request. `request` is copied before this returns. The requests of each `connection` keep their order,
+   * and take turns with those of other connections.
+   */
+  propose(
+    kind: number,
+    request: Uint8Array,
+    call: ProposalOutcome<Result, Failure>,
+    author?: Author,
+    connection?: Connection,
+  ): void {
+    if (connection === undefined) this.admission.add(kind, request, call, author);
+    else this.admission.addFairly(connection, kind, request, call, author);
   }
 
   /**
@@ -286,30 +303,13 @@ export class Replica<Result, Failure, Author = never> {
    */
   proposeAsLeader(kind: number, request: Uint8Array, call: ProposalOutcome<Result, Failure>, author?: Author): void {
     const { isLeader, term } = this.role;
-    if (!isLeader) call.failed(this.failures.dropped);
-    else if (
-      this.accepts(call, this.applyGapsFor(kind)) &&
-      this.proposer.add(kind, request, call, this.turnTime.nowMs(), author, term)
-    )
-      this.schedule();
+    if (isLeader) this.admission.add(kind, request, call, author, term);
+    else call.failed(this.failures.dropped);
   }
 
   /** Proposes an entry that the encoder cannot build. `encode` builds its data around the request id. */
   proposeEntry(encode: (requestId: bigint) => Uint8Array, call: ProposalOutcome<Result, Failure>): void {
-    if (this.accepts(call, 1) && this.proposer.addEntry(encode, call, this.turnTime.nowMs())) this.schedule();
-  }
-
-  private applyGapsFor(kind: number): number {
-    return this.options.priorityKinds?.has(kind) === true ? 2 : 1;
-  }
-
-  /** Returns whether the replica accepts proposals now; otherwise fails the call. */
-  private accepts(call: ProposalOutcome<Result, Failure>, gaps: number): boolean {
-    if (this.state === 'stopped') call.failed(this.failures.stopped);
-    else if (this.commitIndex > this.deps.machine.appliedIndex + gaps * this.limits.applyGapMax) {
-      call.failed(this.failures.overloaded);
-    } else return true;
-    return false;
+    this.admission.addEntry(encode, call);
   }
 
   /**
@@ -318,13 +318,7 @@ export class Replica<Result, Failure, Author = never> {
    * @returns a function that stops waiting for the result.
    */
   proposeConfChange(change: Omit<ConfChange, 'id'>, call: ProposalOutcome<Result, Failure>, term?: number): () => void {
-    if (this.state === 'stopped') {
-      call.failed(this.failures.stopped);
-      return () => {};
-    }
-    const cancel = this.proposer.addConfChange(change, call, term);
-    this.schedule();
-    return cancel ?? (() => {});
+    return this.admission.addConfChange(change, call, term);
   }
 
   /** Runs `read` once this member has applied everything that was committed before this call. */
@@ -413,6 +407,7 @@ export class Replica<Result, Failure, Author = never> {
     };
     this.proposer.failLost(this.lostProposals.tick(nowMs, log));
     this.proposer.expire(nowMs, (sinceMs) => this.failures[this.role.timeoutFailure(sinceMs)]);
+    this.admission.tick(nowMs);
     for (const context of this.reads.tick(nowMs, this.failures.timeout)) this.requestReadIndex(context);
     this.schedule();
   }
@@ -456,7 +451,7 @@ export class Replica<Result, Failure, Author = never> {
     if (this.role.leader === 0n) return;
     if (
       !this.proposer.isEmpty &&
-      !this.isThrottled() &&
+      !this.admission.isThrottled() &&
       !this.role.isTransferring() &&
       !this.role.isLeaderDisconnected()
     )
@@ -467,26 +462,6 @@ export class Replica<Result, Failure, Author = never> {
 
   private requestReadIndex(sequence: number): void {
     this.deps.node.readIndex(this.proposer.ids.toBytes(sequence));
-  }
-
-  /**
-   * Returns whether proposals must wait: for long entries that are being applied, or for the disk, because changes that
-   * are applied and not yet on disk take memory. Messages and ticks are still processed. Clients see a higher latency,
-   * and beyond `queuedBytesMax` an error.
-   */
-  private isThrottled(): boolean {
-    if (this.isWaitingForDisk || this.applying.isBusy || this.isLogBehind) return true;
-    const caughtUp = this.deps.machine.whenDiskCaughtUp?.();
-    if (caughtUp === undefined) return false;
-    this.isWaitingForDisk = true;
-    caughtUp.then(
-      () => {
-        this.isWaitingForDisk = false;
-        this.schedule();
-      },
-      (error: unknown) => this.deps.logger.debug('proposals are held for good', { error: String(error) }),
-    );
-    return true;
   }
 
   private get isLogBehind(): boolean {
@@ -579,7 +554,10 @@ export class Replica<Result, Failure, Author = never> {
     }
     this.reads.applied(machine.appliedIndex);
     this.deps.flushResponses?.();
-    if (term !== undefined) this.proposer.reportCompleted(this.deps.clock.nowMs());
+    if (term === undefined) return;
+    const nowMs = this.deps.clock.nowMs();
+    this.proposer.reportCompleted(nowMs);
+    this.admission.entriesApplied(nowMs);
   }
 
   private fail(error: unknown): void {

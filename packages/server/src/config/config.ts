@@ -10,6 +10,7 @@ import { defaults, SettingReader } from './setting-reader.ts';
 import { problemWithTracing, readTracing, type TracingConfig } from './tracing-config.ts';
 import { translateLegacySettings } from './translate-legacy.ts';
 import { unsupportedFlagProblem } from './unsupported-flags.ts';
+import { parseWriteLimits, type WriteLimitConfig } from './write-limits-config.ts';
 
 /** Configures the HTTP services, and who may use them. */
 export interface HttpSettings {
@@ -78,6 +79,8 @@ export interface MemberConfig extends HttpSettings {
   readonly snapshotsMax: number;
   /** The size limit of the database. 0 means 2 GiB. With a negative value there is no quota. */
   readonly quotaBytes: number;
+  /** The limits for users and prefixes, or undefined if there are none. */
+  readonly writeLimits?: readonly WriteLimitConfig[] | undefined;
   readonly backendBatchIntervalMs: number;
   readonly backendBatchLimit: number;
   readonly txnOpsMax: number;
@@ -197,6 +200,12 @@ function gatesOf(text: string): ReadonlyMap<string, boolean> {
   return 'reason' in read ? refuse(read.reason) : read.gates;
 }
 
+function readWriteLimits(read: SettingReader): MemberConfig['writeLimits'] {
+  const limits = parseWriteLimits(read.list('write-limits'));
+  if (typeof limits === 'string') refuse(limits);
+  return limits.length === 0 ? undefined : limits;
+}
+
 function readCompaction(read: SettingReader): Pick<MemberConfig, 'autoCompaction' | 'autoCompactionProblem'> {
   const mode = read.text('auto-compaction-mode');
   if (mode !== 'periodic' && mode !== 'revision') refuse(`unknown auto-compaction-mode "${mode}"`);
@@ -299,6 +308,7 @@ export function makeConfig(settings: RawSettings, extra: ConfigExtra = {}): Memb
     walsMax: read.number('max-wals'),
     snapshotsMax: read.number('max-snapshots'),
     quotaBytes: read.number('quota-backend-bytes'),
+    writeLimits: readWriteLimits(read),
     backendBatchIntervalMs: read.durationMs('backend-batch-interval', 100),
     backendBatchLimit: read.number('backend-batch-limit', 10_000),
     txnOpsMax: read.number('max-txn-ops'),

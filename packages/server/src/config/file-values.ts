@@ -148,7 +148,7 @@ function isSize({ name }: Flag): boolean {
 }
 
 /** Reads `8GB` as 8 * 1000^3 bytes and `8GiB` as 8 * 1024^3, which is how etcd prints sizes. */
-function readSize(text: string): number | undefined {
+export function readSize(text: string): number | undefined {
   const [, amount, prefix = '', binary] = /^(\d+(?:\.\d+)?)\s*([kmgt]?)(i?)b?$/i.exec(text) ?? [];
   if (amount === undefined) return undefined;
   const power = ['', 'k', 'm', 'g', 't'].indexOf(prefix.toLowerCase());

@@ -26,7 +26,7 @@ const purgeEveryMs = 30_000;
 /** Creates the replica, and the parts that it drives. */
 export function makeReplica(context: PartContext, quota: Quota, slow: SlowRequests): ReplicaParts {
   const { deps, config, storage, state, requestTimeoutMs, notify, flushResponses } = context;
-  const { clock, logger, slices, onFatal, compactEveryEntries } = deps;
+  const { clock, logger, slices, onFatal, compactEveryEntries, windowBytesMin } = deps;
   const { wal, snapshots, raftStorage } = storage;
   const metrics = new RequestMetrics(deps.metrics);
   const node = makeNode(context);
@@ -76,6 +76,7 @@ export function makeReplica(context: PartContext, quota: Quota, slow: SlowReques
       preVote: config.preVote,
       sharesProcess: config.sharesProcess,
       readTimeoutMs: requestTimeoutMs,
+      limits: windowBytesMin === undefined ? {} : { windowBytesMin },
       priorityKinds: new Set(config.featureGates.get('PriorityRequest') ? [RequestField.leaseRevoke] : []),
     },
   );

@@ -2,6 +2,7 @@ import { hexFromBytes, utf8ToBytes } from '@quorate/base';
 import { AuthStore, type Cluster, type Lessor } from '@quorate/state-machine';
 import type { Backend } from '@quorate/storage';
 import type { MemberConfig } from '../config/config.ts';
+import type { WriteLimits } from '../limits/write-limits.ts';
 import { passwordFormOf } from '../membership/versions/password-form.ts';
 import type { MemberReplica } from '../replica/member-replica.ts';
 import { Access } from '../services/access.ts';
@@ -27,6 +28,7 @@ export function openAccess(
   auth: AuthStore,
   replica: MemberReplica,
   appliedIndex: () => number,
+  limits: WriteLimits | undefined,
 ): Access {
   const committedIndex = () => replica.committedIndex;
   const fingerprint = (token: string) => {
@@ -36,7 +38,7 @@ export function openAccess(
   };
   const { tokens, logger } = deps;
   return new Access(
-    { auth, tokens, logger, proposals: replica, appliedIndex, committedIndex, fingerprint },
+    { auth, tokens, logger, limits, proposals: replica, appliedIndex, committedIndex, fingerprint },
     { clientCertAuth: config.clientTls.clientCertAuth },
   );
 }

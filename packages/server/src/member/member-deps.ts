@@ -54,6 +54,8 @@ export interface MemberDeps {
    * because their files are small.
    */
   readonly shrinkSlackBytes?: number;
+  /** The least size of the window of proposals. Simulations set this value, because their writes are small. */
+  readonly windowBytesMin?: number | undefined;
   /** The member calls this function after each applied entry. Simulations use the function to compare the members. */
   readonly onApplied?: AppliedObserver;
 }

@@ -78,6 +78,16 @@ function gaugesOf(
       () => replica.pendingProposals,
     ],
     [
+      'quorate_admission_delayed_bytes',
+      'The size of the writes that wait for their turn.',
+      () => replica.admissionStatus.delayedBytes,
+    ],
+    [
+      'quorate_admission_window_bytes',
+      'The size of the proposed writes without a result at which further writes wait for their turn.',
+      () => replica.admissionStatus.windowBytes,
+    ],
+    [
       'etcd_mvcc_db_total_size_in_bytes',
       'Total size of the underlying database physically allocated in bytes.',
       () => backend().size(),

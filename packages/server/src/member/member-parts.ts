@@ -2,6 +2,7 @@ import { type Autopilot, HistorySize } from '@quorate/autopilot';
 import type { RawNode } from '@quorate/raft';
 import { DirectoryMonitor } from '@quorate/replica/core';
 import { type LeaseCheckpoint, LeaseExpiry, WatchHub } from '@quorate/state-machine';
+import { WriteLimits } from '../limits/write-limits.ts';
 import { Maintenance } from '../maintenance/maintenance.ts';
 import { makeQuotas } from '../maintenance/make-quota.ts';
 import { NoSpaceAlarm } from '../maintenance/no-space-alarm.ts';
@@ -70,7 +71,8 @@ export function makeParts(context: PartContext): MemberParts {
   const header = new HeaderBytes(clusterId, memberId, () => machine.appliedTerm);
   const hub = makeHub(context, header);
   const expiry = makeExpiry(context, replica);
-  const access = openAccess(deps, config, state.auth, replica, appliedIndex);
+  const limits = config.writeLimits && new WriteLimits({ ...deps, auth: state.auth, store }, config.writeLimits);
+  const access = openAccess(deps, config, state.auth, replica, appliedIndex, limits);
   const noSpace = new NoSpaceAlarm({ logger, memberId, alarms, quota, proposals: replica });
   const maintenance = new Maintenance(
     { clock, logger, spans, peerClient, memberId, clusterId, cluster, replica, alarms, quota, store },
@@ -120,14 +122,8 @@ export function makeParts(context: PartContext): MemberParts {
     stop: () => hub.close(),
   };
   const data = [watches, { stop: () => state.close() }, snapshotter, context.instance];
-  const tasks = [
-    instanceParts.monitor,
-    speed,
-    load.counter,
-    maintenance,
-    noSpace,
-    ...(autopilot === undefined ? [] : [autopilot]),
-  ];
+  const optional = [autopilot, limits].filter((part) => part !== undefined);
+  const tasks = [instanceParts.monitor, speed, load.counter, maintenance, noSpace, ...optional];
   return {
     all: [monitor, access, peers, guard, leadership, handover, versions, ...tasks, replica, replica.network, ...data],
     node,

@@ -30,6 +30,7 @@ export class RequestMetrics implements ReplicaMetrics {
   private readonly failedReads: Counter;
   private readonly lateHeartbeats: Counter;
   private readonly installing: Gauge;
+  private readonly delays: Histogram;
 
   constructor(metrics: Metrics) {
     this.metrics = metrics;
@@ -46,12 +47,21 @@ export class RequestMetrics implements ReplicaMetrics {
       'etcd_server_snapshot_apply_in_progress_total',
       '1 if the server is applying the incoming snapshot. 0 if none.',
     );
+    this.delays = metrics.histogram(
+      'quorate_admission_delay_seconds',
+      'The time that a write has waited for its turn. Writes that did not wait are not counted.',
+      requestBounds,
+    );
   }
 
   /** A request that was applied with an error counts as applied. */
   requestEnded(field: number, tookMs: number, isApplied: boolean): void {
     if (!isApplied) this.failedProposals.add(1);
     this.observe(this.requests, 'request', field, tookMs, isApplied);
+  }
+
+  requestDelayed(waitedMs: number): void {
+    this.delays.observe(waitedMs / 1000);
   }
 
   /** Measures the duration of an applied entry. */

@@ -8,9 +8,16 @@ export type ProposalOutcome = core.ProposalOutcome<ApplyResult, ErrorSymbol>;
 export interface Proposals {
   /**
    * Proposes a request. `field` is its field number in InternalRaftRequest. `request` is copied before this returns.
-   * `identity` is the user who sent it; a request of a client needs it only while authentication is enabled.
+   * `identity` is the user who sent it; a request of a client needs it only while authentication is enabled. A request
+   * with a `connection` may have to wait for its turn.
    */
-  propose(field: number, request: Uint8Array, outcome: ProposalOutcome, identity?: Identity): void;
+  propose(
+    field: number,
+    request: Uint8Array,
+    outcome: ProposalOutcome,
+    identity?: Identity,
+    connection?: core.Connection,
+  ): void;
 }
 
 /** Proposes requests that the leader makes by itself. */

@@ -3,13 +3,17 @@ import { copyBytes, type Logger } from '@quorate/base';
 import { type AuthStore, anonymous, type Identity } from '@quorate/state-machine';
 import type { Call } from '@quorate/transport';
 import type { TokenProvider } from '../auth/token-provider.ts';
-import type { ProposalOutcome, Proposals } from '../replica/proposals.ts';
+import type { WriteLimits } from '../limits/write-limits.ts';
+import { type ProposalOutcome, type Proposals, RequestField } from '../replica/proposals.ts';
+import { connectionOf } from './call-address.ts';
 import { failCall } from './responses.ts';
 
 export interface AccessDeps {
   readonly auth: AuthStore;
   readonly tokens: TokenProvider;
   readonly proposals: Proposals;
+  /** It is undefined unless limits are configured. */
+  readonly limits?: WriteLimits | undefined;
   readonly appliedIndex: () => number;
   /** Returns the index of the last entry that is known to be committed. */
   readonly committedIndex: () => number;
@@ -61,17 +65,31 @@ export class Access {
    * returns.
    */
   propose(call: Call, field: number, request: Uint8Array, outcome: ProposalOutcome, check: Check = allowAny): void {
-    const { proposals } = this.deps;
     if (!this.isAuthEnabled) {
-      proposals.propose(field, request, outcome);
+      this.proposeAs(undefined, call, field, request, outcome);
       return;
     }
     const owned = copyBytes(request);
     this.identify(call, (identity) => {
       const error = check(identity);
-      if (error === undefined) proposals.propose(field, owned, outcome, identity);
+      if (error === undefined) this.proposeAs(identity, call, field, owned, outcome);
       else failCall(call, error);
     });
+  }
+
+  private proposeAs(
+    identity: Identity | undefined,
+    call: Call,
+    field: number,
+    request: Uint8Array,
+    outcome: ProposalOutcome,
+  ): void {
+    const { limits, proposals } = this.deps;
+    const admitted = limits === undefined ? outcome : limits.admit(call, field, request, outcome, identity);
+    if (admitted === undefined) return;
+    // A revocation never waits for its turn. Neither does a grant, so that no revocation overtakes its grant.
+    const isOfLease = field === RequestField.leaseRevoke || field === RequestField.leaseGrant;
+    proposals.propose(field, request, admitted, identity, isOfLease ? undefined : connectionOf(call));
   }
 
   /** Serves the call if the caller is an authenticated user. */

@@ -8,7 +8,7 @@ import type { Interval } from './interval.ts';
  */
 export class IntervalUnion {
   /** The intervals are in ascending order, with gaps between them. */
-  private readonly intervals: readonly Interval[];
+  readonly intervals: readonly Interval[];
   private readonly granted: readonly Interval[];
   /** The first check of an inverted interval creates the tree. */
   private tree: GrantTree | undefined = undefined;

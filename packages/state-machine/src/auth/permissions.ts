@@ -2,6 +2,7 @@ import { authpb, type ErrorSymbol, type etcdserverpb } from '@quorate/api';
 import { emptyBytes, latin1ToBytes } from '@quorate/base';
 import type { AuthRecords } from './auth-records.ts';
 import { type Identity, rootName } from './identity.ts';
+import type { Interval } from './interval.ts';
 import { IntervalUnion } from './interval-union.ts';
 
 const { PermissionType } = authpb;
@@ -114,6 +115,14 @@ export class Permissions {
     const user = this.records.user(identity.username);
     if (user === undefined) return 'ErrGRPCUserNotFound';
     return user.roles.includes(rootName) ? undefined : 'ErrGRPCPermissionDenied';
+  }
+
+  /** Returns the keys that a user may write, as intervals that do not overlap. */
+  writableBy(username: string): readonly Interval[] {
+    const user = this.records.user(username);
+    if (user === undefined) return [];
+    if (user.roles.includes(rootName)) return [{ start: emptyBytes, end: undefined }];
+    return this.permissionsOf(username, user).write.intervals;
   }
 
   private check(identity: Identity, access: Access, key: Uint8Array, rangeEnd: Uint8Array): ErrorSymbol | undefined {

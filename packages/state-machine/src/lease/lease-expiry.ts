@@ -3,14 +3,17 @@ import {
   type Counter,
   type Logger,
   type Metrics,
+  MinHeap,
   noMetrics,
   silentLogger,
   type Timer,
 } from '@quorate/base';
-import { DeadlineHeap } from './deadline-heap.ts';
 import type { Lease } from './lease.ts';
 import type { LeaseObserver, Lessor } from './lessor.ts';
 import { spreadExpiries } from './spread-expiries.ts';
+
+/** Leases with the same time keep the order in which they were granted. */
+const grantOrderOf = (lease: Lease): number => lease.grantOrder;
 
 export interface LeaseCheckpoint {
   readonly id: bigint;
@@ -71,8 +74,8 @@ export class LeaseExpiry implements LeaseObserver {
   private isPromoted = false;
   private demotedMs = 0;
   /** While this member is the primary, every lease has exactly one entry here. A revoked lease has at most one. */
-  private readonly expiries = new DeadlineHeap();
-  private readonly checkpoints = new DeadlineHeap();
+  private readonly expiries = new MinHeap(grantOrderOf);
+  private readonly checkpoints = new MinHeap(grantOrderOf);
   private revokedInHeap = 0;
   private scanTimer: Timer | undefined = undefined;
   private scanEpoch = 0;
@@ -209,8 +212,8 @@ export class LeaseExpiry implements LeaseObserver {
     if (!this.isPromoted) return;
     this.revokedInHeap++;
     if (this.revokedInHeap > 1024 && this.revokedInHeap > this.expiries.size / 2) {
-      this.expiries.removeRevoked();
-      this.checkpoints.removeRevoked();
+      this.expiries.removeWhere((lease) => lease.isRevoked);
+      this.checkpoints.removeWhere((lease) => lease.isRevoked);
       this.revokedInHeap = 0;
     }
     const waiting = this.pendingRenewals.get(lease);
@@ -254,7 +257,7 @@ export class LeaseExpiry implements LeaseObserver {
     const expired: bigint[] = [];
     const expiredMax = this.options.expiredPerScanMax - proposedBefore;
     let visits = 0;
-    while (this.expiries.earliestMs <= now && expired.length < expiredMax && visits < leasesPerTurnMax) {
+    while (this.expiries.firstKey <= now && expired.length < expiredMax && visits < leasesPerTurnMax) {
       visits++;
       const lease = this.expiries.pop();
       if (lease.isRevoked) {
@@ -280,7 +283,7 @@ export class LeaseExpiry implements LeaseObserver {
   private scanCheckpoints(): void {
     const now = this.clock.nowMs();
     const due: LeaseCheckpoint[] = [];
-    while (this.checkpoints.earliestMs <= now && due.length < checkpointsPerEntryMax) {
+    while (this.checkpoints.firstKey <= now && due.length < checkpointsPerEntryMax) {
       const lease = this.checkpoints.pop();
       if (lease.isRevoked || lease.expiryMs <= now) continue;
       due.push({ id: lease.id, remainingTtl: Math.ceil((lease.expiryMs - now) / 1000) });

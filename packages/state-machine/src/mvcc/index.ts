@@ -7,6 +7,7 @@ export { KeyValueEncoder, KeyValueFields } from './key-value.ts';
 export { measurePrefix, type PrefixSizesOptions } from './prefix-sizes.ts';
 export { PutCall } from './put-call.ts';
 export { hasRevisionFilter, isPlainGet, RangeReader, type RangeResult } from './range-reader.ts';
+export { growthOf, type KeysSize, RangeSizes } from './range-sizes.ts';
 export {
   checkDeleteRangeRequest,
   checkPutRequest,

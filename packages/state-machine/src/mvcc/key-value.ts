@@ -102,13 +102,8 @@ export class KeyValueEncoder {
     valueEnd: number,
     lease: bigint,
   ): Uint8Array {
-    const keyLength = keyEnd - keyStart;
     const valueLength = valueEnd - valueStart;
-    let size =
-      4 + varintLength(keyLength) + keyLength + varintLength(create) + varintLength(mod) + varintLength(version);
-    if (valueLength > 0) size += 1 + varintLength(valueLength) + valueLength;
-    if (lease !== 0n) size += 1 + varintLength64(lease);
-    this.reserve(size);
+    this.reserve(recordLengthOf(keyEnd - keyStart, create, mod, version, valueLength, lease));
     const { target } = this;
     let at = writeBytes(0x0a, key, keyStart, keyEnd, target, this.start);
     target[at++] = 0x10;
@@ -164,6 +159,21 @@ export class KeyValueEncoder {
     // This is twice as fast as subarray.
     return new Uint8Array(target.buffer, start, end - start);
   }
+}
+
+/** Returns the length of the stored record of a put. */
+export function recordLengthOf(
+  keyLength: number,
+  create: number,
+  mod: number,
+  version: number,
+  valueLength: number,
+  lease: bigint,
+): number {
+  let size = 4 + varintLength(keyLength) + keyLength + varintLength(create) + varintLength(mod) + varintLength(version);
+  if (valueLength > 0) size += 1 + varintLength(valueLength) + valueLength;
+  if (lease !== 0n) size += 1 + varintLength64(lease);
+  return size;
 }
 
 function writeBytes(

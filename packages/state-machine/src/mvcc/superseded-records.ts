@@ -17,6 +17,8 @@ export class SupersededRecords {
   totalBytes = 0;
   /** Counts the part of {@link totalBytes} that is compacted. The pages become free later. */
   compactedBytes = 0;
+  /** Receives each change of a key, with its {@link liveBytes} before and after the change. */
+  onResize: ((id: number, previousBytes: number, bytes: number) => void) | undefined = undefined;
   /** Holds the size of the current record of each key by its id, or 0 for a deleted key. */
   private readonly sizes: Uint32Array[] = [];
   /** A compaction at `markRevisions[i]` raises {@link compactedBytes} to `markTotals[i]`. Both ascend. */
@@ -50,6 +52,7 @@ export class SupersededRecords {
     const previousBytes = sizes[id & chunkMask] as number;
     if (previousBytes > 0) this.add(main, previousBytes);
     const bytes = recordOverheadBytes + recordLength;
+    this.onResize?.(id, previousBytes, isTombstone ? 0 : bytes);
     sizes[id & chunkMask] = isTombstone ? 0 : bytes;
     if (!isTombstone) return;
     this.tombstoneBytes += bytes;

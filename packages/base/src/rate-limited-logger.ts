@@ -1,11 +1,12 @@
-import type { Clock, LogFields, Logger } from '@quorate/base';
+import type { Clock } from './clock.ts';
+import type { LogFields, Logger } from './logger.ts';
 
 const repeatMs = 10_000;
 /** The number of different warnings that are remembered. When there are more, all of them may be logged again. */
 const keysMax = 256;
 
 /**
- * Logs warnings about other members, which may cause the same one ten times per second. Each warning is logged at most
+ * Logs warnings that other members or clients can cause many times per second. Each warning is logged at most
  * once within `repeatMs`.
  */
 export class RateLimitedLogger {

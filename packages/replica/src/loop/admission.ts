@@ -1,0 +1,223 @@
+import { type Clock, copyBytes, type Logger } from '@quorate/base';
+import type { ConfChange } from '@quorate/raft';
+import type { ReplicaLimits, ReplicaOptions, StateMachine } from './contract.ts';
+import { type Connection, FairQueue } from './fair-queue.ts';
+import type { ProposalOutcome } from './outcomes.ts';
+import { ProposalWindow } from './proposal-window.ts';
+import type { Proposer } from './proposer.ts';
+import type { ReplicaMetrics } from './replica-metrics.ts';
+import { TurnTime } from './turn-time.ts';
+
+export interface AdmissionDeps<Result, Failure, Author> {
+  readonly clock: Pick<Clock, 'nowMs' | 'defer'>;
+  readonly logger: Logger;
+  readonly machine: Pick<StateMachine<Result>, 'whenDiskCaughtUp'>;
+  readonly metrics: Pick<ReplicaMetrics, 'requestEnded' | 'requestDelayed'>;
+  readonly proposer: Proposer<Result, Failure, Author>;
+  /** Returns the number of entries that are committed and not applied. */
+  readonly applyGap: () => number;
+  /** Tells whether long entries are being applied, or too many entries are not durable yet. */
+  readonly isBehind: () => boolean;
+  /** The proposer has a new proposal for raft, or raft may receive proposals again. */
+  readonly onWork: () => void;
+}
+
+export interface AdmissionOptions
+  extends Pick<ReplicaOptions, 'electionMs' | 'priorityKinds'>,
+    Pick<ReplicaLimits, 'applyGapMax' | 'windowBytesMin' | 'delayedRequestsMax' | 'delayedBytesMax'> {}
+
+/** The state of the admission, for metrics. */
+export interface AdmissionStatus {
+  readonly delayedRequests: number;
+  readonly delayedBytes: number;
+  readonly windowBytes: number;
+}
+
+interface DelayedRequest<Result, Failure, Author> {
+  readonly kind: number;
+  readonly request: Uint8Array;
+  readonly bytes: number;
+  readonly call: ProposalOutcome<Result, Failure>;
+  readonly author: Author | undefined;
+  readonly sinceMs: number;
+}
+
+/**
+ * Small requests may exceed a full window by this share of its least size. After that they may add this share to the
+ * bytes of the delayed requests that are admitted.
+ */
+const spareShare = 1 / 8;
+/** A request is small up to this share of the least size of the window. */
+const smallShare = 1 / 64;
+
+/**
+ * Decides whether and when a request becomes a proposal. While the window is full, the requests of connections wait and
+ * take turns by bytes. A request without a connection never waits here.
+ */
+export class Admission<Result, Failure, Author> {
+  private readonly deps: AdmissionDeps<Result, Failure, Author>;
+  private readonly options: AdmissionOptions;
+  private readonly proposer: Proposer<Result, Failure, Author>;
+  private readonly turnTime: TurnTime;
+  private readonly window: ProposalWindow;
+  private readonly delayed = new FairQueue<DelayedRequest<Result, Failure, Author>>();
+  /** The used part of the spare bytes for small requests. */
+  private passedBytes = 0;
+  /** True while proposals wait for the disk to catch up. */
+  private isWaitingForDisk = false;
+  private isStopped = false;
+
+  constructor(deps: AdmissionDeps<Result, Failure, Author>, options: AdmissionOptions) {
+    this.deps = deps;
+    this.options = options;
+    this.proposer = deps.proposer;
+    this.turnTime = new TurnTime(deps.clock);
+    this.window = new ProposalWindow(options.windowBytesMin);
+  }
+
+  get status(): AdmissionStatus {
+    const { delayed, window } = this;
+    return { delayedRequests: delayed.length, delayedBytes: delayed.bytes, windowBytes: Math.round(window.sizeBytes) };
+  }
+
+  /** Proposes a request at once. With `term`, raft receives it only while this member is the leader in that term. */
+  add(kind: number, request: Uint8Array, call: ProposalOutcome<Result, Failure>, author?: Author, term?: number): void {
+    if (this.accepts(call, kind) && this.proposer.add(kind, request, call, this.turnTime.nowMs(), author, term))
+      this.deps.onWork();
+  }
+
+  /** Proposes a request in its turn, and after the earlier requests of its connection. */
+  addFairly(
+    connection: Connection,
+    kind: number,
+    request: Uint8Array,
+    call: ProposalOutcome<Result, Failure>,
+    author?: Author,
+  ): void {
+    if (!this.accepts(call, kind)) return;
+    const { delayed, options } = this;
+    const nowMs = this.turnTime.nowMs();
+    const bytes = request.length;
+    if ((delayed.length === 0 && !this.window.isFull) || this.passes(connection, bytes))
+      this.admit(kind, request, call, author, nowMs, nowMs);
+    else if (delayed.length >= options.delayedRequestsMax || delayed.bytes + bytes > options.delayedBytesMax)
+      call.failed(this.proposer.failures.overloaded);
+    else delayed.push(connection, { kind, request: copyBytes(request), bytes, call, author, sinceMs: nowMs });
+  }
+
+  addEntry(encode: (requestId: bigint) => Uint8Array, call: ProposalOutcome<Result, Failure>): void {
+    if (this.accepts(call) && this.proposer.addEntry(encode, call, this.turnTime.nowMs())) this.deps.onWork();
+  }
+
+  /** @returns a function that stops waiting for the result. */
+  addConfChange(change: Omit<ConfChange, 'id'>, call: ProposalOutcome<Result, Failure>, term?: number): () => void {
+    if (this.isStopped) {
+      call.failed(this.proposer.failures.stopped);
+      return () => {};
+    }
+    const cancel = this.proposer.addConfChange(change, call, term);
+    this.deps.onWork();
+    return cancel ?? (() => {});
+  }
+
+  /**
+   * Returns whether raft must not receive proposals now: during long entries, or while the disk is behind, because
+   * changes that are applied and not yet on disk take memory. Messages and ticks are still processed. Clients see a
+   * higher latency, and at the limits of the queues an error.
+   */
+  isThrottled(): boolean {
+    const { machine, logger, isBehind, onWork } = this.deps;
+    if (this.isWaitingForDisk || isBehind()) return true;
+    const caughtUp = machine.whenDiskCaughtUp?.();
+    if (caughtUp === undefined) return false;
+    this.isWaitingForDisk = true;
+    caughtUp.then(
+      () => {
+        this.isWaitingForDisk = false;
+        onWork();
+      },
+      (error: unknown) => logger.debug('proposals are held for good', { error: String(error) }),
+    );
+    return true;
+  }
+
+  /** Admits the requests for which the applied entries have made room. */
+  entriesApplied(nowMs: number): void {
+    this.window.applied(this.proposer.appliedEndSequence, nowMs);
+    this.admitDelayed(nowMs);
+  }
+
+  /** Fails the requests that have timed out. A proposal without a result after an election timeout counts as lost. */
+  tick(nowMs: number): void {
+    const { failures, requestTimeoutMs } = this.proposer;
+    this.failDelayed(nowMs - requestTimeoutMs, failures.notProposed);
+    this.window.forgetUntil(nowMs - this.options.electionMs);
+    this.admitDelayed(nowMs);
+  }
+
+  /** The previous leader may have lost all proposals in flight. */
+  leaderChanged(): void {
+    this.window.forgetUntil(this.deps.clock.nowMs());
+  }
+
+  /** Fails all calls without a result, and all later calls. */
+  stop(): void {
+    const { stopped } = this.proposer.failures;
+    this.isStopped = true;
+    this.proposer.failAll(stopped);
+    this.failDelayed(Number.POSITIVE_INFINITY, stopped);
+  }
+
+  /** Returns whether the replica accepts proposals now; otherwise fails the call. */
+  private accepts(call: ProposalOutcome<Result, Failure>, kind?: number): boolean {
+    const { applyGapMax, priorityKinds } = this.options;
+    const gaps = kind !== undefined && priorityKinds?.has(kind) === true ? 2 : 1;
+    if (this.isStopped) call.failed(this.proposer.failures.stopped);
+    else if (this.deps.applyGap() > gaps * applyGapMax) call.failed(this.proposer.failures.overloaded);
+    else return true;
+    return false;
+  }
+
+  /** Returns whether a request may exceed the window. That saves a small request the wait for the next result. */
+  private passes(connection: Connection, bytes: number): boolean {
+    const { windowBytesMin } = this.options;
+    if (bytes > windowBytesMin * smallShare || this.passedBytes + bytes > windowBytesMin * spareShare) return false;
+    if (this.delayed.has(connection)) return false;
+    this.passedBytes += bytes;
+    return true;
+  }
+
+  /** @param sinceMs the time at which the timeout of the request began */
+  private admit(
+    kind: number,
+    request: Uint8Array,
+    call: ProposalOutcome<Result, Failure>,
+    author: Author | undefined,
+    sinceMs: number,
+    nowMs: number,
+  ): void {
+    if (!this.proposer.add(kind, request, call, sinceMs, author)) return;
+    this.window.add(this.proposer.endSequence, request.length, nowMs);
+    this.deps.onWork();
+  }
+
+  private admitDelayed(nowMs: number): void {
+    const { delayed, window } = this;
+    while (delayed.length > 0 && !window.isFull) {
+      const { kind, request, bytes, call, author, sinceMs } = delayed.shift();
+      this.passedBytes = Math.max(0, this.passedBytes - bytes * spareShare);
+      this.deps.metrics.requestDelayed(nowMs - sinceMs);
+      this.admit(kind, request, call, author, sinceMs, nowMs);
+    }
+    if (!window.isFull) this.passedBytes = 0;
+  }
+
+  /** Fails the delayed requests that arrived until this time. */
+  private failDelayed(untilMs: number, failure: Failure): void {
+    const { clock, metrics } = this.deps;
+    for (const { kind, call, sinceMs } of this.delayed.removeWhile((one) => one.sinceMs <= untilMs)) {
+      metrics.requestEnded(kind, clock.nowMs() - sinceMs, false);
+      call.failed(failure);
+    }
+  }
+}

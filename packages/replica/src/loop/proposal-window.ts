@@ -1,0 +1,111 @@
+import { Fifo } from '@quorate/base';
+
+/** Proposals that were admitted at the same time. */
+interface Group {
+  readonly admittedMs: number;
+  bytes: number;
+  /** All proposals of the group have lower sequences. */
+  endSequence: number;
+  /** The bytes that were in flight after the last proposal of the group was admitted. */
+  inFlightBytes: number;
+}
+
+/** A window has at least this number of groups, so that it opens in steps and the pipeline never runs empty. */
+const groupsMin = 8;
+/** The window holds this number of the largest proposals, so that one is sent, one is synced and one is applied. */
+const pipelineStages = 3;
+/** The shortest latency is measured again after this time, because disks and networks change. */
+const remeasureMs = 10_000;
+/**
+ * During that measurement, the window has this share of its least size. Otherwise its own queue would count as latency.
+ */
+const measuringShare = 1 / 4;
+
+/**
+ * Limits the bytes that are proposed and not applied. The log is a queue that nothing can overtake, so every write and
+ * every linearizable read waits for these bytes.
+ *
+ * The size is a little more than twice the bandwidth-delay product, which is the rate of the applied bytes times the
+ * shortest latency. So a distant member or a slow sync enlarges the window, and a queue does not. The factor allows for
+ * an entry that waits for the sync in flight before its own sync begins. TCP's BBR sizes its window in the same way.
+ */
+export class ProposalWindow {
+  sizeBytes: number;
+  private inFlightBytes = 0;
+  private readonly bytesMin: number;
+  private readonly groups = new Fifo<Group>();
+  private newest: Group | undefined;
+  /** A group that counts as lost. It is still measured if it was only slow, so that the window can grow. */
+  private forgotten: Group | undefined;
+  private latencyMsMin = Number.POSITIVE_INFINITY;
+  private groupBytesMax = 0;
+  /** Only groups from this time on count for the size. */
+  private measuredSinceMs = Number.NEGATIVE_INFINITY;
+
+  constructor(bytesMin: number) {
+    this.bytesMin = bytesMin;
+    this.sizeBytes = bytesMin;
+  }
+
+  /** A window that is not full takes a proposal of any size. */
+  get isFull(): boolean {
+    return this.inFlightBytes >= this.sizeBytes;
+  }
+
+  /** Counts a proposal. `endSequence` is the sequence after its own. */
+  add(endSequence: number, bytes: number, nowMs: number): void {
+    let group = this.newest;
+    if (group === undefined || group.admittedMs !== nowMs || group.bytes * groupsMin >= this.bytesMin) {
+      group = { admittedMs: nowMs, bytes: 0, endSequence, inFlightBytes: 0 };
+      this.newest = group;
+      this.groups.push(group);
+    }
+    this.inFlightBytes += bytes;
+    group.bytes += bytes;
+    group.endSequence = endSequence;
+    group.inFlightBytes = this.inFlightBytes;
+  }
+
+  /** The proposal before `endSequence` is applied. Earlier proposals are therefore applied or lost. */
+  applied(endSequence: number, nowMs: number): void {
+    if (this.forgotten !== undefined && this.forgotten.endSequence <= endSequence) {
+      this.resize(this.forgotten, nowMs);
+      this.forgotten = undefined;
+    }
+    while ((this.groups.peek()?.endSequence ?? Number.POSITIVE_INFINITY) <= endSequence)
+      this.resize(this.removeOldest(), nowMs);
+  }
+
+  /** Stops counting the proposals that were admitted until this time. Lost proposals must not keep the window full. */
+  forgetUntil(timeMs: number): void {
+    let last: Group | undefined;
+    while ((this.groups.peek()?.admittedMs ?? Number.POSITIVE_INFINITY) <= timeMs) last = this.removeOldest();
+    this.forgotten ??= last;
+  }
+
+  private removeOldest(): Group {
+    const group = this.groups.shift() as Group;
+    if (group === this.newest) this.newest = undefined;
+    this.inFlightBytes -= group.bytes;
+    return group;
+  }
+
+  private resize({ admittedMs, bytes, inFlightBytes }: Group, nowMs: number): void {
+    if (nowMs - this.measuredSinceMs >= remeasureMs) {
+      this.sizeBytes = this.bytesMin * measuringShare;
+      this.latencyMsMin = Number.POSITIVE_INFINITY;
+      this.groupBytesMax = 0;
+      this.measuredSinceMs = nowMs;
+    }
+    const latencyMs = nowMs - admittedMs;
+    if (admittedMs < this.measuredSinceMs || latencyMs <= 0) return;
+    this.latencyMsMin = Math.min(this.latencyMsMin, latencyMs);
+    this.groupBytesMax = Math.max(this.groupBytesMax, bytes);
+    const productBytes = (inFlightBytes / latencyMs) * this.latencyMsMin;
+    this.sizeBytes = Math.max(
+      this.bytesMin,
+      pipelineStages * this.groupBytesMax,
+      2 * productBytes + this.bytesMin * measuringShare,
+    );
+  }
+}
