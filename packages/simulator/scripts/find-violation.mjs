@@ -1,6 +1,6 @@
 // Runs the simulator with a mutation of the product, on several seeds until one fails, or on one scenario:
 //
-//     node find-violation.mjs NAME --seeds N --from S --operations N [--slow] [--first SEED] [--out FOLDER]
+//     node find-violation.mjs NAME --seeds N --from S --operations N [--slow] [--limits] [--first SEED] [--out FOLDER]
 //     node find-violation.mjs NAME --scenario FILE [--seeds N] [--out FOLDER]
 //     node find-violation.mjs NAME --model client|replica|autopilot|backup --seeds N --from S
 //     node find-violation.mjs NAME --test FILE
@@ -16,7 +16,7 @@ import { hasCode } from '@quorate/base';
 import { mutations } from './mutation-table.mjs';
 
 const {
-  values: { seeds, from, first, operations, scenario: path, out, model, test, slow },
+  values: { seeds, from, first, operations, scenario: path, out, model, test, slow, limits },
   positionals: [name],
 } = parseArgs({
   allowPositionals: true,
@@ -28,6 +28,7 @@ const {
     scenario: { type: 'string' },
     model: { type: 'string' },
     slow: { type: 'boolean', default: false },
+    limits: { type: 'boolean', default: false },
     test: { type: 'string' },
     out: { type: 'string' },
   },
@@ -80,7 +81,7 @@ function* scenarios() {
   }
   const all = Array.from({ length: Number(seeds) }, (_, i) => Number(from) + i);
   for (const seed of new Set([...all.filter((each) => each === Number(first)), ...all]))
-    yield drawScenario(seed, { operations: Number(operations), script: mutation?.script, slow });
+    yield drawScenario(seed, { operations: Number(operations), script: mutation?.script, slow, limits });
 }
 
 /**

@@ -11,6 +11,7 @@ import { consensus } from './mutations/consensus.mjs';
 import { durability } from './mutations/durability.mjs';
 import { histories } from './mutations/histories.mjs';
 import { leases } from './mutations/leases.mjs';
+import { limits } from './mutations/limits.mjs';
 import { membership } from './mutations/membership.mjs';
 import { permissions } from './mutations/permissions.mjs';
 import { replicaModel } from './mutations/replica-model.mjs';
@@ -42,6 +43,7 @@ export const mutations = [
   ...autopilotModel,
   ...histories,
   ...space,
+  ...limits,
   ...backupModel,
   ...slowMembers,
 ];

@@ -103,7 +103,8 @@ const log = values.markdown ? console.error : console.log;
 const seeds = (count) => ['--seeds', String(count), '--from', values.from, '--operations', values.operations];
 
 /** @param {import('./mutations/edit.mjs').Mutation} mutation */
-const modeOf = ({ model, isSlow }) => (model ? [`--model=${model}`] : isSlow ? ['--slow'] : []);
+const modeOf = ({ model, isSlow, hasLimits }) =>
+  model ? [`--model=${model}`] : isSlow ? ['--slow'] : hasLimits ? ['--limits'] : [];
 
 const recordedRows = readFileSync(join(dirname(scripts), 'MUTATIONS.md'), 'utf8').split('\n');
 

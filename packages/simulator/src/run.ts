@@ -36,6 +36,9 @@ import type {
 } from './history/history.ts';
 import { checkLeaseSoak, type SoakLease } from './lease-soak/check-lease-soak.ts';
 import { LeaseSoak } from './lease-soak/lease-soak.ts';
+import { type Burst, BurstClient } from './limits/burst-client.ts';
+import { checkLimits, limitOf } from './limits/check-limits.ts';
+import { checkUsage } from './limits/check-usage.ts';
 import { checkSnapshots } from './restore/check-snapshot.ts';
 import { RestoredCluster } from './restore/restored-cluster.ts';
 import type { Scenario } from './scenario.ts';
@@ -98,6 +101,7 @@ class Run {
   private readonly restrictedOperations: RestrictedOperation[] = [];
   private readonly tokenUses: TokenUse[] = [];
   private readonly soakLeases: SoakLease[] = [];
+  private readonly bursts: Burst[] = [];
   private readonly watchers: WatchClient[] = [];
   private ids = 0;
   /** The number of clients that still have operations to do. */
@@ -117,6 +121,7 @@ class Run {
       ...Array.from({ length: scenario.lockClients }, (_, i) => `x${i}`),
       ...Array.from({ length: scenario.mirrors }, (_, i) => `r${i}`),
       ...Array.from({ length: scenario.applications }, (_, i) => `a${i}`),
+      ...(scenario.limits?.bursts ?? []).map((_, i) => `b${i}`),
     ];
     this.users = new Users(this.cluster);
     this.nemesis = new Nemesis(this.cluster, this.users, scenario, names, {
@@ -158,6 +163,7 @@ class Run {
     nemesis.heal();
     await this.until(() => cluster.isSettled() && this.backgroundClients === 0, healLimitMs, 'no healthy cluster');
     await this.checkFinalState();
+    this.checkLimits();
     await this.runLeaseSoak();
     await this.restore();
     return this.result();
@@ -211,6 +217,8 @@ class Run {
       this.startBackgroundClient(new MirrorClient(this.clientDeps(`r${i}`, this.views), i));
     for (let i = 0; i < scenario.lockClients; i++)
       this.startBackgroundClient(new LockClient(this.clientDeps(`x${i}`, this.guardedWrites), i));
+    for (const i of scenario.limits?.bursts.keys() ?? [])
+      this.startBackgroundClient(new BurstClient(this.clientDeps(`b${i}`, this.bursts), i));
     this.startApplications();
   }
 
@@ -293,6 +301,15 @@ class Run {
     const areComplete = () => this.watchers.every((watcher) => watcher.hasReceived(revision));
     await this.until(areComplete, healLimitMs, `watches have not received revision ${revision}`);
     for (const watcher of this.watchers) watcher.stop(this.hasViolation ? 0 : revision);
+  }
+
+  private checkLimits(): void {
+    const { cluster, scenario, bursts, operations } = this;
+    if (this.hasViolation || scenario.limits === undefined) return;
+    checkUsage(cluster, scenario.limits.bursts.length);
+    cluster.violations.push(...checkLimits(scenario.limits.bursts, bursts, operations, cluster.agreement.log()));
+    for (const { outcome } of [...operations, ...bursts.flatMap(({ puts }) => puts)])
+      if (limitOf(outcome) !== undefined) cluster.count('write rejected by a limit');
   }
 
   private async runTrial(): Promise<void> {

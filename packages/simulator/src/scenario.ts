@@ -200,6 +200,19 @@ export interface TrialPlan {
   readonly priorities: readonly number[];
 }
 
+/** The limit that all members enforce for the prefix of one burst client. */
+export interface BurstLimit {
+  readonly resource: 'keys' | 'bytes';
+  readonly max: number;
+}
+
+/** The part of a scenario with write limits that the flags do not contain. */
+export interface LimitsPlan {
+  readonly bursts: readonly BurstLimit[];
+  /** The least size of each member's window of proposals. */
+  readonly windowBytesMin: number;
+}
+
 export type WriteProfile = 'default' | 'large-values' | 'multi-key';
 
 /** The complete input of a run. The same scenario gives the same trace. */
@@ -249,6 +262,7 @@ export interface Scenario {
   readonly faults: readonly Fault[];
   /** A scenario with a trial must not wipe or damage a disk. */
   readonly trial?: TrialPlan;
+  readonly limits?: LimitsPlan;
   readonly leaseSoak?: LeaseSoakPlan;
   readonly restore?: RestorePlan;
 }

@@ -1,11 +1,11 @@
 /** @typedef {{ file: string, from: string, to: string }} Edit */
 /**
  * `script` names the only fault script that the scenarios have, for a bug that others hardly ever show. `isSlow`
- * selects the scenarios of `--slow`. `model` names the model test that runs instead of scenarios, and `test` a file of
- * unit tests below `packages` that runs instead of both.
+ * selects the scenarios of `--slow`, and `hasLimits` those of `--limits`. `model` names the model test that runs
+ * instead of scenarios, and `test` a file of unit tests below `packages` that runs instead of both.
  * @typedef {{ name: string, why: string, seeds: number, script?:
- * import('../../dist/faults/named-scripts.js').ScriptName, isSlow?: boolean, model?: string, test?:
- * string, edits: Edit[] }} Mutation
+ * import('../../dist/faults/named-scripts.js').ScriptName, isSlow?: boolean, hasLimits?: boolean, model?: string,
+ * test?: string, edits: Edit[] }} Mutation
  */
 
 /** @returns {Edit} */

@@ -1,7 +1,7 @@
 import { errors, type Method, services } from '@quorate/api';
 import type { Timer } from '@quorate/base';
 import type { Network } from '@quorate/simulated-io';
-import { GrpcStatus, GrpcStatusError } from '@quorate/transport';
+import { GrpcStatus, GrpcStatusError, type Peer } from '@quorate/transport';
 import type { SimulatedNode } from '../cluster/simulated-node.ts';
 
 /** The result of a call, as far as its client can know. */
@@ -52,12 +52,15 @@ export class RpcClient {
   readonly network: Network;
   /** The user of the client; undefined while authentication is disabled. */
   login: Login | undefined;
+  /** A member tells connections apart by this object. */
+  private readonly peer: Peer;
   private readonly tokens = new Map<SimulatedNode, string>();
 
   constructor(name: string, network: Network, login?: Login) {
     this.name = name;
     this.network = network;
     this.login = login;
+    this.peer = { address: name, secure: false, certificate: null };
   }
 
   /**
@@ -131,7 +134,7 @@ export class RpcClient {
         stopListening = node.onDown(() => respond(() => fail(GrpcStatus.unavailable, 'connection reset')));
         node.at(scheduler.nowMs, () => {
           const { processNumber } = node;
-          callMember(node, method.path, bytes, settings, token).then(
+          callMember(node, this.peer, method.path, bytes, settings, token).then(
             (response) => respond(() => end({ kind: 'ok', response: method.response.decode(response), processNumber })),
             (error: unknown) => {
               const { code, details } = asStatus(error);
@@ -147,6 +150,7 @@ export class RpcClient {
 /** Runs the request on the node. When the process of the node ends first, there is no response. */
 function callMember(
   node: SimulatedNode,
+  peer: Peer,
   path: string,
   bytes: Uint8Array,
   settings: CallSettings,
@@ -157,7 +161,7 @@ function callMember(
   return new Promise((resolve, reject) => {
     if (grpc === undefined) return;
     const metadata = token === undefined ? [] : ([['token', token]] as const);
-    grpc.local.unary(path, bytes, { timeoutMs: settings.timeoutMs, metadata }).then(
+    grpc.local.unary(path, bytes, { timeoutMs: settings.timeoutMs, metadata, peer }).then(
       (response) => {
         if (node.isCurrentProcess(processNumber)) resolve(response);
       },

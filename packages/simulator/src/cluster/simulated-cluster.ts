@@ -142,6 +142,7 @@ export class SimulatedCluster {
           passwords: new Passwords(plaintextHashing),
           walShape: { segmentBytes: scenario.walSegmentBytes[index] ?? 65_536 },
           compactEveryEntries: scenario.compactEveryEntries[index] ?? 1_000,
+          windowBytesMin: scenario.limits?.windowBytesMin,
           shrinkSlackBytes: 32_768,
           sha1: deps.sha1,
           sha256: deps.sha256,

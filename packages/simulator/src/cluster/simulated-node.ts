@@ -71,6 +71,7 @@ export interface SimulatedNodeSettings {
 interface RunningMember {
   readonly member: Member;
   readonly grpc: GrpcServer;
+  readonly metrics: MetricsRegistry;
 }
 
 /** A simulated node: a disk that survives crashes, and a real member while the process runs. */
@@ -146,6 +147,10 @@ export class SimulatedNode implements ProcessScheduler {
 
   get grpc(): GrpcServer | undefined {
     return this.running?.grpc;
+  }
+
+  get metrics(): MetricsRegistry | undefined {
+    return this.running?.metrics;
   }
 
   /** Returns whether the process has run without a pause since this time. */
@@ -241,7 +246,7 @@ export class SimulatedNode implements ProcessScheduler {
     member.serveOn(grpc);
     await member.checkInitially();
     if (!this.isCurrentProcess(processNumber)) return;
-    this.running = { member, grpc };
+    this.running = { member, grpc, metrics };
     this.waiting = undefined;
     this.deps.onMemberOpen(this);
     trace.add(this.name, `open, applied ${member.appliedIndex()} revision ${member.revision()}`);

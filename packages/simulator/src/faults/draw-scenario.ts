@@ -1,6 +1,7 @@
 import { type CrashMode, nextBelow, type Random } from '@quorate/base';
 import type { CutKind } from '@quorate/simulated-io';
 import { between, chance, exponential, pick, sourceOf } from '@quorate/simulated-io';
+import { withLimits } from '../limits/draw-limits.ts';
 import type { Fault, Scenario } from '../scenario.ts';
 import { drawSlowScenario } from '../slow-members/draw-slow-scenario.ts';
 import { withAdministration } from './draw-administration.ts';
@@ -19,6 +20,8 @@ export interface ScenarioLimits {
   readonly script?: ScriptName | undefined;
   /** Draws the short scenarios for slow and dead members. They ignore the other limits. */
   readonly slow?: boolean;
+  /** Adds write limits and a small window of proposals to the scenario of the seed. */
+  readonly limits?: boolean;
 }
 
 /** The number of heartbeat intervals in an election timeout. */
@@ -33,8 +36,9 @@ const windowsRate = 0.25;
 const defaults: ScenarioLimits = { operations: 400 };
 
 /** Draws a complete scenario from a seed. */
-export function drawScenario(seed: number, limits: Partial<ScenarioLimits> = {}): Scenario {
-  const { operations, script, slow } = { ...defaults, ...limits };
+export function drawScenario(seed: number, options: Partial<ScenarioLimits> = {}): Scenario {
+  if (options.limits === true) return withLimits(drawScenario(seed, { ...options, limits: false }));
+  const { operations, script, slow } = { ...defaults, ...options };
   if (slow === true) return drawSlowScenario(seed);
   const random = sourceOf(seed, 'scenario');
   const members = Math.max(script === undefined ? 1 : 3, pick(random, [1, 3, 3, 3, 3, 5]));

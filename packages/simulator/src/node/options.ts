@@ -7,6 +7,7 @@ export const usage = `npm run sim -- [options]
   --autopilot      runs the model test of the autopilot
   --backup         runs the model test of the continuous backup
   --slow           runs short scenarios with slow and dead members, and checks their times
+  --limits         adds write limits and a small window of proposals to the scenarios
   --seeds N        number of seeds to run (100)
   --from S         first seed (1)
   --minutes M      runs further seeds for M minutes instead of --seeds
@@ -28,6 +29,7 @@ export interface Options {
   readonly autopilot: boolean;
   readonly backup: boolean;
   readonly slow: boolean;
+  readonly limits: boolean;
   readonly seeds: number;
   readonly from: number;
   readonly minutes: number | undefined;
@@ -49,6 +51,7 @@ const options = {
   backup: { type: 'boolean', default: false },
   client: { type: 'boolean', default: false },
   slow: { type: 'boolean', default: false },
+  limits: { type: 'boolean', default: false },
   seeds: { type: 'string', default: '100' },
   from: { type: 'string', default: '1' },
   minutes: { type: 'string' },
@@ -76,6 +79,8 @@ export function readOptions(args: readonly string[]): Options {
     );
   if (values.slow && (isModel || (scenario ?? values.script) !== undefined))
     throw new Error('--slow cannot be used with a model test, --scenario or --script');
+  if (values.limits && (isModel || values.slow || scenario !== undefined))
+    throw new Error('--limits cannot be used with a model test, --slow or --scenario');
   if (trace && seed === undefined && scenario === undefined) throw new Error('--trace requires --seed or --scenario');
   if (everyCrash !== undefined && (seed === undefined || trace))
     throw new Error('--every-crash requires --seed, without --trace');

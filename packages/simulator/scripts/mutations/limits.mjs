@@ -1,0 +1,23 @@
+// Bugs of the write limits.
+import { edit } from './edit.mjs';
+
+/** @type {import('./edit.mjs').Mutation[]} */
+export const limits = [
+  {
+    name: 'limits: rejected write is proposed',
+    why: 'A client learns that its write was rejected, but the write takes effect.',
+    edits: [
+      edit('limits/write-limits.js', 'refusal);\n        return undefined;', 'refusal);\n        return outcome;'),
+    ],
+  },
+  {
+    name: 'limits: writes in flight do not count',
+    why: 'Concurrent puts together exceed a limit.',
+    edits: [edit('limits/write-limit.js', ' + this.reserved[resource]', '')],
+  },
+  {
+    name: 'limits: warning rejects',
+    why: 'A limit that should only warn rejects writes.',
+    edits: [edit('limits/write-limits.js', "limit.config.mode === 'enforce'", 'true')],
+  },
+].map((mutation) => ({ ...mutation, seeds: 40, hasLimits: true }));
