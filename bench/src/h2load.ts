@@ -25,26 +25,42 @@ export function frameMessage(message: Uint8Array): Uint8Array {
   return framed;
 }
 
+/** Runs h2load with one unary call, whose message it reads from a file in `directory`. @returns its output */
+function callRepeatedly(url: string, message: Uint8Array, directory: string, args: readonly string[]): Promise<string> {
+  const body = join(directory, 'body');
+  writeFileSync(body, frameMessage(message));
+  return runProgram('h2load', [...args, `-d${body}`, '-Hcontent-type: application/grpc', '-Hte: trailers', url]);
+}
+
+const rateOf = (output: string): number => Number(/finished in [^,]+, ([\d.]+) req\/s/.exec(output)?.[1]);
+
+/**
+ * Keeps `streams` calls in flight on one connection for a fixed time.
+ * @returns the calls per second after the warm-up
+ */
+export async function runH2loadFor(
+  url: string,
+  path: string,
+  message: Uint8Array,
+  { streams, warmUpSeconds, seconds }: Readonly<Record<'streams' | 'warmUpSeconds' | 'seconds', number>>,
+): Promise<number> {
+  const directory = scratchDir('h2load');
+  const args = ['-c1', `-m${streams}`, `--warm-up-time=${warmUpSeconds}`, `--duration=${seconds}`];
+  return rateOf(
+    await callRepeatedly(`${url}${path}`, message, directory, args).finally(() => removeScratchDir(directory)),
+  );
+}
+
 /**
  * Runs h2load with one unary call.
  * @throws Error when calls failed
  */
 export async function runH2load(url: string, path: string, message: Uint8Array, shape: LoadShape): Promise<LoadResult> {
   const directory = scratchDir('h2load');
-  const body = join(directory, 'body');
   const log = join(directory, 'log');
-  writeFileSync(body, frameMessage(message));
-  const output = await runProgram('h2load', [
-    `-c${shape.connections}`,
-    `-m${shape.streams}`,
-    `-n${shape.requests}`,
-    `-d${body}`,
-    `--log-file=${log}`,
-    '-Hcontent-type: application/grpc',
-    '-Hte: trailers',
-    `${url}${path}`,
-  ]);
-  const perSecond = Number(/finished in [^,]+, ([\d.]+) req\/s/.exec(output)?.[1]);
+  const args = [`-c${shape.connections}`, `-m${shape.streams}`, `-n${shape.requests}`, `--log-file=${log}`];
+  const output = await callRepeatedly(`${url}${path}`, message, directory, args);
+  const perSecond = rateOf(output);
   const succeeded = Number(/(\d+) succeeded/.exec(output)?.[1]);
   if (succeeded !== shape.requests)
     throw new Error(`h2load: ${succeeded} of ${shape.requests} calls succeeded\n${output}`);

@@ -9,6 +9,7 @@ import { measureCounting } from './counting.ts';
 import { measureDefragment } from './defragment.ts';
 import { hasEtcdLoad } from './etcd-load.ts';
 import { everydayCases } from './everyday-cases.ts';
+import { greedyCases } from './greedy-cases.ts';
 import { compareReplicas } from './replica/compare.ts';
 import { formatRow, heading, type Row, rowsBelowGoal, Samples } from './rows.ts';
 import { etcdCommand, findProgram, type ServerKind, startCluster, startServer } from './servers.ts';
@@ -123,7 +124,7 @@ async function compareServers(kinds: readonly ServerKind[], etcd: string | undef
     return;
   }
   const withEtcdLoad = [...everydayCases, ...clientCases];
-  let chosen = choose([...withEtcdLoad, ...cases]);
+  let chosen = choose([...withEtcdLoad, ...cases, ...greedyCases]);
   if (!hasEtcdLoad() && chosen.some((testCase) => withEtcdLoad.includes(testCase))) {
     console.log(
       "bench: without etcd's load generator its cases are left out: npm run build-go -w @quorate/conformance -- benchmark",
