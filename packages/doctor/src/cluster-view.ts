@@ -1,4 +1,4 @@
-import { endpointAddress, shownName, listed } from '@quorate/text-formats';
+import { endpointAddress, listed, shownName } from '@quorate/text-formats';
 import { groupsOf } from './finding.ts';
 import {
   type FailedEndpoint,

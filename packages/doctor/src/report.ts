@@ -1,5 +1,5 @@
 import { humanBytes } from '@quorate/base';
-import { printable, shownName, listed } from '@quorate/text-formats';
+import { listed, printable, shownName } from '@quorate/text-formats';
 import type { ClusterView } from './cluster-view.ts';
 import type { Diagnosis } from './diagnose.ts';
 import { counted, type Finding, groupsOf } from './finding.ts';

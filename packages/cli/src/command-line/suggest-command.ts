@@ -1,7 +1,6 @@
-import { listed } from '@quorate/text-formats';
+import { listed, shellWord } from '@quorate/text-formats';
 import { nearestName } from 'quorate/config';
 import type { Command, CommandTree } from './command.ts';
-import { shellWord } from './shell-word.ts';
 
 interface Place {
   readonly command: Command;

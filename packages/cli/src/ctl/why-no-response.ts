@@ -1,10 +1,11 @@
 import { type etcdserverpb, services } from '@quorate/api';
 import { type Client, callPolicies } from '@quorate/client';
+import { connectedIds } from '@quorate/doctor';
 import { listed } from '@quorate/text-formats';
 import { majorityOf } from '../quorum-text.ts';
 import { describeFailure, startAdvice } from './call-failure.ts';
 import type { ConnectionSettings } from './connection-settings.ts';
-import { connectedIds, readMetrics } from './metrics.ts';
+import { readMetrics } from './metrics.ts';
 
 const { Status } = services.Maintenance.methods;
 const { MemberList } = services.Cluster.methods;

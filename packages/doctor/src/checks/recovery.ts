@@ -1,4 +1,4 @@
-import { shellWord, shownName, listed } from '@quorate/text-formats';
+import { listed, shellWord, shownName } from '@quorate/text-formats';
 import { type Finding, type Step, step } from '../finding.ts';
 import type { ListedMember } from '../observations.ts';
 import { type Context, shownPath } from './context.ts';

@@ -1,6 +1,6 @@
+import { shellWord } from '@quorate/text-formats';
 import { type Command, lazyModule } from '../../command-line/command.ts';
 import { flag } from '../../command-line/flag.ts';
-import { shellWord } from '../../command-line/shell-word.ts';
 import { delFlags, getFlags, putFlags, watchFlags } from './key-flags.ts';
 
 const group = 'Key-value commands';

@@ -1,6 +1,6 @@
 import { etcdserverpb, services } from '@quorate/api';
+import { shellWord } from '@quorate/text-formats';
 import { ExitError, exitCodes, type Invocation } from '../../command-line/command.ts';
-import { shellWord } from '../../command-line/shell-word.ts';
 import { tellPerson } from '../../command-line/tell-person.ts';
 import { badArguments, onlyArgument, parseInteger } from '../arguments.ts';
 import { deleteRendering, putRendering, rangeRendering } from '../output/key-values.ts';

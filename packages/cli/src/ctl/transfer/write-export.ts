@@ -1,10 +1,10 @@
 import { pipeline } from 'node:stream/promises';
+import { shellWord } from '@quorate/text-formats';
 import { Exporter, type ExportFormat, type LeaseOrigin, type LeaseTtls, type StoredKey } from '@quorate/transfer';
 import { ExitError, exitCodes, type Invocation } from '../../command-line/command.ts';
 import type { FlagValues } from '../../command-line/flag.ts';
 import { terminalText } from '../../command-line/output.ts';
 import { keyCount, Progress } from '../../command-line/progress.ts';
-import { shellWord } from '../../command-line/shell-word.ts';
 import { tellPerson } from '../../command-line/tell-person.ts';
 import { cleanUpOnSignal } from '../../end-on-signals.ts';
 import { OutputFile } from './output-file.ts';

@@ -11,8 +11,8 @@ import { isFailure } from '@quorate/doctor';
 import { useState } from 'preact/hooks';
 import { fromText } from '../../gateway/bytes.ts';
 import { isFailure as failsWith, GatewayError } from '../../gateway/errors.ts';
-import { counts } from '../monitor/reported-members.ts';
 import { Examined } from '../monitor/examined.tsx';
+import { counts } from '../monitor/reported-members.ts';
 import { useDashboard } from '../shell/context.ts';
 import { SelectField } from '../shell/fields.tsx';
 import { ErrorMessage } from '../shell/load.tsx';
@@ -130,8 +130,8 @@ function Load({ load: latest }: { readonly load: LoadResponse }) {
         <SlowRequests members={chosen ? [chosen] : load.members} />
       </section>
       <p class="quiet">
-        The tables cover the last ten seconds. The largest share is the largest part that a row has of the requests, the time, or
-        the bytes read or written. An event loop of 100 % keeps one member busy.
+        The tables cover the last ten seconds. The largest share is the largest part that a row has of the requests, the
+        time, or the bytes read or written. An event loop of 100 % keeps one member busy.
       </p>
     </>
   );
@@ -164,7 +164,14 @@ export function LoadView() {
             <Load load={load} />
           ) : (
             <>
-              {load !== undefined && (isFailure(load) ? <Reason error={load.error} /> : <p class="message warning">The members run with <code>--count-load=false</code>, so they do not count their load.</p>)}
+              {load !== undefined &&
+                (isFailure(load) ? (
+                  <Reason error={load.error} />
+                ) : (
+                  <p class="message warning">
+                    The members run with <code>--count-load=false</code>, so they do not count their load.
+                  </p>
+                ))}
               <MetricsPlots />
             </>
           )
