@@ -13,10 +13,9 @@ const programs: Readonly<Record<string, (client: Client, round: number) => Promi
 const [endpoint = '', user = '', password] = process.argv.slice(2);
 const run = programs[user] ?? assert.fail(`there is no program ${user}`);
 const client = connect(endpoint, password === undefined ? {} : { credentials: { user, password } });
-await run(client, 0);
 console.log(`${user} runs`);
-for (let round = 1; ; round++) {
+for (let round = 0; ; round++) {
   await setTimeout(user === 'importer' ? 50 : 100);
-  // The program outlasts an outage.
+  // The program outlasts an outage and a slow start.
   await run(client, round).catch(() => {});
 }
