@@ -52,13 +52,13 @@ function unsyncedWrites(situation: Situation, source: Candidate): Step[] {
   const name = nameOf(situation, holder.now.id);
   const text = `Do not stop ${name} yet. It has the entries up to ${holder.now.committedIndex} in memory, but its disk is behind. Wait until that disk works, and run the doctor again. If the disk does not return, save the keys first:`;
   const save = `${command([holder.endpoint], 'get "" --prefix --consistency=s -w json')} > keys.json`;
-  const { revision } = holder.now;
+  const last = holder.now.committedIndex;
   const details = [
     'Without a majority, no login with a password works. With authentication, use a client certificate, or pass a token from an earlier login with --auth-jwt-token instead of --user.',
     'A member whose disk hangs cannot shut down. End it with SIGKILL when the keys are saved.',
-    `After the recovery, read the revision of the new cluster before clients write to it. If the revision is ${revision} or higher, do not import keys.json, because the import would undo newer writes.`,
-    `If the revision is below ${revision}, run "quorate ctl import --original-leases keys.json". Then restart all clients, because they may have seen higher revisions.`,
-    'The import restores only values. It does not repeat deletes, or changes of leases, users and roles. A key whose lease is lost never expires.',
+    `Stop all clients. Before you use --force-new-cluster, run "quorate utl inspect" on the stopped member that you recover from. If its log reaches entry ${last}, do not import keys.json, because the import would undo newer writes.`,
+    `If its log ends before entry ${last}, run "quorate ctl import --original-leases keys.json" with the --endpoints and the user of the new cluster. Start the clients only after the import.`,
+    'The import restores only values. Deleted keys may return. Changes of leases, users and roles may be lost, so a key may expire early or never.',
   ];
   return [{ ...step(text, save), details }];
 }
