@@ -59,6 +59,28 @@ describe('unread responses', () => {
     expectRefused(harness, []);
   });
 
+  test('all end, although their unfinished parts exceed the limit together', () => {
+    const harness = ServerHarness.start({ limits: { answerBytesMax } });
+    let [ended, heldBytes, heldBytesMax] = [0, 0, 0];
+    harness.server.registerUnary('/t.T/List', (call) => {
+      const grow = (bytes: number) => {
+        heldBytes += 200;
+        heldBytesMax = Math.max(heldBytesMax, heldBytes);
+        call.budget?.reserve(bytes);
+        if (bytes < responseBytes)
+          return call.budget?.whenAvailable(() => harness.clock.defer(() => grow(bytes + 200)));
+        ended++;
+        heldBytes -= bytes;
+        call.reply(new Uint8Array(bytes), 0, bytes);
+      };
+      grow(200);
+    });
+    sendRequests(harness, 16, '/t.T/List');
+    assert.equal(ended, 16);
+    // Each call may make one more step after it has found capacity.
+    assert.ok(heldBytesMax <= answerBytesMax + responseBytes + 16 * 200, `${heldBytesMax} bytes`);
+  });
+
   test('do not delay pings, settings, resets and stream calls', () => {
     const { harness, served } = start();
     sendRequests(harness, 20);

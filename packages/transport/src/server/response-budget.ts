@@ -22,6 +22,9 @@ interface UnsentResponses {
  * handlers are creating. Above the limit no call starts and no call continues a long response, except one: the bytes of
  * a call itself do not stop it. So a connection buffers at most the limit and one response, whatever its client
  * requests and does not read. It continues as soon as the client reads.
+ *
+ * Unfinished responses can exceed the limit together, and the client can read none of them. So the call with the
+ * largest unfinished response waits only for the unsent responses.
  */
 export class ResponseBudget {
   /** The number of calls that wait. */
@@ -35,6 +38,8 @@ export class ResponseBudget {
   private readonly newCalls = new Fifo<WaitingCall>();
   /** The waiting calls that have created a part of their response. */
   private readonly startedCalls = new Set<WaitingCall>();
+  /** The call that has reserved the most bytes. */
+  private largest: BudgetedCall | null = null;
   private isScheduled = false;
 
   constructor(clock: Clock, unsent: UnsentResponses, bytesMax: number) {
@@ -45,7 +50,8 @@ export class ResponseBudget {
 
   /** Returns true if the call may start or continue its response. */
   isAvailableFor(call: BudgetedCall): boolean {
-    return this.unsent.queuedBytes + this.reservedBytes - call.reservedBytes <= this.bytesMax;
+    const othersBytes = call === this.largest ? 0 : this.reservedBytes - call.reservedBytes;
+    return this.unsent.queuedBytes + othersBytes <= this.bytesMax;
   }
 
   /** Calls `callback` in a later turn, when there is capacity for the call or the call has ended. */
@@ -62,7 +68,13 @@ export class ResponseBudget {
     const more = bytes - call.reservedBytes;
     this.reservedBytes += more;
     call.reservedBytes = bytes;
+    if (bytes > 0) this.compareWithLargest(call);
+    else if (call === this.largest) this.largest = null;
     if (more < 0) this.onBytesReleased();
+  }
+
+  private compareWithLargest(call: BudgetedCall): void {
+    if (call.reservedBytes > (this.largest?.reservedBytes ?? 0)) this.largest = call;
   }
 
   /** The call has ended, or its response was passed to the sender. */
@@ -93,6 +105,7 @@ export class ResponseBudget {
 
   /** Lets calls continue as far as there is capacity. Calls that already use memory come first. */
   private resumeCalls(): void {
+    for (const { call } of this.startedCalls) this.compareWithLargest(call);
     for (const waiting of this.startedCalls) {
       if (this.isAvailableFor(waiting.call)) this.remove(waiting)();
     }
