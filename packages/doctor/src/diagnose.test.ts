@@ -139,7 +139,10 @@ test('a recovery starts from the disk with the most entries, and first saves the
     1n,
     undefined,
   ]);
-  assert.match(textOf(examine([survivor(1n, 57, 16)])), /If its log reaches entry 57, do not import/);
+  assert.match(
+    textOf(examine([survivor(1n, 57, 16, { appliedIndex: 50 })])),
+    /If its log reaches entry 50, do not import/,
+  );
   const learner = (index: number) => survivor(2n, index, index, { isLearner: true });
   assert.deepEqual(advice(survivor(1n, 57, 16), learner(57)), [2n, undefined]);
   assert.deepEqual(advice(learner(57), survivor(3n, 57, 57)), [3n, undefined]);

@@ -52,12 +52,14 @@ function unsyncedWrites(situation: Situation, source: Candidate): Step[] {
   const name = nameOf(situation, holder.now.id);
   const text = `Do not stop ${name} yet. It has the entries up to ${holder.now.committedIndex} in memory, but its disk is behind. Wait until that disk works, and run the doctor again. If the disk does not return, save the keys first:`;
   const save = `${command([holder.endpoint], 'get "" --prefix --consistency=s -w json')} > keys.json`;
-  const last = holder.now.committedIndex;
+  // The saved keys show the applied entries, which may end before the committed entries.
+  const last = holder.now.appliedIndex;
   const details = [
     'Without a majority, no login with a password works. With authentication, use a client certificate, or pass a token from an earlier login with --auth-jwt-token instead of --user.',
     'A member whose disk hangs cannot shut down. End it with SIGKILL when the keys are saved.',
     `Stop all clients. Before you use --force-new-cluster, run "quorate utl inspect" on the stopped member that you recover from. If its log reaches entry ${last}, do not import keys.json, because the import would undo newer writes.`,
     `If its log ends before entry ${last}, run "quorate ctl import --original-leases keys.json" with the --endpoints and the user of the new cluster. Start the clients only after the import.`,
+    'The new cluster may have a lower revision than clients have seen, so clients must not reuse stored revisions.',
     'The import restores only values. Deleted keys may return. Changes of leases, users and roles may be lost, so a key may expire early or never.',
   ];
   return [{ ...step(text, save), details }];

@@ -29,8 +29,6 @@ export function loopMetrics(metrics: Metrics): ReplicaMetrics {
     'The number of times that a slow disk or a blocked event loop has stalled the node for an election timeout.';
   return {
     requestEnded: (_kind, tookMs, isApplied) => (isApplied ? seconds.observe(tookMs / 1000) : failed.add(1)),
-    // The library proposes without connections, so no proposal waits for its turn.
-    requestDelayed() {},
     leaderChanged: () => leaders.add(1),
     readIndexesSlow: (count) => reads.add(count),
     readIndexesFailed: (count) => reads.add(count),

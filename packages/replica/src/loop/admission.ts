@@ -206,7 +206,7 @@ export class Admission<Result, Failure, Author> {
     while (delayed.length > 0 && !window.isFull) {
       const { kind, request, bytes, call, author, sinceMs } = delayed.shift();
       this.passedBytes = Math.max(0, this.passedBytes - bytes * spareShare);
-      this.deps.metrics.requestDelayed(nowMs - sinceMs);
+      this.deps.metrics.requestDelayed?.(nowMs - sinceMs);
       this.admit(kind, request, call, author, sinceMs, nowMs);
     }
     if (!window.isFull) this.passedBytes = 0;

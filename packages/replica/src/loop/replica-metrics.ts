@@ -3,7 +3,7 @@ export interface ReplicaMetrics {
   /** A proposal was applied (`isApplied`) or has failed. `tookMs` is the time since it was made. */
   requestEnded(kind: number, tookMs: number, isApplied: boolean): void;
   /** A request is proposed after it has waited this time for its turn. */
-  requestDelayed(waitedMs: number): void;
+  requestDelayed?(waitedMs: number): void;
   /** The member knows a new leader. */
   leaderChanged(): void;
   /** ReadIndex requests that timed out. */
@@ -19,7 +19,6 @@ export interface ReplicaMetrics {
 
 export const noReplicaMetrics: ReplicaMetrics = {
   requestEnded() {},
-  requestDelayed() {},
   leaderChanged() {},
   readIndexesSlow() {},
   readIndexesFailed() {},

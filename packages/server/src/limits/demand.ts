@@ -2,7 +2,7 @@ import type { etcdserverpb } from '@quorate/api';
 import { growthOf, type MvccStore } from '@quorate/state-machine';
 import type { Demand, WriteLimit } from './write-limit.ts';
 
-/** A put or a transaction, in the form of an operation of a transaction. */
+/** Describes a put or a transaction, in the form of an operation of a transaction. */
 export type Write = Partial<Pick<etcdserverpb.RequestOp, 'requestPut' | 'requestTxn'>>;
 
 const nothing: Demand = { puts: 0, keys: 0, bytes: 0 };

@@ -2,12 +2,12 @@ import type { Counter, Metrics } from '@quorate/base';
 import type { KeysSize } from '@quorate/state-machine';
 import { type LimitedResource, limitedResources, type WriteLimitConfig } from '../config/write-limits-config.ts';
 
-/** What a request needs from a limit. No number is negative. */
+/** Describes what a request needs from a limit. No number is negative. */
 export interface Demand extends KeysSize {
   readonly puts: number;
 }
 
-/** One limit, with its usage on this member. */
+/** Holds one limit and its usage on this member. */
 export class WriteLimit {
   readonly config: WriteLimitConfig;
   /** The sizes of the ranges that count for the limit. They do not overlap. */
