@@ -46,6 +46,10 @@ const advice: readonly (readonly [RegExp, string])[] = [
   [/has default=http:\/\/localhost:2380 but/, 'Set --name, or put the peer URL of this member into --initial-cluster.'],
   [/couldn't find local name/, 'Set --name to one of the names in --initial-cluster.'],
   [
+    /--initial-cluster has .* but missing from .* \(len\(/,
+    'The name of this member is in --initial-cluster more often than the member has peer URLs. Give each member its own name.',
+  ],
+  [
     /but missing from --initial-/,
     'Give this member the same URL in --initial-cluster and --initial-advertise-peer-urls.',
   ],

@@ -52,6 +52,11 @@ export class PeerReport {
     this.lastText = '';
   }
 
+  /** A member that stops closes its connections, which says nothing about the other members. */
+  stop(): void {
+    clearInterval(this.timer);
+  }
+
   /** Returns true if the report replaces this warning. */
   absorbs(message: string, fields: LogFields = {}): boolean {
     if (this.member === undefined) return false;

@@ -57,7 +57,13 @@ export async function serve(args: readonly string[], program: Program): Promise<
         if (ignoresInitialCluster) warnOfOtherMembers(program, config, opened);
         if (logger instanceof StartLog) logger.opened(opened);
       },
-      onReady: (ready) => stopOnSignals(ready, logger),
+      onReady: (ready) => {
+        const stop = (): Promise<void> => {
+          if (logger instanceof StartLog) logger.stopping();
+          return ready.stop();
+        };
+        stopOnSignals({ stop }, logger);
+      },
       onProgress: (text) => {
         status.report(text);
         if (logger instanceof StartLog) logger.progress(program, text);

@@ -77,6 +77,16 @@ test('the reason of a warning names the members of the initial cluster', (t) => 
   ]);
 });
 
+test('a member that stops does not report its own closed connections as a lost quorum', (t) => {
+  t.mock.timers.enable({ apis: ['setInterval'] });
+  const { log, warnings, ready } = startLog();
+  log.opened(firstOfThree(new Set()));
+  ready();
+  log.stopping();
+  t.mock.timers.tick(3_000);
+  assert.deepEqual(warnings, []);
+});
+
 test('a member names the members that are not connected, once for each change', (t) => {
   t.mock.timers.enable({ apis: ['setInterval'] });
   const { log, warnings, ready } = startLog();

@@ -84,6 +84,11 @@ export class StartLog implements ProgramLogger {
     this.peers?.follow(member);
   }
 
+  /** Ends the report of the connections. */
+  stopping(): void {
+    this.peers?.stop();
+  }
+
   /** Tells the person that the member is ready. */
   ready(program: Pick<Program, 'stderr'>, clientUrls: readonly string[], config: MemberConfig): void {
     this.isStarting = false;

@@ -383,6 +383,6 @@ test('versions may differ in their patch level', () => {
 test('names cannot control the terminal or the shell', () => {
   const members = [listed(1n), listed(2n), listed(3n, { name: "-$(x)'\x1b\n" })];
   const text = textOf(examine(all({ members, connected: [] }, [1n, 2n])));
-  assert.ok(text.includes(String.raw`--peer-urls=http://p3:1 -- '-$(x)'\''\x1b\x0a'`), text);
+  assert.ok(text.includes(String.raw`--peer-urls=http://p3:1 -- $'-$(x)\'\033\012'`), text);
   assert.ok(!text.includes('\x1b'));
 });

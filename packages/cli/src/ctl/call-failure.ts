@@ -84,6 +84,11 @@ const hints: readonly (readonly [RegExp, string])[] = [
     /certificate required|bad certificate|unknown ca/i,
     'The server wants a certificate of this client: --cert and --key.',
   ],
+  // The bytes "HTT" of an HTTP/1 response give this length of an HTTP/2 frame.
+  [
+    /frame of 4740180 bytes/,
+    'This port does not serve clients. Set --endpoints to a client port of the member (usually 2379), not to its peer port (2380).',
+  ],
   [
     /closed|reset|GOAWAY|SETTINGS|socket hang up|HTTP2/i,
     'If the server uses TLS, the endpoint must begin with https://. It may also want a valid --cert and --key.',

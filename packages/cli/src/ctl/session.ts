@@ -8,6 +8,7 @@ import {
   connect,
   EtcdError,
   PermissionDeniedError,
+  UnknownOutcomeError,
 } from '@quorate/client';
 import { ExitError, exitCodes, type Invocation, type Program } from '../command-line/command.ts';
 import type { FlagValues } from '../command-line/flag.ts';
@@ -50,6 +51,8 @@ export class Session {
   private first: Client | undefined;
   /** A call has failed in a way that a missing quorum or a wrong endpoint would explain. */
   lacksResponse = false;
+  /** A member has received a write, and has not said whether the cluster applies it. */
+  hasUnknownOutcome = false;
 
   constructor({ program, flags }: Invocation, settings: ConnectionSettings) {
     this.program = program;
@@ -141,6 +144,7 @@ export class Session {
         const canWait = failure.isUnreachable && performance.now() + pauseMs < endMs;
         if (!canWait) {
           this.lacksResponse ||= isUnanswered(failure);
+          this.hasUnknownOutcome ||= writeMethods.test(method.path) && hasUnknownOutcome(error, failure);
           if (!isExpected?.(error)) this.logFailure(client, method.path, failure);
           throw error;
         }
@@ -191,6 +195,12 @@ const readMethods: ReadonlySet<string> = new Set([
   ...Object.values(loadMethods).map(({ path }) => path),
 ]);
 
+/** These methods change the data, the members or the users. */
+const writeMethods = /\/(?:Put|Txn|Compact)$|Add|Delete|Remove|Update|Promote|Grant|Revoke|Change|Enable|Disable/;
+
+const hasUnknownOutcome = (error: unknown, { text }: CallFailure): boolean =>
+  error instanceof UnknownOutcomeError || text.startsWith('etcdserver: request timed out');
+
 /**
  * Runs a command that talks to the cluster, and closes its connections. A person is told why the cluster does not
  * respond, unless the command `diagnoses` that itself.
@@ -208,7 +218,7 @@ export async function withSession(
     await run(session).finally(stopWaiting);
   } catch (thrown) {
     const error = thrown instanceof EtcdError ? session.failure(thrown) : thrown;
-    throw isShown && session.lacksResponse ? await withReason(session, error) : error;
+    throw isShown && (session.lacksResponse || session.hasUnknownOutcome) ? await withReason(session, error) : error;
   } finally {
     await session.close();
   }
@@ -223,14 +233,18 @@ const whyNoResponse = async (session: Session) => (await import('./why-no-respon
 /** Adds to an error why the cluster has not responded. */
 async function withReason(session: Session, error: unknown): Promise<unknown> {
   const reason = await whyNoResponse(session);
+  const warnings = session.hasUnknownOutcome
+    ? ['The write may still be applied. Check that before you repeat it.']
+    : [];
   if (!(error instanceof ExitError)) {
-    tellPerson(session.program, reason);
+    tellPerson(session.program, reason, ...warnings);
     return error;
   }
-  const advice =
+  const remedy =
     reason ??
     error.explanation.advice ??
     'Run "doctor", which finds stopped and slow members, or raise --command-timeout.';
+  const advice = [remedy, ...warnings].join('\n');
   return new ExitError(error.exitCode, error.message, { ...error.explanation, cause: error.cause, advice });
 }
 

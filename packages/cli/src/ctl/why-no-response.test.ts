@@ -28,14 +28,20 @@ test('a person is told which members are missing for a quorum, and a script gets
   await Promise.all(members.slice(1).map((member) => member.stop({ graceful: false })));
   const reason =
     /\nThe cluster has no quorum: it needs 2 of its 3 voting members, but m2 and m3 cannot be reached\. Start/;
+  // A write has an unknown outcome only if there was time to connect and to send it.
+  const writes = ['put a b', 'lease grant 5'].map((line) => `${line} --command-timeout=1s`);
   const outcomes = await Promise.all([
-    ...['put a b', 'get a', 'member list', 'lease grant 5', 'endpoint health'].map((line) => ctl(first, line)),
+    ...[...writes, 'get a', 'member list', 'endpoint health'].map((line) => ctl(first, line)),
     ctl(endpoints.join(), 'get a'),
   ]);
   for (const { code, stderr } of outcomes) {
     assert.equal(code, 1);
     assert.match(stderr, reason);
   }
+  assert.deepEqual(
+    outcomes.map(({ stderr }) => stderr.includes('\nThe write may still be applied.')),
+    [true, true, false, false, false, false],
+  );
   assert.match((await ctl(first, 'get a', {})).stderr, /\}\nError: context deadline exceeded\n$/);
 });
 
@@ -43,6 +49,13 @@ test('an endpoint that accepts connections and does not respond is named', async
   const endpoint = `127.0.0.1:${await listenOnLoopback(t, createServer())}`;
   const { stderr } = await ctl(endpoint, 'get a --dial-timeout=200ms');
   assert.ok(stderr.includes(`\nNo response came from ${endpoint}. A starting member waits for a quorum`), stderr);
+});
+
+test('a peer port as endpoint is named as the cause, and no write may be applied', async (t) => {
+  const url = `http://127.0.0.1:${await freePort()}`;
+  await startInMemory(t, { peerUrls: [url] });
+  const { stderr } = await ctl(url, 'put a b --dial-timeout=1s');
+  assert.match(stderr, /\nThis port does not serve clients\. .* peer port \(2380\)\.\n$/);
 });
 
 test('a command without a timeout says why it waits, and continues when the member starts', async (t) => {

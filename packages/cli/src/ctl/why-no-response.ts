@@ -19,8 +19,7 @@ interface Session {
 
 type EndpointState =
   | { readonly kind: 'serves' | 'silent' | 'refuses' }
-  /** The advice is undefined if the reason is unknown. */
-  | { readonly kind: 'fails'; readonly advice: string | undefined }
+  | { readonly kind: 'fails'; readonly advice: string }
   | { readonly kind: 'no-quorum'; readonly advice: string };
 
 /**
@@ -58,9 +57,10 @@ async function stateOf(session: Session, endpoint: string): Promise<EndpointStat
     const advice = `${endpoint} has no leader. The cluster needs a quorum, which is a majority of its members. Start the stopped members, or run "doctor".`;
     return { kind: 'no-quorum', advice };
   }
-  if ('leader' in status || !status.isTimeout || metrics !== '') return { kind: 'serves' };
+  if ('leader' in status || !status.isTimeout) return { kind: 'serves' };
   if (status.status.includes('ECONNREFUSED')) return { kind: 'refuses' };
-  return status.hint === undefined ? { kind: 'silent' } : { kind: 'fails', advice: status.hint };
+  if (status.hint !== undefined) return { kind: 'fails', advice: status.hint };
+  return { kind: metrics === '' ? 'silent' : 'serves' };
 }
 
 /** @param connected the ids of a member and of the peers that it is connected to; empty if they are unknown */

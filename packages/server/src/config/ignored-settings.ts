@@ -16,7 +16,7 @@ const intendedFlags: ReadonlyMap<string, string> = new Map([
  * @param used the settings of the member, which are those of the configuration file if there is one
  */
 export function ignoredSettings(given: RawSettings, environment: Environment, used: RawSettings): string[] {
-  const withoutEffect = flags.flatMap((flag) => whyWithoutEffect(flag, used.values.get(flag.name)) ?? []);
+  const withoutEffect = flags.flatMap((flag) => whyWithoutEffect(flag, used) ?? []);
   return [...(used === given ? [] : replacedByFile(given, environment, used)), ...withoutEffect];
 }
 
@@ -33,12 +33,16 @@ function replacedByFile(given: RawSettings, environment: Environment, used: RawS
   return [`${listed(names)} ${verb} no effect beside a configuration file. Move ${object} into the file.`];
 }
 
-function whyWithoutEffect({ name, kind, meaning, values }: Flag, value: string | undefined): string | undefined {
+function whyWithoutEffect(flag: Flag, settings: RawSettings): string | undefined {
+  const { name, kind, meaning, values } = flag;
+  const value = settings.values.get(name);
   if (value === undefined) return undefined;
+  const source = settings.sources.get(name) ?? 'flag';
+  const written = { flag: `--${name}`, environment: environmentName(flag), file: flag.fileKey }[source];
   if (name === 'metrics' && values?.includes(value) === false) {
-    return `--metrics=${printable(value)} has no effect. Use ${listed(values, 'or')}.`;
+    return `${written}=${printable(value)} has no effect. Use ${listed(values, 'or')}.`;
   }
   if (kind !== 'ignored' && !/has no effect/i.test(meaning)) return undefined;
   const intended = intendedFlags.get(name);
-  return `--${name} has no effect. ${intended === undefined ? 'Remove it.' : `Did you mean ${intended}?`}`;
+  return `${written} has no effect. ${intended === undefined ? 'Remove it.' : `Did you mean ${intended}?`}`;
 }
