@@ -39,6 +39,8 @@ test('the commands find deleted keys, bring them back, and restore a member', as
   assert.match(old.stderr, /^Warning: the newest backup is 24h0m\d+s old\. Changes after \S+ cannot be restored/);
   assert.deepEqual([old.code, JSON.parse(old.stdout).periods.length], [0, 1]);
   for (const age of ['2d', '0']) assert.equal((await run('list', `--warn-age=${age}`, ...from)).stderr, '');
+  dayLater.mock.mockImplementation(() => tomorrowMs - 2 * 86_400_000);
+  assert.match((await run('list', ...from)).stderr, /^Warning: the age of the newest backup is unknown/);
   dayLater.mock.restore();
   assert.match((await run('log', 'a/', '--deletes', ...from)).stdout, /^6 {2}\S+ {2}delete {2}a\/\\x1b1 and 1 more\n$/);
   assert.match((await run('verify', `--temp-dir=${folder}`, ...from)).stdout, /revisions 1 to 6: ok/);

@@ -63,6 +63,11 @@ export function list(invocation: Invocation): Promise<void> {
 
 function warnOfAge({ note }: Source, newestMs: number, warnAgeMs: number): void {
   const ageMs = Date.now() - newestMs;
+  if (ageMs < -warnAgeMs) {
+    note(
+      `Warning: the age of the newest backup is unknown, because its time ${localTime(newestMs)} is in the future. Check the clocks of this machine and of the backup job.`,
+    );
+  }
   if (!Number.isFinite(ageMs) || ageMs <= warnAgeMs) return;
   const age = formatDuration(Math.ceil(ageMs / 1_000) * 1_000);
   note(

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { LoadResponse } from '@quorate/api';
+import { type LoadResponse, othersName } from '@quorate/api';
 import { silentLogger } from '@quorate/base';
 import { NodeClock } from '@quorate/base/node';
 import { startTestCluster } from '@quorate/testing';
@@ -41,6 +41,8 @@ test('top shows the load of all members from any member, also without a quorum',
   assert.match(stdout, /20 kB {2}127\.0\.0\.1 +Put \/registry\/events\/\n/);
   const small = loadLines(report, { height: 18 });
   assert.equal(small.length, 18);
+  const prefixes = [...'abcdefghijk', othersName].map((name) => ({ ...report.total, name, parent: '' }));
+  assert.ok(loadLines({ ...report, prefixes }, { height: 18 }).some((line) => line.endsWith(othersName)));
   assert.equal(small.filter((line) => /CLIENT$|PREFIX$|METHOD$|^SLOWEST/.test(line)).length, 4);
 
   await Promise.all(cluster.members.slice(1).map((member) => member.kill()));
@@ -113,7 +115,18 @@ test('du prints the largest prefixes first, with their keys and their history', 
     assert.match((await ctl(url, line)).stderr, /^Error: /, line);
 });
 
-test('against a server without the service, top watches the keys and du says what it needs', async (t) => {
+test('an import waits for a limit of the rate, and fails if the limit allows no write', async (t) => {
+  const limits =
+    'name=a prefix=a/ writes-per-second=400 mode=enforce, name=b prefix=b/ writes-per-second=0 mode=enforce';
+  const [url] = (await startInMemory(t, { flags: { 'write-limits': limits } })).clientUrls;
+  const keys = (prefix: string) =>
+    Array.from({ length: 600 }, (_, i) => `{"key":"${prefix}${i}","value":""}\n`).join('');
+  assert.equal((await ctl(url, 'import -', { input: keys('a/') })).code, 0);
+  assert.match((await ctl(url, 'du a/')).stdout, /^ 600 /m);
+  assert.match((await ctl(url, 'import -', { input: keys('b/') })).stderr, /exceeded: writes-per-second=0/);
+});
+
+test('against a server without the service, top watches the keys and du says what it needs, unless another endpoint has it', async (t) => {
   const grpc = createGrpcServer({ clock: new NodeClock(), logger: silentLogger }, {});
   t.after(() => grpc.close());
   grpc.registerUnary('/etcdserverpb.Maintenance/Status', (call) => call.replyChunks([]));
@@ -121,4 +134,10 @@ test('against a server without the service, top watches the keys and du says wha
   const endpoint = `127.0.0.1:${await listenOnLoopback(t, feedingServer(grpc, {}))}`;
   assert.match((await ctl(endpoint, 'top')).stderr, /^Error: .*the watch has arrived/);
   assert.match((await ctl(endpoint, 'du')).stderr, /^Error: du needs a member that runs/);
+  const [url] = (await startInMemory(t)).clientUrls;
+  // The client chooses an endpoint at random.
+  for (let i = 0; i < 6; i++) {
+    assert.match((await ctl(`${endpoint},${url}`, 'top')).stdout, /^MEMBER /);
+    assert.match((await ctl(`${endpoint},${url}`, 'du')).stdout, /^KEYS /);
+  }
 });

@@ -21,6 +21,8 @@ export interface Flag {
   readonly status: 'normal' | 'deprecated' | 'hidden' | 'removed' | 'unsafe';
   /** Only Quorate has this flag. */
   readonly isQuorateOnly?: true;
+  /** A repetition of the flag adds to its list. For other flags the last value counts, as in etcd. */
+  readonly isRepeatable?: true;
   readonly meaning: string;
 }
 
@@ -49,6 +51,7 @@ export const flags: readonly Flag[] = [
     default: '',
     status: 'normal',
     isQuorateOnly: true,
+    isRepeatable: true,
     meaning: "Limits for the writes of a user or to a prefix, as in 'name=events prefix=/events/ keys=100000, name=ci user=ci bytes=500MiB writes-per-second=50'. A limit only warns unless it has mode=enforce",
   },
   { name: 'backend-bbolt-freelist-type', fileKey: 'backend-bbolt-freelist-type', kind: 'string', default: '', status: 'normal', meaning: 'Has no effect. In etcd, selects the type of the bbolt freelist: array or map' },

@@ -131,7 +131,8 @@ function parseFlag(settings: RawSettings, args: readonly string[], position: num
     const message = `${problem} ${JSON.stringify(value)} for ${flagText}: ${checked.reason}`;
     throw new UsageError(message, 2, 'usage', {}, invalidValue(`--${name}`, flag, value));
   }
-  settings.values.set(name, checked.value);
+  const earlier = flag.isRepeatable ? settings.values.get(name) : undefined;
+  settings.values.set(name, earlier ? `${earlier},${checked.value}` : checked.value);
   settings.sources.set(name, 'flag');
   return consumed;
 }

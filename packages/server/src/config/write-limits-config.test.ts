@@ -24,6 +24,14 @@ test('--write-limits has limits for prefixes and users, which only warn by defau
   ]);
 });
 
+test('a repeated flag adds its limits', () => {
+  const args = ['a', 'b'].map((name) => `--write-limits=name=${name} prefix=${name} keys=1`);
+  assert.deepEqual(
+    makeConfig(parseArguments(args)).writeLimits?.map(({ name }) => name),
+    ['a', 'b'],
+  );
+});
+
 test('a member with a wrong limit does not start, and the message names the mistake', () => {
   const many = Array.from({ length: writeLimitsMax + 1 }, (_, i) => `name=n${i} prefix=a keys=1`);
   assert.equal(limitsOf(many.slice(1).join())?.length, writeLimitsMax);
@@ -37,6 +45,7 @@ test('a member with a wrong limit does not start, and the message names the mist
     ['name=a prefix=a key=1', /"key=1" is not FIELD=VALUE/],
     ['name=a prefix=a b keys=1', /"b" is not FIELD=VALUE/],
     ['name=a prefix=5% keys=1', /two hexadecimal digits/],
+    ['name=a prefix="a" keys=1', /no quotation marks/],
     ['name=a prefix=a keys=-1', /keys must be a whole number/],
     ['name=a prefix=a writes-per-second=0.5', /writes-per-second must be a whole number/],
     ['name=a prefix=a bytes=lots', /bytes must be a size/],

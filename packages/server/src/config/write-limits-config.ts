@@ -74,6 +74,7 @@ function scopeOf(fields: ReadonlyMap<string, string>): WriteLimitConfig['scope']
   if (fields.has('user') === fields.has('prefix')) return 'a limit needs either user or prefix';
   const text = fields.get('user') ?? fields.get('prefix') ?? '';
   if (/%(?![0-9a-f]{2})/i.test(text)) return 'two hexadecimal digits must follow each %; write %25 for the sign itself';
+  if (/^["']/.test(text)) return 'a value has no quotation marks; write %22 or %27 if the name begins with one';
   const bytes = latin1ToBytes(
     latin1FromBytes(utf8ToBytes(text)).replace(/%(..)/g, (_, hex: string) => String.fromCharCode(Number(`0x${hex}`))),
   );

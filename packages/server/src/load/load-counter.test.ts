@@ -34,7 +34,7 @@ interface Request {
   readonly code?: number;
 }
 
-function setUp() {
+function setUp(wallOffsetMs = () => 0) {
   const clock = new ManualClock();
   /** The time of handlers passes without the timers. */
   let workedMs = 0;
@@ -43,7 +43,7 @@ function setUp() {
   const counter = new LoadCounter({
     clock: {
       nowMs: () => clock.nowMs() + workedMs,
-      wallMs: () => clock.wallMs(),
+      wallMs: () => clock.wallMs() + wallOffsetMs(),
       setTimer: (delayMs, callback) => clock.setTimer(delayMs, callback),
       defer: (callback) => clock.defer(callback),
     },
@@ -135,7 +135,7 @@ test('a key gets a prefix of limited depth and length, also without a folder', (
   const prefixOf = (key: string) => table.find(bytes(`--${key}/-`), 2, 2 + key.length, false).name;
   const keys = ['key17', 'key', '7up', '/', '/top', '\0', '\xff/a', 'a//b', 'a/'.repeat(20), `${'x'.repeat(500)}/a`];
   assert.deepEqual(keys.map(prefixOf), [
-    ...['key…', 'key', '7up', '/', '/top', '(all keys)', '\ufffd/', 'a//'],
+    ...['key…', 'key', '7up', '/', '/top', '(all keys)', '\\xff/', 'a//'],
     ...['a/'.repeat(depthMax), `${'x'.repeat(prefixBytesMax)}…`],
   ]);
 });
@@ -281,6 +281,20 @@ test('a report covers the requested seconds, and the history has the last ten mi
   assert.deepEqual(counter.report({ seconds: 60 }).history, []);
   counter.stop();
   assert.equal(clock.timerCount, 0);
+});
+
+test('the history keeps its points when the wall clock jumps', () => {
+  let offsetMs = 0;
+  const { clock, counter } = setUp(() => offsetMs);
+  for (const [i, jumpMs] of [0, 86_400_000, -60_000, 0].entries()) {
+    offsetMs += jumpMs;
+    clock.advance(intervalMs);
+    const { timeMs, history } = counter.report({ seconds: 1, historyAfterMs: 0 });
+    assert.deepEqual(
+      history.map((point) => (timeMs - point.timeMs) / intervalMs),
+      [3, 2, 1, 0].slice(3 - i),
+    );
+  }
 });
 
 test('the slowest requests stay for ten minutes, and a wait for a lock is not among them', () => {

@@ -83,7 +83,7 @@ export class LoadCounter implements MemberPart {
     // A timer can fire a little before its time on the wall clock.
     const endMs = (Math.round(nowMs / intervalMs) + 1) * intervalMs;
     this.timer = clock.setTimer(endMs - nowMs, () => {
-      this.finishInterval(endMs);
+      this.finishInterval(Math.round(clock.wallMs() / intervalMs) * intervalMs);
       this.start();
     });
   }
@@ -146,8 +146,7 @@ export class LoadCounter implements MemberPart {
     this.latency.counts.fill(0);
     slowest.advance(durationMs);
     const { revision, databaseBytes } = this.deps.status();
-    // The wall clock may have jumped in either direction.
-    this.history = this.history.filter((point) => point.timeMs < timeMs && point.timeMs > timeMs - historyMs);
+    this.history = this.historyBefore(timeMs, durationMs);
     this.history.push({
       timeMs,
       ...sumOf([tables.total], perSecond(durationMs)),
@@ -158,6 +157,15 @@ export class LoadCounter implements MemberPart {
       databaseBytes,
       busiestClient: tables.clients[0]?.name,
     });
+  }
+
+  /** Returns the recent points before a new one. If the wall clock has jumped, they move with it and keep their age. */
+  private historyBefore(timeMs: number, durationMs: number): LoadPoint[] {
+    const gapMs = timeMs - (this.history.at(-1)?.timeMs ?? timeMs) - durationMs;
+    const jumpMs = Math.abs(gapMs) > intervalMs ? Math.round(gapMs / intervalMs) * intervalMs : 0;
+    return this.history
+      .map((point) => (jumpMs === 0 ? point : { ...point, timeMs: point.timeMs + jumpMs }))
+      .filter((point) => point.timeMs < timeMs && point.timeMs > timeMs - historyMs);
   }
 
   /** Returns the 99th percentile of a histogram since the last call. */

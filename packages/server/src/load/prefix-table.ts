@@ -128,7 +128,11 @@ export class PrefixTable {
   }
 
   private nameOf(parent: Prefix, part: string): string {
-    const text = decodeUtf8Lossy(latin1ToBytes(part), 0, part.length);
+    const decoded = decodeUtf8Lossy(latin1ToBytes(part), 0, part.length);
+    // Different bytes that are not UTF-8 must give different names.
+    const text = decoded.includes('\ufffd')
+      ? part.replace(/[\x80-\xff]/g, (byte) => `\\x${byte.charCodeAt(0).toString(16)}`)
+      : decoded;
     if (parent.depth > 0) return parent.name + text;
     if (parent === this.shortened) return `${text}…`;
     return part === '\0' ? '(all keys)' : text;

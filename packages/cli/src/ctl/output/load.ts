@@ -148,7 +148,10 @@ function rateSection<Row extends LoadRow>(
     humanBytes(Math.round(row.writtenBytes)),
     row.name,
   ];
-  const lines = (rows: number) => alignColumns({ columns, rows: shown(all.slice(0, rows)).map(cells) }, [title]);
+  // The others may cause most of the load, so a shortened table keeps their row.
+  const others = all.filter(({ name }) => name === othersName);
+  const first = (rows: number) => (rows === 1 ? all.slice(0, 1) : [...all.slice(0, rows - others.length), ...others]);
+  const lines = (rows: number) => alignColumns({ columns, rows: shown(first(rows)).map(cells) }, [title]);
   return { rows: all.length, weight, lines };
 }
 

@@ -1,6 +1,5 @@
 import {
   encodeBase64,
-  GrpcStatus,
   loadLimits,
   loadMethods,
   type SizeEntry,
@@ -9,7 +8,6 @@ import {
   services,
 } from '@quorate/api';
 import { humanBytes } from '@quorate/base';
-import { EtcdError } from '@quorate/client';
 import { textField } from '@quorate/transfer';
 import { ExitError, exitCodes, type Invocation } from '../../command-line/command.ts';
 import type { FlagValues } from '../../command-line/flag.ts';
@@ -19,6 +17,7 @@ import { Progress } from '../../command-line/progress.ts';
 import { alignColumns, type Table } from '../../command-line/table.ts';
 import { bytesOf } from '../../command-line/words.ts';
 import { badArguments } from '../arguments.ts';
+import { isUnknownMethod, LoadCaller } from '../load-caller.ts';
 import { type Session, withSession } from '../session.ts';
 
 /** A member may read the history of millions of keys. */
@@ -41,10 +40,7 @@ export async function du(invocation: Invocation): Promise<void> {
     // A dead endpoint fails after the usual timeout.
     await session.call(services.Maintenance.methods.Status, {});
     const timeoutMs = flags.isSet('command-timeout') ? session.timeoutMs : defaultTimeoutMs;
-    const call = session.tryCall(session.client, loadMethods.Sizes, request, {
-      timeoutMs,
-      isExpected: isUnknownMethod,
-    });
+    const call = new LoadCaller(session).call(loadMethods.Sizes, request, { timeoutMs });
     try {
       print(session, prefix, await new Progress(program.stderr, 'du').during(call));
     } catch (error) {
@@ -54,9 +50,6 @@ export async function du(invocation: Invocation): Promise<void> {
     }
   });
 }
-
-const isUnknownMethod = (error: unknown): boolean =>
-  error instanceof EtcdError && error.code === GrpcStatus.Unimplemented;
 
 function integerUpTo(flags: FlagValues, name: string, max: number): number {
   const value = flags.integer(name);

@@ -1,11 +1,12 @@
 import { setTimeout } from 'node:timers/promises';
-import { GrpcStatus, type LoadOrder, type LoadResponse, loadLimits, loadMethods } from '@quorate/api';
-import { EtcdError, PermissionDeniedError } from '@quorate/client';
+import { type LoadOrder, type LoadResponse, loadLimits, loadMethods } from '@quorate/api';
+import { PermissionDeniedError } from '@quorate/client';
 import { ExitError, exitCodes, type Invocation } from '../../command-line/command.ts';
 import { jsonLine } from '../../command-line/output.ts';
 import { redraw } from '../../command-line/screen.ts';
 import { badArguments } from '../arguments.ts';
 import { describeFailure } from '../call-failure.ts';
+import { isUnknownMethod, LoadCaller } from '../load-caller.ts';
 import { loadLines, loadOrders, sortedReport } from '../output/load.ts';
 import { type Session, withSession } from '../session.ts';
 import { topChanges } from './top-changes.ts';
@@ -42,8 +43,8 @@ export async function top(invocation: Invocation): Promise<void> {
 /** @returns false if the member is not Quorate, or does not show its load to this user */
 async function topLoad(session: Session, options: TopOptions): Promise<boolean> {
   const request = { seconds: Math.min(options.seconds, loadLimits.secondsMax) };
-  const read = (isExpected: (error: unknown) => boolean) =>
-    session.tryCall(session.client, loadMethods.Report, request, { isExpected });
+  const caller = new LoadCaller(session);
+  const read = (isExpected: (error: unknown) => boolean) => caller.call(loadMethods.Report, request, { isExpected });
   let report: LoadResponse;
   try {
     report = await read(isRefusal);
@@ -69,11 +70,7 @@ async function topLoad(session: Session, options: TopOptions): Promise<boolean> 
   return true;
 }
 
-function isRefusal(error: unknown): boolean {
-  return (
-    error instanceof PermissionDeniedError || (error instanceof EtcdError && error.code === GrpcStatus.Unimplemented)
-  );
-}
+const isRefusal = (error: unknown): boolean => error instanceof PermissionDeniedError || isUnknownMethod(error);
 
 function show({ program: { stdout }, format }: Session, report: LoadResponse, options: TopOptions, problem?: string) {
   const sorted = sortedReport(report, options.order);

@@ -1,4 +1,6 @@
+import { setTimeout } from 'node:timers/promises';
 import { etcdserverpb, GrpcStatus, prefixRangeEnd, services } from '@quorate/api';
+import { backoffMs } from '@quorate/base';
 import { type Client, callPolicies, EtcdError } from '@quorate/client';
 import { type Destination, LeaseTtls, type StoredKey } from '@quorate/transfer';
 import type { Session } from '../session.ts';
@@ -17,6 +19,8 @@ export interface KeySource {
 const firstPageKeys = 16;
 const pageKeysMax = 5_000;
 const pageBytes = 1024 * 1024;
+const firstPauseMs = 10;
+const pauseMsMax = 500;
 
 /**
  * Reads the keys at one revision. The client's `range` needs more memory: it begins with 500 values of any size, and
@@ -44,7 +48,7 @@ export function leaseTtlsOf(session: Session, client: Client): LeaseTtls {
 export function destinationOf(session: Session, client: Client): Destination {
   const commit = (success: etcdserverpb.RequestOp[]) =>
     session.tryCall(client, Txn, Txn.request.create({ success }), {
-      isExpected: (error) => (success.length > 1 && isTooLarge(error)) || isLeaseMissing(error),
+      isExpected: (error) => (success.length > 1 && isTooLarge(error)) || isLeaseMissing(error) || isTooFast(error),
     });
   let clusterId: bigint | undefined;
   return {
@@ -56,7 +60,17 @@ export function destinationOf(session: Session, client: Client): Destination {
       return responses.map(({ responseRange }) => responseRange?.kvs[0]);
     },
     async write(keys) {
-      await commit(keys.map((key) => RequestOp.create({ requestPut: PutRequest.create(key) })));
+      const puts = keys.map((key) => RequestOp.create({ requestPut: PutRequest.create(key) }));
+      for (let failures = 1; ; failures++) {
+        try {
+          await commit(puts);
+          return;
+        } catch (error) {
+          // Several keys also count as too large, so the caller divides them.
+          if (keys.length > 1 || !isTooFast(error)) throw error;
+          await setTimeout(backoffMs(firstPauseMs, failures, pauseMsMax));
+        }
+      }
     },
     grant: async (ttl) => (await session.tryCall(client, LeaseGrant, LeaseGrant.request.create({ ttl }))).id,
     async clusterId(key) {
@@ -83,6 +97,10 @@ export function destinationOf(session: Session, client: Client): Destination {
 const hasSymbol = (error: unknown, symbol: EtcdError['symbol']): boolean =>
   error instanceof EtcdError && error.symbol === symbol;
 const isLeaseMissing = (error: unknown): boolean => hasSymbol(error, 'ErrGRPCLeaseNotFound');
+
+/** Tells whether a write limit rejects the write now, and will accept it later. */
+const isTooFast = (error: unknown): boolean =>
+  error instanceof EtcdError && /^quorate: write limit .* writes-per-second=[1-9]/.test(error.message);
 
 function isTooLarge(error: unknown): boolean {
   if (!(error instanceof EtcdError)) return false;

@@ -87,7 +87,7 @@ export class ClusterMonitor {
     // Each use renews a token, but an idle page must let it expire.
     const isQuiet = isWell && this.viewers === 0 && caller.token !== '';
     const list = isQuiet ? notAsked : await this.readMembers(caller);
-    const historyAfterMs = this.viewers > 0 ? this.load.completeUntilMs : undefined;
+    const historyAfterMs = this.viewers > 0 ? this.load.historyAfterMs : undefined;
     const examination = await examineCluster(caller, { list, previous, isQuiet, historyAfterMs });
     if (!signal.aborted) batch(() => this.accept(examination));
   }
@@ -110,7 +110,7 @@ export class ClusterMonitor {
     gateway.preferredEndpoint = hasWeakEndpoint ? source.endpoint : undefined;
     this.metrics.add(endpoints.find(({ metricsText }) => metricsText !== undefined)?.metricsText, Date.now());
     const load = loadOf(examination);
-    if (load !== undefined) this.load.add(load.members);
+    if (load !== undefined) this.load.add(load.members, Date.now());
     this.examination.value = examination;
     this.error.value = undefined;
     gateway.service.value = source.read === 'served' ? 'full' : 'local';
