@@ -55,7 +55,12 @@ const advice: readonly (readonly [RegExp, string])[] = [
   ],
   [
     /cannot fetch cluster info from peer urls/,
-    'Start the other members, or use --initial-cluster-state=new for a new cluster.',
+    'The data directory is empty, and no other member in --initial-cluster responds. If this member had data, check --data-dir and its mount.\n' +
+      'To join, list all current members in --initial-cluster, and start them. Use --initial-cluster-state=new only if the cluster has never run.',
+  ],
+  [
+    /illegal v2store content/,
+    'The directory has keys of the v2 API, which Quorate lacks. Start etcd again, copy these keys to the v3 API, and delete them.',
   ],
   [
     /error parsing CompactionRetention/,

@@ -36,6 +36,8 @@ export class PeerReport {
   private lastText = '';
   /** The last error of the probe for each member that is not connected. */
   private readonly errors = new Map<bigint, string>();
+  /** The members whose clocks the report has named. */
+  private readonly drifting = new Set<bigint>();
 
   constructor(write: (text: string) => void) {
     this.write = write;
@@ -62,12 +64,23 @@ export class PeerReport {
     if (this.member === undefined) return false;
     if (message.startsWith('failed to publish local member')) return !this.isReady && this.lastText !== '';
     const { 'remote-peer-id': id, error } = fields;
+    if (message === 'prober found high clock drift' && typeof id === 'bigint') {
+      this.reportDrift(this.member, id, fields['clock-drift']);
+      return true;
+    }
     // A refused connection is the normal sign of a member that does not run.
     if (message === aboutConnections[0] && typeof id === 'bigint') {
       if (String(error).includes('ECONNREFUSED')) this.errors.delete(id);
       else this.errors.set(id, String(error));
     }
     return aboutConnections.some((start) => message.startsWith(start));
+  }
+
+  private reportDrift({ cluster }: OpenMember, id: bigint, drift: unknown): void {
+    const peer = cluster.members.find((member) => member.id === id);
+    if (peer === undefined || this.drifting.has(id)) return;
+    this.drifting.add(id);
+    this.write(`The clock of ${describeMember(peer)} differs from this clock by ${drift}. Synchronize the clocks.`);
   }
 
   private check(): void {

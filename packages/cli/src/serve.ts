@@ -1,7 +1,10 @@
+import { existsSync } from 'node:fs';
+import { join } from 'node:path';
 import { CodedError, hasCode } from '@quorate/base';
 import type { ProgramLogger } from '@quorate/telemetry/node';
 import type { Explanation } from 'quorate/config';
 import type { Program } from './command-line/command.ts';
+import { tellPerson } from './command-line/tell-person.ts';
 import { saveCompileCache } from './compile-cache.ts';
 import { type Configuration, logNotes, readConfiguration } from './configuration.ts';
 import { dataDirKind } from './data-dir-kind.ts';
@@ -36,7 +39,8 @@ export async function serve(args: readonly string[], program: Program): Promise<
   const onFatal = (error: unknown): void => {
     if (hasCode(error, 'member/removed')) {
       logger.warn('server error', { error: describeError(error) });
-      logger.warn('data-dir used by this member must be removed', { 'data-dir': config.dataDir });
+      if (logger instanceof StartLog) tellPerson(program, removedAdvice(config.dataDir));
+      else logger.warn('data-dir used by this member must be removed', { 'data-dir': config.dataDir });
       void exit(logger, 0);
       return;
     }
@@ -87,6 +91,9 @@ export async function serve(args: readonly string[], program: Program): Promise<
   }
 }
 
+const removedAdvice = (dataDir: string): string =>
+  `${dataDir} belongs to a removed member. To join again, rename that directory, and start with all settings that "member add" prints.`;
+
 /** A person gets the reason also if the log goes to a file. */
 async function explainFailure(program: Program, error: unknown, explanation?: Explanation): Promise<void> {
   if (program.stderr.isTTY === true)
@@ -119,6 +126,11 @@ async function checkDataDir({ config, logger }: Configuration, program: Program)
   const fields = { 'data-dir': dataDir, 'dir-type': kind };
   switch (kind) {
     case 'empty':
+      if (existsSync(join(dataDir, 'snap', 'db')))
+        tellPerson(
+          program,
+          `Warning: a new member starts, without the data in ${dataDir}. To use that data, set --data-dir to the parent directory.`,
+        );
       logger.info('Initialize and start etcd server', fields);
       return kind;
     case 'member':

@@ -126,6 +126,11 @@ test('a member names the members that are not connected, once for each change', 
     linesAfter(() => connected.add(3n)),
     ['All members are connected. Connected voting members: 3 of 3. The cluster tolerates 1 failure.'],
   );
+  const drift = () => log.warn('prober found high clock drift', { 'remote-peer-id': 2n, 'clock-drift': '60.000s' });
+  assert.deepEqual(
+    [linesAfter(drift), linesAfter(drift)],
+    [['The clock of m2 (http://h2:1) differs from this clock by 60.000s. Synchronize the clocks.'], []],
+  );
   assert.deepEqual(
     linesAfter(() => connected.clear()),
     ['No connection to m2 (http://h2:1) and m3 (http://h3:1). Connected voting members: 1 of 3. That is no quorum.'],

@@ -32,6 +32,8 @@ export function leaseId(text: string, what = 'lease ID arg'): bigint {
   if (typeof id !== 'string') return id;
   throw badArguments(`bad ${what} (${id}), expecting ID in Hex`, {
     problem: `${JSON.stringify(text)} is not a lease ID`,
-    advice: 'Use the hexadecimal ID that "lease grant SECONDS" or "lease list" prints.',
+    advice: /^0x/i.test(text)
+      ? 'Leave out 0x.'
+      : 'Use the hexadecimal ID that "lease grant SECONDS" or "lease list" prints.',
   });
 }

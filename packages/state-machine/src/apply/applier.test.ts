@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { etcdserverpb, membershippb } from '@quorate/api';
-import { InvariantError, latin1FromBytes, latin1ToBytes, utf8ToBytes } from '@quorate/base';
+import { InvariantError, latin1FromBytes, latin1ToBytes, silentLogger, utf8ToBytes } from '@quorate/base';
 import { NodeClock } from '@quorate/base/node';
 import { createMemoryBackend } from '@quorate/storage';
 import { autopilotIdentity } from './autopilot-identity.ts';
@@ -114,6 +114,21 @@ test('requests of the v2 store change the membership', async () => {
     'version 3.4.0',
     'version 3.6.0',
   ]);
+});
+
+test('a v2 key causes a warning, also if etcd 3.5 has counted its entry as applied', async (t) => {
+  const warn = t.mock.method(silentLogger, 'warn');
+  const { applier } = await TestMachine.open(clock);
+  const entries = ['/0/version', '/1/a'].map((path, i) => {
+    return { index: i + 1, term: 1, data: Request.encode(Request.create({ method: 'PUT', path, val: '3.5.0' })) };
+  });
+  for (const entry of entries) applier.apply(entry);
+  applier.appliedIndex = 0;
+  for (const entry of entries) applier.apply(entry);
+  assert.deepEqual(
+    warn.mock.calls.map((call) => call.arguments[1]?.path),
+    ['/1/a', '/1/a'],
+  );
 });
 
 test('an auth request returns a result, and an unknown request stops the member', async () => {

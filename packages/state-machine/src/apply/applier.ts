@@ -16,7 +16,7 @@ import type {
   LeaseStateMachine,
   MembershipStateMachine,
 } from './types.ts';
-import { applyV2Request, readV2Request } from './v2-request.ts';
+import { applyV2Request, readV2Request, v2KeysPath } from './v2-request.ts';
 
 const { AlarmAction, AlarmType } = etcdserverpb;
 type InternalRaftRequest = etcdserverpb.InternalRaftRequest;
@@ -111,6 +111,9 @@ export class Applier {
       return this.resume(this.unfinished, slice);
     }
     if (entry.index <= this.store.backend.consistentIndex || data.length === 0) {
+      // etcd 3.5 counts a write to its v2 store as applied, although the backend does not have that write.
+      const old = readV2Request(data);
+      if (old?.path.startsWith(v2KeysPath)) this.warnOfV2Request(old);
       this.advance(entry.index, entry.term);
       return undefined;
     }
@@ -152,12 +155,14 @@ export class Applier {
     if (index > backend.consistentIndex) backend.setConsistentIndex(index, term);
   }
 
+  private warnOfV2Request({ method, path }: etcdserverpb.Request): void {
+    this.deps.logger.warn('ignored a request of the version 2 store', { method, path });
+  }
+
   private *applyOther(data: Uint8Array, index: number): Steps<AppliedRequest> {
     const old = readV2Request(data);
     if (old !== undefined) {
-      if (!applyV2Request(old, this.deps.membership)) {
-        this.deps.logger.warn('ignored a request of the version 2 store', { method: old.method, path: old.path });
-      }
+      if (!applyV2Request(old, this.deps.membership)) this.warnOfV2Request(old);
       this.deps.onMembershipEntry?.(data, index);
       return { idHigh: highOf(old.id), idLow: lowOf(old.id), result: this.done() };
     }

@@ -5,6 +5,8 @@ import type { MembershipStateMachine } from './types.ts';
 const methods: ReadonlySet<string> = new Set(['PUT', 'POST', 'SYNC', 'DELETE', 'QGET', 'GET', 'HEAD']);
 const attributesPath = /^\/0\/members\/([0-9a-f]{1,16})\/attributes$/;
 const versionPath = '/0/version';
+/** The keys of the clients are below this path. */
+export const v2KeysPath = '/1/';
 
 /**
  * Returns the request of the v2 store in a log entry, or undefined when there is none. Logs of etcd 3.4 and 3.5 have

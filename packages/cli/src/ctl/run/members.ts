@@ -2,6 +2,8 @@ import { services } from '@quorate/api';
 import { parseMemberUrls } from '@quorate/text-formats';
 import { ExitError, exitCodes, type Invocation } from '../../command-line/command.ts';
 import { goQuote } from '../../command-line/go-text.ts';
+import { tellPerson } from '../../command-line/tell-person.ts';
+import { majorityOf } from '../../quorum-text.ts';
 import { badArguments, onlyArgument } from '../arguments.ts';
 import { readMemberId } from '../member-id.ts';
 import { memberListRendering, membersRendering } from '../output/members.ts';
@@ -59,6 +61,13 @@ export async function add(invocation: Invocation): Promise<void> {
     };
     const lines = Object.entries(settings).map(([name, value]) => `${name}=${goQuote(value)}\n`);
     program.stdout.write(`\n${lines.join('')}`);
+    // A member that has never started has no name.
+    const voters = members.filter(({ isLearner }) => !isLearner);
+    if (voters.filter(({ name }) => name !== '').length < majorityOf(voters.length))
+      tellPerson(
+        program,
+        `The cluster has no quorum until you start ${newName} with these settings. Next time, --learner avoids that.`,
+      );
   });
 }
 

@@ -1,4 +1,4 @@
-import { CodedError } from '@quorate/base';
+import { CodedError, messageOf } from '@quorate/base';
 import {
   compareVersions,
   type MemberInfo,
@@ -54,7 +54,7 @@ async function fetchCluster(deps: FirstStartDeps, config: MemberConfig): Promise
     try {
       existing = await deps.peerClient.members(url, membersTimeoutMs);
     } catch (error) {
-      deps.logger.warn('failed to get cluster response', { address: `${url}/members`, error: String(error) });
+      deps.logger.warn('failed to get cluster response', { address: `${url}/members`, error: messageOf(error) });
       continue;
     }
     if (existing.members.length > 0) return existing;

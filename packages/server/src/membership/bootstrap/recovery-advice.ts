@@ -61,18 +61,26 @@ function restoreCommand({ name, advertisePeerUrls, walDir }: AdviceConfig, sourc
   return `\`quorate utl snapshot restore ${source} --data-dir=NEW_DIRECTORY ${walDir === '' ? '' : '--wal-dir=NEW_WAL_DIRECTORY '}${member} --bump-revision=1000000000 --mark-compacted\``;
 }
 
+/** A changed `--wal-dir` looks like a lost log, but a restore would then lose writes that the log still has. */
+function findLogAdvice({ dataDir, walDir }: AdviceConfig): string {
+  return walDir === ''
+    ? 'If this member has run with --wal-dir, add that flag again. '
+    : `First check the mount of ${walDir}. If --wal-dir is new or changed, move all files of the former log there, and start again; without the flag, the log is in ${layoutOf(dataDir).wal}. `;
+}
+
 /** Adds the way out to an error about the files of a member. Other errors stay as they are. */
 export function withAdvice(error: unknown, config: AdviceConfig): unknown {
   if (!(error instanceof CodedError)) return error;
   const { code, message, data, cause } = error;
   const isMismatch = code === 'member/database-mismatch';
+  const isLogAtFault = damagedLog.test(code) || (isMismatch && data === 'log');
   let alone: string;
-  if (damagedLog.test(code) || (isMismatch && data === 'log')) {
+  if (isLogAtFault) {
     const source = `${quote(layoutOf(config.dataDir).database)} --skip-hash-check`;
     alone = `continue from its database, which may lack the last writes: ${restoreCommand(config, source)}`;
   } else if (damagedDatabase.test(code) || isMismatch) alone = `restore a backup: ${restoreCommand(config, 'BACKUP')}`;
   else return error;
-  const advice = `${replaceAdvice(config)} If no other member has the data, ${alone}`;
+  const advice = `${isLogAtFault ? findLogAdvice(config) : ''}${replaceAdvice(config)} If no other member has the data, ${alone}`;
   return new AdvisedError(code, message.endsWith('?') ? message : `${message}.`, advice, { data, cause });
 }
 

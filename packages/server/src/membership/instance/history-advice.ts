@@ -4,6 +4,11 @@ import { layoutOf } from '@quorate/storage';
 import type { MemberConfig } from '../../config/config.ts';
 import { type AdviceConfig, quote, replaceAdvice } from '../bootstrap/recovery-advice.ts';
 
+export const keepAdvice =
+  'To continue with the history of this member, stop the others, and give each its directory of that history: mount its volume, or restore ' +
+  'it from the same file. If a majority of these directories is lost, start this member once with `--force-new-cluster`, and then ' +
+  'follow the advice in the logs of the others.';
+
 /**
  * Words the steps for an operator. An emptied member always gets `--join`, because its usual flags may found a second
  * cluster.
@@ -21,13 +26,10 @@ export function makeHistoryAdvice(clock: Clock, config: AdviceConfig & Pick<Memb
     config.autopilot === undefined
       ? `To continue with their history, stop this member. ${replaceAdvice(config)}`
       : `To continue with their history, ${rejoin(urls)}.`;
-  const keep =
-    'To continue with the history of this member, stop them, and give each its directory of that history: mount its volume, or restore ' +
-    'it from the same file. If a majority of these directories is lost, start this member once with `--force-new-cluster`, and then ' +
-    'follow the advice in the logs of the others.';
   return {
     rejoin,
-    choose: (urls) => `${giveUp(urls)} ${keep}`,
+    choose: (urls) =>
+      `First find out which history has your data, because the keys of the other one will be gone. ${giveUp(urls)} ${keepAdvice}`,
     unmark: () =>
       `Before this member can use its files again, stop it and run \`rm -f ${quote(`${member}/quorate.log-status`)} ${quote(`${member}/quorate.repairs`)}\`.`,
     startAnew: () => `${moveAside()}, and start it again`,

@@ -1,5 +1,6 @@
 import type { Clock, Logger, Metrics } from '@quorate/base';
 import { describeInstance, type Instance, instanceText } from '@quorate/storage';
+import { keepAdvice } from './history-advice.ts';
 import type { InstanceReport } from './instance-protocol.ts';
 
 /** A member with the same cluster id and another history. */
@@ -46,7 +47,7 @@ export class OtherHistories {
         'this-member': `${describeInstance(own)}, now at revision ${revision}`,
         'other-members': `${urls.join(', ')}: ${describeInstance(instance)}, now at revision ${newest}`,
         evidence,
-        advice: adviceFor(urls),
+        advice: newest === 1 && revision > 1 ? `The others have no keys. ${keepAdvice}` : adviceFor(urls),
       });
     }
   }
