@@ -68,6 +68,7 @@ export function dashboardSuite<Tested extends Cluster>(name: string, options: Su
     options.define((testName, run, contextOptions) => {
       test(testName, async () => {
         assert.ok(cluster !== undefined && front !== undefined && browser !== undefined);
+        front.stopHolding();
         const context = await browser.newContext(contextOptions);
         context.setDefaultTimeout(stepMs);
         const page = await context.newPage();

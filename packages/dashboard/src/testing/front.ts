@@ -1,6 +1,9 @@
 import { createServer, type IncomingMessage, request, type Server, type ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { pipeline } from 'node:stream';
+import { buffer } from 'node:stream/consumers';
+
+type RequestFilter = (path: string, body: string) => boolean;
 
 /** A reverse proxy between the browser and a server. Tests use it to interrupt the connection. */
 export class Front {
@@ -8,16 +11,20 @@ export class Front {
   readonly url: string;
   private readonly server: Server;
   private isReachable = true;
+  private holding: { readonly matches: RequestFilter; readonly responses: ServerResponse[] } | undefined;
 
   private constructor(server: Server, target: URL, prefix: string) {
     this.server = server;
     const { port } = server.address() as AddressInfo;
     this.url = `http://127.0.0.1:${port}${prefix}/dashboard/`;
-    server.on('request', (incoming: IncomingMessage, response: ServerResponse) => {
+    server.on('request', async (incoming: IncomingMessage, response: ServerResponse) => {
       const path = incoming.url ?? '/';
+      const body = await buffer(incoming).catch(() => undefined);
+      if (body === undefined || response.destroyed) return;
       if (!this.isReachable) response.writeHead(502).end();
       else if (!path.startsWith(`${prefix}/`)) response.writeHead(404).end();
-      else forward(incoming, response, target, path.slice(prefix.length));
+      else if (this.holding?.matches(path, body.toString())) this.holding.responses.push(response);
+      else forward(incoming, body, response, target, path.slice(prefix.length));
     });
   }
 
@@ -38,6 +45,20 @@ export class Front {
     this.isReachable = isReachable;
   }
 
+  /**
+   * Leaves the matching requests unanswered, and collects their responses in the result. A route of Playwright cannot
+   * do this, because it does not get the body of a request from Firefox.
+   */
+  hold(matches: RequestFilter): readonly ServerResponse[] {
+    this.holding = { matches, responses: [] };
+    return this.holding.responses;
+  }
+
+  /** Forwards new requests again. */
+  stopHolding(): void {
+    this.holding = undefined;
+  }
+
   async close(): Promise<void> {
     await new Promise((resolve) => {
       this.server.close(resolve);
@@ -46,7 +67,7 @@ export class Front {
   }
 }
 
-function forward(incoming: IncomingMessage, response: ServerResponse, target: URL, path: string): void {
+function forward(incoming: IncomingMessage, body: Buffer, response: ServerResponse, target: URL, path: string): void {
   const { method, headers } = incoming;
   const outgoing = request({ host: target.hostname, port: target.port, path, method, headers }, (answer) => {
     response.writeHead(answer.statusCode ?? 502, answer.headers);
@@ -59,5 +80,5 @@ function forward(incoming: IncomingMessage, response: ServerResponse, target: UR
   });
   // The page ends a watch by closing its request.
   response.on('close', () => outgoing.destroy());
-  pipeline(incoming, outgoing, () => {});
+  outgoing.end(body);
 }

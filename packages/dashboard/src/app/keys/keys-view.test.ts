@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { readFile } from 'node:fs/promises';
+import { waitUntil } from '@quorate/testing/network';
 import type { Page } from 'playwright-core';
 import { etcd, startCluster } from '../../testing/cluster.ts';
 import { dashboardSuite } from '../../testing/dashboard-suite.ts';
@@ -49,7 +50,8 @@ dashboardSuite('the keys', {
     if (etcd === undefined)
       testPage('a large database is measured only on demand', async ({ page, open }) => {
         await page.route('**/maintenance/status', async (route) => {
-          const status = await (await route.fetch()).json();
+          // Playwright does not get the body of a request from Firefox.
+          const status = await (await route.fetch({ postData: {} })).json();
           await route.fulfill({ json: { ...status, dbSizeInUse: String(2 ** 26 + 1) } });
         });
         await open('keys?prefix=/config/');
@@ -243,21 +245,17 @@ dashboardSuite('the keys', {
       );
     });
 
-    testPage('Cancel ends an import', async ({ page, open }) => {
+    testPage('Cancel ends an import', async ({ page, open, front }) => {
       await open('keys');
       await button(page, 'Import…').click();
       const buffer = Buffer.from('{"key":"/cancelled","value":""}');
       await page.getByLabel('File').setInputFiles({ name: 'keys.jsonl', mimeType: 'text/plain', buffer });
       await page.getByText('1 key will be created').waitFor();
-      // The write gets no response.
-      const isWrite = (request: { postData(): string | null }) => request.postData()?.includes('request_put') === true;
-      await page.route('**/kv/txn', (route) => (isWrite(route.request()) ? undefined : route.continue()));
-      const [sent] = await Promise.all([page.waitForRequest(isWrite), button(page, 'Import').click()]);
-      await Promise.all([
-        page.waitForEvent('requestfailed', (request) => request === sent),
-        button(page, 'Cancel').click(),
-      ]);
-      assert.equal(sent.failure()?.errorText, 'net::ERR_ABORTED');
+      const writes = front.hold((_, body) => body.includes('request_put'));
+      await button(page, 'Import').click();
+      await waitUntil('the write', 20_000, () => writes.length > 0);
+      await button(page, 'Cancel').click();
+      await waitUntil('the page to abort the write', 20_000, () => writes[0]?.destroyed === true);
       await page.getByText('The import has stopped: 0 keys written').waitFor();
     });
 

@@ -4,6 +4,7 @@ import { waitUntil } from '@quorate/testing/network';
 import type { Page } from 'playwright-core';
 import { etcd, startCluster } from '../../testing/cluster.ts';
 import { dashboardSuite } from '../../testing/dashboard-suite.ts';
+import { Front } from '../../testing/front.ts';
 import { assertAccessible, assertFits } from '../../testing/page-checks.ts';
 import { post, samplePassword, writeSampleUsers } from '../../testing/sample-content.ts';
 import { startSampleLoad, writeProgramUsers } from '../../testing/sample-load.ts';
@@ -70,23 +71,27 @@ dashboardSuite('three programs that cause load', {
         const { members } = await post<LoadResponse>(endpoint, 'quorate/load', { historyAfterMs: 0 }, token);
         return members.every((one) => one.state === 'reporting' && one.load.history.length >= 3);
       });
-      // The page gets only one report.
-      await page.route('**/quorate/load', (route) =>
-        route.request().postDataJSON().historyAfterMs === 0 ? route.continue() : undefined,
-      );
-      await page.goto(`${endpoint}/dashboard/#/cluster`);
-      await signIn(page, 'root');
-      await page
-        .getByRole('figure')
-        .filter({ hasText: 'Latency' })
-        .getByText(/ s ago/)
-        .waitFor();
-      const cards = await page.getByRole('list', { name: 'Members' }).getByRole('listitem').allTextContents();
-      assert.equal(cards.length, 3);
-      for (const card of cards) assert.match(card, /Revision[\d,]+Lag(none|\d+ entr).*Latency.* ms.*Database.* in use/);
-      // A member defragments only itself.
-      const defragment = page.getByRole('button', { name: /^Defragment/ });
-      assert.equal(await defragment.getAttribute('aria-label'), `Defragment ${cluster.members[0]?.name}`);
+      // The member serves this page itself, and the page gets only one report.
+      const front = await Front.open(endpoint);
+      front.hold((path, body) => path.endsWith('/quorate/load') && JSON.parse(body).historyAfterMs !== 0);
+      try {
+        await page.goto(`${front.url}#/cluster`);
+        await signIn(page, 'root');
+        await page
+          .getByRole('figure')
+          .filter({ hasText: 'Latency' })
+          .getByText(/ s ago/)
+          .waitFor();
+        const cards = await page.getByRole('list', { name: 'Members' }).getByRole('listitem').allTextContents();
+        assert.equal(cards.length, 3);
+        for (const card of cards)
+          assert.match(card, /Revision[\d,]+Lag(none|\d+ entr).*Latency.* ms.*Database.* in use/);
+        // A member defragments only itself.
+        const defragment = page.getByRole('button', { name: /^Defragment/ });
+        assert.equal(await defragment.getAttribute('aria-label'), `Defragment ${cluster.members[0]?.name}`);
+      } finally {
+        await front.close();
+      }
     });
 
     testPage('only root sees the load, and not after a sign-out', async ({ page, open }) => {
