@@ -29,7 +29,7 @@ export const firstStart: Lesson = {
       claims: [{ node: 'all', term: 2, leader: 1, terms: '1 1 1 2' }],
     },
     {
-      text: 'n2 crashes and restarts. It does not bootstrap, because it finds a WAL with [its entries](storage:1-4) and [its hard state](wal:state): term, vote and commit index. The commit index is [only 3](n2:state), because a new commit index alone is not synced.',
+      text: 'n2 crashes and restarts. It does not bootstrap, because it finds a WAL with [entries up to 4](wal:4 storage:4) and [its hard state](wal:state): term, vote and commit index. The commit index is [only 3](n2:state), because n2 does not sync the WAL for a new commit index alone.',
       about: { step: 'Wal.open', on: 2 },
       actions: [at(2, 'crash'), at(2, 'restart')],
       until: [{ step: 'Wal.open', on: 2 }],

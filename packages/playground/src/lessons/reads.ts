@@ -29,7 +29,7 @@ export const readIndex: Lesson = {
       never: [{ step: 'Wal.append' }],
     },
     {
-      text: '[The follower n2](n2) asks n1 for the read index, and [responds from its own state](request:3). n1 and n2 are already a majority of three voters, so Quorate skips the heartbeats that etcd sends here.',
+      text: '[The follower n2](n2) asks n1 for the read index, and [responds from its own state](request:3). n1 and n2 are already a majority of three voters, so n1 sends no heartbeats for this read. Unlike Quorate, etcd sends them here too.',
       about: { step: 'startRead', on: 1 },
       actions: [at(2, 'read')],
       until: [{ request: 3, state: 'done' }],

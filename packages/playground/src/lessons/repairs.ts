@@ -35,7 +35,7 @@ export const conflict: Lesson = {
       ],
     },
     {
-      text: 'n3 takes over in term 4. A new leader knows nothing about the other logs. For n1 it [guesses that `next` is 7](progress:1), and sends a probe.',
+      text: 'n3 takes over in term 4. A new leader knows nothing about the other logs. It guesses that [the next entry for n1 is 7](progress:1), and sends a probe: one `MsgApp` that tests the guess.',
       about: { step: 'Raft.becomeLeader', on: 3 },
       shows: 1,
       actions: [at(3, 'timeout')],
@@ -188,7 +188,7 @@ export const snapshot: Lesson = {
       claims: [{ follower: 3, flow: 'snapshot' }],
     },
     {
-      text: 'Raft on n3 replaces its whole log with the snapshot. Like a new entry, [the snapshot begins in `unstable`](unstable:snapshot), where it hides [the old entries](storage:replaced). [A crash would lose it](loss).',
+      text: 'Raft on n3 replaces its whole log with the snapshot. Like a new entry, [the snapshot begins in `unstable`](unstable:snapshot), where it hides [the old entries up to 4](storage:4). [A crash would lose the snapshot](loss).',
       about: { step: 'handleSnapshot', on: 3 },
       until: [{ step: 'RawNode.ready', on: 3, says: 'snapshot' }],
       claims: [{ node: 3, snapshot: 7, terms: '', syncedSnapshot: 0, value: 0 }],

@@ -24,7 +24,7 @@ export const put: Lesson = {
       claims: [{ node: 1, terms: '1 1 1 2 2', stable: 4, waiting: 'send append sync deliver' }],
     },
     {
-      text: 'n1 [sends the entry](MsgApp ready) before it writes to its own disk, so the disks of all nodes can work at the same time. n1 does not wait for responses either: [`next` is already 6](progress:2-3).',
+      text: 'n1 [sends the entry](MsgApp ready) before it writes to its own disk, so all disks can work at the same time. For each follower, `next` is the index of the next entry to send. n1 does not wait for responses, so [`next` is already 6](progress:2-3).',
       about: { step: 'Replica.processReady', on: 1, says: 'MsgApp' },
       until: [{ inFlight: 'MsgApp', from: 1 }],
       claims: [
@@ -48,7 +48,7 @@ export const put: Lesson = {
       ],
     },
     {
-      text: '[The next `Ready` of n1](ready) tells the followers the new commit index. n1 applies entry 5, so [x is 1](n1:state). [The new commit index](wal:state) needs no sync.',
+      text: '[The next `Ready` of n1](ready) tells the followers the new commit index. n1 applies entry 5, so [x is 1](n1:state). [The new commit index](wal:state) needs no sync, because a node can learn it again after a crash.',
       about: { step: 'ApplyQueue.apply', on: 1 },
       until: [{ step: 'ApplyQueue.apply', on: 1 }],
       claims: [
@@ -78,7 +78,7 @@ export const unstable: Lesson = {
   setup: elected,
   scenes: [
     {
-      text: 'A client writes x=1, and n1 appends [entry 5 to `unstable`](unstable:5). [A crash would lose the entry](loss). So the leader does not count its own copy yet, and [its `match` is still 4](progress:1).',
+      text: 'A client writes x=1, and n1 appends [entry 5 to `unstable`](unstable:5). [A crash would lose this copy](loss), so the leader does not count it yet. Its own `match`, the last entry that counts for a commit, [is still 4](progress:1).',
       about: { step: 'appendAndAcknowledge', on: 1 },
       actions: [at(1, 'write')],
       until: [{ step: 'appendAndAcknowledge', on: 1 }],
@@ -88,7 +88,7 @@ export const unstable: Lesson = {
       ],
     },
     {
-      text: 'n1 takes entry 5 from a `Ready`, and copies it [to `MemoryStorage`](storage:5) and [to the buffer of the WAL](wal:5). All three copies are still in memory. etcd fills `MemoryStorage` only after the sync.',
+      text: 'n1 takes entry 5 from a `Ready`, and copies it [to `MemoryStorage`](storage:5) and [to the buffer of the WAL](wal:5). All three copies are still in memory. Quorate fills `MemoryStorage` before the sync, but etcd fills it after the sync.',
       about: { step: 'Wal.append', on: 1 },
       until: [{ step: 'Wal.append', on: 1 }],
       claims: [{ node: 1, stable: 4, synced: 4 }],
@@ -115,13 +115,16 @@ export const unstable: Lesson = {
       claims: [{ node: 1, stable: 5, committed: 4 }],
     },
     {
-      text: 'The followers sync entry 5 and respond. n1 commits and applies [the entry](entry:5), and [the client gets its response](request:1).',
+      text: 'The followers sync entry 5 and respond. n1 commits and applies [the entry](entry:5), and [the client gets its response](request:1). n1 does not sync [the new commit index](wal:state), because a node can learn it again after a crash.',
       about: { step: 'Raft.maybeCommit', on: 1 },
       until: [{ node: 'all', applied: 5 }, { idle: true }],
-      claims: [{ request: 1, state: 'done' }],
+      claims: [
+        { request: 1, state: 'done' },
+        { node: 1, committed: 5, syncedCommit: 4 },
+      ],
     },
     {
-      text: 'A second write becomes entry 6. n1 has [three copies](unstable:6 storage:6 wal:6), but none is synced, so [a crash now loses the entry](loss). The entry is already [on its way to the followers](MsgApp).',
+      text: 'A second write becomes entry 6. n1 has [three copies](unstable:6 storage:6 wal:6), but none is synced, so [a crash now loses all three copies](loss). The entry is already [on its way to the followers](MsgApp).',
       about: { step: 'Wal.append', on: 1, says: 'entry 6' },
       actions: [at(1, 'write')],
       until: [{ node: 1, waiting: 'sync deliver' }],
@@ -131,7 +134,7 @@ export const unstable: Lesson = {
       ],
     },
     {
-      text: 'n1 crashes and restarts. It fills `MemoryStorage` from [the synced records](wal:5), so its log [ends at entry 5](storage:5). No promise is broken: [the client got an error](request:2), and no node has counted the lost copy.',
+      text: 'n1 crashes, and [the second client gets an error](request:2). The restart finds only the synced records: [entries up to 5](wal:5 storage:5) and [commit index 4](wal:state). n1 kept x only in memory. So [x is 0 again](n1:state), until n1 learns that entry 5 is committed.',
       about: { step: 'Wal.open', on: 1 },
       actions: [at(1, 'crash'), at(1, 'restart')],
       until: [
@@ -139,12 +142,12 @@ export const unstable: Lesson = {
         { node: 3, synced: 6 },
       ],
       claims: [
-        { node: 1, role: 'follower', terms: '1 1 1 2 2' },
+        { node: 1, role: 'follower', terms: '1 1 1 2 2', committed: 4, value: 0 },
         { request: 2, state: 'failed' },
       ],
     },
     {
-      text: 'The followers have synced entry 6. n2 becomes the leader, commits the entry and [sends it to n1](n1:6 storage:6). So a write can take effect although [its client got an error](request:2).',
+      text: 'n2 has synced entry 6. It becomes the leader, commits the entry and [sends it to n1](n1:6 storage:6). n1 learns the commit index and applies both writes, so [x is 2](n1:state). A write can take effect although [its client got an error](request:2).',
       about: { step: 'Raft.maybeCommit', on: 2 },
       shows: 1,
       actions: [at(2, 'timeout')],
@@ -193,24 +196,24 @@ export const slowDisk: Lesson = {
       ],
     },
     {
-      text: "n1 takes [the next `Ready`](ready) while the earlier `Ready` still waits for the disk. n1 applies [the unstable entry](unstable:5 n1:5) and [responds to the client](request:1). etcd's loop would wait for the sync here.",
+      text: 'n1 takes [the next `Ready`](ready) while [its own copy of entry 5](unstable:5 n1:5 wal:5) is not synced. The copies on n2 and n3 are synced, so n1 applies the entry and [responds to the client](request:1). In etcd, the next `Ready` would wait for the sync.',
       about: { step: 'ApplyQueue.apply', on: 1 },
       until: [{ request: 1, state: 'done' }],
       claims: [{ node: 1, applied: 5, value: 1, stable: 4, synced: 4 }],
     },
     {
-      text: 'n1 crashes, and restarts with a working disk. Entry 5 was not synced, so its log [ends at entry 4](storage:4 wal:4). n1 cannot win an election now, because [the other two logs](n2:5 n3:5) are more up to date.',
+      text: 'n1 crashes, and restarts with a working disk. It finds only the synced records: [entries up to 4](storage:4 wal:4) and [commit index 3](wal:state). n1 kept x only in memory, so [x is 0 again](n1:state). n1 cannot win an election, because only [the other two logs](n2:5 n3:5) have entry 5.',
       about: { step: 'Wal.open', on: 1 },
       actions: [at(1, 'crash'), at(1, 'resume'), at(1, 'restart')],
       until: [{ step: 'Wal.open', on: 1 }],
       claims: [
-        { node: 1, terms: '1 1 1 2', value: 0 },
+        { node: 1, terms: '1 1 1 2', committed: 3, value: 0 },
         { node: 2, terms: '1 1 1 2 2', synced: 5 },
         { node: 3, terms: '1 1 1 2 2', synced: 5 },
       ],
     },
     {
-      text: 'Another node wins the election. n1 [gets entry 5 from the new leader](n1:5 wal:5), like any follower that is behind. [The acknowledged write](request:1) is not lost.',
+      text: 'Another node wins the election. n1 gets [entry 5](n1:5 wal:5) and the commit index from the new leader. n1 applies the entry again, so [x is 1](n1:state). [The acknowledged write](request:1) is not lost.',
       about: { step: 'handleAppend', on: 1, says: 'appends' },
       until: [{ node: 'all', applied: 6 }, { idle: true }],
       claims: [

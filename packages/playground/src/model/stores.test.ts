@@ -4,8 +4,9 @@ import { runSteps } from '@quorate/simulated-io/node';
 import { framesOfScene, type Performance, perform } from '../lessons/perform.ts';
 import { conflict, snapshot } from '../lessons/repairs.ts';
 import { unstable } from '../lessons/writes.ts';
+import { randomRun } from '../testing/random-run.ts';
 import { nodeOf } from './queries.ts';
-import { movesBetween, type Slot, storesOf } from './stores.ts';
+import { columnsOf, movesBetween, type Slot, storesOf } from './stores.ts';
 import { cellsMax, type NodeView } from './views.ts';
 
 const viewsOf = (performance: Performance, scene: number, id: number) =>
@@ -63,6 +64,33 @@ test('a snapshot begins in unstable, and then moves the offset of the storage', 
   const performance = await perform(runSteps, snapshot);
   assert.equal(rowsAt(performance, 4, 3), '8: snapshot | 0: [1] [2] [3] [4] | 1 2 3 4 +');
   assert.equal(rowsAt(performance, 6, 3), '9: | 7: snapshot 8 | 1 2 3 4 snapshot 8 +');
+});
+
+test('an entry stands above its newest record, and no column hides a cell or changes the order', async () => {
+  const performance = await perform(runSteps, conflict);
+  const columnsAt = (scene: number) => {
+    const { raft, wal } = viewsOf(performance, scene, 1).at(-1) as NodeView;
+    const recordOf = (number?: number) => wal.records.find((record) => record.number === number);
+    return columnsOf(raft?.parts, wal)
+      .map(({ index, number }) => ({ index, record: recordOf(number) }))
+      .flatMap(({ index, record }) => (record?.kind === 'state' ? [] : `${index ?? '-'}/${record?.index ?? '-'}`))
+      .join(' ');
+  };
+  assert.equal(columnsAt(7), '1/1 2/2 3/3 4/4 5/5 6/6 7/-');
+  assert.equal(columnsAt(8), '1/1 2/2 3/3 4/4 -/5 -/6 5/5 6/6 7/7 8/-');
+  for (const { run } of [performance, await perform(runSteps, snapshot), { run: await randomRun(6, 120) }]) {
+    for (const node of new Set(run.frames.flatMap(({ nodes }) => nodes))) {
+      const columns = columnsOf(node.raft?.parts, node.wal);
+      for (const [store, slots] of Object.entries(storesAt(node))) {
+        const filled = slots.filter(({ cell }) => cell).map(({ position }) => position);
+        const drawn = columns.map(({ index, number }) => (store === 'wal' ? number : index));
+        assert.deepEqual(
+          drawn.filter((position) => filled.includes(position ?? 0)),
+          filled,
+        );
+      }
+    }
+  }
 });
 
 test('the rows of a long log have only its end', async () => {

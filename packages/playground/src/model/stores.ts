@@ -84,6 +84,50 @@ export function storesOf(parts: LogPartsView | undefined, { records }: WalView):
   return { unstable: [], storage: [], ...(parts && memorySlotsOf(parts)), wal };
 }
 
+/** The positions that the rows have in one column. A row without a position has a gap there. */
+export interface Column {
+  /** The position in `unstable` and in the storage. */
+  readonly index?: number;
+  /** The position in the WAL. */
+  readonly number?: number;
+}
+
+/** Returns the record that holds each index now. Both the indexes and the numbers of the result ascend. */
+function currentRecordsOf(records: readonly RecordView[]): Required<Column>[] {
+  let current: Required<Column>[] = [];
+  for (const record of records) {
+    if (record.kind === 'state') continue;
+    const { index, number } = record;
+    if (record.kind === 'entry') current = current.filter((earlier) => earlier.index < index);
+    if (index > (current.at(-1)?.index ?? 0)) current.push({ index, number });
+  }
+  return current;
+}
+
+/**
+ * Puts each index above its record. The WAL keeps the order of its file, so its other records get their own columns.
+ */
+export function columnsOf(parts: LogPartsView | undefined, wal: WalView): Column[] {
+  const { unstable, storage } = storesOf(parts, wal);
+  const indexes = unstable
+    .filter(({ position, cell }, i) => cell || storage[i]?.cell || position === parts?.unstableOffset)
+    .map(({ position }) => position);
+  const numbers = wal.records.map(({ number }) => number);
+  const columns: Column[] = [];
+  let previous = { index: 0, number: 0 };
+  const addColumnsBefore = (next: Required<Column>) => {
+    for (const number of numbers) if (number > previous.number && number < next.number) columns.push({ number });
+    for (const index of indexes) if (index > previous.index && index < next.index) columns.push({ index });
+    previous = next;
+  };
+  for (const record of currentRecordsOf(wal.records)) {
+    addColumnsBefore(record);
+    columns.push(record);
+  }
+  addColumnsBefore({ index: Infinity, number: Infinity });
+  return columns;
+}
+
 export interface Place {
   readonly store: StoreName;
   readonly position: number;

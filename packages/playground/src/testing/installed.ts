@@ -106,7 +106,17 @@ test(
       assert.equal(unstable, 'unstable offset 55 x=1 ');
       assert.equal(storage, 'MemoryStorage offset 01 voter n1 2 voter n2 3 voter n3 4 empty 5 x=1 ');
       assert.match(wal, /^WAL synced to byte [1-9]\d+1 voter n1 .* 4 empty .*5 x=1 unsynced$/s);
-      assert.equal(await textOf(page, '.loss'), 'A crash now loses entry 5 and commit index 4.');
+      assert.equal(
+        await textOf(page, '.loss'),
+        'If n1 crashes now, it loses its copy of entry 5. Its commit index goes back to 3.',
+      );
+      const lefts = await page
+        .locator('.store .entry', { hasText: 'x=1' })
+        .evaluateAll((cells) => cells.map((cell) => cell.getBoundingClientRect().left));
+      assert.deepEqual(lefts, Array(3).fill(lefts[0]), 'the three copies are in one column');
+    });
+    await playground.withPage('#lesson=slow-disk/4', async (page) => {
+      assert.match(await textOf(page, '.ready-card'), /mustSyncfalseThis Ready needs no sync of its own/);
     });
     await playground.withPage('#lesson=members/5', async (page) => {
       const tags = (await page.locator('.node .tags').allTextContents()).map((text) => text.trim());

@@ -15,19 +15,23 @@ export function useCard(name: string) {
   return { class: `card ${name}-card${rank < 0 ? '' : ' named'}`, style: { '--rank': rank } };
 }
 
-export function Card({
-  title,
-  name,
-  children,
-}: {
+interface CardProps {
   readonly title: string;
   readonly name: string;
+  readonly legend?: ComponentChildren;
   readonly children: ComponentChildren;
-}) {
+}
+
+export function Card({ title, name, legend, children }: CardProps) {
   const id = useId();
   return (
     <section {...useCard(name)} aria-labelledby={id}>
-      <h2 id={id}>{title}</h2>
+      <div class="toolbar">
+        <h2 id={id} class="grow">
+          {title}
+        </h2>
+        {legend}
+      </div>
       {children}
     </section>
   );
@@ -51,11 +55,9 @@ export function Scroller({ label, end, children }: ScrollerProps) {
       const { left, right } = area.getBoundingClientRect();
       const toEnd = (boxOf(end)?.right ?? right) + markWidth - right;
       // The headers of the rows do not scroll.
-      const start = left + (boxOf('th')?.width ?? 0) + markWidth;
-      area.scrollLeft += Math.min(
-        toEnd,
-        (boxOf('.entry[data-marked]:not(.snapshot)')?.left ?? Number.POSITIVE_INFINITY) - start,
-      );
+      const start = left + (boxOf('th, .row-header')?.width ?? 0) + markWidth;
+      const marked = [...area.querySelectorAll('.entry[data-marked]:not(td > .snapshot)')];
+      area.scrollLeft += Math.min(toEnd, ...marked.map((cell) => cell.getBoundingClientRect().left - start));
     };
     // The animation of an entry measures the cells before the observer reports anything.
     scroll();

@@ -201,6 +201,16 @@ export function Diagram() {
         ))}
         <Flights />
       </div>
+      <ul class="legend" aria-hidden="true">
+        <li>
+          <span class="dot" />
+          heartbeat
+        </li>
+        <li>
+          <span class="dot response" />
+          its response
+        </li>
+      </ul>
       {cutOff.length > 0 && <p class="problem partition">Cut off: {cutOff.map(nameOf).join(' ')}</p>}
     </section>
   );

@@ -105,6 +105,11 @@ export function Progress() {
           </tbody>
         </table>
       )}
+      {leader !== undefined && (
+        <p class="note">
+          <b>match</b> is the last entry that the node has acknowledged. <b>next</b> is the next entry to send.
+        </p>
+      )}
     </Card>
   );
 }

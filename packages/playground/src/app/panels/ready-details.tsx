@@ -2,7 +2,7 @@ import { isLocalMessage, type Ready } from '@quorate/raft';
 import { sortMessages } from '@quorate/replica/core';
 import { roles } from '../../cluster/raft-viewer.ts';
 import { counted, entriesOf, messagesOf, nameOf } from '../../explain/words.ts';
-import type { ReadyTask } from '../../model/views.ts';
+import type { ReadyTask, ReadyView } from '../../model/views.ts';
 import { useMarked } from '../context.ts';
 import { Card, Facts } from './controls.tsx';
 import { describeEntries } from './message-details.tsx';
@@ -44,9 +44,20 @@ function fieldsOf({
   };
 }
 
+/** Explains a sync that `mustSync` does not ask for, or else counts the earlier Readys. */
+function noteOf({ content, done, waiting, earlier }: ReadyView): string | undefined {
+  if (!content.mustSync && [...done, ...waiting].includes('sync')) {
+    return content.snapshot === undefined
+      ? 'This Ready needs no sync of its own. The task "sync" is the sync of an earlier Ready.'
+      : 'A snapshot needs a sync, even if mustSync is false.';
+  }
+  return earlier > 0 ? `${counted(earlier, 'earlier Ready is', 'earlier Readys are')} not done yet.` : undefined;
+}
+
 export function ReadyDetails() {
   const { id, ready } = useSelectedNode('readyNode');
   const marked = useMarked();
+  const note = ready && noteOf(ready);
   return (
     <Card title={`${ready?.waiting.length === 0 ? 'Last Ready' : 'Ready'} of ${nameOf(id)}`} name="ready">
       {ready === undefined ? (
@@ -65,9 +76,7 @@ export function ReadyDetails() {
             ))}
           </ol>
           <Facts facts={fieldsOf(ready.content)} />
-          {ready.earlier > 0 && (
-            <p class="quiet">{counted(ready.earlier, 'earlier Ready is', 'earlier Readys are')} not done yet.</p>
-          )}
+          {note !== undefined && <p class="note">{note}</p>}
         </>
       )}
     </Card>

@@ -4,6 +4,8 @@ import { emptyWal } from '../../cluster/observed-wal.ts';
 import { entriesFromTo, listOf, nameOf } from '../../explain/words.ts';
 import { nodeOf, syncedIndexOf } from '../../model/queries.ts';
 import {
+  type Column,
+  columnsOf,
   type Move,
   movesBetween,
   type Place,
@@ -24,14 +26,16 @@ function describeLoss(node: NodeView): string {
   const { raft, disk } = node;
   if (raft === undefined) return 'A node that is not running has only its synced records.';
   const synced = Math.max(syncedIndexOf(node), raft.log.snapshotIndex);
-  const parts = [
+  const lost = [
     raft.term !== disk.term && `term ${raft.term}`,
-    raft.vote !== 0 && (raft.vote !== disk.vote || raft.term !== disk.term) && `the vote for ${nameOf(raft.vote)}`,
-    raft.log.snapshotIndex > disk.snapshotIndex && `the snapshot to ${raft.log.snapshotIndex}`,
-    synced < raft.lastIndex && entriesFromTo(synced + 1, raft.lastIndex),
-    raft.committed !== disk.committed && `commit index ${raft.committed}`,
+    raft.vote !== 0 && (raft.vote !== disk.vote || raft.term !== disk.term) && `its vote for ${nameOf(raft.vote)}`,
+    raft.log.snapshotIndex > disk.snapshotIndex && `its copy of the snapshot to ${raft.log.snapshotIndex}`,
+    synced < raft.lastIndex && `its copy of ${entriesFromTo(synced + 1, raft.lastIndex)}`,
   ].filter((part) => part !== false);
-  return `A crash now loses ${listOf(parts) || 'nothing'}.`;
+  const crash = `If ${nameOf(node.id)} crashes now,`;
+  if (raft.committed === disk.committed) return `${crash} it loses ${listOf(lost) || 'nothing'}.`;
+  const commit = `commit index goes back to ${disk.committed}`;
+  return lost.length === 0 ? `${crash} its ${commit}.` : `${crash} it loses ${listOf(lost)}. Its ${commit}.`;
 }
 
 interface RowProps {
@@ -39,24 +43,30 @@ interface RowProps {
   readonly title: string;
   readonly offset: string;
   readonly slots: readonly Slot[];
+  readonly columns: readonly Column[];
   /** A line is drawn before this position. */
   readonly boundary: number | undefined;
 }
 
-function Row({ store, title, offset, slots, boundary }: RowProps) {
+function Row({ store, title, offset, slots, columns, boundary }: RowProps) {
   const marked = useMarked();
+  const positions = columns.map(({ index, number }) => (store === 'wal' ? number : index));
+  const lineAt = (position: number | undefined) => {
+    if (position === undefined) return '';
+    if (position === boundary) return ' at-offset';
+    return position + 1 === boundary && !positions.includes(boundary) ? ' before-offset' : '';
+  };
   const lastState = slots.findLast(({ cell }) => cell?.kind === 'state')?.cell;
   const draw = (cell: StoreCell, position: number) => {
     const { kind, name, term, isReplaced } = cell;
     const isUnsynced = store === 'wal' && position >= (boundary ?? 0);
     const states = [isUnsynced && 'unsynced', isReplaced && 'replaced'].filter(Boolean).join(' ');
     const style = `${term === undefined ? kind : colourOf(term)}${store === 'unstable' ? ' unstable' : ''}`;
-    const isNamed = kind !== 'state' || cell === lastState;
+    // The WAL can have several records with one name, and the name means the newest record.
+    const isNamed = store !== 'wal' || (kind === 'state' ? cell === lastState : !isReplaced);
+    const names = [isNamed && name, isReplaced && 'replaced'].filter((one) => one !== false);
     return (
-      <div
-        class={`entry ${style} ${states}`}
-        data-marked={isNamed ? marked(`${store}:${isReplaced ? 'replaced' : name}`) : undefined}
-      >
+      <div class={`entry ${style} ${states}`} data-marked={marked(...names.map((one) => `${store}:${one}`))}>
         <span>{cell.title} </span>
         <span>{cell.detail} </span>
         <span class="hidden">{states}</span>
@@ -65,20 +75,19 @@ function Row({ store, title, offset, slots, boundary }: RowProps) {
   };
   return (
     <div class="store" data-store={store}>
-      <h3 data-marked={marked(store)}>
-        <code>{title}</code> <span class="quiet">{offset}</span>
-      </h3>
-      <Scroller label={title} end={`[data-position="${slots.at(-1)?.position}"]`}>
-        {slots.map(({ position, cell }) => (
-          <div
-            key={position}
-            class={position + 1 === boundary ? 'slot before-offset' : position === boundary ? 'slot at-offset' : 'slot'}
-            data-position={position}
-          >
-            {cell && draw(cell, position)}
+      <div class="row-header">
+        <h3 data-marked={marked(store)}>
+          <code>{title}</code> <span class="quiet">{offset}</span>
+        </h3>
+      </div>
+      {positions.map((position, column) => {
+        const slot = slots.find((other) => other.position === position);
+        return (
+          <div key={column} class={`slot${lineAt(position)}`} data-column={column} data-position={slot?.position}>
+            {slot?.cell && draw(slot.cell, slot.position)}
           </div>
-        ))}
-      </Scroller>
+        );
+      })}
     </div>
   );
 }
@@ -109,6 +118,7 @@ function Rows({ id }: { readonly id: number }) {
   const parts = useComputed(() => nodeOf(frame.value, id)?.raft?.parts).value;
   const wal = useComputed(() => nodeOf(frame.value, id)?.wal).value ?? emptyWal;
   const stores = useMemo(() => storesOf(parts, wal), [parts, wal]);
+  const columns = useMemo(() => columnsOf(parts, wal), [parts, wal]);
   const rows = useRef<HTMLDivElement>(null);
   const shown = useRef({ stores, index: index.peek(), run: run.peek() });
   useLayoutEffect(() => {
@@ -121,27 +131,32 @@ function Rows({ id }: { readonly id: number }) {
   const offsetOf = (offset: number | undefined) => (offset === undefined ? 'not running' : `offset ${offset}`);
   return (
     <div class="stores" ref={rows}>
-      <Row
-        store="unstable"
-        title="unstable"
-        offset={offsetOf(parts?.unstableOffset)}
-        slots={stores.unstable}
-        boundary={parts?.unstableOffset}
-      />
-      <Row
-        store="storage"
-        title="MemoryStorage"
-        offset={offsetOf(parts?.storageOffset)}
-        slots={stores.storage}
-        boundary={parts && parts.storageOffset + 1}
-      />
-      <Row
-        store="wal"
-        title="WAL"
-        offset={`synced to byte ${wal.syncedOffset}`}
-        slots={stores.wal}
-        boundary={wal.syncedNumber + 1}
-      />
+      <Scroller label="unstable, MemoryStorage and WAL" end={`[data-column="${columns.length - 1}"]`}>
+        <Row
+          store="unstable"
+          title="unstable"
+          offset={offsetOf(parts?.unstableOffset)}
+          slots={stores.unstable}
+          columns={columns}
+          boundary={parts?.unstableOffset}
+        />
+        <Row
+          store="storage"
+          title="MemoryStorage"
+          offset={offsetOf(parts?.storageOffset)}
+          slots={stores.storage}
+          columns={columns}
+          boundary={parts && parts.storageOffset + 1}
+        />
+        <Row
+          store="wal"
+          title="WAL"
+          offset={`synced to byte ${wal.syncedOffset}`}
+          slots={stores.wal}
+          columns={columns}
+          boundary={wal.syncedNumber + 1}
+        />
+      </Scroller>
     </div>
   );
 }
@@ -150,14 +165,15 @@ export function Stores() {
   const node = useSelectedNode();
   const marked = useMarked();
   return (
-    <Card title={`Where ${nameOf(node.id)} keeps its entries`} name="stores">
+    <Card
+      title={`Where ${nameOf(node.id)} keeps its entries`}
+      name="stores"
+      legend={<Legend kinds={{ state: 'hard state', unsynced: 'not synced' }} />}
+    >
       <Rows key={node.id} id={node.id} />
-      <div class="toolbar">
-        <p class="loss" data-marked={marked('loss')}>
-          {describeLoss(node)}
-        </p>
-        <Legend kinds={{ state: 'hard state', unsynced: 'not synced' }} />
-      </div>
+      <p class="loss" data-marked={marked('loss')}>
+        {describeLoss(node)}
+      </p>
     </Card>
   );
 }
