@@ -4,7 +4,7 @@ export const firstStart: Lesson = {
   id: 'first-start',
   title: 'First start and restart',
   introduction:
-    'Three nodes with empty disks form a new cluster. No leader writes their first entries, and a restart must never write these entries again.',
+    'Three nodes with empty disks form a new cluster. Each node writes its first entries itself, without a leader. A restart must never write these entries again.',
   setup: [],
   scenes: [
     {
@@ -21,7 +21,7 @@ export const firstStart: Lesson = {
       never: [{ step: 'Replica.processReady' }],
     },
     {
-      text: '[n1 wins the first election](n1), so the first leader has term 2. Every leader begins its term with an empty entry. Here that is [entry 4](entry:4).',
+      text: '[n1 wins the first election](n1), which raises the term from 1 to 2. Every leader begins its term with an empty entry. Here that is [entry 4](entry:4).',
       about: { step: 'Raft.becomeLeader', on: 1 },
       shows: 2,
       actions: [at(1, 'timeout')],

@@ -181,14 +181,14 @@ export const snapshot: Lesson = {
       ],
     },
     {
-      text: 'n3 restarts and responds to a heartbeat. It needs entry 5, which n1 no longer has. n1 sends a [`MsgSnap`](MsgSnap), and [sends no entries to n3](progress:3) while the snapshot is on its way.',
+      text: 'n3 restarts and responds to a heartbeat. It needs entry 5, which n1 no longer has in memory. n1 sends a [`MsgSnap`](MsgSnap), and [sends no entries to n3](progress:3) while the snapshot is on its way.',
       about: { step: 'maybeSendSnapshot', on: 1 },
       actions: [at(3, 'restart')],
       until: [{ inFlight: 'MsgSnap', from: 1 }],
       claims: [{ follower: 3, flow: 'snapshot' }],
     },
     {
-      text: 'Raft on n3 replaces its whole log with the snapshot. Like a new entry, [the snapshot begins in `unstable`](unstable:snapshot), where it hides [the old entries up to 4](storage:4). [A crash would lose the snapshot](loss).',
+      text: 'Raft on n3 replaces its whole log with the snapshot. Like a new entry, [the snapshot begins in `unstable`](unstable:snapshot). Raft now ignores [the old entries in `MemoryStorage`](storage:4). [A crash would lose the snapshot](loss).',
       about: { step: 'handleSnapshot', on: 3 },
       until: [{ step: 'RawNode.ready', on: 3, says: 'snapshot' }],
       claims: [{ node: 3, snapshot: 7, terms: '', syncedSnapshot: 0, value: 0 }],

@@ -4,7 +4,7 @@ export const put: Lesson = {
   id: 'put',
   title: 'The path of a put',
   introduction:
-    'A client writes x=1 through the follower n2. Raft does no I/O itself. It collects its work in a `Ready`, and the server then sends, stores and applies what the `Ready` contains.',
+    'A client writes x=1 through the follower n2. Each node has two parts. Raft does no I/O, and collects its work in a `Ready`. The server sends, stores and applies what the `Ready` contains.',
   setup: elected,
   scenes: [
     {
@@ -39,7 +39,7 @@ export const put: Lesson = {
       claims: [{ node: 2, synced: 5, committed: 4, value: 0 }],
     },
     {
-      text: 'With the response of n2, n1 knows that [two of three disks](progress:1-2) have the entry. n1 commits [entry 5](n1:5), because no later leader can lack it.',
+      text: 'With the response of n2, n1 knows that [two of three disks](progress:1-2) have the entry. n1 commits [entry 5](n1:5), because every future leader will have that entry.',
       about: { step: 'Raft.maybeCommit', on: 1 },
       until: [{ step: 'Raft.maybeCommit', on: 1 }],
       claims: [
@@ -78,7 +78,7 @@ export const unstable: Lesson = {
   setup: elected,
   scenes: [
     {
-      text: 'A client writes x=1, and n1 appends [entry 5 to `unstable`](unstable:5). [A crash would lose this copy](loss), so the leader does not count it yet. Its own `match`, the last entry that counts for a commit, [is still 4](progress:1).',
+      text: 'A client writes x=1, and n1 appends [entry 5 to `unstable`](unstable:5). [A crash would lose this copy](loss), so the leader does not count it yet. [Its own `match` is still 4](progress:1).',
       about: { step: 'appendAndAcknowledge', on: 1 },
       actions: [at(1, 'write')],
       until: [{ step: 'appendAndAcknowledge', on: 1 }],
@@ -100,7 +100,7 @@ export const unstable: Lesson = {
       claims: [{ node: 1, stable: 4, synced: 5 }],
     },
     {
-      text: 'The `Ready` had two responses for the end of the sync. The first is a `MsgAppResp` from n1 to itself. The leader now counts its own copy, so [its `match` is 5](progress:1).',
+      text: 'The `Ready` has two messages that n1 delivers to itself after the sync. The first is a `MsgAppResp` from n1 to itself. The leader now counts its own copy, so [its `match` is 5](progress:1).',
       about: { step: 'handleAppendResponse', on: 1, says: 'own copy' },
       until: [{ step: 'handleAppendResponse', on: 1, says: 'own copy' }],
       claims: [
@@ -164,7 +164,7 @@ export const slowDisk: Lesson = {
   id: 'slow-disk',
   title: 'A leader with a slow disk',
   introduction:
-    'An entry is committed when any majority has it on disk. The leader n1 need not be part of that majority, so its disk does not have to delay a write.',
+    'An entry is committed when any majority has it on disk. The followers alone are a majority. So a slow disk on the leader n1 does not delay a write.',
   setup: elected,
   scenes: [
     {
@@ -178,7 +178,7 @@ export const slowDisk: Lesson = {
       ],
     },
     {
-      text: 'n2 has synced [entry 5](n2:5), and n1 [notes its response](progress:2). So far n1 knows of only one disk of three. n1 does not count [its own copy](progress:1 wal:5) before the sync.',
+      text: 'n2 has synced [entry 5](n2:5), and n1 [gets the response of n2](progress:2). So far n1 knows of only one synced copy. n1 does not count [its own copy](progress:1 wal:5) before the sync.',
       about: { step: 'handleAppendResponse', on: 1, says: 'n2' },
       until: [{ follower: 2, match: 5 }],
       claims: [
