@@ -92,7 +92,7 @@ export async function serve(args: readonly string[], program: Program): Promise<
 }
 
 const removedAdvice = (dataDir: string): string =>
-  `${dataDir} belongs to a removed member. To join again, rename that directory, and start with all settings that "member add" prints.`;
+  `${dataDir} belongs to a removed member. Keep that directory: if another member was started with --force-new-cluster, it may have the newest keys.\nTo join again, rename the directory, and start with all settings that "member add" prints.`;
 
 /** A person gets the reason also if the log goes to a file. */
 async function explainFailure(program: Program, error: unknown, explanation?: Explanation): Promise<void> {
@@ -123,14 +123,14 @@ async function checkDataDir({ config, logger }: Configuration, program: Program)
     });
     return 1;
   }
+  if (existsSync(join(dataDir, 'snap', 'db')))
+    tellPerson(
+      program,
+      `Warning: the member does not use the database in ${join(dataDir, 'snap')}. To use that database, set --data-dir to the parent directory.`,
+    );
   const fields = { 'data-dir': dataDir, 'dir-type': kind };
   switch (kind) {
     case 'empty':
-      if (existsSync(join(dataDir, 'snap', 'db')))
-        tellPerson(
-          program,
-          `Warning: a new member starts, without the data in ${dataDir}. To use that data, set --data-dir to the parent directory.`,
-        );
       logger.info('Initialize and start etcd server', fields);
       return kind;
     case 'member':

@@ -117,6 +117,6 @@ export function warnOfOtherMembers(
   tellPerson(
     program,
     `Warning: --initial-cluster has no effect, because ${config.dataDir} already belongs to a cluster of ${names}.`,
-    'For a new cluster, use an empty --data-dir. To add a member, run "quorate ctl member add".',
+    'To add a member and keep the keys, run "quorate ctl member add". With an empty --data-dir, the member would not have these keys.',
   );
 }

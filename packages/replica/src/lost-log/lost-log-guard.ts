@@ -58,6 +58,9 @@ const { MsgApp, MsgAppResp, MsgHeartbeat, MsgPreVote, MsgPreVoteResp, MsgSnap, M
 const bootstrapTerm = 1;
 /** Raft repeats the messages that are dropped above this limit. */
 const heldMessagesMax = 64;
+/** A majority of former directories can elect a leader that lacks acknowledged writes. */
+const formerDirectoryAdvice =
+  'Never start this member on its former directory again, because that directory is now outdated. If a volume was not mounted, move its files aside before you use it.';
 const warningIntervalMs = 10_000;
 
 const isVoteRequest = ({ type }: Message): boolean => type === MsgVote || type === MsgPreVote;
@@ -346,7 +349,8 @@ export class LostLogGuard {
     if (!isCurrent()) return;
     await logStatusFile.save({ kind: 'complete' });
     if (!isCurrent()) return;
-    if (status.kind === 'recovering') logger.warn('this member has its data again, and takes part in elections');
+    if (status.kind === 'recovering')
+      logger.warn('this member has its data again, and takes part in elections', { advice: formerDirectoryAdvice });
     this.enter({ kind: 'complete' });
     onComplete();
   }

@@ -80,7 +80,7 @@ export function withAdvice(error: unknown, config: AdviceConfig): unknown {
     alone = `continue from its database, which may lack the last writes: ${restoreCommand(config, source)}`;
   } else if (damagedDatabase.test(code) || isMismatch) alone = `restore a backup: ${restoreCommand(config, 'BACKUP')}`;
   else return error;
-  const advice = `${isLogAtFault ? findLogAdvice(config) : ''}${replaceAdvice(config)} If no other member has the data, ${alone}`;
+  const advice = `${isLogAtFault ? findLogAdvice(config) : `First check the mount of ${config.dataDir}. `}${replaceAdvice(config)} If no other member has the data, ${alone}`;
   return new AdvisedError(code, message.endsWith('?') ? message : `${message}.`, advice, { data, cause });
 }
 
