@@ -60,7 +60,7 @@ const advice: readonly (readonly [RegExp, string])[] = [
   ],
   [
     /illegal v2store content/,
-    'The directory has keys of the v2 API, which Quorate lacks. Start etcd again with --snapshot-count=1, copy these keys to the v3 API, and delete them. Then make two more writes.',
+    'The directory has keys of the v2 API, which Quorate lacks. Start etcd again with --enable-v2 and --snapshot-count=1, copy these keys to the v3 API, and delete them. Then write any v3 key twice.',
   ],
   [
     /error parsing CompactionRetention/,

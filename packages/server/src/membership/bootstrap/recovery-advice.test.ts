@@ -13,3 +13,11 @@ test('the advice for a missing log names a changed --wal-dir before the repairs 
   );
   assert.match(adviceFor(''), /no log\. If this member has run with --wal-dir, .* snapshot restore /);
 });
+
+test('the advice for a damaged database tries the log before a backup, and names the loss', () => {
+  const config = { name: 'm', dataDir: 'd', walDir: '', advertisePeerUrls: [] };
+  assert.match(
+    String(withAdvice(new CodedError('bbolt/invalid', 'invalid database'), config)),
+    /rename d\/member\/snap\/db and start again: .* restore a backup, which loses all later writes/,
+  );
+});

@@ -68,6 +68,9 @@ function findLogAdvice({ dataDir, walDir }: AdviceConfig): string {
     : `First check the mount of ${walDir}. If --wal-dir is new or changed, move all files of the former log there, and start again; without the flag, the log is in ${layoutOf(dataDir).wal}. `;
 }
 
+const rebuildAdvice = ({ dataDir }: AdviceConfig): string =>
+  `rename ${layoutOf(dataDir).database} and start again: the member rebuilds the database if its log has all entries. If that fails, `;
+
 /** Adds the way out to an error about the files of a member. Other errors stay as they are. */
 export function withAdvice(error: unknown, config: AdviceConfig): unknown {
   if (!(error instanceof CodedError)) return error;
@@ -78,7 +81,8 @@ export function withAdvice(error: unknown, config: AdviceConfig): unknown {
   if (isLogAtFault) {
     const source = `${quote(layoutOf(config.dataDir).database)} --skip-hash-check`;
     alone = `continue from its database, which may lack the last writes: ${restoreCommand(config, source)}`;
-  } else if (damagedDatabase.test(code) || isMismatch) alone = `restore a backup: ${restoreCommand(config, 'BACKUP')}`;
+  } else if (damagedDatabase.test(code) || isMismatch)
+    alone = `${code === 'member/no-database' ? '' : rebuildAdvice(config)}restore a backup, which loses all later writes: ${restoreCommand(config, 'BACKUP')}`;
   else return error;
   const advice = `${isLogAtFault ? findLogAdvice(config) : `First check the mount of ${config.dataDir}. `}${replaceAdvice(config)} If no other member has the data, ${alone}`;
   return new AdvisedError(code, message.endsWith('?') ? message : `${message}.`, advice, { data, cause });
@@ -101,7 +105,7 @@ export function oldClusterError({ dataDir }: AdviceConfig): CodedError {
   return new AdvisedError(
     'member/old-cluster',
     `${dataDir} was restored from a backup, but other members still run with the data from before.`,
-    'To restore the cluster, stop all members and restore each from the same file. ' +
-      'To repair only this member, start it with an empty directory and --initial-cluster-state=existing.',
+    'To keep their data, start this member with an empty directory and --initial-cluster-state=existing. ' +
+      'To restore the cluster instead, stop all members and restore each from the same file. That loses all writes after the backup.',
   );
 }
