@@ -60,8 +60,8 @@ const bootstrapTerm = 1;
 const heldMessagesMax = 64;
 /** A majority of former directories can elect a leader that lacks acknowledged writes. */
 const formerDirectoryAdvice =
-  'Never start this member on the directory that it used before, because that directory is now outdated. If a volume was not mounted, the current data is now below the mount point: ' +
-  'stop only this member, replace the old files on the volume with the current files, and then mount the volume.';
+  'This member now has the data of the running cluster. If a volume was not mounted, delete nothing on that volume, and check that the cluster has your data. ' +
+  'If it has, the files on the volume are outdated: never start the member with them.';
 const warningIntervalMs = 10_000;
 
 const isVoteRequest = ({ type }: Message): boolean => type === MsgVote || type === MsgPreVote;

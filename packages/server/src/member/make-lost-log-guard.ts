@@ -51,7 +51,7 @@ export function makeLostLogGuard(
       peerUrls: otherPeerUrls(config),
       advice: `${replaceAdvice(config, memberId)} ${alone}`,
       conflictAdvice:
-        'Stop all members, and copy their directories. Start the member with the right data once with --force-new-cluster, and add the others again.',
+        'Stop all members, and copy their directories. Start the member with the right data once with --force-new-cluster, and add the others again. Writes that only the others have are then lost.',
       staleLogError: (finding) => staleLogError(finding, config, memberId, logStatusFile.path),
       oldClusterError: () => oldClusterError(config),
     },

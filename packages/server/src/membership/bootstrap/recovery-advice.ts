@@ -105,7 +105,7 @@ export function oldClusterError({ dataDir }: AdviceConfig): CodedError {
   return new AdvisedError(
     'member/old-cluster',
     `${dataDir} was restored from a backup, but other members still run with the data from before.`,
-    'To keep their data, start this member with an empty directory and --initial-cluster-state=existing. ' +
+    'To keep their data, rename the data directory and any --wal-dir, and start this member with --initial-cluster-state=existing. ' +
       'To restore the cluster instead, stop all members and restore each from the same file. That loses all writes after the backup.',
   );
 }
