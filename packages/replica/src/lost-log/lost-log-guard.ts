@@ -61,7 +61,7 @@ const heldMessagesMax = 64;
 /** A majority of former directories can elect a leader that lacks acknowledged writes. */
 const formerDirectoryAdvice =
   'This member now has the data of the running cluster. If a volume was not mounted, delete nothing on that volume, and check that the cluster has your data. ' +
-  'If it has, the files on the volume are outdated: never start the member with them.';
+  'If the cluster has your data, the files on the volume are outdated. Never start the member with those files.';
 const warningIntervalMs = 10_000;
 
 const isVoteRequest = ({ type }: Message): boolean => type === MsgVote || type === MsgPreVote;

@@ -51,7 +51,7 @@ export function makeLostLogGuard(
       peerUrls: otherPeerUrls(config),
       advice: `${replaceAdvice(config, memberId)} ${alone}`,
       conflictAdvice:
-        'Stop all members, and copy their directories. Start the member with the right data once with --force-new-cluster, and add the others again. Writes that only the others have are then lost.',
+        'Stop all members, and copy their directories. Choose the member whose keys you want to keep. Keys that only the others have will be lost. Start that member once with --force-new-cluster, and add the others again.',
       staleLogError: (finding) => staleLogError(finding, config, memberId, logStatusFile.path),
       oldClusterError: () => oldClusterError(config),
     },
