@@ -34,9 +34,9 @@ export class RestoredCluster {
     this.seed = scenario.seed;
     const { members } = plan;
     const ownFlags = (index: number) => scenario.flags[index % scenario.members] ?? [];
-    // The restored cluster has no quota, so that the checks can write.
+    // The restored cluster has no quota and no write limits, so that the checks can write.
     const flags = Array.from({ length: members }, (_, index) =>
-      ownFlags(index).filter((flag) => !flag.startsWith(`--${quotaFlag}=`)),
+      ownFlags(index).filter((flag) => !flag.startsWith(`--${quotaFlag}=`) && !flag.startsWith('--write-limits=')),
     );
     this.cluster = new SimulatedCluster({ ...scenario, members, flags }, previous.deps, previous);
   }
