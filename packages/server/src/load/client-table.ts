@@ -29,6 +29,7 @@ export class Client extends Tally {
 
 /** Remembers the client of a connection's last call. */
 interface Connection {
+  readonly peer: Peer;
   calls: number;
   token: string | undefined;
   client: Client | undefined;
@@ -40,6 +41,8 @@ export class ClientTable {
   private readonly byName = new Map<string, Client>();
   private readonly others = new Client(othersName, '', '');
   private readonly connections = new WeakMap<Peer, Connection>();
+  /** The requests of a connection arrive in batches, so most calls need no lookup. */
+  private last: Connection | undefined = undefined;
 
   constructor(access: Pick<Access, 'isAuthEnabled' | 'userOf'>) {
     this.access = access;
@@ -79,12 +82,15 @@ export class ClientTable {
   }
 
   private connectionOf(peer: Peer): Connection {
+    if (this.last?.peer === peer) return this.last;
     let connection = this.connections.get(peer);
     if (connection === undefined) {
-      connection = { calls: 0, token: undefined, client: undefined };
+      connection = { peer, calls: 0, token: undefined, client: undefined };
       // All clients of the JSON gateway have this peer.
-      if (peer !== localPeer) this.connections.set(peer, connection);
+      if (peer === localPeer) return connection;
+      this.connections.set(peer, connection);
     }
+    this.last = connection;
     return connection;
   }
 

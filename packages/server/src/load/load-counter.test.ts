@@ -22,6 +22,7 @@ const peerAt = (address: string, commonName?: string): Peer => ({
   certificate: commonName === undefined ? null : { commonName, alternativeNames: [], serialNumber: '', verified: true },
 });
 const names = (rows: readonly LoadRow[]) => rows.map(({ name }) => name);
+const assertNear = (actual = 0, expected = 0) => assert.ok(Math.abs(actual / expected - 1) < 0.2, `${actual}`);
 const putOf = (key: string) => Put.request.encode(Put.request.create({ key: bytes(key) }));
 const listOf = (key: string) => Range.request.encode(Range.request.create({ key: bytes(key), rangeEnd: bytes('\0') }));
 
@@ -55,22 +56,22 @@ function setUp(wallOffsetMs = () => 0) {
   counter.start();
   const factories = new Map<string, MeterFactory | null>();
   const usualPeer = peerAt('10.0.0.1:1');
-  const open = (path: string, { peer = usualPeer, token }: Request = {}) => {
+  const open = (path: string, message?: Uint8Array, { peer = usualPeer, token }: Request = {}) => {
     const type = path.endsWith('Watch') ? 'bidi_stream' : 'unary';
     if (!factories.has(path)) factories.set(path, counter.meterFactory(path, type));
     const metadata = token === undefined ? emptyMetadata : new Map([['token', token]]);
-    return factories.get(path)?.({ peer, metadata } as Call) as RequestMeter;
+    return factories.get(path)?.({ peer, metadata } as Call, message) as RequestMeter;
   };
   const work = (ms: number) => {
     workedMs += ms;
   };
   const send = (path: string, message: Uint8Array, request: Request = {}) => {
-    const meter = open(path, request);
-    meter.received(message);
+    const meter: RequestMeter | undefined = open(path, message, request);
+    meter?.enter();
     work(request.handlerMs ?? 0);
-    meter.leave();
-    meter.sent(request.responseBytes ?? 0);
-    meter.ended(request.code ?? GrpcStatus.OK, request.tookMs ?? 1);
+    meter?.leave();
+    meter?.sent(request.responseBytes ?? 0);
+    meter?.ended(request.code ?? GrpcStatus.OK, request.tookMs ?? 1);
   };
   /** Returns the last minute, with amounts instead of rates. */
   const amounts = () => {
@@ -178,8 +179,8 @@ test('malformed requests of any method are counted, and do not throw', () => {
 
 test('the time of a call includes its later work and its entry, but not its waits or nested work twice', () => {
   const { open, work, amounts } = setUp();
-  const meter = open(Range.path);
-  meter.received(listOf('a/'));
+  const meter = open(Range.path, listOf('a/'));
+  meter.enter();
   metered({ meter }, () => work(1));
   meter.leave();
   work(500);
@@ -195,16 +196,34 @@ test('a sample estimates the prefixes and the time of a busy client, and a quiet
   const { send, amounts } = setUp();
   const puts = Array.from({ length: 16 }, (_, i) => putOf(i === 0 ? 'rare/a' : 'often/a'));
   const quiet = peerAt('h:1', 'quiet');
-  const count = 32 * exactPerMethod;
+  const count = 200 * exactPerMethod;
   for (let i = 0; i < count; i++) send(Put.path, puts[i % puts.length] as Uint8Array, { handlerMs: 1 });
   for (let i = 0; i < exactPerClient; i++) send(Put.path, putOf('quiet/a'), { peer: quiet, handlerMs: 1 });
   const { methods, prefixes } = amounts();
-  const assertNear = (actual = 0, expected = 0) => assert.ok(Math.abs(actual / expected - 1) < 0.2, `${actual}`);
   assert.equal(methods.Put?.[0], count + exactPerClient);
   assertNear(methods.Put?.[2], count);
   assertNear(prefixes['rare/']?.[0], count / 16);
   assertNear(prefixes['often/']?.[4], count * putOf('often/a').length);
   assert.deepEqual(prefixes['quiet/']?.slice(0, 3), [exactPerClient, 0, exactPerClient]);
+});
+
+test('gets are exact outside the sample, and only the results of puts are estimates', () => {
+  const { send, amounts } = setUp();
+  const [put, get] = [putOf('a/b'), Range.request.encode(Range.request.create({ key: bytes('a/b') }))];
+  const result = { responseBytes: 10, code: GrpcStatus.Unavailable };
+  const [writer, reader] = [peerAt('h:1', 'writer'), peerAt('h:2', 'reader')];
+  const count = 64 * exactPerMethod;
+  for (let i = 0; i < count; i++) {
+    send(Put.path, put, { peer: writer, ...result });
+    send(Range.path, get, { peer: reader, ...result });
+  }
+  const { clients, methods } = amounts();
+  assert.deepEqual(clients, { 'certificate writer': methods.Put, 'certificate reader': methods.Range });
+  assert.deepEqual(methods.Range, [count, count, 0, 10 * count, 0]);
+  const [requests, errors, , readBytes, writtenBytes] = methods.Put ?? [];
+  assert.deepEqual([requests, writtenBytes], [count, put.length * count]);
+  assertNear(errors, count);
+  assertNear(readBytes, 10 * count);
 });
 
 test('a watch that was idle for minutes counts its events for its connection and the key of each watcher', () => {

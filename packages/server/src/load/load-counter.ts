@@ -5,8 +5,9 @@ import type { GrpcType, MeterFactory } from '@quorate/transport';
 import type { MemberPart } from '../member/member-part.ts';
 import type { Access } from '../services/access.ts';
 import { ClientTable } from './client-table.ts';
+import { createMeterFactory } from './meter-factory.ts';
 import { PrefixTable } from './prefix-table.ts';
-import { type MeterDeps, Method, RequestMeter } from './request-meter.ts';
+import { type MeterDeps, Method } from './request-meter.ts';
 import { RequestSummary } from './request-summary.ts';
 import { Sampler } from './sampler.ts';
 import { SlowestRequests } from './slowest-requests.ts';
@@ -97,8 +98,7 @@ export class LoadCounter implements MemberPart {
     if (path === loadMethods.Report.path) return null;
     const method = new Method(path, type);
     this.methods.push(method);
-    // The calls that a lock or an election makes are part of the client's call.
-    return (call) => (call.parent === undefined ? new RequestMeter(this.shared, method, call) : undefined);
+    return createMeterFactory(this.shared, method);
   }
 
   report({ seconds, historyAfterMs = Number.POSITIVE_INFINITY }: LoadQuery): MemberLoad {

@@ -6,6 +6,7 @@ import { ManualClock } from '@quorate/base/testing';
 import { createGrpcServer } from '@quorate/transport';
 import { call, startWithClient } from '../testing/member-client.ts';
 import { activeCallsMax, registerLoad } from './load-service.ts';
+import { exactPerMethod } from './sampler.ts';
 import { runningScansMax, SizeScans, shownKeyBytesMax } from './size-scans.ts';
 
 const { KV, Auth, Lease, Lock, Watch } = services;
@@ -84,6 +85,16 @@ test('with authentication only the role root sees the load and the sizes', async
   }
   const { clients } = await call(client, Report, {}, [['token', root]]);
   assert.ok(clients.some(({ name, errors }) => name === 'user alice' && errors > 0));
+});
+
+test('each put of a busy client counts once, and so does a put that is too large to reach its handler', async (t) => {
+  const { client } = await startWithClient(t);
+  const count = 3 * exactPerMethod;
+  await Promise.all(Array.from({ length: count }, () => call(client, KV.methods.Put, { key: bytes('a/b') })));
+  await assert.rejects(call(client, KV.methods.Put, { key: new Uint8Array(3_000_000) }), /larger than max/);
+  const { members } = await call(client, Report, { seconds: 60 });
+  const { total, seconds } = members[0]?.state === 'reporting' ? members[0].load : assert.fail();
+  assert.deepEqual([Math.round(total.requests * seconds), Math.round(total.errors * seconds)], [count + 1, 1]);
 });
 
 test('a member with --count-load=false reports its state without requests', async (t) => {

@@ -46,7 +46,7 @@ export class RequestMeter implements CallMeter {
   private readonly deps: MeterDeps;
   private readonly method: Method;
   private readonly call: Call;
-  private client: Client | undefined = undefined;
+  private client: Client | undefined;
   private prefix: Prefix | undefined = undefined;
   private watchedKey = '';
   private isLight = false;
@@ -62,25 +62,30 @@ export class RequestMeter implements CallMeter {
   private requestBytes = 0;
   private responseBytes = 0;
 
-  constructor(deps: MeterDeps, method: Method, call: Call) {
+  constructor(deps: MeterDeps, method: Method, call: Call, client?: Client) {
     this.deps = deps;
     this.method = method;
     this.call = call;
+    this.client = client;
   }
 
   received(message: Uint8Array): void {
     const { method } = this;
-    const { summary, sampler, prefixes } = this.deps;
+    const { summary, sampler } = this.deps;
     summary.read(method.reader, message);
-    const { start, end, isLight } = summary;
-    this.isLight = isLight;
-    this.isWrite = summary.isWrite;
-    this.requestBytes = message.length;
-    this.weight = isLight ? sampler.nextWeight(method, this.currentClient()) : 1;
-    this.prefix = this.weight > 0 && start < end ? prefixes.find(message, start, end, isLight) : undefined;
-    this.watchedKey = '';
-    if (method.isStream) this.count(1, 0, 0, 0);
+    this.setRequest(message, summary, summary.isLight ? sampler.nextWeight(method, this.currentClient(true)) : 1);
+    this.count(1, 0, 0, 0);
     this.enter();
+  }
+
+  /** Sets the request for which the following time and responses count. */
+  setRequest(message: Uint8Array, { start, end, isLight, isWrite }: RequestSummary, weight: number): void {
+    this.isLight = isLight;
+    this.isWrite = isWrite;
+    this.requestBytes = message.length;
+    this.weight = weight;
+    this.prefix = weight > 0 && start < end ? this.deps.prefixes.find(message, start, end, isLight) : undefined;
+    this.watchedKey = '';
   }
 
   enter(): void {
@@ -129,17 +134,19 @@ export class RequestMeter implements CallMeter {
     this.uncountedMs += tookMs * this.weight;
   }
 
-  private currentClient(): Client {
+  private currentClient(isLight: boolean): Client {
     if (this.client === undefined || this.client.isRemoved)
-      this.client = this.deps.clients.find(this.call, this.method.isStream, this.isLight);
+      this.client = this.deps.clients.find(this.call, this.method.isStream, isLight);
     return this.client;
   }
 
   private count(requests: number, errors: number, readBytes: number, writtenBytes: number): void {
     const { uncountedMs, weight } = this;
     this.uncountedMs = 0;
-    this.method.add(requests, errors, uncountedMs, readBytes, writtenBytes);
-    this.currentClient().add(requests, errors, uncountedMs, readBytes, writtenBytes);
+    // The result of a put also stands for the results of the puts that have no meter.
+    const results = this.isWrite ? weight : 1;
+    this.method.add(requests, errors * results, uncountedMs, readBytes * results, writtenBytes);
+    this.currentClient(this.isLight).add(requests, errors * results, uncountedMs, readBytes * results, writtenBytes);
     if (this.prefix === undefined) return;
     this.prefix = this.deps.prefixes.findAgain(this.prefix);
     this.prefix.add(requests * weight, errors * weight, uncountedMs, readBytes * weight, writtenBytes * weight);
@@ -161,7 +168,7 @@ export class RequestMeter implements CallMeter {
   }
 }
 
-/** Returns the meter of a call, if the member counts its load. */
+/** Returns the meter of a call, if it has one. */
 export function meterOf({ meter }: Pick<Call, 'meter'>): RequestMeter | undefined {
   return meter instanceof RequestMeter ? meter : undefined;
 }

@@ -36,7 +36,7 @@ export class LocalUnaryCall extends LocalCall implements UnaryCall {
     if (this.isExpired() || this.isTooLarge(request)) return;
     this.requestBytes = request.length;
     this.countReceived(request);
-    this.meter?.received(request);
+    this.meter?.enter();
     (this.route.unary as UnaryHandler)(this, request);
     this.meter?.leave();
   }

@@ -96,7 +96,9 @@ export type GrpcType = 'unary' | 'client_stream' | 'server_stream' | 'bidi_strea
 
 /** Measures the load of one call. Unlike a `HandlerWrapper`, it adds no closure and no indirection to the call. */
 export interface CallMeter {
-  /** The handler is about to get this message, which is valid only during this call. {@link leave} follows. */
+  /**
+   * The handler of a stream is about to get this message, which is valid only during this call. {@link leave} follows.
+   */
   received(message: Uint8Array): void;
   /** Work for the call begins on the event loop. The pairs of `enter` and `leave` may be nested. */
   enter(): void;
@@ -106,8 +108,12 @@ export interface CallMeter {
   ended(code: number, tookMs: number): void;
 }
 
-/** Creates the meter for a call of one method. It returns undefined if the call is not measured. */
-export type MeterFactory = (call: Call) => CallMeter | undefined;
+/**
+ * Returns the meter for a call of one method, or undefined if the call is not measured.
+ * @param request is the request of a unary call, and is valid only during this call. It is undefined for a stream, and
+ * for a unary call that ends before its request has arrived.
+ */
+export type MeterFactory = (call: Call, request?: Uint8Array) => CallMeter | undefined;
 
 /** Wraps every handler of a server when it is registered. */
 export interface HandlerWrapper {

@@ -244,8 +244,10 @@ export class ServerConnection extends Http2Connection<ServerCall> {
       route.started.add(1);
       head.counter ??= this.options.counterOf?.(head.metadata, route.stream !== null) ?? null;
       head.counter?.add(1);
-      call.meter = route.meterOf?.(call);
-      if (route.stream !== null) route.stream(call as StreamServerCall);
+      if (route.stream !== null) {
+        call.meter = route.meterOf?.(call);
+        route.stream(call as StreamServerCall);
+      }
     }
     if (fallback !== null) fallback(call as HttpServerCall, call as HttpServerCall);
     if (!endStream || call.remoteClosed) return;

@@ -19,6 +19,7 @@ export class UnaryServerCall extends ServerCall implements UnaryCall, EndedCall 
   private queuedRequest: Uint8Array | null = null;
   /** The response is complete. It is sent when it is compressed. */
   private isCompressing = false;
+  private isDelivered = false;
   private requestBytes = 0;
   private responseBytes = 0;
   private endCode: number = GrpcStatus.ok;
@@ -120,7 +121,9 @@ export class UnaryServerCall extends ServerCall implements UnaryCall, EndedCall 
     route.received.add(1);
     this.requestBytes = message.length;
     this.connection.counters.received.add(message.length);
-    this.meter?.received(message);
+    this.isDelivered = true;
+    this.meter = route.meterOf?.(this, message);
+    this.meter?.enter();
     (route.unary as NonNullable<Route['unary']>)(this, message);
     this.meter?.leave();
     this.reader?.release();
@@ -170,6 +173,7 @@ export class UnaryServerCall extends ServerCall implements UnaryCall, EndedCall 
     // etcd's metrics also count one sent message for a unary call that ends with an error.
     const route = this.head.route as Route;
     route.sent.add(1);
+    if (!this.isDelivered) this.meter = route.meterOf?.(this);
     if (this.connection.options.slowUnary === null && route.observe === null && this.meter === undefined) return;
     this.endCode = code;
     this.connection.endedCalls.add(this);
