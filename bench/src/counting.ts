@@ -1,58 +1,48 @@
-import { etcdserverpb, services } from '@quorate/api';
-import { utf8ToBytes } from '@quorate/base';
-import { runH2load } from './h2load.ts';
-import { putVaried } from './loads.ts';
+import { openVariedPuts, type VariedPuts } from './loads.ts';
 import { median } from './rows.ts';
 import { type Server, startServer } from './servers.ts';
-
-/** A load sends some puts, and returns their number and their rate. */
-interface Load {
-  readonly name: string;
-  readonly run: (server: Server) => Promise<{ readonly puts: number; readonly perSecond: number }>;
-}
 
 interface Run {
   readonly perSecond: number;
   readonly cpuMicroseconds: number;
 }
 
+interface Pair {
+  readonly off: Run;
+  readonly on: Run;
+}
+
+interface LoadedMember {
+  readonly server: Server;
+  readonly puts: VariedPuts;
+  warmUpCpuMs: number;
+  tookMs: number;
+}
+
 const costMax = 0.03;
-/** Both members of a round get the load this number of times, after one run that warms them up. */
+/** Each pair has new members, because V8 compiles each process a little differently. */
 const pairsPerRound = 4;
-const puts = 100_000;
+const warmUpPuts = 100_000;
+/** The members take short turns, so that a change in the speed of the machine affects both. */
+const turns = 60;
+const putsPerTurn = 5000;
 
-const { PutRequest } = etcdserverpb;
 const podKey = (i: number) => `/registry/pods/namespace-${i % 100}/pod-${String(i).padStart(8, '0')}`;
-const onePut = PutRequest.encode(PutRequest.create({ key: utf8ToBytes(podKey(0)), value: new Uint8Array(256) }));
-
-const loads: readonly Load[] = [
-  {
-    name: 'one key',
-    run: async ({ url }) => {
-      const shape = { connections: 10, streams: 50, requests: puts };
-      return { puts, ...(await runH2load(url, services.KV.methods.Put.path, onePut, shape)) };
-    },
-  },
-  // `putVaried` first sends a tenth more.
-  {
-    name: '100 folders',
-    run: async ({ port }) => ({ puts: 1.1 * puts, perSecond: await putVaried(port, puts, podKey) }),
-  },
-];
+const loads = { 'one key': () => podKey(0), '100 folders': podKey };
 
 /** Compares the puts of members with and without `--count-load`. Sets the exit code if the counting costs too much. */
 export async function measureCounting(rounds: number): Promise<void> {
-  console.log(`medians of ${rounds * pairsPerRound} pairs of runs; the quartiles of the cost are in parentheses`);
-  for (const load of loads) {
-    const pairs: { readonly off: Run; readonly on: Run }[] = [];
-    for (let round = 0; round < rounds; round++) pairs.push(...(await runRound(load)));
-    const middle = (read: (pair: (typeof pairs)[number]) => number) => median(pairs.map(read)) ?? Number.NaN;
-    const both = (name: keyof Run, digits: number) =>
-      `${middle(({ off }) => off[name]).toFixed(digits)} without, ${middle(({ on }) => on[name]).toFixed(digits)} with counting`;
+  console.log(`medians of ${rounds * pairsPerRound} pairs of members; the quartiles of the cost are in parentheses`);
+  for (const [name, keyOf] of Object.entries(loads)) {
+    const pairs: Pair[] = [];
+    while (pairs.length < rounds * pairsPerRound) pairs.push(await measurePair(keyOf));
+    const middle = (read: (pair: Pair) => number) => median(pairs.map(read)) ?? Number.NaN;
+    const both = (figure: keyof Run, digits: number) =>
+      `${middle(({ off }) => off[figure]).toFixed(digits)} without, ${middle(({ on }) => on[figure]).toFixed(digits)} with counting`;
     const rateCosts = pairs.map(({ off, on }) => 1 - on.perSecond / off.perSecond);
     const cpuCosts = pairs.map(({ off, on }) => on.cpuMicroseconds / off.cpuMicroseconds - 1);
-    console.log(`${load.name}, puts a second: ${both('perSecond', 0)}, cost ${costText(rateCosts)}`);
-    console.log(`${load.name}, µs of processor time a put: ${both('cpuMicroseconds', 2)}, cost ${costText(cpuCosts)}`);
+    console.log(`${name}, puts a second: ${both('perSecond', 0)}, cost ${costText(rateCosts)}`);
+    console.log(`${name}, µs of processor time a put: ${both('cpuMicroseconds', 2)}, cost ${costText(cpuCosts)}`);
     if ((median(rateCosts) ?? 0) >= costMax) process.exitCode = 1;
   }
 }
@@ -63,27 +53,27 @@ function costText(costs: readonly number[]): string {
   return `${at(0.5)} (${at(0.25)} to ${at(0.75)})`;
 }
 
-/** Starts new members, because V8 compiles each process a little differently. The order within the pairs alternates. */
-async function runRound(load: Load): Promise<{ readonly off: Run; readonly on: Run }[]> {
-  const servers: Server[] = [];
+async function measurePair(keyOf: (i: number) => string): Promise<Pair> {
+  const members: LoadedMember[] = [];
   try {
-    for (const counts of [false, true])
-      servers.push(await startServer('quorate', { isSecure: false, flags: [`--count-load=${counts}`] }));
-    for (const server of servers) await load.run(server);
-    const [off, on] = servers as [Server, Server];
-    const pairs = [];
-    for (let i = 0; i < pairsPerRound; i++) {
-      if (i % 2 === 0) pairs.push({ off: await measure(load, off), on: await measure(load, on) });
-      else pairs.push({ on: await measure(load, on), off: await measure(load, off) });
+    for (const counts of [false, true]) {
+      const server = await startServer('quorate', { isSecure: false, flags: [`--count-load=${counts}`] });
+      members.push({ server, puts: openVariedPuts(server.port, keyOf), warmUpCpuMs: 0, tookMs: 0 });
     }
-    return pairs;
+    for (const { puts } of members) await puts.run(warmUpPuts);
+    for (const member of members) member.warmUpCpuMs = member.server.usage().cpuMs;
+    for (let turn = 0; turn < turns; turn++)
+      for (const member of turn % 2 === 0 ? members : members.toReversed())
+        member.tookMs += await member.puts.run(putsPerTurn);
+    const [off, on] = members.map(runOf) as [Run, Run];
+    return { off, on };
   } finally {
-    await Promise.all(servers.map((server) => server.stop()));
+    for (const { puts } of members) puts.close();
+    await Promise.all(members.map(({ server }) => server.stop()));
   }
 }
 
-async function measure(load: Load, server: Server): Promise<Run> {
-  const beforeMs = server.usage().cpuMs;
-  const result = await load.run(server);
-  return { perSecond: result.perSecond, cpuMicroseconds: (1000 * (server.usage().cpuMs - beforeMs)) / result.puts };
+function runOf({ server, warmUpCpuMs, tookMs }: LoadedMember): Run {
+  const puts = turns * putsPerTurn;
+  return { perSecond: (1000 * puts) / tookMs, cpuMicroseconds: (1000 * (server.usage().cpuMs - warmUpCpuMs)) / puts };
 }

@@ -77,29 +77,42 @@ export async function fill(port: number, options: FillOptions): Promise<void> {
   client.close();
 }
 
-/** Puts random keys out of 100,000 over 10 connections, with 500 calls in flight. @returns puts per second */
-export async function putVaried(
-  port: number,
-  count: number,
-  keyOf = (i: number) => `varied/${String(i).padStart(8, '0')}`,
-): Promise<number> {
+export interface VariedPuts {
+  /** Sends this number of puts. @returns the time that they took, in ms */
+  readonly run: (count: number) => Promise<number>;
+  readonly close: () => void;
+}
+
+/** Opens 10 connections for puts to random keys out of 100,000, with 500 calls in flight. */
+export function openVariedPuts(port: number, keyOf: (i: number) => string): VariedPuts {
   const clients = Array.from({ length: 10 }, () => connect(port));
   const random = new SeededRandom(42);
   const value = new Uint8Array(256).fill(0x78);
   const requests = Array.from({ length: 100_000 }, (_, i) =>
     PutRequest.encode(PutRequest.create({ key: utf8ToBytes(keyOf(i)), value })),
   );
-  const run = (calls: number) =>
-    runCalls(calls, 500, (i, done) => {
-      const request = requests[random.nextUint32() % requests.length] as Uint8Array;
-      clients[i % clients.length]?.unaryCallback(paths.put, request, {}, done);
-    });
-  await run(count / 10);
-  const startMs = performance.now();
-  await run(count);
-  const seconds = (performance.now() - startMs) / 1000;
-  for (const client of clients) client.close();
-  return count / seconds;
+  return {
+    run: async (count) => {
+      const startMs = performance.now();
+      await runCalls(count, 500, (i, done) => {
+        const request = requests[random.nextUint32() % requests.length] as Uint8Array;
+        clients[i % clients.length]?.unaryCallback(paths.put, request, {}, done);
+      });
+      return performance.now() - startMs;
+    },
+    close: () => {
+      for (const client of clients) client.close();
+    },
+  };
+}
+
+/** Measures {@link openVariedPuts} after a warm-up. @returns puts per second */
+export async function putVaried(port: number, count: number): Promise<number> {
+  const puts = openVariedPuts(port, (i) => `varied/${String(i).padStart(8, '0')}`);
+  await puts.run(count / 10);
+  const tookMs = await puts.run(count);
+  puts.close();
+  return (1000 * count) / tookMs;
 }
 
 const connectionsOfWatchers = 10;
