@@ -47,6 +47,16 @@ function listen(stream: LocalStream): { messages: number[][]; end: string | null
 }
 
 describe('unary', () => {
+  test('a call asks once for its meter, and passes its request only if the handler gets that', async () => {
+    const lengths: (number | undefined)[] = [];
+    const meter = () => (_: unknown, request?: Uint8Array) => void lengths.push(request?.length);
+    const { clock, server } = start({ meter, limits: { messageBytesMax: 2 } });
+    const calls = Promise.allSettled([bytes(1, 2), bytes(1, 2, 3)].map((one) => server.local.unary('/t.T/Echo', one)));
+    await settle(clock);
+    await calls;
+    assert.deepEqual(lengths, [2, undefined]);
+  });
+
   test('the handler of a unary or stream call sees the peer for which the call is made', async () => {
     const { clock, server, pending, streams } = start();
     const peer = { address: 'a client', secure: true, certificate: null };

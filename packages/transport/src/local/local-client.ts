@@ -72,7 +72,6 @@ export class LocalClient {
       call.budget = budget ?? (room && fromReleasedBudget(room));
       if (peer !== undefined) call.peer = peer;
       call.parent = parent;
-      call.meter = route.meterOf?.(call, request);
       if (cancellation !== undefined) {
         removeCallback = cancellation.onCancel(() => call.abandon(GrpcStatus.cancelled, 'context canceled'));
       }

@@ -17,6 +17,7 @@ export interface ResponseResolvers {
 /** A unary call from within the process, as its handler gets it. */
 export class LocalUnaryCall extends LocalCall implements UnaryCall {
   private readonly resolvers: ResponseResolvers;
+  private isDelivered = false;
   private requestBytes = 0;
   private responseBytes = 0;
 
@@ -36,6 +37,8 @@ export class LocalUnaryCall extends LocalCall implements UnaryCall {
     if (this.isExpired() || this.isTooLarge(request)) return;
     this.requestBytes = request.length;
     this.countReceived(request);
+    this.isDelivered = true;
+    this.meter = this.route.meterOf?.(this, request);
     this.meter?.enter();
     (this.route.unary as UnaryHandler)(this, request);
     this.meter?.leave();
@@ -94,6 +97,7 @@ export class LocalUnaryCall extends LocalCall implements UnaryCall {
   }
 
   protected override settle(code: number): void {
+    if (!this.isDelivered) this.meter = this.route.meterOf?.(this);
     super.settle(code);
     // As for remote calls, etcd's metrics also count an error as a sent message.
     this.route.sent.add(1);
