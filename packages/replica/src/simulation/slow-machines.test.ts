@@ -116,3 +116,24 @@ test('only with chooseLeader does a leader pass its role to the node with the hi
     assert.equal(transfers.length, Number(chooseLeader));
   }
 });
+
+test('a node with a stalled disk disconnects a removed node only after it has synced the removal', async () => {
+  // Three of the five nodes commit the removal without the stalled node and the removed node.
+  const lines = await simulate(5, unchanged, async (cluster, started) => {
+    const [first, , , stalled] = await Promise.all(cluster.hosts.map(started));
+    assert.ok(first !== undefined && stalled !== undefined);
+    await first.transferLeadership('1');
+    await stalled.propose('a');
+    const disk = cluster.hosts[3]?.disk ?? assert.fail();
+    disk.stalledUntilMs = cluster.scheduler.nowMs + 2000;
+    cluster.scheduler.at(disk.stalledUntilMs, () => cluster.trace.add('4', 'disk works'));
+    const removed = cluster.hosts[2] ?? assert.fail();
+    cluster.removeHost(removed);
+    await first.removeMember(removed.id);
+    await cluster.scheduler.delay(1000);
+    assert.deepEqual([stalled.status().members.length, cluster.scheduler.nowMs < disk.stalledUntilMs], [4, true]);
+    await cluster.scheduler.delay(3000);
+  });
+  const events = lines.flatMap((line) => / 4:? +(disk works|removed remote peer)/.exec(line)?.[1] ?? []);
+  assert.deepEqual(events, ['disk works', 'removed remote peer']);
+});

@@ -57,16 +57,16 @@ function setUp(wallOffsetMs = () => 0) {
   const factories = new Map<string, MeterFactory | null>();
   const usualPeer = peerAt('10.0.0.1:1');
   const open = (path: string, message?: Uint8Array, { peer = usualPeer, token }: Request = {}) => {
-    const type = path.endsWith('Watch') ? 'bidi_stream' : 'unary';
+    const type = /Watch$|KeepAlive$/.test(path) ? 'bidi_stream' : 'unary';
     if (!factories.has(path)) factories.set(path, counter.meterFactory(path, type));
     const metadata = token === undefined ? emptyMetadata : new Map([['token', token]]);
-    return factories.get(path)?.({ peer, metadata } as Call, message) as RequestMeter;
+    return factories.get(path)?.({ peer, metadata } as Call, message) as RequestMeter | undefined;
   };
   const work = (ms: number) => {
     workedMs += ms;
   };
   const send = (path: string, message: Uint8Array, request: Request = {}) => {
-    const meter: RequestMeter | undefined = open(path, message, request);
+    const meter = open(path, message, request);
     meter?.enter();
     work(request.handlerMs ?? 0);
     meter?.leave();
@@ -179,7 +179,7 @@ test('malformed requests of any method are counted, and do not throw', () => {
 
 test('the time of a call includes its later work and its entry, but not its waits or nested work twice', () => {
   const { open, work, amounts } = setUp();
-  const meter = open(Range.path, listOf('a/'));
+  const meter = open(Range.path, listOf('a/')) ?? assert.fail();
   meter.enter();
   metered({ meter }, () => work(1));
   meter.leave();
@@ -226,9 +226,24 @@ test('gets are exact outside the sample, and only the results of puts are estima
   assertNear(readBytes, 10 * count);
 });
 
+test('each renewal on a stream counts, and a sample estimates their time', () => {
+  const { open, work, amounts } = setUp();
+  const meter = open(services.Lease.methods.LeaseKeepAlive.path) ?? assert.fail();
+  const count = 64 * exactPerMethod;
+  for (let i = 0; i < count; i++) {
+    meter.received(Uint8Array.of(8, 1));
+    work(1);
+    meter.leave();
+    meter.sent(10);
+  }
+  const [requests, , loopMs, readBytes] = amounts().methods.LeaseKeepAlive ?? [];
+  assert.deepEqual([requests, readBytes], [count, 10 * count]);
+  assertNear(loopMs, count);
+});
+
 test('a watch that was idle for minutes counts its events for its connection and the key of each watcher', () => {
   const { clock, open, amounts } = setUp();
-  const meter = open(services.Watch.methods.Watch.path);
+  const meter = open(services.Watch.methods.Watch.path) ?? assert.fail();
   meter.selectWatcher('/a/b/');
   meter.sent(1);
   clock.advance(120_000);

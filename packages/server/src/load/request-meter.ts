@@ -143,10 +143,11 @@ export class RequestMeter implements CallMeter {
   private count(requests: number, errors: number, readBytes: number, writtenBytes: number): void {
     const { uncountedMs, weight } = this;
     this.uncountedMs = 0;
-    // The result of a put also stands for the results of the puts that have no meter.
-    const results = this.isWrite ? weight : 1;
-    this.method.add(requests, errors * results, uncountedMs, readBytes * results, writtenBytes);
-    this.currentClient(this.isLight).add(requests, errors * results, uncountedMs, readBytes * results, writtenBytes);
+    // The errors and response bytes of a put in the sample also count for the puts that have no meter.
+    const resultWeight = this.isWrite ? weight : 1;
+    const client = this.currentClient(this.isLight);
+    this.method.add(requests, errors * resultWeight, uncountedMs, readBytes * resultWeight, writtenBytes);
+    client.add(requests, errors * resultWeight, uncountedMs, readBytes * resultWeight, writtenBytes);
     if (this.prefix === undefined) return;
     this.prefix = this.deps.prefixes.findAgain(this.prefix);
     this.prefix.add(requests * weight, errors * weight, uncountedMs, readBytes * weight, writtenBytes * weight);
@@ -168,7 +169,7 @@ export class RequestMeter implements CallMeter {
   }
 }
 
-/** Returns the meter of a call, if it has one. */
+/** Returns the meter of a call. A put outside the sample has none, and with `--count-load=false` no call has one. */
 export function meterOf({ meter }: Pick<Call, 'meter'>): RequestMeter | undefined {
   return meter instanceof RequestMeter ? meter : undefined;
 }

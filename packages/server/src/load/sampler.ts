@@ -3,9 +3,9 @@ import type { Tally } from './tally.ts';
 /** A sample begins when both the method and the client have had more light requests in the current interval. */
 export const exactPerMethod = 1000;
 export const exactPerClient = 50;
-/** The first sample has one request in 16. After 16 times as many requests, the sample has one in 128. */
-const firstBits = 4;
-const secondBits = 7;
+/** The sample has one request in 2^4. When both counts exceed 16 times the limits above, it has one in 2^7. */
+const denseBits = 4;
+const sparseBits = 7;
 
 /**
  * Chooses the light requests for which the member finds the prefix and reads the clock. Doing both for all of them
@@ -19,9 +19,9 @@ export class Sampler {
     method.lightRequests += 1;
     client.lightRequests += 1;
     if (method.lightRequests <= exactPerMethod || client.lightRequests <= exactPerClient) return 1;
-    const isFirst =
-      method.lightRequests <= exactPerMethod << firstBits || client.lightRequests <= exactPerClient << firstBits;
-    const bits = isFirst ? firstBits : secondBits;
+    const isDense =
+      method.lightRequests <= exactPerMethod << denseBits || client.lightRequests <= exactPerClient << denseBits;
+    const bits = isDense ? denseBits : sparseBits;
     // A fixed distance could match a cycle in the keys of a client. This is a linear congruential generator.
     this.state = (Math.imul(this.state, 1_664_525) + 1_013_904_223) | 0;
     return this.state >>> (32 - bits) === 0 ? 1 << bits : 0;

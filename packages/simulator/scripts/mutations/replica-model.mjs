@@ -39,6 +39,18 @@ export const replicaModel = [
     edits: [edit('library/node-parts.js', 'await this.loop.whenLogDurable();', '')],
   },
   {
+    name: 'removed node is disconnected before the sync',
+    why: 'After a power loss, the node counts the removed node as a voter again, although it has told that node to stop.',
+    test: 'replica/dist/simulation/slow-machines.test.js',
+    edits: [
+      edit(
+        'library/node-parts.js',
+        'void this.loop.whenLogDurable().then(onDurable)',
+        'void Promise.resolve().then(onDurable)',
+      ),
+    ],
+  },
+  {
     name: 'machine with a stored position applies before the sync',
     why: 'After a power loss, the machine has commands that the log of its node lacks.',
     edits: [edit('loop/raft-node.js', 'options.appliesAfterSync !== true', 'true')],
