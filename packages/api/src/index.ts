@@ -1,6 +1,7 @@
 export * from './allocate.ts';
 export * from './base64.ts';
 export * from './codec.ts';
+export * from './compare-versions.ts';
 export * from './decode-error.ts';
 export { decodeRequest } from './decode-request.ts';
 export * from './errors.ts';
@@ -21,6 +22,7 @@ export * from './instance-status.ts';
 export * from './json.ts';
 export * from './json-parse.ts';
 export * from './key-range.ts';
+export * from './known-differences.ts';
 export * from './load-messages.ts';
 export * from './load-methods.ts';
 export * from './load-tables.ts';

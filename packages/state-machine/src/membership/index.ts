@@ -1,12 +1,14 @@
 export {
   checkPeerUrls,
   compareIds,
+  compareVersions,
   encodeMember,
   encodePromotion,
   type MemberInfo,
   memberIdText,
   memberJson,
   membersJson,
+  parseVersion,
   sortedUrls,
 } from '@quorate/api';
 export { type Bootstrap, type BootstrapError, type InitialMember, makeBootstrap } from './bootstrap.ts';
@@ -37,4 +39,3 @@ export { decodeMember, decodeMembers, type MemberJsonError } from './member-json
 export * from './reconfiguration.ts';
 export { encodeV2Attributes, encodeV2Version } from './v2-request.ts';
 export { decodeV2Store, encodeV2Store, type V2StoreError } from './v2-store.ts';
-export { compareVersions, parseVersion } from './version.ts';

@@ -4,6 +4,7 @@ import { test } from 'node:test';
 import { checkPeerUrls, encodePromotion, type MemberInfo, membersJson } from '@quorate/api';
 import { hexFromBytes, utf8FromBytes, utf8ToBytes } from '@quorate/base';
 import { makeBootstrap } from './bootstrap.ts';
+import { compareVersions, parseVersion } from './index.ts';
 import { makeClusterId, makeMemberId } from './member.ts';
 import { decodeMembers } from './member-json.ts';
 import {
@@ -14,7 +15,6 @@ import {
   isReadyToRemove,
 } from './reconfiguration.ts';
 import { encodeV2Attributes, encodeV2Version } from './v2-request.ts';
-import { compareVersions, parseVersion } from './version.ts';
 
 const sha1 = (bytes: Uint8Array) => new Uint8Array(createHash('sha1').update(bytes).digest());
 
