@@ -3,6 +3,7 @@
 /** The names that the generated code may import, by module. */
 export const runtimeNames = {
   allocate: { values: ['allocate'] },
+  'byte-text': { values: ['byteTextLength', 'readByteText', 'writeByteText'] },
   codec: { types: ['Codec', 'Init', 'MessageCodec'] },
   'decode-error': { values: ['DecodeError', 'inMessage'] },
   'decode-support': {
@@ -213,6 +214,7 @@ class Shape {
       case 'raw':
         return 'readBytes';
       case 'string':
+        if (field.byteText) return 'readByteText';
         return field.strictUtf8 ? 'readString' : 'readStringLossy';
       case 'enum':
         return 'readEnum';
@@ -377,7 +379,7 @@ class Shape {
       case 'raw':
         return `delimitedLength(${value}.length)`;
       case 'string':
-        return `delimitedLength(utf8Length(${value}))`;
+        return `delimitedLength(${field.byteText ? 'byteTextLength' : 'utf8Length'}(${value}))`;
       case 'message':
         return `delimitedLength(${this.reference(field.type, 'size')}(${value}))`;
       default:
@@ -424,9 +426,9 @@ class Shape {
         return [`position = writeDelimited(${value}, target, position);`];
       case 'string':
         return [
-          `const length = utf8Length(${value});`,
+          `const length = ${field.byteText ? 'byteTextLength' : 'utf8Length'}(${value});`,
           'position = writeVarint(length, target, position);',
-          `position = writeUtf8(${value}, length, target, position);`,
+          `position = ${field.byteText ? 'writeByteText' : 'writeUtf8'}(${value}, length, target, position);`,
         ];
       case 'message':
         return [
@@ -529,6 +531,7 @@ class Shape {
     ];
     if (field.big) parts.push('big: true');
     if (field.saturates) parts.push('saturates: true');
+    if (field.byteText) parts.push('byteText: true');
     if (field.label) parts.push(`label: '${field.label}'`);
     if (field.oneof) parts.push(`oneof: '${field.oneof}'`);
     if (field.presence) parts.push('presence: true');

@@ -1,6 +1,6 @@
 // Converts the reflection tree of protobufjs into the plain model that emit.mjs uses.
 import protobuf from 'protobufjs';
-import { alwaysPresent, bigintFields, proto2Unwritten, rawFields, saturates, triState } from './tables.mjs';
+import { alwaysPresent, bigintFields, isByteText, proto2Unwritten, rawFields, saturates, triState } from './tables.mjs';
 
 /** range_end → rangeEnd, peerURLs → peerUrls, remaining_TTL → remainingTtl, NodeID → nodeId. */
 function camelCase(name) {
@@ -67,6 +67,7 @@ function readField(field, proto2) {
     alwaysWritten:
       proto2 && label === undefined && kind !== 'bytes' && kind !== 'message' && !proto2Unwritten.has(name),
     strictUtf8: !proto2,
+    byteText: kind === 'string' && isByteText(fullName(field.parent), field.name),
     packed: label === 'repeated' && !['bytes', 'string', 'message'].includes(kind) && field.packed,
     since: option(field, 'etcd_version_field'),
     comment: field.comment,

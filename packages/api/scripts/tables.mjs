@@ -36,6 +36,12 @@ export function saturates(messageName, fieldName) {
   return isRequest && messageName !== 'etcdserverpb.InternalRaftRequest' && fieldName !== 'watch_id';
 }
 
+// The names of users and roles, and passwords, may be any bytes (src/byte-text.ts).
+export function isByteText(messageName, fieldName) {
+  const isAboutAuth = /^(authpb\.User|etcdserverpb\.(Auth\w+|InternalAuthenticateRequest|RequestHeader))$/;
+  return isAboutAuth.test(messageName) && /^(name|username|users?|roles?|password)$/.test(fieldName);
+}
+
 // Fields that stay encoded in the Raw form of a message, so that their bytes can be copied without decoding them.
 export const rawFields = {
   'etcdserverpb.RangeResponse': ['header', 'kvs'],

@@ -56,6 +56,8 @@ export interface Field {
   readonly bigIfUnsafe?: true;
   /** A value outside the safe integers becomes the nearest safe integer. In other fields such a value is an error. */
   readonly saturates?: true;
+  /** The string may stand for bytes that are not UTF-8; see `decodeByteText`. */
+  readonly byteText?: true;
   readonly label?: 'repeated' | 'map';
   /** The name of the oneof to which the field belongs. */
   readonly oneof?: string;

@@ -149,7 +149,7 @@ test('decoded bytes are views, and invalid strings and numbers are rejected', ()
   assert.equal(key.buffer, input.buffer);
   input[4] = 0x62;
   assert.deepEqual(key, utf8('b'));
-  fails('invalid-utf8', () => etcdserverpb.AuthenticateRequest.decode(bytes('0a01ff')));
+  fails('invalid-utf8', () => etcdserverpb.MemberAddRequest.decode(bytes('0a01ff')));
   assert.equal(etcdserverpb.Request.decode(bytes('1201ff')).method, '\ufffd');
   fails('out-of-range', () => etcdserverpb.ResponseHeader.decode(bytes('18ffffffffffffffff7f')));
   assert.equal(etcdserverpb.RangeRequest.decode(bytes('18ffffffffffffff0f')).limit, Number.MAX_SAFE_INTEGER);

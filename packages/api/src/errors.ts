@@ -127,6 +127,7 @@ const otherErrors = {
   ElectionNoLeader: row(GrpcStatus.Unknown, 'election: no leader'),
   ElectionNotLeader: row(GrpcStatus.Unknown, 'election: not leader'),
   MutexSessionExpired: row(GrpcStatus.Unknown, 'mutex: session is expired'),
+  NotSafeForMember: row(GrpcStatus.FailedPrecondition, 'etcdserver: the request is not safe for another member'),
   HealthUnknownService: row(GrpcStatus.NotFound, 'unknown service'),
   HealthStreamEnded: row(GrpcStatus.Canceled, 'Stream has ended.'),
 } as const;

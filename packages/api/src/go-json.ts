@@ -10,14 +10,14 @@ export type GoJsonValue = string | bigint | number | boolean | null | GoJsonValu
 /** The properties of a JSON object that was read as Go reads it. */
 export type GoJsonObject = Map<string, GoJsonValue>;
 
-/** Limits the depth of nested arrays and objects. */
-const depthMax = 32;
-
 /** Limits the digits of an integer, because the conversion to bigint is slow for long ones. No Go number has more. */
 const digitsMax = 309;
 
-/** @throws JsonError */
-export function parseGoJson(text: string): GoJsonValue {
+/**
+ * @param depthMax limits the depth of nested arrays and objects
+ * @throws JsonError
+ */
+export function parseGoJson(text: string, depthMax = 32): GoJsonValue {
   return convert(parseJsonDocument(text, depthMax));
 }
 

@@ -1,9 +1,12 @@
 export * from './allocate.ts';
 export * from './base64.ts';
+export { decodeByteText, encodeByteText, isUtf8Text } from './byte-text.ts';
+export { canonicalEncoding } from './canonical-encoding.ts';
 export * from './codec.ts';
 export * from './compare-versions.ts';
 export * from './decode-error.ts';
 export { decodeRequest } from './decode-request.ts';
+export { decodeStored } from './decode-stored.ts';
 export * from './errors.ts';
 export * as authpb from './generated/authpb.ts';
 export * as etcdserverpb from './generated/etcdserverpb.ts';

@@ -69,7 +69,7 @@ const table = {
   },
   'permission-order': {
     behaviour:
-      'may replace or keep a permission that is granted with another type, in a role with 13 or more permissions',
+      'may replace or keep a permission that is granted with another type, in a role with 7 or more permissions',
     fixedIn: [],
     handling: 'report',
     needsAuth: true,
@@ -128,7 +128,7 @@ const table = {
     handling: 'avoid',
   },
   'wire-type': {
-    behaviour: 'stops on a field with the wrong wire type',
+    behaviour: 'skips an entry, or stops on it, if a field has the wrong wire type',
     fixedIn: ['3.7.0'],
     handling: 'avoid',
   },

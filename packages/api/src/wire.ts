@@ -19,8 +19,8 @@ import { decodeUtf8, decodeUtf8Lossy } from './utf8.ts';
 
 export const WireType = { varint: 0, fixed64: 1, bytes: 2, groupStart: 3, groupEnd: 4, fixed32: 5 } as const;
 
-/** Limits the nesting of messages and groups, for example of a transaction in a transaction. */
-export const nestingMax = 100;
+/** Limits the nesting of messages and groups. A transaction in a transaction takes two levels. */
+export const nestingMax = 1_000;
 
 /** The shared value of all empty byte fields. */
 export const emptyBytes: Uint8Array = new Uint8Array(0);

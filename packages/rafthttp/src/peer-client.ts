@@ -6,6 +6,8 @@ export interface PeerVersion {
   readonly server: string;
   /** The version of the cluster, such as `3.7.0`; undefined until the cluster has decided it. */
   readonly cluster: string | undefined;
+  /** It is true if the member is Quorate and applies entries by the rules of the cluster version. */
+  readonly isQuorate?: boolean;
 }
 
 /** The result of a lease renewal or a time-to-live request that another member has processed. */

@@ -1,4 +1,4 @@
-import { etcdserverpb } from '@quorate/api';
+import { decodeStored, etcdserverpb } from '@quorate/api';
 import { type Logger, latin1ToBytes, noMetrics, readUint64BE, utf8ToBytes } from '@quorate/base';
 import { NodeClock, NodeDisk } from '@quorate/base/node';
 import type { WriteBucket } from '@quorate/bbolt';
@@ -174,7 +174,7 @@ function checkEntries(entries: readonly Entry[], target: string): void {
 /** Returns the oldest release that understands the entry, or {@link oldestVersion} if that release is older. */
 function versionNeededFor({ type, data }: Entry): string {
   if (type !== 0 || data.length === 0 || readV2Request(data) !== undefined) return oldestVersion;
-  const request = etcdserverpb.InternalRaftRequest.decode(data);
+  const request = decodeStored(etcdserverpb.InternalRaftRequest, data);
   const values = request as unknown as Readonly<Record<string, unknown>>;
   let needed = request.downgradeVersionTest?.ver ?? oldestVersion;
   for (const { key, since } of etcdserverpb.InternalRaftRequest.fields) {

@@ -3,7 +3,7 @@ import { type Clock, CodedError, utf8FromBytes, utf8ToBytes } from '@quorate/bas
 import type { PeerClient, PeerHash, PeerLease, PeerLeaseResult, PeerPromotion, PeerVersion } from '../peer-client.ts';
 import type { PeerDialer, PeerRequest, PeerResponse } from '../peer-http.ts';
 import { badResponse, hashRequestJson, parseHashJson, parseVersionJson } from '../protocol/documents.ts';
-import { idFromText, idText, PeerHeader, withoutWaiting } from '../protocol/headers.ts';
+import { idFromText, idText, implementationName, PeerHeader, withoutWaiting } from '../protocol/headers.ts';
 import {
   decodeRenewResponse,
   decodeTimeToLiveResponse,
@@ -63,7 +63,9 @@ class HttpPeerClient implements PeerClient {
   }
 
   async version(url: string, timeoutMs: number): Promise<PeerVersion> {
-    return parseVersionJson(checkStatus(await this.request(get(url, '/version'), timeoutMs)).body);
+    const reply = checkStatus(await this.request(get(url, '/version'), timeoutMs));
+    const isQuorate = reply.header(PeerHeader.implementation) === implementationName;
+    return { ...parseVersionJson(reply.body), ...(isQuorate ? { isQuorate } : {}) };
   }
 
   async isDowngradeEnabled(url: string, timeoutMs: number): Promise<boolean> {

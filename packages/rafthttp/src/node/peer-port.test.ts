@@ -330,9 +330,15 @@ describe('the other requests between members', () => {
 
   test('GET /version returns the versions, decided or not', async () => {
     const path = '/version';
-    await expectResponse({ path }, 200, json, '{"etcdserver":"3.7.1","etcdcluster":"3.7.0","storage":"3.7.0"}');
+    const headers = { ...json, 'x-server-implementation': 'quorate' };
+    await expectResponse({ path }, 200, headers, '{"etcdserver":"3.7.1","etcdcluster":"3.7.0","storage":"3.7.0"}');
     source.version = undefined;
-    await expectResponse({ path }, 200, json, '{"etcdserver":"3.7.1","etcdcluster":"not_decided","storage":"unknown"}');
+    await expectResponse(
+      { path },
+      200,
+      headers,
+      '{"etcdserver":"3.7.1","etcdcluster":"not_decided","storage":"unknown"}',
+    );
   });
 
   test('POST /members/promote promotes a learner', async () => {

@@ -9,9 +9,13 @@ export const PeerHeader = {
   clusterId: 'X-Etcd-Cluster-Id',
   to: 'X-Raft-To',
   peerUrls: 'X-Peerurls',
-  /** Only Quorate has this header. */
+  /** Only Quorate has these headers. */
+  implementation: 'x-server-implementation',
   instance: 'x-replica-instance',
 } as const;
+
+/** With this value of its header, a member says that it applies entries by the rules of the cluster version. */
+export const implementationName = 'quorate';
 
 /**
  * The value of the header `Prefer` (RFC 7240) with which a member asks not to wait for another that has no data yet.

@@ -3,7 +3,7 @@ import { CodedError, hasCode, messageOf } from '@quorate/base';
 import type { HandlerResponse, IncomingPeerRequest } from '../peer-http.ts';
 import type { MemberPeerSource } from '../peer-source.ts';
 import { hashJson, parseHashRequest, versionJson } from '../protocol/documents.ts';
-import { idText, PeerHeader } from '../protocol/headers.ts';
+import { idText, implementationName, PeerHeader } from '../protocol/headers.ts';
 import {
   decodeRenewRequest,
   decodeRenewRequests,
@@ -49,7 +49,8 @@ export class MemberRoutes {
   version(request: IncomingPeerRequest): HandlerResponse {
     if (request.method !== 'GET') return methodNotAllowed('GET');
     const { serverVersion } = this.context.local;
-    return jsonResponse(versionJson(serverVersion, this.source.clusterVersion(), this.source.storageVersion()));
+    const body = versionJson(serverVersion, this.source.clusterVersion(), this.source.storageVersion());
+    return jsonResponse(body, { [PeerHeader.implementation]: implementationName });
   }
 
   /** POST /members/promote/ID, the id in decimal */

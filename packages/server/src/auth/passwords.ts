@@ -1,4 +1,4 @@
-import { utf8ToBytes } from '@quorate/base';
+import { isPasswordTooLong } from '@quorate/state-machine';
 
 /**
  * Hashes passwords with bcrypt, which is slow. All methods except `hashNow` run outside the event loop. Only the first
@@ -12,8 +12,6 @@ export interface PasswordHashing {
   digest(text: string): string;
 }
 
-/** bcrypt uses at most this many bytes of a password. */
-const passwordBytesMax = 72;
 /** The number of tasks in progress: one runs in the worker thread, and the next one waits there. */
 const workersMax = 2;
 /** The limit of tasks that wait. */
@@ -39,7 +37,7 @@ export class Passwords {
   }
 
   isTooLong(password: string): boolean {
-    return utf8ToBytes(password).length > passwordBytesMax;
+    return isPasswordTooLong(password);
   }
 
   /** Hashes a password, which must not be too long. */

@@ -1,4 +1,4 @@
-import { etcdserverpb } from '@quorate/api';
+import { decodeStored, etcdserverpb } from '@quorate/api';
 import { type Counter, type Logger, latin1FromBytes, type Metrics } from '@quorate/base';
 import { readV2Request } from '@quorate/state-machine';
 import { formatDuration, formatTime } from '@quorate/text-formats';
@@ -67,7 +67,7 @@ function shown(ms: number): string {
 function describeEntry(data: Uint8Array): string {
   // etcd 3.4 and 3.5 write some entries as requests of the version 2 store, which are no InternalRaftRequest.
   if (readV2Request(data) !== undefined) return `v2 of ${data.length} bytes`;
-  const { put, deleteRange, txn, ...others } = etcdserverpb.InternalRaftRequest.decode(data);
+  const { put, deleteRange, txn, ...others } = decodeStored(etcdserverpb.InternalRaftRequest, data);
   if (put !== undefined) return `put:<key:${text(put.key)} value_size:${put.value.length} >`;
   if (deleteRange !== undefined) {
     return `delete_range:<key:${text(deleteRange.key)} range_end:${text(deleteRange.rangeEnd)} >`;

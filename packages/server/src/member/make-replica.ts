@@ -134,6 +134,8 @@ function makeApplier(
       membership,
       quota,
       logger: deps.logger,
+      clusterVersion: () => cluster.version,
+      onDivergence: (divergence, index) => notify((part) => part.entryDiverged?.(divergence, index)),
       onOverQuota: () => notify((part) => part.quotaExceeded?.()),
       onMembershipEntry: (data, index) => instance.membershipEntryApplied(data, index),
       isAwaited: (idHigh, idLow) => proposer.isAwaited(idHigh, idLow),

@@ -6,6 +6,7 @@ import type { WriteLimits } from '../limits/write-limits.ts';
 import { passwordFormOf } from '../membership/versions/password-form.ts';
 import type { MemberReplica } from '../replica/member-replica.ts';
 import { Access } from '../services/access.ts';
+import type { ProposalGate } from '../services/proposal-gate.ts';
 import type { MemberDeps } from './member-deps.ts';
 
 /** Opens the store of users and roles that the log's entries change. */
@@ -17,6 +18,7 @@ export function openAuth(deps: MemberDeps, cluster: Cluster, leases: Lessor, bac
     logger,
     tokens,
     hashPassword: (password) => passwords.hashNow(password),
+    clusterVersion: () => cluster.version,
     countsOwnEntry: () => passwordFormOf(cluster.version, false) === 'plain',
   });
 }
@@ -27,6 +29,7 @@ export function openAccess(
   config: MemberConfig,
   auth: AuthStore,
   replica: MemberReplica,
+  gate: ProposalGate,
   appliedIndex: () => number,
   limits: WriteLimits | undefined,
 ): Access {
@@ -38,7 +41,7 @@ export function openAccess(
   };
   const { tokens, logger } = deps;
   return new Access(
-    { auth, tokens, logger, limits, proposals: replica, appliedIndex, committedIndex, fingerprint },
+    { auth, tokens, logger, limits, gate, proposals: replica, appliedIndex, committedIndex, fingerprint },
     { clientCertAuth: config.clientTls.clientCertAuth },
   );
 }

@@ -1,6 +1,6 @@
 import type { ConfState } from '@quorate/raft';
 import type { AppliedEntries, RaftStatus, RoleStatus } from '@quorate/replica/core';
-import type { ChangeOutcome } from '@quorate/state-machine';
+import type { ChangeOutcome, Divergence } from '@quorate/state-machine';
 
 /** A part of a member. The member starts, informs and stops its parts, in the order of its list. */
 export interface MemberPart {
@@ -19,6 +19,8 @@ export interface MemberPart {
   clusterVersionChanged?(previous: string | undefined, version: string): void;
   /** A write was applied although the database is above its quota. */
   quotaExceeded?(): void;
+  /** Some releases of etcd apply the entry with this index differently. */
+  entryDiverged?(divergence: Divergence, index: number): void;
   /** The log is now known to have everything that this member has acknowledged. */
   logCompleted?(raft: RaftStatus): void;
 }

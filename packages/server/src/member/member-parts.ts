@@ -11,6 +11,9 @@ import { ClusterPeers } from '../membership/cluster-peers.ts';
 import type { InstanceMonitor } from '../membership/instance/instance-monitor.ts';
 import { MembershipChanges } from '../membership/membership-changes.ts';
 import { ClusterVersions } from '../membership/versions/cluster-versions.ts';
+import { DivergenceReports } from '../membership/versions/divergence-reports.ts';
+import { MemberReleases } from '../membership/versions/member-releases.ts';
+import { versionPollTimeoutMs } from '../membership/versions/member-versions.ts';
 import { storageVersionOf } from '../membership/versions/storage-version.ts';
 import type { MemberReplica } from '../replica/member-replica.ts';
 import type { LeaderProposals } from '../replica/proposals.ts';
@@ -18,6 +21,7 @@ import type { Access } from '../services/access.ts';
 import { HeaderBytes } from '../services/header-bytes.ts';
 import { LeaderLeases } from '../services/leader-leases.ts';
 import { OpenStreams } from '../services/member-context.ts';
+import { ProposalGate } from '../services/proposal-gate.ts';
 import { checkpointLeases, Leadership, type LeadershipDeps, revokeLeases } from './leadership.ts';
 import { LeaseHandover } from './lease-handover.ts';
 import { makeAutopilot } from './make-autopilot.ts';
@@ -43,6 +47,7 @@ export interface MemberParts {
   readonly slow: SlowRequests;
   readonly streams: OpenStreams;
   readonly access: Access;
+  readonly gate: ProposalGate;
   readonly leadership: Leadership;
   readonly maintenance: Maintenance;
   readonly versions: ClusterVersions;
@@ -72,7 +77,11 @@ export function makeParts(context: PartContext): MemberParts {
   const hub = makeHub(context, header);
   const expiry = makeExpiry(context, replica);
   const limits = config.writeLimits && new WriteLimits({ ...deps, auth: state.auth, store }, config.writeLimits);
-  const access = openAccess(deps, config, state.auth, replica, appliedIndex, limits);
+  const releases = new MemberReleases({ clock, logger, peerClient, cluster, memberId }, versionPollTimeoutMs(config));
+  const clusterVersion = () => cluster.version;
+  const gate = new ProposalGate({ logger, auth: state.auth, alarms, clusterVersion, reads: replica, releases });
+  const reports = new DivergenceReports({ logger, metrics: deps.metrics, releases });
+  const access = openAccess(deps, config, state.auth, replica, gate, appliedIndex, limits);
   const noSpace = new NoSpaceAlarm({ logger, memberId, alarms, quota, proposals: replica });
   const maintenance = new Maintenance(
     { clock, logger, spans, peerClient, memberId, clusterId, cluster, replica, alarms, quota, store },
@@ -111,6 +120,7 @@ export function makeParts(context: PartContext): MemberParts {
     leaseTimes: (request) => handover.handle(request),
     load: (request) => load.cluster.handle(request),
     deliver: (message) => guard.receive(message),
+    onDivergence: (divergence, index) => reports.entryDiverged(divergence, index),
     onRemoved: () => peers.stopAfterRemoval(0),
   });
   replica.network = deps.connect(peerRequestHandler);
@@ -123,7 +133,7 @@ export function makeParts(context: PartContext): MemberParts {
   };
   const data = [watches, { stop: () => state.close() }, snapshotter, context.instance];
   const optional = [autopilot, limits].filter((part) => part !== undefined);
-  const tasks = [instanceParts.monitor, speed, load.counter, maintenance, noSpace, ...optional];
+  const tasks = [instanceParts.monitor, speed, load.counter, maintenance, noSpace, reports, ...optional];
   return {
     all: [monitor, access, peers, guard, leadership, handover, versions, ...tasks, replica, replica.network, ...data],
     node,
@@ -132,6 +142,7 @@ export function makeParts(context: PartContext): MemberParts {
     slow,
     streams,
     access,
+    gate,
     leadership,
     maintenance,
     versions,

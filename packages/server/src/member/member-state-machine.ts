@@ -6,7 +6,10 @@ import {
   type Applier,
   type ApplyResult,
   type ChangeOutcome,
+  decodeMember,
+  divergenceBy,
   encodeConfStateJson,
+  memberIdText,
 } from '@quorate/state-machine';
 import { BucketId, MetaKey } from '@quorate/storage';
 import { simpleChangeOf } from '../membership/bootstrap/replay-membership.ts';
@@ -96,6 +99,10 @@ export class MemberStateMachine implements StateMachine<ApplyResult>, AppliedEnt
       const outcome = cluster.apply(change);
       const confState = this.applyToRaft(change, outcome);
       notify((part) => part.membershipChanged?.(outcome, confState));
+      if (outcome.kind === 'updated' && decodeMember(change.context).isLearner !== outcome.member.isLearner) {
+        const divergence = divergenceBy('learner-update', `member ${memberIdText(change.nodeId)}`);
+        notify((part) => part.entryDiverged?.(divergence, entry.index));
+      }
       const result: ApplyResult = { kind: 'membership', revision: applier.revision, outcome, members: cluster.members };
       applied = { id: change.id, result, confState };
     }

@@ -19,6 +19,7 @@ import type { Proposals } from '../replica/proposals.ts';
 import type { Access } from '../services/access.ts';
 import { alarmName } from '../services/maintenance.ts';
 import type { MemberContext, OpenStreams } from '../services/member-context.ts';
+import type { ProposalGate } from '../services/proposal-gate.ts';
 import { type RequestSpans, rangeAttributes } from '../services/request-spans.ts';
 import { etcdVersion, minorVersion } from '../version.ts';
 import { healthRead, tryRead } from './health-read.ts';
@@ -44,6 +45,7 @@ export class Member implements MemberContext, HealthSource, VersionSource {
   readonly streams: OpenStreams;
   readonly serving: ServingState;
   readonly access: Access;
+  readonly gate: ProposalGate;
   readonly spans: RequestSpans | undefined;
   readonly cluster: Cluster;
   readonly config: MemberConfig;
@@ -92,9 +94,10 @@ export class Member implements MemberContext, HealthSource, VersionSource {
       flushResponses,
       requestTimeoutMs: requestTimeoutMs(config),
     });
-    const { replica, streams, access, slow, peerRequestHandler } = this.parts;
+    const { replica, streams, access, gate, slow, peerRequestHandler } = this.parts;
     this.streams = streams;
     this.access = access;
+    this.gate = gate;
     this.slow = slow;
     this.peerRequestHandler = peerRequestHandler;
     registerMemberMetrics(

@@ -1,7 +1,7 @@
 import { errors } from '@quorate/api';
 import type { Autopilot } from '@quorate/autopilot';
 import { CodedError, type Disk } from '@quorate/base';
-import type { Message, RawNode } from '@quorate/raft';
+import type { Message, RawNode, Snapshot } from '@quorate/raft';
 import {
   type AutopilotHandler,
   type InstanceSource,
@@ -13,7 +13,15 @@ import {
   storeErrorText,
 } from '@quorate/rafthttp';
 import { readBarrier } from '@quorate/replica/core';
-import { type Cluster, hashKeys, type MemberInfo } from '@quorate/state-machine';
+import {
+  type Cluster,
+  type Divergence,
+  divergenceBy,
+  encodeV2Store,
+  hashKeys,
+  type MemberInfo,
+  splitV2Store,
+} from '@quorate/state-machine';
 import { inspectDatabase, type SnapshotStore } from '@quorate/storage';
 import type { MembershipChanges } from '../membership/membership-changes.ts';
 import type { LinearizableReads } from '../replica/member-replica.ts';
@@ -37,6 +45,7 @@ export interface PeerRequestHandlerDeps extends Pick<MemberDeps, 'clock' | 'logg
   readonly changes: MembershipChanges;
   readonly access: Pick<Access, 'refuseAdmin'>;
   readonly storageVersion: () => string | undefined;
+  readonly onDivergence: (divergence: Divergence, index: number) => void;
   readonly onRemoved: () => void;
   readonly autopilot: Pick<Autopilot, 'handle' | 'isDisputed'> | undefined;
   readonly instance: InstanceSource;
@@ -93,9 +102,10 @@ export class PeerRequestHandler implements PeerSource {
 
   async receiveSnapshot(message: Message, database: AsyncIterable<Uint8Array>): Promise<void> {
     const { snapshots, deliver, disk } = this.deps;
-    const metadata = message.snapshot?.metadata;
-    if (metadata === undefined) throw new CodedError('peer/bad-snapshot', 'a snapshot message without snapshot');
-    const { index } = metadata;
+    if (message.snapshot === undefined)
+      throw new CodedError('peer/bad-snapshot', 'a snapshot message without snapshot');
+    const snapshot = this.withoutV2Keys(message.snapshot);
+    const { index } = snapshot.metadata;
     await snapshots.saveDatabase(index, database);
     const path = (await snapshots.databasePath(index)) as string;
     const { consistentIndex } = await inspectDatabase(this.deps, path);
@@ -104,7 +114,16 @@ export class PeerRequestHandler implements PeerSource {
       const text = `the database of snapshot ${index} stands at entry ${consistentIndex}`;
       throw new CodedError('peer/bad-snapshot', text);
     }
-    if (!deliver(message)) throw new CodedError('peer/overloaded', 'too many messages wait');
+    if (!deliver({ ...message, snapshot })) throw new CodedError('peer/overloaded', 'too many messages wait');
+  }
+
+  /** Removes the keys of the v2 API from a snapshot of etcd, because a member does not start on a file with them. */
+  private withoutV2Keys(snapshot: Snapshot): Snapshot {
+    if (snapshot.data.length === 0) return snapshot;
+    const { state, clientPaths } = splitV2Store(snapshot.data);
+    if (clientPaths.length === 0) return snapshot;
+    this.deps.onDivergence(divergenceBy('v2-keys', clientPaths.join(' ')), snapshot.metadata.index);
+    return { ...snapshot, data: encodeV2Store(state) };
   }
 
   openSnapshot(message: Message): Promise<OutgoingSnapshot> {

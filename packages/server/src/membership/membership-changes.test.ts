@@ -21,6 +21,7 @@ function start() {
         leader: 1n,
         isLeader: true,
         committedIndex: 5,
+        linearizableRead: ({ readable }) => readable(),
         proposeConfChange: (change) => {
           proposed.push(change.nodeId);
           return () => {};

@@ -1,7 +1,8 @@
-import { type ErrorSymbol, errors } from '@quorate/api';
+import { type ErrorSymbol, errors, followsDifference, mayHaveDifference } from '@quorate/api';
 import type { Clock, Counter, Logger, Metrics } from '@quorate/base';
 import type { ConfChange } from '@quorate/raft';
 import type { PeerClient, PeerTransport } from '@quorate/rafthttp';
+import { readBarrier } from '@quorate/replica/core';
 import {
   type Cluster,
   ConfChangeKind,
@@ -19,6 +20,7 @@ import {
   type Sha1,
 } from '@quorate/state-machine';
 import { waitForApplied } from '../replica/applied-entries.ts';
+import type { LinearizableReads } from '../replica/member-replica.ts';
 import type { ProposalOutcome } from '../replica/proposals.ts';
 import { callLeader } from './call-leader.ts';
 
@@ -36,7 +38,7 @@ export interface MembershipChangesDeps {
   readonly cluster: Cluster;
   readonly network: Pick<PeerTransport, 'activeSince'>;
   readonly peerClient: PeerClient;
-  readonly replica: {
+  readonly replica: Pick<LinearizableReads, 'linearizableRead'> & {
     readonly leader: bigint;
     readonly isLeader: boolean;
     readonly committedIndex: number;
@@ -102,8 +104,14 @@ export class MembershipChanges {
 
   add(peerUrls: readonly string[], isLearner: boolean, onCancel: OnCancel): Promise<MembershipResult> {
     const { clock, sha1, cluster } = this.deps;
-    const urls = checkPeerUrls(peerUrls);
+    const urls = this.checkUrls(peerUrls);
     if (urls === undefined) return Promise.resolve(failed('ErrGRPCMemberBadURLs'));
+    // Until the cluster has a version, the members would not agree on the limit.
+    const isUndecided =
+      mayHaveDifference(cluster.version, 'one-learner') && !followsDifference(cluster.version, 'one-learner');
+    if (isLearner && isUndecided && cluster.members.length > cluster.voters.length) {
+      return Promise.resolve(failed('ErrGRPCTooManyLearners'));
+    }
     if (this.options.strictReconfigCheck) {
       const requestFields = { 'requested-member-add': urls };
       if (!isLearner && !isReadyToAddVoter(cluster.members)) {
@@ -129,10 +137,22 @@ export class MembershipChanges {
    * Changes the peer URLs of a member. As in etcd it does not check the cluster's health. It only rejects invalid URLs,
    * which other members could not connect to.
    */
-  update(id: bigint, peerUrls: readonly string[], onCancel: OnCancel): Promise<MembershipResult> {
-    if (checkPeerUrls(peerUrls) === undefined) return Promise.resolve(failed('ErrGRPCMemberBadURLs'));
-    const context = encodeMember({ id, name: '', peerUrls, clientUrls: [], isLearner: false });
+  async update(id: bigint, peerUrls: readonly string[], onCancel: OnCancel): Promise<MembershipResult> {
+    const { cluster, replica } = this.deps;
+    if (this.checkUrls(peerUrls) === undefined) return failed('ErrGRPCMemberBadURLs');
+    // Old patches take the role of the member from the entry. The role must be up to date, unless the member is a voter.
+    if (mayHaveDifference(cluster.version, 'learner-update') && cluster.member(id)?.isLearner !== false) {
+      const error = await readBarrier(replica);
+      if (error !== undefined) return failed(error);
+    }
+    const isLearner = cluster.member(id)?.isLearner ?? false;
+    const context = encodeMember({ id, name: '', peerUrls, clientUrls: [], isLearner });
     return this.propose({ type: ConfChangeKind.updateNode, nodeId: id, context }, onCancel);
+  }
+
+  /** Returns the sorted URLs, or undefined if a member of this cluster could stop on one of them. */
+  private checkUrls(peerUrls: readonly string[]): string[] | undefined {
+    return checkPeerUrls(peerUrls, mayHaveDifference(this.deps.cluster.version, 'socket-url'));
   }
 
   /**

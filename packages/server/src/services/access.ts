@@ -6,12 +6,14 @@ import type { TokenProvider } from '../auth/token-provider.ts';
 import type { WriteLimits } from '../limits/write-limits.ts';
 import { type ProposalOutcome, type Proposals, RequestField } from '../replica/proposals.ts';
 import { connectionOf } from './call-address.ts';
+import type { ProposalGate } from './proposal-gate.ts';
 import { failCall } from './responses.ts';
 
 export interface AccessDeps {
   readonly auth: AuthStore;
   readonly tokens: TokenProvider;
   readonly proposals: Proposals;
+  readonly gate: Pick<ProposalGate, 'inspects' | 'pass'>;
   /** It is undefined unless limits are configured. */
   readonly limits?: WriteLimits | undefined;
   readonly appliedIndex: () => number;
@@ -61,20 +63,32 @@ export class Access {
   }
 
   /**
-   * Proposes a request with the caller's identity, if `check` returns no error. `request` is copied before this
-   * returns.
+   * Proposes a request with the caller's identity, if `check` returns no error and the gate lets it pass. `request` must
+   * have its canonical encoding, and is copied before this returns.
    */
   propose(call: Call, field: number, request: Uint8Array, outcome: ProposalOutcome, check: Check = allowAny): void {
-    if (!this.isAuthEnabled) {
+    const { gate } = this.deps;
+    if (!this.isAuthEnabled && !gate.inspects(field, undefined)) {
       this.proposeAs(undefined, call, field, request, outcome);
       return;
     }
-    const owned = copyBytes(request);
-    this.identify(call, (identity) => {
-      const error = check(identity);
-      if (error === undefined) this.proposeAs(identity, call, field, owned, outcome);
-      else failCall(call, error);
-    });
+    const bytes = copyBytes(request);
+    const passGate = (identity: Identity | undefined, isUpToDate: boolean) => {
+      const propose = () => this.proposeAs(identity, call, field, bytes, outcome);
+      if (!gate.inspects(field, identity)) propose();
+      else gate.pass({ call, field, bytes, identity: identity ?? anonymous, isUpToDate }, propose, () => attempt(true));
+    };
+    const attempt = (isUpToDate: boolean) => {
+      if (!this.isAuthEnabled) passGate(undefined, isUpToDate);
+      else {
+        this.identify(call, (identity) => {
+          const error = check(identity);
+          if (error === undefined) passGate(identity, isUpToDate);
+          else failCall(call, error);
+        });
+      }
+    };
+    attempt(false);
   }
 
   private proposeAs(

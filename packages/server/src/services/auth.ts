@@ -1,5 +1,15 @@
-import { type ErrorSymbol, encodeBase64, etcdserverpb, GrpcStatus, type MessageCodec, services } from '@quorate/api';
-import { copyBytes, type Logger, messageOf, utf8FromBytes, utf8ToBytes } from '@quorate/base';
+import {
+  canonicalEncoding,
+  type ErrorSymbol,
+  emptyBytes,
+  encodeBase64,
+  etcdserverpb,
+  GrpcStatus,
+  isUtf8Text,
+  type MessageCodec,
+  services,
+} from '@quorate/api';
+import { type Logger, messageOf, utf8FromBytes, utf8ToBytes } from '@quorate/base';
 import type { ApplyResult, AuthStore } from '@quorate/state-machine';
 import type { GrpcServer, UnaryCall } from '@quorate/transport';
 import type { HashResult, Passwords } from '../auth/passwords.ts';
@@ -33,8 +43,8 @@ type Header = etcdserverpb.ResponseHeader;
 export function registerAuth(server: GrpcServer, member: MemberContext, source: AuthSource): void {
   for (const route of routes) {
     server.registerUnary(route.path, (call, bytes) => {
-      if (refuseCall(call, member, false) || decodeRequest(call, route.request, bytes) === undefined) return;
-      member.access.propose(call, route.field, bytes, new AuthOutcome(call, { member, reply: route.reply }));
+      const request = refuseCall(call, member, false) ? undefined : decodeRequest(call, route.request, bytes);
+      if (request !== undefined) propose(call, member, route, canonicalEncoding(route.request, request, bytes));
     });
   }
   server.registerUnary(methods.AuthStatus.path, (call, bytes) => serveStatus(call, bytes, member, source));
@@ -47,15 +57,15 @@ export function registerAuth(server: GrpcServer, member: MemberContext, source: 
 
 type Reply = (call: UnaryCall, header: Header, result: ApplyResult) => void;
 
-/** A request that is proposed unchanged. */
+/** Describes how a request is proposed, and how its response is built. */
 interface Route {
   readonly path: string;
   readonly field: number;
-  readonly request: MessageCodec<unknown>;
+  readonly request: MessageCodec<object>;
   readonly reply: Reply;
 }
 
-function route<Request, Response>(
+function route<Request extends object, Response>(
   method: { readonly path: string; readonly request: MessageCodec<Request>; readonly response: MessageCodec<Response> },
   field: number,
   fields: (result: ApplyResult) => Partial<Response> = () => ({}),
@@ -64,7 +74,7 @@ function route<Request, Response>(
   const reply: Reply = (call, header, result) => {
     replyMessage(call, response, response.create({ header, ...fields(result) } as unknown as Partial<Response>));
   };
-  return { path, field, request: request as MessageCodec<unknown>, reply };
+  return { path, field, request: request as MessageCodec<object>, reply };
 }
 
 function namesOf(result: ApplyResult): string[] {
@@ -94,6 +104,10 @@ const routes: readonly Route[] = [
   route(methods.RoleRevokePermission, RequestField.authRoleRevokePermission),
 ];
 
+function propose(call: UnaryCall, member: MemberContext, { field, reply }: Route, request: Uint8Array): void {
+  member.access.propose(call, field, request, new AuthOutcome(call, { member, reply }));
+}
+
 class AuthOutcome extends CallOutcome<UnaryCall, { readonly member: MemberContext; readonly reply: Reply }> {
   protected respond(result: ApplyResult): void {
     const { member, reply } = this.context;
@@ -108,7 +122,7 @@ class AuthOutcome extends CallOutcome<UnaryCall, { readonly member: MemberContex
 function serveStatus(call: UnaryCall, bytes: Uint8Array, member: MemberContext, source: AuthSource): void {
   if (refuseCall(call, member, false) || decodeRequest(call, status.request, bytes) === undefined) return;
   if (source.passwordForm() === 'hashed') {
-    member.access.propose(call, status.field, bytes, new AuthOutcome(call, { member, reply: status.reply }));
+    propose(call, member, status, emptyBytes);
     return;
   }
   const allowAny = () => undefined;
@@ -123,30 +137,26 @@ function serveStatus(call: UnaryCall, bytes: Uint8Array, member: MemberContext, 
 
 function serveUserAdd(call: UnaryCall, bytes: Uint8Array, member: MemberContext, source: AuthSource): void {
   if (refuseCall(call, member, false)) return;
-  const request = decodeRequest(call, etcdserverpb.AuthUserAddRequest, copyBytes(bytes));
+  const request = decodeRequest(call, etcdserverpb.AuthUserAddRequest, bytes);
   if (request === undefined) return;
-  const { AuthUserAddRequest } = etcdserverpb;
-  const propose = (password: PasswordFields) => {
-    const proposal = copyBytes(AuthUserAddRequest.encode({ ...request, ...password }));
-    member.access.propose(call, addUser.field, proposal, new AuthOutcome(call, { member, reply: addUser.reply }));
-  };
-  if (request.options?.noPassword) propose(noPassword);
-  else preparePassword(call, request.password, member, source, propose);
+  const { name } = request;
+  const options = request.options && { noPassword: request.options.noPassword };
+  const proposeWith = (password: PasswordFields) =>
+    propose(call, member, addUser, etcdserverpb.AuthUserAddRequest.encode({ name, options, ...password }));
+  if (options?.noPassword) proposeWith(noPassword);
+  else preparePassword(call, request.password, member, source, proposeWith);
 }
 
 function serveChangePassword(call: UnaryCall, bytes: Uint8Array, member: MemberContext, source: AuthSource): void {
   if (refuseCall(call, member, false)) return;
-  const request = decodeRequest(call, etcdserverpb.AuthUserChangePasswordRequest, copyBytes(bytes));
+  const request = decodeRequest(call, etcdserverpb.AuthUserChangePasswordRequest, bytes);
   if (request === undefined) return;
-  const { AuthUserChangePasswordRequest } = etcdserverpb;
-  const { field, reply } = changePassword;
-  const propose = (password: PasswordFields) => {
-    const proposal = copyBytes(AuthUserChangePasswordRequest.encode({ ...request, ...password }));
-    member.access.propose(call, field, proposal, new AuthOutcome(call, { member, reply }));
-  };
-  // After a change to an empty password the user cannot authenticate.
-  if (request.password === '') propose(noPassword);
-  else preparePassword(call, request.password, member, source, propose);
+  const { name } = request;
+  const proposeWith = (password: PasswordFields) =>
+    propose(call, member, changePassword, etcdserverpb.AuthUserChangePasswordRequest.encode({ name, ...password }));
+  // Since 3.5, a user cannot authenticate after a change to an empty password.
+  if (request.password === '') proposeWith(noPassword);
+  else preparePassword(call, request.password, member, source, proposeWith);
 }
 
 /** The password fields of a request. They replace what the client sent in them. */
@@ -166,7 +176,7 @@ function preparePassword(
   password: string,
   { access }: MemberContext,
   source: AuthSource,
-  propose: (password: PasswordFields) => void,
+  proposeWith: (password: PasswordFields) => void,
 ): void {
   const form = source.passwordForm();
   const { passwords } = source;
@@ -177,13 +187,13 @@ function preparePassword(
     return;
   }
   if (form === 'plain') {
-    propose({ password, hashedPassword: '' });
+    proposeWith({ password, hashedPassword: '' });
     return;
   }
   const proposeHash = (hashed: HashResult) => {
     if (call.cancelled) return;
     if (typeof hashed === 'string') failCall(call, hashed);
-    else propose({ password: '', hashedPassword: encodeBase64(utf8ToBytes(hashed.hash)) });
+    else proposeWith({ password: '', hashedPassword: encodeBase64(utf8ToBytes(hashed.hash)) });
   };
   access.admit(call, access.checkUser, () => passwords.hash(password).then(proposeHash, failUnexpectedly(call)));
 }
@@ -197,11 +207,14 @@ function serveAuthenticate(call: UnaryCall, bytes: Uint8Array, member: MemberCon
   const request = decodeRequest(call, etcdserverpb.AuthenticateRequest, bytes);
   if (request === undefined) return;
   const { name, password } = request;
-  serveLinearizableRead(source.reads, call, () => {
+  const respond = () => {
     authenticate(call, name, password, source).then((authenticated) => {
       if (typeof authenticated === 'string') failCall(call, authenticated);
       else replyToken(call, member, authenticated, source.tokens);
     }, failUnexpectedly(call));
+  };
+  serveLinearizableRead(source.reads, call, () => {
+    member.gate.unlessAffected(call, isUtf8Text(name) ? [] : ['invalid-text'], respond);
   });
 }
 

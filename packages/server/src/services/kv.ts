@@ -1,4 +1,5 @@
 import {
+  canonicalEncoding,
   type ErrorSymbol,
   etcdserverpb,
   GrpcStatus,
@@ -24,6 +25,7 @@ import {
 import { type GrpcServer, meteredSteps, type UnaryCall } from '@quorate/transport';
 import { RequestField } from '../replica/proposals.ts';
 import { CallOutcome } from './call-outcome.ts';
+import { enclosedResult, enclosingTxn } from './enclosing-txn.ts';
 import { fieldLength, type HeaderBytes } from './header-bytes.ts';
 import type { MemberContext } from './member-context.ts';
 import { costOfPlainPut } from './plain-put.ts';
@@ -56,6 +58,7 @@ export function registerKeyValue(server: GrpcServer, member: MemberContext, sour
 function servePut(call: UnaryCall, bytes: Uint8Array, member: MemberContext, source: KeyValueSource): void {
   if (refuseCall(call, member, false)) return;
   let cost = costOfPlainPut(bytes);
+  let proposal = bytes;
   if (cost < 0) {
     const request = decodeRequest(call, etcdserverpb.PutRequest, bytes);
     if (request === undefined) return;
@@ -68,13 +71,14 @@ function servePut(call: UnaryCall, bytes: Uint8Array, member: MemberContext, sou
       return;
     }
     if (request.prevKv) holdForResponse(call, rangeBytes(source.store, request.key, emptyBytes));
+    proposal = canonicalEncoding(etcdserverpb.PutRequest, request, bytes);
   }
   if (!source.quota.allows(cost)) {
     source.refuseForSpace(call);
     return;
   }
   member.spans?.begin(call, 'put', bytes, putAttributes);
-  member.access.propose(call, RequestField.put, bytes, new PutOutcome(call, source.header));
+  member.access.propose(call, RequestField.put, proposal, new PutOutcome(call, source.header));
 }
 
 class PutOutcome extends CallOutcome<UnaryCall, HeaderBytes> {
@@ -101,7 +105,8 @@ function serveDeleteRange(call: UnaryCall, bytes: Uint8Array, member: MemberCont
   }
   member.spans?.begin(call, 'delete_range', request, deleteAttributes);
   if (request.prevKv) holdForResponse(call, rangeBytes(source.store, request.key, request.rangeEnd));
-  member.access.propose(call, RequestField.deleteRange, bytes, new DeleteOutcome(call, source.header));
+  const proposal = canonicalEncoding(etcdserverpb.DeleteRangeRequest, request, bytes);
+  member.access.propose(call, RequestField.deleteRange, proposal, new DeleteOutcome(call, source.header));
 }
 
 class DeleteOutcome extends CallOutcome<UnaryCall, HeaderBytes> {
@@ -133,7 +138,10 @@ function serveTxn(call: UnaryCall, bytes: Uint8Array, member: MemberContext, sou
   member.spans?.begin(call, 'txn', request, txnAttributes);
   if (!isReadOnlyTxn(request)) {
     holdForResponse(call, txnBytes(source.store, request));
-    member.access.propose(call, RequestField.txn, bytes, new TxnOutcome(call, source.header));
+    const proposal = canonicalEncoding(etcdserverpb.TxnRequest, request, bytes);
+    const enclosing = enclosingTxn(request, proposal, member.gate.admitsOldReleases);
+    const outcome = new (enclosing === undefined ? TxnOutcome : EnclosedTxnOutcome)(call, source.header);
+    member.access.propose(call, RequestField.txn, enclosing ?? proposal, outcome);
     return;
   }
   const { access } = member;
@@ -193,6 +201,12 @@ class TxnOutcome extends CallOutcome<UnaryCall, HeaderBytes> {
   }
 }
 
+class EnclosedTxnOutcome extends TxnOutcome {
+  protected override respond(result: ApplyResult): void {
+    if (result.kind === 'txn') super.respond({ ...result, ...enclosedResult(result) });
+  }
+}
+
 /** Responds with `TxnResponse { 1: header, 2: succeeded, 3: responses }`. */
 function replyTxn(
   call: UnaryCall,
@@ -225,7 +239,8 @@ function serveCompact(call: UnaryCall, bytes: Uint8Array, member: MemberContext,
   member.spans?.begin(call, 'compact', request, compactAttributes);
   const outcome = new CompactOutcome(call, { source, physical: request.physical });
   const { access } = member;
-  access.propose(call, RequestField.compaction, bytes, outcome, access.checkAdmin);
+  const proposal = canonicalEncoding(etcdserverpb.CompactionRequest, request, bytes);
+  access.propose(call, RequestField.compaction, proposal, outcome, access.checkAdmin);
 }
 
 interface CompactContext {

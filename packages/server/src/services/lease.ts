@@ -1,4 +1,4 @@
-import { type ErrorSymbol, etcdserverpb, GrpcStatus, services } from '@quorate/api';
+import { canonicalEncoding, type ErrorSymbol, etcdserverpb, GrpcStatus, services } from '@quorate/api';
 import { messageOf, nextUint64, type Random } from '@quorate/base';
 import {
   type ApplyResult,
@@ -42,7 +42,8 @@ export function registerLease(server: GrpcServer, member: MemberContext, source:
     if (request === undefined) return;
     const { access, spans } = member;
     spans?.begin(call, 'lease_revoke', request.id, leaseAttributes);
-    access.propose(call, RequestField.leaseRevoke, bytes, new RevokeOutcome(call, member), access.checkUser);
+    const proposal = canonicalEncoding(etcdserverpb.LeaseRevokeRequest, request, bytes);
+    access.propose(call, RequestField.leaseRevoke, proposal, new RevokeOutcome(call, member), access.checkUser);
   });
   server.registerUnary(methods.LeaseTimeToLive.path, (call, bytes) => serveTimeToLive(call, bytes, member, source));
   server.registerUnary(methods.LeaseLeases.path, (call) => {
@@ -71,7 +72,7 @@ function serveGrant(call: UnaryCall, bytes: Uint8Array, member: MemberContext, s
   }
   // The id is random, so it must be generated before the proposal and be part of the entry.
   const id = request.id === 0n ? generateId(source) : request.id;
-  const proposal = request.id === 0n ? etcdserverpb.LeaseGrantRequest.encode({ ...request, id }) : bytes;
+  const proposal = etcdserverpb.LeaseGrantRequest.encode({ id, ttl: request.ttl });
   const { access, spans } = member;
   spans?.begin(call, 'lease_grant', { id, ttl: request.ttl }, grantAttributes);
   access.propose(call, RequestField.leaseGrant, proposal, new GrantOutcome(call, member), access.checkUser);

@@ -1,4 +1,11 @@
-import { type ErrorSymbol, encodeInstanceField, etcdserverpb, GrpcStatus, services } from '@quorate/api';
+import {
+  canonicalEncoding,
+  type ErrorSymbol,
+  encodeInstanceField,
+  etcdserverpb,
+  GrpcStatus,
+  services,
+} from '@quorate/api';
 import { concatBytes, copyBytes, equalBytes, messageOf } from '@quorate/base';
 import type { ApplyResult, DowngradeInfo } from '@quorate/state-machine';
 import type { Backend } from '@quorate/storage';
@@ -41,6 +48,7 @@ export interface MaintenanceSource extends DowngradeSource {
   sha256(): Digest;
 }
 
+const { AlarmAction, AlarmType } = etcdserverpb;
 const methods = services.Maintenance.methods;
 const instanceRequest = encodeInstanceField('');
 
@@ -177,8 +185,25 @@ function serveAlarm(call: UnaryCall, bytes: Uint8Array, member: MemberContext): 
   const request = decodeRequest(call, etcdserverpb.AlarmRequest, bytes);
   if (request === undefined) return;
   const { access } = member;
-  const check = request.action === etcdserverpb.AlarmAction.GET ? access.checkUser : access.checkAdmin;
-  access.propose(call, RequestField.alarm, bytes, new AlarmOutcome(call, member), check);
+  const { action, alarm } = request;
+  const outcome = new AlarmOutcome(call, member);
+  // These requests change nothing in etcd 3.7, so they need no entry. etcd 3.4 would raise an alarm without a type.
+  if (
+    action === AlarmAction.ACTIVATE
+      ? alarm === AlarmType.NONE
+      : action !== AlarmAction.GET && action !== AlarmAction.DEACTIVATE
+  ) {
+    access.asAdmin(call, () => outcome.applied({ kind: 'alarm', revision: member.revision(), alarms: [] }));
+    return;
+  }
+  const proposal = canonicalEncoding(etcdserverpb.AlarmRequest, request, bytes);
+  access.propose(
+    call,
+    RequestField.alarm,
+    proposal,
+    outcome,
+    action === AlarmAction.GET ? access.checkUser : access.checkAdmin,
+  );
 }
 
 class AlarmOutcome extends CallOutcome<UnaryCall, MemberContext> {

@@ -1,6 +1,7 @@
 import type { ErrorSymbol } from '@quorate/api';
 import type { Clock, Logger, SliceScheduler } from '@quorate/base';
 import type { Access } from './access.ts';
+import type { ProposalGate } from './proposal-gate.ts';
 import type { RequestSpans } from './request-spans.ts';
 
 interface OpenStream {
@@ -64,6 +65,7 @@ export interface MemberContext {
   readonly memberId: bigint;
   readonly streams: OpenStreams;
   readonly access: Access;
+  readonly gate: ProposalGate;
   /** The recorder of tracing spans. The value is undefined unless tracing is enabled. */
   readonly spans: RequestSpans | undefined;
   /** Returns the id of the leader; 0 when none is known. */

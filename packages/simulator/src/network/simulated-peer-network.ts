@@ -220,6 +220,7 @@ export function peerClientOf(network: Network, node: SimulatedNode, nodeAt: Node
     version: (url, timeoutMs) =>
       call(url, timeoutMs, ({ peerRequestHandler: handler }) => ({
         server: etcdVersion,
+        isQuorate: true,
         cluster: handler.clusterVersion(),
       })),
     isDowngradeEnabled: (url, timeoutMs) =>

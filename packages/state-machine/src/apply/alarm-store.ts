@@ -15,6 +15,8 @@ export class AlarmStore {
   /** It is true while any member has an alarm of this type. */
   hasNoSpace = false;
   hasCorrupt = false;
+  /** It is true from the moment when alarms of both types are active until no alarm of either type is left. */
+  haveOverlapped = false;
 
   constructor(backend: Pick<Backend, 'put' | 'delete' | 'range'>) {
     this.backend = backend;
@@ -69,6 +71,7 @@ export class AlarmStore {
   private refreshFlags(): void {
     this.hasNoSpace = this.list(AlarmType.NOSPACE).length > 0;
     this.hasCorrupt = this.list(AlarmType.CORRUPT).length > 0;
+    this.haveOverlapped = this.haveOverlapped ? this.hasNoSpace || this.hasCorrupt : this.hasNoSpace && this.hasCorrupt;
   }
 }
 

@@ -1,14 +1,15 @@
-import { type ErrorSymbol, etcdserverpb } from '@quorate/api';
-import { assert, copyBytes, type Logger, type Slice, type Steps } from '@quorate/base';
-import { type AuthStore, anonymous, type Identity, type PutAccess } from '../auth/index.ts';
+import { decodeStored, type ErrorSymbol, etcdserverpb } from '@quorate/api';
+import { assert, type Logger, type Slice, type Steps } from '@quorate/base';
+import { type AuthStore, anonymous, type Identity } from '../auth/index.ts';
 import type { PutCall } from '../mvcc/put-call.ts';
 import type { MvccStore } from '../mvcc/store.ts';
 import { writeTxn } from '../mvcc/txn.ts';
-import type { AlarmStore } from './alarm-store.ts';
 import { isAutopilot } from './autopilot-identity.ts';
+import { type Divergence, DivergenceFinder, divergenceBy } from './divergence.ts';
+import { EntryChecks, type EntryChecksDeps } from './entry-checks.ts';
 import { applyMembershipRequest } from './membership-entry.ts';
 import { PutEntry } from './put-entry.ts';
-import { leaseCost, putCost, type Quota, txnCost } from './quota.ts';
+import { leaseCost, putCost, type Quota } from './quota.ts';
 import type {
   AppliedRequest,
   ApplyResult,
@@ -16,19 +17,19 @@ import type {
   LeaseStateMachine,
   MembershipStateMachine,
 } from './types.ts';
-import { applyV2Request, readV2Request, v2KeysPath } from './v2-request.ts';
+import { applyV2Request, readV2Request, v2KeysPath, writesV2Data } from './v2-request.ts';
 
 const { AlarmAction, AlarmType } = etcdserverpb;
 type InternalRaftRequest = etcdserverpb.InternalRaftRequest;
 
-export interface ApplierDeps {
+export interface ApplierDeps extends EntryChecksDeps {
   readonly store: MvccStore;
-  readonly alarms: AlarmStore;
   readonly leases: LeaseStateMachine;
   readonly membership: MembershipStateMachine;
   readonly quota: Quota;
   readonly logger: Logger;
-  readonly auth: AuthStore;
+  /** The applier calls it with each entry that a release of etcd in this cluster may apply differently. */
+  readonly onDivergence?: (divergence: Divergence, index: number) => void;
   /**
    * The applier calls it when a write exceeds the quota while no NOSPACE alarm is active. The member should then
    * propose one.
@@ -71,6 +72,8 @@ export class Applier {
   private readonly deps: ApplierDeps;
   private store: MvccStore;
   private readonly auth: AuthStore;
+  private readonly checks: EntryChecks;
+  private readonly divergences: DivergenceFinder;
   private readonly putEntry = new PutEntry();
   private unfinished: UnfinishedEntry | undefined;
   /** Holds the index of the last entry. The next entry must have the index after it. */
@@ -81,6 +84,8 @@ export class Applier {
     this.deps = deps;
     this.store = deps.store;
     this.auth = deps.auth;
+    this.checks = new EntryChecks(deps);
+    this.divergences = new DivergenceFinder(deps, this.checks);
     this.appliedIndex = appliedIndex;
   }
 
@@ -118,13 +123,19 @@ export class Applier {
       return undefined;
     }
     const { putEntry } = this;
-    if (putEntry.read(data)) {
-      const result = this.put(putEntry.call, anonymous);
+    // A put that an alarm or a permission may forbid takes the general path.
+    if (this.isUnrestricted() && putEntry.read(data)) {
+      const result = this.put(putEntry.call);
       this.advance(entry.index, entry.term);
       return { idHigh: putEntry.idHigh, idLow: putEntry.idLow, result };
     }
     this.unfinished = { entry, steps: this.applyOther(data, entry.index), isSuspended: false };
     return this.resume(this.unfinished, slice);
+  }
+
+  private isUnrestricted(): boolean {
+    const { alarms } = this.deps;
+    return !this.auth.isEnabled && !alarms.hasNoSpace && !alarms.hasCorrupt;
   }
 
   /** Continues an entry until it is applied or the slice is over. */
@@ -163,65 +174,61 @@ export class Applier {
     const old = readV2Request(data);
     if (old !== undefined) {
       if (!applyV2Request(old, this.deps.membership)) this.warnOfV2Request(old);
+      if (writesV2Data(old)) this.report(divergenceBy('v2-keys', old.path), index);
       this.deps.onMembershipEntry?.(data, index);
       return { idHigh: highOf(old.id), idLow: lowOf(old.id), result: this.done() };
     }
-    const request = etcdserverpb.InternalRaftRequest.decode(data);
+    const request = decodeStored(etcdserverpb.InternalRaftRequest, data);
     const id = request.id !== 0n ? request.id : (request.header?.id ?? 0n);
     const idHigh = highOf(id);
     const idLow = lowOf(id);
     const isAwaited = this.deps.isAwaited?.(idHigh, idLow) ?? true;
     const identity = request.header ?? anonymous;
-    let result: ApplyResult;
-    if (request.deleteRange !== undefined) result = yield* this.deleteRange(request.deleteRange, identity, isAwaited);
-    else if (request.txn !== undefined) result = yield* this.txn(request.txn, identity, isAwaited);
-    else if (request.leaseRevoke !== undefined) result = yield* this.revokeLease(request.leaseRevoke.id, identity);
-    else {
+    const cost = this.checks.costOf(request);
+    let result: ApplyResult | ErrorSymbol | undefined =
+      this.checks.checkAlarms(cost) ?? this.checks.checkAuth(request, identity);
+    if (result === undefined && request.txn !== undefined) result = yield* this.txn(request.txn, cost ?? 0, isAwaited);
+    else if (result === undefined) {
+      this.report(this.divergences.ofAccepted(request, identity), index);
       if (request.clusterMemberAttrSet !== undefined) this.deps.onMembershipEntry?.(data, index);
-      result =
-        this.applyKeyValue(request, identity) ??
-        this.applyLease(request) ??
-        (applyMembershipRequest(request, this.deps.membership)
-          ? this.done()
-          : this.applyAuth(request, identity, index));
+      if (request.deleteRange !== undefined) result = yield* this.deleteRange(request.deleteRange, isAwaited);
+      else if (request.leaseRevoke !== undefined) result = yield* this.revokeLease(request.leaseRevoke.id);
+      else result = this.applyAtOnce(request, identity, index);
     }
-    return { idHigh, idLow, result };
+    if (typeof result !== 'string') return { idHigh, idLow, result };
+    this.report(yield* this.divergences.ofRefused(this.store, request, identity), index);
+    return { idHigh, idLow, result: this.error(result) };
   }
 
-  private applyKeyValue(request: InternalRaftRequest, identity: Identity): ApplyResult | undefined {
-    if (request.put !== undefined) return this.put(this.putEntry.call.set(request.put), identity);
+  private report(divergence: Divergence | undefined, index: number): void {
+    if (divergence !== undefined) this.deps.onDivergence?.(divergence, index);
+  }
+
+  /** Applies a request that needs only one step. */
+  private applyAtOnce(request: InternalRaftRequest, identity: Identity, index: number): ApplyResult {
+    if (request.put !== undefined) return this.put(this.putEntry.call.set(request.put));
     if (request.compaction !== undefined) return this.compact(request.compaction, identity);
     if (request.alarm !== undefined) return this.alarm(request.alarm);
+    if (request.leaseGrant !== undefined) return this.grantLease(request.leaseGrant);
+    if (request.leaseCheckpoint !== undefined) return this.checkpointLeases(request.leaseCheckpoint);
     // Range requests are not proposed. One in an old log has no effect.
-    if (request.range !== undefined) return this.done();
-    return undefined;
+    if (request.range !== undefined || applyMembershipRequest(request, this.deps.membership)) return this.done();
+    return this.applyAuth(request, identity, index);
   }
 
-  private put(call: PutCall, identity: Identity): ApplyResult {
+  private put(call: PutCall): ApplyResult {
     const { store, deps } = this;
-    const cost = putCost(call.keyEnd - call.keyStart, call.valueEnd - call.valueStart);
-    const error =
-      this.checkAlarms(cost) ??
-      (this.auth.isEnabled ? this.auth.permissions.checkPut(identity, accessOf(call)) : undefined) ??
-      store.checkPut(call);
+    const error = store.checkPut(call);
     if (error !== undefined) return this.error(error);
-    const isWithinQuota = deps.quota.allows(cost);
+    const isWithinQuota = deps.quota.allows(putCost(call.keyEnd - call.keyStart, call.valueEnd - call.valueStart));
     store.begin();
     const prevKv = store.put(call);
     store.end();
     return isWithinQuota ? { kind: 'put', revision: store.currentRevision, prevKv } : this.overQuota();
   }
 
-  private *deleteRange(
-    request: etcdserverpb.DeleteRangeRequest,
-    identity: Identity,
-    isAwaited: boolean,
-  ): Steps<ApplyResult> {
+  private *deleteRange(request: etcdserverpb.DeleteRangeRequest, isAwaited: boolean): Steps<ApplyResult> {
     const { store } = this;
-    const error =
-      this.checkAlarms(0) ??
-      (this.auth.isEnabled ? this.auth.permissions.checkDeleteRange(identity, request) : undefined);
-    if (error !== undefined) return this.error(error);
     store.begin();
     const wantsPrevKvs = request.prevKv && isAwaited;
     const { deleted, prevKvs } = yield* store.deleteRangeInSteps(request.key, request.rangeEnd, wantsPrevKvs);
@@ -230,22 +237,17 @@ export class Applier {
     return { kind: 'delete', revision: store.currentRevision, deleted, prevKvs };
   }
 
-  private *txn(request: etcdserverpb.TxnRequest, identity: Identity, isAwaited: boolean): Steps<ApplyResult> {
+  /** Returns only the error if the transaction has changed nothing. */
+  private *txn(request: etcdserverpb.TxnRequest, cost: number, isAwaited: boolean): Steps<ApplyResult | ErrorSymbol> {
     const { store, deps } = this;
-    const cost = txnCost(request);
-    const error =
-      this.checkAlarms(cost) ?? (this.auth.isEnabled ? this.auth.permissions.checkTxn(identity, request) : undefined);
-    if (error !== undefined) return this.error(error);
     const isWithinQuota = deps.quota.allows(cost);
     const result = yield* writeTxn(store, request, isAwaited);
-    if (typeof result === 'string') return this.error(result);
+    if (typeof result === 'string') return result;
     if (!isWithinQuota) return this.overQuota();
     return { kind: 'txn', revision: store.currentRevision, succeeded: result.succeeded, responses: result.responses };
   }
 
   private compact(request: etcdserverpb.CompactionRequest, identity: Identity): ApplyResult {
-    const alarmError = this.checkAlarms(0);
-    if (alarmError !== undefined) return this.error(alarmError);
     const { error, physical } = this.store.compact(request.revision);
     if (error !== 'ErrGRPCFutureRev' && !isAutopilot(identity)) this.store.clientCompactions += 1;
     const revision = this.store.currentRevision;
@@ -268,19 +270,13 @@ export class Applier {
     return { kind: 'alarm', revision: this.store.currentRevision, alarms: listed };
   }
 
-  private applyLease(request: InternalRaftRequest): ApplyResult | undefined {
-    if (request.leaseGrant !== undefined) return this.grantLease(request.leaseGrant);
-    if (request.leaseCheckpoint === undefined) return undefined;
-    for (const { id, remainingTtl } of request.leaseCheckpoint.checkpoints) {
-      this.deps.leases.checkpoint(id, remainingTtl);
-    }
+  private checkpointLeases({ checkpoints }: etcdserverpb.LeaseCheckpointRequest): ApplyResult {
+    for (const { id, remainingTtl } of checkpoints) this.deps.leases.checkpoint(id, remainingTtl);
     return this.done();
   }
 
   private grantLease(request: etcdserverpb.LeaseGrantRequest): ApplyResult {
     const { deps } = this;
-    const error = this.checkAlarms(leaseCost);
-    if (error !== undefined) return this.error(error);
     const isWithinQuota = deps.quota.allows(leaseCost);
     const granted = deps.leases.grant(request.id, request.ttl);
     if (!granted.ok) return this.error(leaseErrors[granted.code]);
@@ -289,11 +285,7 @@ export class Applier {
     return { kind: 'lease-grant', revision, id: request.id, ttlSeconds: granted.ttlSeconds };
   }
 
-  private *revokeLease(id: bigint, identity: Identity): Steps<ApplyResult> {
-    const error =
-      this.checkAlarms(0) ??
-      (this.auth.isEnabled ? this.auth.permissions.checkLeaseKeys(identity, id, 'write') : undefined);
-    if (error !== undefined) return this.error(error);
+  private *revokeLease(id: bigint): Steps<ApplyResult> {
     const { store } = this;
     const { leases } = this.deps;
     const keys = yield* leases.keysInOrder(id);
@@ -315,13 +307,6 @@ export class Applier {
     return typeof result === 'string' ? this.error(result) : { ...result, revision: this.store.currentRevision };
   }
 
-  /** Returns the error if an alarm forbids a write of this size. */
-  private checkAlarms(cost: number): ErrorSymbol | undefined {
-    const { alarms } = this.deps;
-    if (alarms.hasCorrupt) return 'ErrGRPCCorrupt';
-    return cost > 0 && alarms.hasNoSpace ? 'ErrGRPCNoSpace' : undefined;
-  }
-
   /** The write is applied, but its client receives an error, as in etcd. */
   private overQuota(): ApplyResult {
     if (!this.deps.alarms.hasNoSpace) this.deps.onOverQuota?.();
@@ -340,8 +325,4 @@ export class Applier {
 function alarmFields(alarm: etcdserverpb.AlarmMember): Record<string, string> {
   const type = alarm.alarm === AlarmType.NOSPACE ? 'NOSPACE' : alarm.alarm === AlarmType.CORRUPT ? 'CORRUPT' : 'NONE';
   return { alarm: type, 'member-id': alarm.memberId.toString(16) };
-}
-
-function accessOf({ key, keyStart, keyEnd, lease, prevKv }: PutCall): PutAccess {
-  return { key: copyBytes(key, keyStart, keyEnd), lease, prevKv };
 }

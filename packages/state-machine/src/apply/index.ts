@@ -1,6 +1,8 @@
 export { AlarmStore } from './alarm-store.ts';
 export { Applier, type ApplierDeps } from './applier.ts';
 export { autopilotIdentity } from './autopilot-identity.ts';
+export { type Divergence, divergenceBy } from './divergence.ts';
+export { EntryChecks } from './entry-checks.ts';
 export { applyMembershipEntry } from './membership-entry.ts';
 export { defaultQuotaBytes, leaseCost, putCost, Quota, txnCost } from './quota.ts';
 export { readShortLength } from './short-length.ts';

@@ -1,4 +1,4 @@
-import { cursor, etcdserverpb, readTag, skipField } from '@quorate/api';
+import { cursor, decodeStored, etcdserverpb, readTag, skipField } from '@quorate/api';
 import type { MembershipStateMachine } from './types.ts';
 import { applyV2Request, readV2Request } from './v2-request.ts';
 
@@ -17,7 +17,7 @@ export function applyMembershipEntry(data: Uint8Array, membership: MembershipSta
   const old = readV2Request(data);
   if (old !== undefined) applyV2Request(old, membership);
   else if (isAboutMembership(data)) {
-    applyMembershipRequest(etcdserverpb.InternalRaftRequest.decode(data), membership);
+    applyMembershipRequest(decodeStored(etcdserverpb.InternalRaftRequest, data), membership);
   }
 }
 

@@ -1,4 +1,5 @@
 import type { etcdserverpb } from '@quorate/api';
+import { isNestedTxn, withNestedTxns } from '../mvcc/nested-txns.ts';
 
 /** The quota adds this size for each key-value, besides its key and value. */
 const keyValueOverhead = 256;
@@ -12,14 +13,28 @@ export function putCost(keyLength: number, valueLength: number): number {
 
 /** Returns the size of the larger branch, including nested transactions. It is 0 when the transaction has no puts. */
 export function txnCost(request: etcdserverpb.TxnRequest): number {
-  return Math.max(operationsCost(request.success), operationsCost(request.failure));
+  if (!request.success.some(isNestedTxn) && !request.failure.some(isNestedTxn)) return outerTxnCost(request);
+  const costs = new Map<etcdserverpb.TxnRequest, number>();
+  for (const txn of withNestedTxns(request).reverse()) costs.set(txn, outerTxnCost(txn, costs));
+  return costs.get(request) as number;
 }
 
-function operationsCost(operations: readonly etcdserverpb.RequestOp[]): number {
+/** Returns the size of the larger branch. A nested transaction counts only if `nestedCosts` has its cost. */
+export function outerTxnCost(
+  { success, failure }: etcdserverpb.TxnRequest,
+  nestedCosts?: ReadonlyMap<etcdserverpb.TxnRequest, number>,
+): number {
+  return Math.max(operationsCost(success, nestedCosts), operationsCost(failure, nestedCosts));
+}
+
+function operationsCost(
+  operations: readonly etcdserverpb.RequestOp[],
+  nestedCosts: ReadonlyMap<etcdserverpb.TxnRequest, number> | undefined,
+): number {
   let cost = 0;
   for (const { requestPut, requestTxn } of operations) {
     if (requestPut !== undefined) cost += putCost(requestPut.key.length, requestPut.value.length);
-    else if (requestTxn !== undefined) cost += txnCost(requestTxn);
+    else if (requestTxn !== undefined) cost += nestedCosts?.get(requestTxn) ?? 0;
   }
   return cost;
 }

@@ -1,8 +1,9 @@
-import { cursor, etcdserverpb, readLength, readTag, skipField } from '@quorate/api';
+import { cursor, decodeStored, etcdserverpb, readLength, readTag, skipField } from '@quorate/api';
 import { CodedError, latin1FromBytes } from '@quorate/base';
 import type { MembershipStateMachine } from './types.ts';
 
 const methods: ReadonlySet<string> = new Set(['PUT', 'POST', 'SYNC', 'DELETE', 'QGET', 'GET', 'HEAD']);
+const writeMethods: ReadonlySet<string> = new Set(['PUT', 'POST', 'DELETE']);
 const attributesPath = /^\/0\/members\/([0-9a-f]{1,16})\/attributes$/;
 const versionPath = '/0/version';
 /** The keys of the clients are below this path. */
@@ -24,11 +25,15 @@ export function readV2Request(data: Uint8Array): etcdserverpb.Request | undefine
     }
     const length = readLength(data, cursor.position, data.length);
     const start = cursor.position;
-    if (methods.has(latin1FromBytes(data, start, start + Math.min(length, 8))))
-      return etcdserverpb.Request.decode(data);
-    return etcdserverpb.Request.decode(data, start, start + length);
+    const isMethod = methods.has(latin1FromBytes(data, start, start + Math.min(length, 8)));
+    return decodeStored(etcdserverpb.Request, isMethod ? data : data.subarray(start, start + length));
   }
   return undefined;
+}
+
+/** Returns whether the request changes the keys or the users of the v2 API. All other paths are below `/0`. */
+export function writesV2Data({ method, path }: etcdserverpb.Request): boolean {
+  return writeMethods.has(method) && !path.startsWith('/0/');
 }
 
 /**

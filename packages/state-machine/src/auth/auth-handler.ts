@@ -35,6 +35,7 @@ export interface AuthContext {
   readonly logger: Logger;
   readonly tokens: TokenObserver;
   readonly hashPassword: (password: string) => string;
+  readonly clusterVersion: string | undefined;
 }
 
 /** Handles one type of auth request, after the permission check. */

@@ -1,5 +1,5 @@
-import { authpb, decodeUtf8Lossy } from '@quorate/api';
-import { compareBytes, copyBytes, latin1ToBytes, readUint64BE, utf8ToBytes, writeUint64BE } from '@quorate/base';
+import { authpb, decodeByteText, decodeStored, encodeByteText } from '@quorate/api';
+import { compareBytes, copyBytes, latin1ToBytes, readUint64BE, writeUint64BE } from '@quorate/base';
 import { type Backend, BucketId } from '@quorate/storage';
 
 export type AuthBackend = Pick<Backend, 'put' | 'delete' | 'get' | 'range'>;
@@ -42,13 +42,13 @@ export class AuthRecords {
     const revision = backend.get(BucketId.auth, revisionKey);
     this.currentRevision = revision === undefined ? 0 : readUint64BE(revision, 0);
     backend.range(BucketId.authUsers, allKeys, undefined, Number.MAX_SAFE_INTEGER, (_key, value) => {
-      const user = authpb.User.decode(copyBytes(value));
-      this.userByName.set(textOf(user.name), user);
+      const user = decodeStored(authpb.User, copyBytes(value));
+      this.userByName.set(decodeByteText(user.name), user);
       return true;
     });
     backend.range(BucketId.authRoles, allKeys, undefined, Number.MAX_SAFE_INTEGER, (_key, value) => {
-      const role = authpb.Role.decode(copyBytes(value));
-      this.roleByName.set(textOf(role.name), role);
+      const role = decodeStored(authpb.Role, copyBytes(value));
+      this.roleByName.set(decodeByteText(role.name), role);
       return true;
     });
     if (this.currentRevision === 0) this.nextRevision();
@@ -90,12 +90,12 @@ export class AuthRecords {
 
   putUser(name: string, user: authpb.User): void {
     this.userByName.set(name, user);
-    this.backend.put(BucketId.authUsers, utf8ToBytes(name), copyBytes(authpb.User.encode(user)));
+    this.backend.put(BucketId.authUsers, encodeByteText(name), copyBytes(authpb.User.encode(user)));
   }
 
   deleteUser(name: string): void {
     this.userByName.delete(name);
-    this.backend.delete(BucketId.authUsers, utf8ToBytes(name));
+    this.backend.delete(BucketId.authUsers, encodeByteText(name));
   }
 
   role(name: string): authpb.Role | undefined {
@@ -109,23 +109,19 @@ export class AuthRecords {
 
   putRole(name: string, role: authpb.Role): void {
     this.roleByName.set(name, role);
-    this.backend.put(BucketId.authRoles, utf8ToBytes(name), copyBytes(authpb.Role.encode(role)));
+    this.backend.put(BucketId.authRoles, encodeByteText(name), copyBytes(authpb.Role.encode(role)));
   }
 
   deleteRole(name: string): void {
     this.roleByName.delete(name);
-    this.backend.delete(BucketId.authRoles, utf8ToBytes(name));
+    this.backend.delete(BucketId.authRoles, encodeByteText(name));
   }
 }
 
-function textOf(name: Uint8Array): string {
-  return decodeUtf8Lossy(name, 0, name.length);
-}
-
-/** Sorts texts by their UTF-8 bytes. That differs from the order of their UTF-16 units. */
+/** Sorts texts by their bytes. That differs from the order of their UTF-16 units. */
 export function inByteOrder(texts: Iterable<string>): string[] {
   return [...texts]
-    .map((text) => ({ text, bytes: utf8ToBytes(text) }))
+    .map((text) => ({ text, bytes: encodeByteText(text) }))
     .sort((a, b) => compareBytes(a.bytes, b.bytes))
     .map(({ text }) => text);
 }

@@ -1,8 +1,8 @@
-import type { ErrorSymbol, etcdserverpb } from '@quorate/api';
+import type { DifferenceId, ErrorSymbol, etcdserverpb } from '@quorate/api';
 import { type Logger, silentLogger } from '@quorate/base';
 import type { AuthResult, TokenObserver } from './auth-handler.ts';
 import { type AuthBackend, AuthRecords } from './auth-records.ts';
-import { applyAuthRequest } from './auth-requests.ts';
+import { applyAuthRequest, authDifferenceOf, checkAuthRequest } from './auth-requests.ts';
 import { type Identity, rootName } from './identity.ts';
 import { type LeaseKeys, Permissions } from './permissions.ts';
 
@@ -21,6 +21,8 @@ export interface AuthStoreDeps {
    * ends with the index of the previous entry.
    */
   readonly countsOwnEntry?: () => boolean;
+  /** Returns the cluster version at the applied entry. Without it, the rules of the newest etcd apply. */
+  readonly clusterVersion?: () => string | undefined;
 }
 
 const noTokens: TokenObserver = { granted() {}, userInvalidated() {}, allInvalidated() {} };
@@ -34,7 +36,7 @@ export class AuthStore {
   constructor(deps: AuthStoreDeps) {
     this.deps = deps;
     this.records = new AuthRecords(deps.backend);
-    this.permissions = new Permissions(this.records, deps.leases);
+    this.permissions = new Permissions(this.records, deps.leases, deps.clusterVersion);
   }
 
   /**
@@ -60,6 +62,16 @@ export class AuthStore {
     return this.isEnabled ? { username: rootName, authRevision: this.revision } : undefined;
   }
 
+  /** Returns the error with which {@link apply} would refuse the user or an invalid request. */
+  check(request: etcdserverpb.InternalRaftRequest, identity: Identity): ErrorSymbol | undefined {
+    return checkAuthRequest(this, request, identity);
+  }
+
+  /** Returns the difference between releases of etcd that decides the effect of an administrator's request, if any. */
+  differenceOf(request: etcdserverpb.InternalRaftRequest): DifferenceId | undefined {
+    return authDifferenceOf(this.records, request);
+  }
+
   /** Applies an auth request of the log. Returns undefined when the request is of another type. */
   apply(
     request: etcdserverpb.InternalRaftRequest,
@@ -68,8 +80,14 @@ export class AuthStore {
   ): AuthResult | ErrorSymbol | undefined {
     const { logger = silentLogger, tokens = noTokens, hashPassword = () => '', countsOwnEntry } = this.deps;
     const { records, permissions } = this;
-    return applyAuthRequest({ records, permissions, logger, tokens, hashPassword }, request, identity, () =>
-      countsOwnEntry?.() ? index : index - 1,
-    );
+    const context = {
+      records,
+      permissions,
+      logger,
+      tokens,
+      hashPassword,
+      clusterVersion: this.deps.clusterVersion?.(),
+    };
+    return applyAuthRequest(context, request, identity, () => (countsOwnEntry?.() ? index : index - 1));
   }
 }

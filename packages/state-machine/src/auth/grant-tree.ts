@@ -13,13 +13,16 @@ interface Node {
  * search for the start key finds a grant, but this search can stop early, depending on the shape of etcd's tree.
  *
  * All members must decide the same way. Otherwise a transaction with such a compare would change only some of them. So
- * this is the same red-black tree as in etcd (Cormen et al., Introduction to Algorithms, 13.3). It is ordered by start
- * and then by end, and the grants are inserted one after the other.
+ * this is the same red-black tree as in etcd (Cormen et al., Introduction to Algorithms, 13.3). It is ordered by start,
+ * and the grants are inserted one after the other. Invalid grants permit nothing, but they change the shape too.
  */
 export class GrantTree {
   private root: Node | undefined = undefined;
+  private readonly ordersByEnd: boolean;
 
-  constructor(intervals: readonly Interval[]) {
+  /** @param ordersByEnd whether grants with the same start are ordered by their ends, as they are since etcd 3.7 */
+  constructor(intervals: readonly Interval[], ordersByEnd = true) {
+    this.ordersByEnd = ordersByEnd;
     for (const interval of intervals) this.insert(interval);
   }
 
@@ -35,15 +38,21 @@ export class GrantTree {
     const path: Node[] = [];
     for (let at = this.root; at !== undefined; ) {
       path.push(at);
-      at = at[sideOf(interval, at.interval)];
+      at = at[this.sideOf(interval, at.interval)];
     }
     const node: Node = { interval, isRed: true, left: undefined, right: undefined };
     const parent = path.at(-1);
     if (parent === undefined) this.root = node;
-    else parent[sideOf(interval, parent.interval)] = node;
+    else parent[this.sideOf(interval, parent.interval)] = node;
     path.push(node);
     this.balance(path);
     if (this.root !== undefined) this.root.isRed = false;
+  }
+
+  private sideOf(interval: Interval, at: Interval): 'left' | 'right' {
+    const order =
+      compareBounds(interval.start, at.start) || (this.ordersByEnd ? compareBounds(interval.end, at.end) : 0);
+    return order < 0 ? 'left' : 'right';
   }
 
   /** Restores the rule that a red node has no red child. `path` leads from the root to the new node. */
@@ -78,7 +87,7 @@ export class GrantTree {
 function reaches(node: Node | undefined, key: Uint8Array, rangeEnd: Uint8Array): boolean {
   if (node === undefined) return false;
   const { start, end } = node.interval;
-  if (compareBytes(key, start) < 0) return reaches(node.left, key, rangeEnd);
+  if (compareBounds(key, start) < 0) return reaches(node.left, key, rangeEnd);
   if (end === undefined || compareBytes(key, end) < 0) return true;
   if (compareBytes(start, rangeEnd) >= 0) return false;
   return reaches(node.left, key, rangeEnd) || reaches(node.right, key, rangeEnd);
@@ -96,13 +105,8 @@ function rotateUp(parent: Node, side: 'left' | 'right'): Node {
   return child;
 }
 
-function sideOf(interval: Interval, at: Interval): 'left' | 'right' {
-  const order = compareBytes(interval.start, at.start) || compareEnds(interval.end, at.end);
-  return order < 0 ? 'left' : 'right';
-}
-
-/** An interval without an end comes last. */
-function compareEnds(a: Uint8Array | undefined, b: Uint8Array | undefined): number {
-  if (a === undefined || b === undefined) return Number(a === undefined) - Number(b === undefined);
+/** As in etcd, a missing end and an empty start come after all keys. */
+function compareBounds(a: Uint8Array | undefined, b: Uint8Array | undefined): number {
+  if (!a?.length || !b?.length) return Number(!a?.length) - Number(!b?.length);
   return compareBytes(a, b);
 }

@@ -2,6 +2,19 @@ import { compareBytes } from '@quorate/base';
 import { GrantTree } from './grant-tree.ts';
 import type { Interval } from './interval.ts';
 
+interface KeyRange {
+  readonly key: Uint8Array;
+  readonly rangeEnd: Uint8Array;
+}
+
+/**
+ * Returns whether a grant permits any key. Old releases of etcd have stored other grants too. They take an empty key for
+ * a key after all others, so such a grant permits nothing, whatever its end is.
+ */
+export function isValidGrant({ key, rangeEnd }: KeyRange): boolean {
+  return key.length > 0 && (rangeEnd.length === 0 || isOpen(rangeEnd) || compareBytes(key, rangeEnd) < 0);
+}
+
 /**
  * Represents a set of keys, built from intervals in the API's (key, range_end) form. It merges overlapping and adjacent
  * intervals, so that one request can use the permissions of several grants.
@@ -9,15 +22,19 @@ import type { Interval } from './interval.ts';
 export class IntervalUnion {
   /** The intervals are in ascending order, with gaps between them. */
   readonly intervals: readonly Interval[];
-  private readonly granted: readonly Interval[];
+  private readonly ranges: readonly KeyRange[];
+  private readonly ordersByEnd: boolean;
   /** The first check of an inverted interval creates the tree. */
   private tree: GrantTree | undefined = undefined;
 
-  constructor(ranges: readonly { readonly key: Uint8Array; readonly rangeEnd: Uint8Array }[]) {
-    this.granted = ranges
-      .map(({ key, rangeEnd }) => intervalOf(key, rangeEnd))
-      .filter(({ start, end }) => end === undefined || compareBytes(start, end) < 0);
-    const sorted = [...this.granted].sort((a, b) => compareBytes(a.start, b.start));
+  /** @param ordersByEnd see {@link GrantTree} */
+  constructor(ranges: readonly KeyRange[], ordersByEnd = true) {
+    this.ranges = ranges;
+    this.ordersByEnd = ordersByEnd;
+    const sorted = ranges
+      .filter(isValidGrant)
+      .map(intervalOf)
+      .sort((a, b) => compareBytes(a.start, b.start));
     const merged: Interval[] = [];
     for (const next of sorted) {
       const last = merged.at(-1);
@@ -30,7 +47,7 @@ export class IntervalUnion {
   /** Returns whether the set has every key of the interval. As in etcd, the start of an inverted interval decides. */
   covers(key: Uint8Array, rangeEnd: Uint8Array): boolean {
     if (rangeEnd.length > 0 && !isOpen(rangeEnd) && compareBytes(rangeEnd, key) <= 0) {
-      this.tree ??= new GrantTree(this.granted);
+      this.tree ??= new GrantTree(this.ranges.map(intervalOf), this.ordersByEnd);
       return this.tree.findsGrant(key, rangeEnd);
     }
     const around = this.intervalContaining(key);
@@ -52,7 +69,7 @@ export class IntervalUnion {
   }
 }
 
-function intervalOf(key: Uint8Array, rangeEnd: Uint8Array): Interval {
+function intervalOf({ key, rangeEnd }: KeyRange): Interval {
   if (isOpen(rangeEnd)) return { start: key, end: undefined };
   if (rangeEnd.length > 0) return { start: key, end: rangeEnd };
   const end = new Uint8Array(key.length + 1);
@@ -61,7 +78,7 @@ function intervalOf(key: Uint8Array, rangeEnd: Uint8Array): Interval {
 }
 
 /** Returns whether range_end is the single byte 0, which means that there is no end. */
-export function isOpen(rangeEnd: Uint8Array): boolean {
+function isOpen(rangeEnd: Uint8Array): boolean {
   return rangeEnd.length === 1 && rangeEnd[0] === 0;
 }
 

@@ -1,5 +1,6 @@
-import { authpb, type ErrorSymbol, type etcdserverpb } from '@quorate/api';
+import { authpb, type ErrorSymbol, type etcdserverpb, followsDifference } from '@quorate/api';
 import { emptyBytes, latin1ToBytes } from '@quorate/base';
+import { withNestedTxns } from '../mvcc/nested-txns.ts';
 import type { AuthRecords } from './auth-records.ts';
 import { type Identity, rootName } from './identity.ts';
 import type { Interval } from './interval.ts';
@@ -32,8 +33,12 @@ export class Permissions {
   private readonly records: AuthRecords;
   private readonly leases: LeaseKeys;
   private readonly cache = new Map<string, UserPermissions>();
+  private readonly clusterVersion: () => string | undefined;
+  /** The cached permissions are in the order of this cluster version. */
+  private cachedVersion: string | undefined;
 
-  constructor(records: AuthRecords, leases: LeaseKeys) {
+  constructor(records: AuthRecords, leases: LeaseKeys, clusterVersion: () => string | undefined = () => undefined) {
+    this.clusterVersion = clusterVersion;
     this.records = records;
     this.leases = leases;
   }
@@ -68,11 +73,15 @@ export class Permissions {
 
   /** Checks all compares and both branches, including nested transactions, no matter which branch will be executed. */
   checkTxn(identity: Identity, request: etcdserverpb.TxnRequest): ErrorSymbol | undefined {
-    for (const { key, rangeEnd } of request.compare) {
-      const error = this.checkRange(identity, key, rangeEnd);
+    for (const { compare, success, failure } of withNestedTxns(request)) {
+      for (const { key, rangeEnd } of compare) {
+        const error = this.checkRange(identity, key, rangeEnd);
+        if (error !== undefined) return error;
+      }
+      const error = this.checkOperations(identity, success) ?? this.checkOperations(identity, failure);
       if (error !== undefined) return error;
     }
-    return this.checkOperations(identity, request.success) ?? this.checkOperations(identity, request.failure);
+    return undefined;
   }
 
   private checkOperations(identity: Identity, operations: readonly etcdserverpb.RequestOp[]): ErrorSymbol | undefined {
@@ -84,11 +93,10 @@ export class Permissions {
   }
 
   private checkOperation(identity: Identity, operation: etcdserverpb.RequestOp): ErrorSymbol | undefined {
-    const { requestRange, requestPut, requestDeleteRange, requestTxn } = operation;
+    const { requestRange, requestPut, requestDeleteRange } = operation;
     if (requestRange !== undefined) return this.checkRange(identity, requestRange.key, requestRange.rangeEnd);
     if (requestPut !== undefined) return this.checkPut(identity, requestPut);
-    if (requestDeleteRange !== undefined) return this.checkDeleteRange(identity, requestDeleteRange);
-    return requestTxn === undefined ? undefined : this.checkTxn(identity, requestTxn);
+    return requestDeleteRange === undefined ? undefined : this.checkDeleteRange(identity, requestDeleteRange);
   }
 
   /** Checks the permission for all keys of a lease. Administrators have it with any auth revision. */
@@ -99,6 +107,11 @@ export class Permissions {
       if (error !== undefined) return error;
     }
     return undefined;
+  }
+
+  /** Returns whether a revocation of the lease would delete keys, with a token from before the last change of users. */
+  revokesWithOldToken({ authRevision }: Identity, lease: bigint): boolean {
+    return this.records.isEnabled && authRevision < this.records.revision && this.leases.keysOf(lease).length > 0;
   }
 
   /** Checks the permission to read all keys of the leases. */
@@ -136,14 +149,19 @@ export class Permissions {
   }
 
   private permissionsOf(username: string, user: authpb.User): UserPermissions {
+    const version = this.clusterVersion();
+    if (version !== this.cachedVersion) this.clearCache();
+    this.cachedVersion = version;
     let found = this.cache.get(username);
     if (found === undefined) {
       // A deleted role grants nothing.
       const granted = user.roles.flatMap((name) => this.records.role(name)?.keyPermission ?? []);
-      found = {
-        read: new IntervalUnion(granted.filter((one) => grantsAccess(one.permType, PermissionType.READ))),
-        write: new IntervalUnion(granted.filter((one) => grantsAccess(one.permType, PermissionType.WRITE))),
-      };
+      const unionOf = (type: number) =>
+        new IntervalUnion(
+          granted.filter((one) => grantsAccess(one.permType, type)),
+          !followsDifference(version, 'grant-order'),
+        );
+      found = { read: unionOf(PermissionType.READ), write: unionOf(PermissionType.WRITE) };
       this.cache.set(username, found);
     }
     return found;

@@ -1,9 +1,8 @@
-import { authpb } from '@quorate/api';
-import { compareBytes, copyBytes, equalBytes, latin1ToBytes, utf8ToBytes } from '@quorate/base';
+import { authpb, encodeByteText } from '@quorate/api';
+import { assert, compareBytes, copyBytes, equalBytes, latin1ToBytes } from '@quorate/base';
 import { type AuthHandlers, done } from './auth-handler.ts';
 import { rootName } from './identity.ts';
-import { isOpen } from './interval-union.ts';
-import { nameBytesMax, revokeRole } from './user-requests.ts';
+import { revokeRole } from './user-requests.ts';
 
 type Permission = authpb.Permission;
 
@@ -13,9 +12,8 @@ const rootPermission: Permission = authpb.Permission.create({
   rangeEnd: latin1ToBytes('\0'),
 });
 
-function isGrantable({ key, rangeEnd }: Permission): boolean {
-  return key.length > 0 && (rangeEnd.length === 0 || isOpen(rangeEnd) || compareBytes(key, rangeEnd) < 0);
-}
+/** Go sorts a list of up to this length without changing the order of equal elements, in all its releases. */
+const stableSortMax = 6;
 
 function isSameRange(a: { key: Uint8Array; rangeEnd: Uint8Array }, b: { key: Uint8Array; rangeEnd: Uint8Array }) {
   return equalBytes(a.key, b.key) && equalBytes(a.rangeEnd, b.rangeEnd);
@@ -25,9 +23,7 @@ function isSameRange(a: { key: Uint8Array; rangeEnd: Uint8Array }, b: { key: Uin
  * Returns the permissions of a role, sorted by key, with one more.
  *
  * Like etcd, it compares the range only with the first permission that has the same key. A range can therefore occur
- * twice if several permissions have the same key. All members must store the same list, so Quorate does the same. It
- * differs from etcd in one case: with thirteen or more permissions, etcd's order of equal keys depends on an unstable
- * sort that differs between releases.
+ * twice if several permissions have the same key. All members must store the same list, so Quorate does the same.
  */
 function withPermission(permissions: readonly Permission[], granted: Permission): Permission[] {
   const first = permissions.findIndex(({ key }) => compareBytes(key, granted.key) >= 0);
@@ -43,13 +39,24 @@ function withPermission(permissions: readonly Permission[], granted: Permission)
   return [...permissions.slice(0, end), added, ...permissions.slice(end)];
 }
 
+/**
+ * Returns whether the effect of a grant depends on the order of the permissions that have its key. In a long list, etcd
+ * orders them by an unstable sort that differs between releases.
+ */
+export function dependsOnOrder(permissions: readonly Permission[], granted: Permission): boolean {
+  const sameKey = permissions.filter(({ key }) => equalBytes(key, granted.key));
+  return (
+    permissions.length > stableSortMax &&
+    sameKey.some((one) => !isSameRange(one, granted)) &&
+    sameKey.some((one) => isSameRange(one, granted) && one.permType !== granted.permType)
+  );
+}
+
 export const roleHandlers: AuthHandlers = {
   authRoleAdd({ records, logger }, { name }) {
     if (name === '') return 'ErrGRPCRoleEmpty';
-    const bytes = utf8ToBytes(name);
-    if (bytes.length > nameBytesMax) return 'ErrGRPCRequestTooLarge';
     if (records.role(name) !== undefined) return 'ErrGRPCRoleAlreadyExist';
-    records.putRole(name, authpb.Role.create({ name: bytes }));
+    records.putRole(name, authpb.Role.create({ name: encodeByteText(name) }));
     records.nextRevision();
     logger.info('created a role', { 'role-name': name });
     return done;
@@ -66,8 +73,7 @@ export const roleHandlers: AuthHandlers = {
   },
 
   authRoleGrantPermission({ records, logger }, { name, perm }) {
-    if (perm === undefined) return 'ErrGRPCPermissionNotGiven';
-    if (!isGrantable(perm)) return 'ErrGRPCInvalidAuthMgmt';
+    assert(perm !== undefined, 'a grant is checked before it is applied');
     const role = records.role(name);
     if (role === undefined) return 'ErrGRPCRoleNotFound';
     records.putRole(name, { ...role, keyPermission: withPermission(role.keyPermission, perm) });

@@ -1,19 +1,28 @@
-import { authpb, decodeBase64 } from '@quorate/api';
+import { authpb, decodeBase64, encodeByteText, followsDifference } from '@quorate/api';
 import { emptyBytes, utf8ToBytes } from '@quorate/base';
 import { type AuthContext, type AuthHandlers, done } from './auth-handler.ts';
 import { type AuthRecords, inByteOrder } from './auth-records.ts';
 import { rootName } from './identity.ts';
 
-/** A bucket accepts no longer keys, so a longer name could not be stored. */
-export const nameBytesMax = 32_768;
+/** bcrypt uses at most this many bytes of a password. */
+const passwordBytesMax = 72;
+
+export function isPasswordTooLong(password: string): boolean {
+  return encodeByteText(password).length > passwordBytesMax;
+}
 
 /**
  * Returns the password hash to store. Requests of etcd 3.4 have the password in plain text, and later ones have its
- * hash. Returns undefined when the hash is malformed.
+ * hash. Returns undefined when the hash is malformed or the password is too long.
  */
 function readPassword(context: AuthContext, password: string, hashedPassword: string): Uint8Array | undefined {
-  if (password !== '' && hashedPassword === '') return utf8ToBytes(context.hashPassword(password));
-  return decodeBase64(hashedPassword);
+  if (hashedPassword !== '') {
+    // A client of etcd can set this field. Unlike the JSON gateway, etcd requires the standard alphabet and padding.
+    const text = hashedPassword.replace(/[\r\n]/g, '');
+    return text.length % 4 !== 0 || /[-_]/.test(text) ? undefined : decodeBase64(text);
+  }
+  if (password === '' && !followsDifference(context.clusterVersion, 'empty-password')) return emptyBytes;
+  return isPasswordTooLong(password) ? undefined : utf8ToBytes(context.hashPassword(password));
 }
 
 /**
@@ -31,12 +40,11 @@ export const userHandlers: AuthHandlers = {
   authUserAdd(context, { name, password, hashedPassword, options }) {
     const { records, logger } = context;
     if (name === '') return 'ErrGRPCUserEmpty';
-    if (utf8ToBytes(name).length > nameBytesMax) return 'ErrGRPCRequestTooLarge';
     if (records.user(name) !== undefined) return 'ErrGRPCUserAlreadyExist';
     const stored = options?.noPassword ? emptyBytes : readPassword(context, password, hashedPassword);
     if (stored === undefined) return 'PasswordForNoPasswordUser';
     // etcd always stores the options, even if the request has none.
-    const user = { name: utf8ToBytes(name), password: stored, options: options ?? authpb.UserAddOptions.create() };
+    const user = { name: encodeByteText(name), password: stored, options: options ?? authpb.UserAddOptions.create() };
     records.putUser(name, authpb.User.create(user));
     records.nextRevision();
     logger.info('added a user', { 'user-name': name });

@@ -1,4 +1,4 @@
-import { leasepb } from '@quorate/api';
+import { decodeStored, leasepb } from '@quorate/api';
 import {
   allocateUnsafe,
   assert,
@@ -212,8 +212,9 @@ export class Lessor implements LeaseAttachments {
   private load(): void {
     this.leases.clear();
     this.backend.range(BucketId.lease, leaseKey(0n), undefined, Number.MAX_SAFE_INTEGER, (_key, value) => {
-      const { id, ttl, remainingTtl } = leasepb.Lease.decode(value);
-      const ttlSeconds = Math.max(ttl, this.options.ttlSecondsMin);
+      const { id, ttl, remainingTtl } = decodeStored(leasepb.Lease, value);
+      // etcd before 3.3.2 stored any TTL.
+      const ttlSeconds = Math.min(Math.max(ttl, this.options.ttlSecondsMin), leaseTtlSecondsMax);
       this.leases.set(id, new Lease(id, ttlSeconds, remainingTtl, this.grantCount++));
       return true;
     });

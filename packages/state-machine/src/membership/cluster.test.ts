@@ -105,11 +105,12 @@ test('an update changes only the peer URLs, so a learner remains a learner', () 
   assert.equal(cluster.apply(update(3n, ['http://c:7'])).kind, 'updated');
 });
 
-test('attributes of a removed member are ignored, and those of a member that never existed stop this member', () => {
+test('attributes of a removed member and of an unknown member are ignored', () => {
   const { cluster } = start();
   cluster.setAttributes(9n, 'i', []);
   assert.equal(cluster.member(9n), undefined);
-  assert.throws(() => cluster.setAttributes(10n, 'k', []), { name: 'InvariantError' });
+  cluster.setAttributes(10n, 'k', []);
+  assert.equal(cluster.member(10n), undefined);
 });
 
 test('a ConfChange whose context is about another node stops the member', () => {

@@ -1,6 +1,7 @@
 import {
   compareIds,
   encodeMember,
+  followsDifference,
   type GoJsonValue,
   jsonField,
   jsonString,
@@ -202,12 +203,14 @@ export class Cluster {
     return { kind: 'added', member: this.set(member) };
   }
 
-  /** Sets the name and the client URLs that a member has published. It ignores those of a removed member. */
+  /** Sets the name and the client URLs that a member has published. It ignores those of any other id. */
   setAttributes(id: bigint, name: string, clientUrls: readonly string[]): void {
     const member = this.byId.get(id);
     if (member === undefined) {
-      assert(this.removed.has(id), `attributes of member ${memberIdText(id)}, which never was`);
-      this.logger.warn('skipped attributes update of removed member', { 'updated-peer-id': memberIdText(id) });
+      const fields = { 'updated-peer-id': memberIdText(id) };
+      // A member with a higher limit of learners has added a learner that this member has refused.
+      if (!this.removed.has(id)) this.logger.error('skipped attributes update of unknown member', fields);
+      else this.logger.warn('skipped attributes update of removed member', fields);
       return;
     }
     this.set({ ...member, name, clientUrls: [...clientUrls] });
@@ -237,7 +240,8 @@ export class Cluster {
     if (this.isUrlTaken(member)) return 'membership/peer-url-exists';
     if (!member.isLearner) return undefined;
     const learners = this.members.length - this.voters.length;
-    return learners >= this.learnersMax ? 'membership/too-many-learners' : undefined;
+    const learnersMax = followsDifference(this.clusterVersion, 'one-learner') ? 1 : this.learnersMax;
+    return learners >= learnersMax ? 'membership/too-many-learners' : undefined;
   }
 
   /** Returns whether another member has one of the peer URLs. */

@@ -38,4 +38,4 @@ export {
 export { decodeMember, decodeMembers, type MemberJsonError } from './member-json.ts';
 export * from './reconfiguration.ts';
 export { encodeV2Attributes, encodeV2Version } from './v2-request.ts';
-export { decodeV2Store, encodeV2Store, type V2StoreError } from './v2-store.ts';
+export { decodeV2Store, encodeV2Store, splitV2Store, type V2StoreError } from './v2-store.ts';

@@ -27,6 +27,9 @@ import { attributesJson, parseAttributes, parseRaftAttributes, raftAttributesJso
  *     /1                               empty directory
  */
 
+/** Each directory of the v2 API takes two levels of JSON. */
+const depthMax = 1_000;
+
 /** Represents a directory, or the value of a leaf. */
 type Tree = string | ReadonlyMap<string, Tree>;
 
@@ -70,11 +73,22 @@ function malformed(what: string, cause?: unknown): V2StoreError {
  * @throws {V2StoreError} when the data is malformed or contains keys of the v2 API
  */
 export function decodeV2Store(data: Uint8Array): MembershipState {
+  const { state, clientPaths } = splitV2Store(data);
+  if (clientPaths.length > 0) throw malformed(`illegal v2store content under ${clientPaths[0]}`);
+  return state;
+}
+
+/**
+ * Returns the membership in the data of a snapshot, and the directories that have keys or users of the v2 API.
+ * @throws {V2StoreError} when the data is malformed
+ */
+export function splitV2Store(data: Uint8Array): { readonly state: MembershipState; readonly clientPaths: string[] } {
   const root = childrenOf(objectOf(rootOf(data).get('Root'), 'Root'), '/');
-  const cluster = directory(root, '0');
-  for (const name of root.keys()) {
-    if (name !== '0' && hasContent(root.get(name))) throw malformed(`illegal v2store content under /${name}`);
-  }
+  const clientPaths = [...root].flatMap(([name, node]) => (name !== '0' && hasContent(node) ? `/${name}` : []));
+  return { state: membershipIn(directory(root, '0')), clientPaths };
+}
+
+function membershipIn(cluster: GoJsonObject): MembershipState {
   const members: MemberInfo[] = [];
   for (const [name, node] of directory(cluster, 'members')) members.push(memberOf(name, node));
   const removedIds = [...directory(cluster, 'removed_members').keys()].map(idOf);
@@ -89,7 +103,7 @@ export function decodeV2Store(data: Uint8Array): MembershipState {
 function rootOf(data: Uint8Array): GoJsonObject {
   let value: GoJsonValue;
   try {
-    value = parseGoJson(utf8FromBytes(data));
+    value = parseGoJson(utf8FromBytes(data), depthMax);
   } catch (cause) {
     throw malformed('not JSON', cause);
   }

@@ -4,6 +4,7 @@ export { hashKeys } from './hash.ts';
 export { intervalEnd } from './interval.ts';
 export * from './key-index/index.ts';
 export { KeyValueEncoder, KeyValueFields } from './key-value.ts';
+export { isNestedTxn, withNestedTxns } from './nested-txns.ts';
 export { measurePrefix, type PrefixSizesOptions } from './prefix-sizes.ts';
 export { PutCall } from './put-call.ts';
 export { hasRevisionFilter, isPlainGet, RangeReader, type RangeResult } from './range-reader.ts';

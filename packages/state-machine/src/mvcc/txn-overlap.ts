@@ -14,6 +14,10 @@ interface Interval {
 interface Changes {
   readonly puts: Set<string>;
   readonly deletes: Interval[];
+  /** The starts of the deletes without an upper bound. */
+  readonly openDeletes: string[];
+  /** The keys of the puts that keep the old value or the old lease. */
+  readonly keptKeys: string[];
 }
 
 /**
@@ -26,56 +30,58 @@ export function hasOverlap(operations: readonly etcdserverpb.RequestOp[]): boole
 }
 
 function collectChanges(operations: readonly etcdserverpb.RequestOp[]): Changes | undefined {
-  const ownDeletes: Interval[] = [];
-  let openDeleteStarts: string[] | undefined;
+  const changes: Changes = { puts: new Set(), deletes: [], openDeletes: [], keptKeys: [] };
   for (const { requestDeleteRange: request } of operations) {
     if (request === undefined) continue;
     const start = latin1FromBytes(request.key);
     const { rangeEnd } = request;
-    if (rangeEnd.length === 1 && rangeEnd[0] === 0) {
-      openDeleteStarts ??= [];
-      openDeleteStarts.push(start);
-    } else ownDeletes.push({ start, end: rangeEnd.length === 0 ? `${start}\0` : latin1FromBytes(rangeEnd) });
+    if (rangeEnd.length === 1 && rangeEnd[0] === 0) changes.openDeletes.push(start);
+    else changes.deletes.push({ start, end: rangeEnd.length === 0 ? `${start}\0` : latin1FromBytes(rangeEnd) });
   }
-  const nested: Changes = { puts: new Set(), deletes: [] };
   for (const { requestTxn: request } of operations) {
-    if (request !== undefined && !addNested(request, nested, ownDeletes)) return undefined;
+    if (request !== undefined && !addNested(request, changes)) return undefined;
   }
-  const puts = new Set<string>();
   for (const { requestPut: request } of operations) {
     if (request === undefined) continue;
     const key = latin1FromBytes(request.key);
-    if (puts.has(key) || nested.puts.has(key) || covers(ownDeletes, key) || covers(nested.deletes, key))
-      return undefined;
-    // A put may be inside a delete without an upper bound, unless it needs the old value or lease, which the delete may
-    // have removed.
-    if ((request.ignoreValue || request.ignoreLease) && openDeleteStarts?.some((start) => key >= start))
-      return undefined;
-    puts.add(key);
+    if (conflicts(changes, key)) return undefined;
+    changes.puts.add(key);
+    if (!request.ignoreValue && !request.ignoreLease) continue;
+    if (mayBeDeleted(changes, key)) return undefined;
+    changes.keptKeys.push(key);
   }
-  for (const key of puts) nested.puts.add(key);
-  nested.deletes.push(...ownDeletes);
-  return nested;
+  return changes;
 }
 
-/**
- * Adds the changes of both branches of a nested transaction to those of earlier ones. Returns false when they conflict.
- */
-function addNested(request: etcdserverpb.TxnRequest, earlier: Changes, ownDeletes: readonly Interval[]): boolean {
+/** Adds the changes of both branches of a nested transaction to the earlier changes. Returns false if they conflict. */
+function addNested(request: etcdserverpb.TxnRequest, earlier: Changes): boolean {
   const branches: Changes[] = [];
   for (const operations of [request.success, request.failure]) {
     const changes = collectChanges(operations);
     if (changes === undefined) return false;
-    for (const key of changes.puts) {
-      if (earlier.puts.has(key) || covers(ownDeletes, key) || covers(earlier.deletes, key)) return false;
-    }
+    for (const key of changes.puts) if (conflicts(earlier, key)) return false;
+    if (changes.keptKeys.some((key) => mayBeDeleted(earlier, key))) return false;
     branches.push(changes);
   }
-  for (const changes of branches) {
-    for (const key of changes.puts) earlier.puts.add(key);
-    earlier.deletes.push(...changes.deletes);
+  for (const { puts, deletes, openDeletes, keptKeys } of branches) {
+    for (const key of puts) earlier.puts.add(key);
+    for (const interval of deletes) earlier.deletes.push(interval);
+    for (const start of openDeletes) earlier.openDeletes.push(start);
+    for (const key of keptKeys) earlier.keptKeys.push(key);
   }
   return true;
+}
+
+function conflicts({ puts, deletes }: Changes, key: string): boolean {
+  return puts.has(key) || covers(deletes, key);
+}
+
+/**
+ * A put may be inside a delete without an upper bound, unless it needs the old value or lease. etcd stops if the delete
+ * has removed them.
+ */
+function mayBeDeleted({ openDeletes }: Changes, key: string): boolean {
+  return openDeletes.some((start) => key >= start);
 }
 
 function covers(intervals: readonly Interval[], key: string): boolean {

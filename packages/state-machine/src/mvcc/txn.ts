@@ -2,6 +2,7 @@ import { type ErrorSymbol, etcdserverpb, varintLength, writeVarint } from '@quor
 import { assert, compareBytes, emptyBytes, finishSteps, type Steps } from '@quorate/base';
 import { intervalEnd } from './interval.ts';
 import type { KeyEnd } from './key-index/index.ts';
+import { isNestedTxn } from './nested-txns.ts';
 import type { MvccStore } from './store.ts';
 import type { KeyMetadata } from './store-state.ts';
 
@@ -32,16 +33,28 @@ interface TxnRun {
   readonly isReadOnly: boolean;
   /** It is false on a member where no client waits for the response. Such a member skips the ranges. */
   readonly wantsResponses: boolean;
-  /**
-   * Tells for each transaction whether its compares succeeded. A nested transaction follows its parent, in the order of
-   * the operations.
-   */
-  readonly path: boolean[];
-  /** Holds the position in {@link path} of the next transaction. */
-  pathIndex: number;
   operations: number;
   /** It is set when a range of a read-only transaction fails because its revision has been compacted meanwhile. */
   error: ErrorSymbol | undefined;
+}
+
+/** Describes the branch that the compares of a transaction have chosen. */
+interface Branch {
+  readonly succeeded: boolean;
+  readonly operations: readonly etcdserverpb.RequestOp[];
+}
+
+/** Describes all that a transaction executes. */
+interface Path {
+  /** The chosen branches of the transaction and of its nested transactions, in the order in which they begin. */
+  readonly branches: readonly Branch[];
+  /** The operations of these branches in the order of their execution. A nested transaction precedes its operations. */
+  readonly operations: readonly etcdserverpb.RequestOp[];
+}
+
+/** Describes a branch whose operations are being executed. */
+interface OpenBranch extends TxnResult {
+  operationsLeft: number;
 }
 
 /**
@@ -56,10 +69,11 @@ export function* writeTxn(
   wantsResponses: boolean,
 ): Steps<TxnResult | ErrorSymbol> {
   const run = startRun(store, false, wantsResponses);
-  const error = yield* prepare(run, request);
+  const path = yield* choosePath(run, request);
+  const error = yield* precheck(run, path.operations);
   if (error !== undefined) return error;
   store.begin();
-  const result = yield* execute(run, request);
+  const result = yield* execute(run, path);
   assert(run.error === undefined, 'a range of a transaction that writes is refused after its check');
   const remainingSteps = store.end();
   countTxn(store, request, result);
@@ -75,9 +89,10 @@ export function* readTxn(store: MvccStore, request: etcdserverpb.TxnRequest): St
   const run = startRun(store, true, true);
   const pin = store.pins.add(run.revision);
   try {
-    const error = yield* prepare(run, request);
+    const path = yield* choosePath(run, request);
+    const error = yield* precheck(run, path.operations);
     if (error !== undefined) return error;
-    const result = yield* execute(run, request);
+    const result = yield* execute(run, path);
     if (pin.isBroken) return 'ErrGRPCCompacted';
     if (run.error !== undefined) return run.error;
     countTxn(store, request, result);
@@ -104,8 +119,6 @@ function startRun(store: MvccStore, isReadOnly: boolean, wantsResponses: boolean
     revision: store.currentRevision,
     isReadOnly,
     wantsResponses,
-    path: [],
-    pathIndex: 0,
     operations: 0,
     error: undefined,
   };
@@ -121,35 +134,59 @@ function isStepDone(run: TxnRun): boolean {
   return run.operations % operationsPerStep === 0;
 }
 
-function* prepare(run: TxnRun, request: etcdserverpb.TxnRequest): Steps<ErrorSymbol | undefined> {
-  yield* choosePath(run, request);
-  const error = yield* precheck(run, request);
-  run.pathIndex = 0;
-  return error;
+/**
+ * Returns the keys that a transaction writes on a member that skips its outermost ranges, and whether one of these
+ * ranges fails here. It changes nothing.
+ */
+export function* writesIgnoringReads(
+  store: MvccStore,
+  request: etcdserverpb.TxnRequest,
+): Steps<{ readonly keys: Uint8Array[]; readonly hasFailedRead: boolean }> {
+  const run = startRun(store, false, false);
+  const { branches, operations } = yield* choosePath(run, request);
+  const reads = new Set(branches[0]?.operations.filter(({ requestRange }) => requestRange !== undefined));
+  const others = operations.filter((operation) => !reads.has(operation));
+  const writes = (yield* precheck(run, others)) === undefined ? others : [];
+  return {
+    keys: writes.flatMap(({ requestPut, requestDeleteRange }) => (requestPut ?? requestDeleteRange)?.key ?? []),
+    hasFailedRead: (yield* precheck(run, [...reads])) !== undefined,
+  };
 }
 
 /** Evaluates the compares of a transaction and of the nested transactions on the chosen path. */
-function* choosePath(run: TxnRun, request: etcdserverpb.TxnRequest): Steps<void> {
+function* choosePath(run: TxnRun, request: etcdserverpb.TxnRequest): Steps<Path> {
+  const first = yield* chooseBranch(run, request);
+  const branches = [first];
+  if (!first.operations.some(isNestedTxn)) return { branches, operations: first.operations };
+  const operations: etcdserverpb.RequestOp[] = [];
+  const pending = [...first.operations].reverse();
+  for (let operation = pending.pop(); operation !== undefined; operation = pending.pop()) {
+    operations.push(operation);
+    if (operation.requestTxn === undefined) continue;
+    if (isStepDone(run)) yield;
+    const branch = yield* chooseBranch(run, operation.requestTxn);
+    branches.push(branch);
+    for (const inner of [...branch.operations].reverse()) pending.push(inner);
+  }
+  return { branches, operations };
+}
+
+function* chooseBranch(run: TxnRun, request: etcdserverpb.TxnRequest): Steps<Branch> {
   let succeeded = true;
   for (let i = 0; i < request.compare.length && succeeded; i++) {
     const compare = request.compare[i] as etcdserverpb.Compare;
     if (isStepDone(run)) yield;
     succeeded = compare.rangeEnd.length === 0 ? holdsForKey(run, compare) : yield* holdsForAll(run, compare);
   }
-  run.path.push(succeeded);
-  for (const { requestTxn } of succeeded ? request.success : request.failure) {
-    if (requestTxn !== undefined) yield* choosePath(run, requestTxn);
-  }
+  return { succeeded, operations: succeeded ? request.success : request.failure };
 }
 
-function* precheck(run: TxnRun, request: etcdserverpb.TxnRequest): Steps<ErrorSymbol | undefined> {
-  for (const operation of run.path[run.pathIndex++] ? request.success : request.failure) {
-    const { requestRange, requestPut, requestTxn } = operation;
+function* precheck(run: TxnRun, operations: readonly etcdserverpb.RequestOp[]): Steps<ErrorSymbol | undefined> {
+  for (const { requestRange, requestPut } of operations) {
     let error: ErrorSymbol | undefined;
     if (isStepDone(run)) yield;
     if (requestRange !== undefined) error = precheckRange(run.store, requestRange.revision);
     else if (requestPut !== undefined) error = run.store.checkPutRequest(requestPut);
-    else if (requestTxn !== undefined) error = yield* precheck(run, requestTxn);
     if (error !== undefined) return error;
   }
   return undefined;
@@ -165,21 +202,34 @@ function precheckRange(store: MvccStore, revision: number): ErrorSymbol | undefi
   return revision < store.compactRevision ? 'ErrGRPCCompacted' : undefined;
 }
 
-function* execute(run: TxnRun, request: etcdserverpb.TxnRequest): Steps<TxnResult> {
-  const succeeded = run.path[run.pathIndex++] as boolean;
-  const responses: Uint8Array[] = [];
-  for (const operation of succeeded ? request.success : request.failure) {
-    const { requestRange, requestPut, requestDeleteRange, requestTxn } = operation;
+function* execute(run: TxnRun, { branches, operations }: Path): Steps<TxnResult> {
+  let branchCount = 1;
+  let current = openBranch(branches[0] as Branch);
+  const outer: OpenBranch[] = [];
+  for (const { requestRange, requestPut, requestDeleteRange, requestTxn } of operations) {
     let response: Uint8Array | undefined;
     if (isStepDone(run)) yield;
+    current.operationsLeft -= 1;
     if (requestPut !== undefined) response = executePut(run, requestPut);
     else if (requestRange !== undefined)
       response = run.wantsResponses ? yield* executeRange(run, requestRange) : undefined;
     else if (requestDeleteRange !== undefined) response = yield* executeDeleteRange(run, requestDeleteRange);
-    else if (requestTxn !== undefined) response = yield* executeNested(run, requestTxn);
-    if (response !== undefined) responses.push(response);
+    else if (requestTxn !== undefined) {
+      outer.push(current);
+      current = openBranch(branches[branchCount++] as Branch);
+    }
+    if (response !== undefined) current.responses.push(response);
+    while (current.operationsLeft === 0 && outer.length > 0) {
+      const nested = current;
+      current = outer.pop() as OpenBranch;
+      if (run.wantsResponses) current.responses.push(encodeNested(nested));
+    }
   }
-  return { succeeded, responses };
+  return { succeeded: current.succeeded, responses: current.responses };
+}
+
+function openBranch({ succeeded, operations }: Branch): OpenBranch {
+  return { succeeded, responses: [], operationsLeft: operations.length };
 }
 
 function* executeRange(run: TxnRun, request: etcdserverpb.RangeRequest): Steps<Uint8Array> {
@@ -210,9 +260,7 @@ function* executeDeleteRange(run: TxnRun, request: etcdserverpb.DeleteRangeReque
   return encodeResponseOp(3, etcdserverpb.DeleteRangeResponseRaw.encode(raw));
 }
 
-function* executeNested(run: TxnRun, request: etcdserverpb.TxnRequest): Steps<Uint8Array | undefined> {
-  const { succeeded, responses } = yield* execute(run, request);
-  if (!run.wantsResponses) return undefined;
+function encodeNested({ succeeded, responses }: TxnResult): Uint8Array {
   // As in etcd, a nested transaction has an empty header.
   return encodeResponseOp(4, etcdserverpb.TxnResponseRaw.encode({ header: emptyBytes, succeeded, responses }));
 }

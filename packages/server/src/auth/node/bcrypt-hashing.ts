@@ -1,14 +1,13 @@
 import { createHmac, randomBytes } from 'node:crypto';
+import { encodeByteText } from '@quorate/api';
 import type { Logger } from '@quorate/base';
-import { genSaltSync, hashSync } from 'bcryptjs';
+import { costMax, costMin, hashPassword, saltBytes } from '../bcrypt.ts';
 import type { PasswordHashing } from '../passwords.ts';
 import { runBcryptTask } from './bcrypt-thread.ts';
 
-const costMin = 4;
-const costMax = 31;
 const costDefault = 10;
 
-/** Hashes passwords with bcrypt in a worker thread, in the format `$2a$` that etcd writes. */
+/** Hashes passwords with bcrypt in a worker thread. */
 export function makeBcryptHashing(cost: number, logger: Logger): PasswordHashing {
   let rounds = cost;
   if (cost < costMin || cost > costMax) {
@@ -21,11 +20,19 @@ export function makeBcryptHashing(cost: number, logger: Logger): PasswordHashing
     rounds = costDefault;
   }
   const secret = randomBytes(32);
-  const generateSalt = () => genSaltSync(rounds).replace(/^\$2b\$/, '$2a$');
   return {
-    hash: async (password) => String(await runBcryptTask({ kind: 'hash', password, salt: generateSalt() })),
-    hashNow: (password) => hashSync(password, generateSalt()),
-    compare: async (password, hash) => (await runBcryptTask({ kind: 'compare', password, hash })) === true,
+    hash: async (text) =>
+      String(
+        await runBcryptTask({
+          kind: 'hash',
+          password: encodeByteText(text),
+          cost: rounds,
+          salt: randomBytes(saltBytes),
+        }),
+      ),
+    hashNow: (text) => hashPassword(encodeByteText(text), rounds, randomBytes(saltBytes)),
+    compare: async (text, hash) =>
+      (await runBcryptTask({ kind: 'compare', password: encodeByteText(text), hash })) === true,
     digest: (text) => createHmac('sha256', secret).update(text).digest('base64'),
   };
 }

@@ -1,10 +1,10 @@
 import { Worker } from 'node:worker_threads';
 import { workerScript } from './worker-script.ts';
 
-/** A task for the worker thread. Only the first 72 bytes of a password in UTF-8 are hashed and compared. */
+/** A task for the worker thread. Only the first 72 bytes of a password are hashed and compared. */
 export type BcryptTask =
-  | { readonly kind: 'hash'; readonly password: string; readonly salt: string }
-  | { readonly kind: 'compare'; readonly password: string; readonly hash: string };
+  | { readonly kind: 'hash'; readonly password: Uint8Array; readonly cost: number; readonly salt: Uint8Array }
+  | { readonly kind: 'compare'; readonly password: Uint8Array; readonly hash: string };
 
 /** The hash, or whether the password matches the hash. */
 export type BcryptResult = string | boolean;

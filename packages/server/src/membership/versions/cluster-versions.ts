@@ -10,6 +10,7 @@ import { minorVersion } from '../../version.ts';
 import { checkClusterVersion } from '../bootstrap/cluster-version-check.ts';
 import type { Candidate } from '../instance/candidate.ts';
 import { Publisher } from '../publisher.ts';
+import { versionPollTimeoutMs } from './member-versions.ts';
 import { StorageVersion } from './storage-version.ts';
 import { VersionMonitor } from './version-monitor.ts';
 
@@ -30,9 +31,6 @@ export interface ClusterVersionsDeps {
   readonly appliedIndex: () => number;
 }
 
-/** A request for a member's version times out after an election timeout and this time for the connection. */
-const dialSlackMs = 1_000;
-
 /** Publishes this member's attributes, and manages the cluster version and the storage version. */
 export class ClusterVersions implements MemberPart {
   private readonly deps: ClusterVersionsDeps;
@@ -44,7 +42,7 @@ export class ClusterVersions implements MemberPart {
 
   constructor(deps: ClusterVersionsDeps, config: MemberConfig & { readonly requestTimeoutMs: number }) {
     this.deps = deps;
-    const pollTimeoutMs = dialSlackMs + config.electionMs;
+    const pollTimeoutMs = versionPollTimeoutMs(config);
     const { name, downgradeCheckMs, requestTimeoutMs } = config;
     const clientUrls = config.advertiseClientUrls.map((url) => url.href);
     this.publisher = new Publisher({ ...deps, name, clientUrls, pollTimeoutMs, requestTimeoutMs });

@@ -1,4 +1,4 @@
-import { type ErrorSymbol, errors, membershippb } from '@quorate/api';
+import { type ErrorSymbol, errors, mayHaveDifference, membershippb } from '@quorate/api';
 import type { Logger } from '@quorate/base';
 import { readBarrier } from '@quorate/replica/core';
 import type { Cluster } from '@quorate/state-machine';
@@ -34,6 +34,8 @@ export class Downgrades {
     const readError = await readBarrier(this.deps.reads);
     if (readError !== undefined) return readError;
     if (previousMinorVersion(cluster.version) !== target) return 'ErrGRPCInvalidDowngradeTargetVersion';
+    // Members of 3.4 and 3.5 would stop, and would not start again.
+    if (mayHaveDifference(cluster.version, 'downgrade')) return 'ErrGRPCInvalidDowngradeTargetVersion';
     return cluster.downgrade.isEnabled ? 'ErrGRPCDowngradeInProcess' : undefined;
   }
 

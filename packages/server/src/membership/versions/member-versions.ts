@@ -11,6 +11,11 @@ export interface VersionPollDeps {
 /** The version of each member; undefined for a member that does not respond. */
 export type VersionTable = ReadonlyMap<bigint, PeerVersion | undefined>;
 
+/** A request for a member's version times out after an election timeout and a second for the connection. */
+export function versionPollTimeoutMs({ electionMs }: { readonly electionMs: number }): number {
+  return electionMs + 1_000;
+}
+
 /** Reads the versions of members: all members in parallel, the URLs of one member one after the other. */
 export async function pollVersions(
   deps: VersionPollDeps,

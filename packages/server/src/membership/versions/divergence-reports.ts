@@ -1,0 +1,80 @@
+import { type DifferenceId, divergentEntriesMetric, encodeByteText, knownDifferences } from '@quorate/api';
+import { type Counter, type Logger, latin1FromBytes, type Metrics } from '@quorate/base';
+import type { Divergence } from '@quorate/state-machine';
+import type { MemberPart } from '../../member/member-part.ts';
+import type { MemberRelease, MemberReleases } from './member-releases.ts';
+
+export interface DivergenceReportsDeps {
+  readonly logger: Logger;
+  readonly metrics: Metrics;
+  readonly releases: Pick<MemberReleases, 'read'>;
+}
+
+interface Report {
+  readonly causes: Divergence['causes'];
+  readonly keys: readonly string[];
+  readonly index: number;
+}
+
+/** At most this many entries with the same causes wait for the releases of the members. Further ones are dropped. */
+export const waitingReportsMax = 100;
+const shownKeysMax = 16;
+const shownKeyBytesMax = 256;
+
+/** Logs and counts the applied entries that another member applies differently, because of its release. */
+export class DivergenceReports implements MemberPart {
+  private readonly deps: DivergenceReportsDeps;
+  private readonly counters = new Map<string, Counter>();
+  private readonly waiting = new Map<string, Report[]>();
+  private isStopped = false;
+
+  constructor(deps: DivergenceReportsDeps) {
+    this.deps = deps;
+    // An alert on an increase needs the series before its first entry.
+    for (const [difference, { handling }] of Object.entries(knownDifferences)) {
+      if (handling === 'report' || difference === 'nested-cost') {
+        const help = 'The number of applied entries that a member with another release may have applied differently.';
+        this.counters.set(difference, deps.metrics.counter(divergentEntriesMetric, help, { difference }));
+      }
+    }
+  }
+
+  entryDiverged({ causes, keys }: Divergence, index: number): void {
+    if (this.waiting.size === 0) void this.deps.releases.read().then((members) => this.reportWaiting(members));
+    const kind = causes.join(' ');
+    const reports = this.waiting.get(kind) ?? [];
+    this.waiting.set(kind, reports);
+    if (reports.length < waitingReportsMax)
+      reports.push({ causes, index, keys: keys.slice(0, shownKeysMax).map(shown) });
+  }
+
+  stop(): void {
+    this.isStopped = true;
+  }
+
+  private reportWaiting(members: readonly MemberRelease[]): void {
+    const reports = [...this.waiting.values()].flat();
+    this.waiting.clear();
+    if (!this.isStopped) for (const report of reports) this.report(report, members);
+  }
+
+  private report({ causes, keys, index }: Report, members: readonly MemberRelease[]): void {
+    const affected = members.filter((member) => causes.every((cause) => cause.some(member.has)));
+    const difference: DifferenceId | undefined = causes[0]?.find((id) => affected.some((member) => member.has(id)));
+    if (difference === undefined) return;
+    this.counters.get(difference)?.add(1);
+    this.deps.logger.error('applied an entry that another member applies differently', {
+      difference,
+      behaviour: `the member ${knownDifferences[difference].behaviour}`,
+      index,
+      keys,
+      members: affected.map(({ description }) => description),
+      hint: 'run `quorate ctl doctor` to compare the members',
+    });
+  }
+}
+
+function shown(key: Uint8Array | string): string {
+  const bytes = typeof key === 'string' ? encodeByteText(key) : key;
+  return latin1FromBytes(bytes, 0, Math.min(bytes.length, shownKeyBytesMax));
+}

@@ -1,0 +1,46 @@
+import { etcdserverpb } from '@quorate/api';
+import { emptyBytes } from '@quorate/base';
+import { isNestedTxn, type TxnResult, withNestedTxns } from '@quorate/state-machine';
+
+const { TxnRequestRaw, RequestOp, RequestOpRaw, PutRequest, ResponseOpRaw, TxnResponseRaw } = etcdserverpb;
+
+/**
+ * Returns a transaction that encloses the request, if the releases of etcd could judge the request itself differently.
+ * Otherwise it returns undefined.
+ *
+ * Some releases check alarms and the auth revision only for the outermost operations, and some skip the outermost
+ * ranges. A check before the proposal is not enough, because an alarm, a change of users or a compaction can reach the
+ * log first. All releases judge this transaction alike:
+ *
+ *     if (no compares) then { the request } else { one write of the request }
+ *
+ * The `else` branch never runs, but every release checks its permission and its cost.
+ * @param bytes the encoded request
+ * @param admitsOldReleases whether the cluster version admits members before 3.7
+ */
+export function enclosingTxn(
+  request: etcdserverpb.TxnRequest,
+  bytes: Uint8Array,
+  admitsOldReleases: boolean,
+): Uint8Array | undefined {
+  const isRisky = (operation: etcdserverpb.RequestOp) =>
+    isNestedTxn(operation) || (admitsOldReleases && (operation.requestRange?.revision ?? 0) !== 0);
+  if (!request.success.some(isRisky) && !request.failure.some(isRisky)) return undefined;
+  const write = oneWriteOf(request);
+  if (write === undefined) return undefined;
+  const success = [RequestOpRaw.encode(RequestOpRaw.create({ requestTxn: bytes }))];
+  return TxnRequestRaw.encode(TxnRequestRaw.create({ success, failure: [RequestOp.encode(write)] }));
+}
+
+/** Prefers a put, because only a put has a cost. */
+function oneWriteOf(request: etcdserverpb.TxnRequest): etcdserverpb.RequestOp | undefined {
+  const operations = withNestedTxns(request).flatMap(({ success, failure }) => [...success, ...failure]);
+  const put = operations.find(({ requestPut }) => requestPut !== undefined)?.requestPut;
+  if (put !== undefined) return RequestOp.create({ requestPut: PutRequest.create({ key: put.key }) });
+  return operations.find(({ requestDeleteRange }) => requestDeleteRange !== undefined);
+}
+
+/** Returns the result of the request from the result of its {@link enclosingTxn}. */
+export function enclosedResult({ responses: [response = emptyBytes] }: TxnResult): TxnResult {
+  return TxnResponseRaw.decode(ResponseOpRaw.decode(response).responseTxn ?? emptyBytes);
+}

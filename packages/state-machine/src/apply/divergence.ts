@@ -1,0 +1,124 @@
+import { type DifferenceId, etcdserverpb, knownDifferences, mayHaveDifference } from '@quorate/api';
+import type { Steps } from '@quorate/base';
+import { changesAuth, type Identity, namesIn } from '../auth/index.ts';
+import { isNestedTxn } from '../mvcc/nested-txns.ts';
+import type { MvccStore } from '../mvcc/store.ts';
+import { writesIgnoringReads } from '../mvcc/txn.ts';
+import type { EntryChecks, EntryChecksDeps } from './entry-checks.ts';
+import { outerTxnCost } from './quota.ts';
+
+const { AlarmAction, AlarmType } = etcdserverpb;
+type InternalRaftRequest = etcdserverpb.InternalRaftRequest;
+type TxnRequest = etcdserverpb.TxnRequest;
+
+/** Lists differences of which one is enough to miss a check. No release misses the check if the list is empty. */
+type Cause = readonly DifferenceId[];
+
+/** Describes an entry that some releases of etcd apply differently from this member. */
+export interface Divergence {
+  /** Has one element for each reason of this member's result. A release diverges if it has a difference of each. */
+  readonly causes: readonly Cause[];
+  /** The keys, or the name of the user, role, lease or member, that the entry is about. */
+  readonly keys: readonly (Uint8Array | string)[];
+}
+
+/** Returns the divergence of an entry that a single difference causes. */
+export function divergenceBy(id: DifferenceId, key: Uint8Array | string): Divergence {
+  return { causes: [[id]], keys: [key] };
+}
+
+/** Finds the requests that a release of etcd in this cluster may apply differently. */
+export class DivergenceFinder {
+  private readonly deps: EntryChecksDeps;
+  private readonly checks: EntryChecks;
+
+  constructor(deps: EntryChecksDeps, checks: EntryChecks) {
+    this.deps = deps;
+    this.checks = checks;
+  }
+
+  /** Examines a request that has passed {@link EntryChecks}, before it is applied. Transactions are not examined. */
+  ofAccepted(request: InternalRaftRequest, identity: Identity): Divergence | undefined {
+    const { auth } = this.deps;
+    const { alarm, leaseRevoke } = request;
+    let id: DifferenceId | undefined;
+    if (alarm !== undefined) {
+      if (alarm.action === AlarmAction.ACTIVATE && alarm.alarm === AlarmType.NONE) id = 'alarm-without-type';
+    } else if (leaseRevoke !== undefined) {
+      if (auth.permissions.revokesWithOldToken(identity, leaseRevoke.id)) id = 'root-lease-revision';
+    } else id = auth.differenceOf(request);
+    if (id === undefined || knownDifferences[id].handling === 'avoid') return undefined;
+    return this.isPossible([[id]]) ? divergenceBy(id, keyOf(request)) : undefined;
+  }
+
+  /** Examines a request that has failed without a change, by {@link EntryChecks} or by a read of its transaction. */
+  *ofRefused(store: MvccStore, request: InternalRaftRequest, identity: Identity): Steps<Divergence | undefined> {
+    const { txn } = request;
+    const causes = this.alarmCauses(request);
+    if (!this.isPossible(causes)) return undefined;
+    causes.push(...this.authCauses(request, identity));
+    if (txn === undefined) {
+      return causes.length > 0 && this.isPossible(causes) ? { causes, keys: [keyOf(request)] } : undefined;
+    }
+    if (!this.isPossible(causes.length > 0 ? causes : [['skipped-reads']])) return undefined;
+    const { keys, hasFailedRead } = yield* writesIgnoringReads(store, txn);
+    if (hasFailedRead) causes.push(['skipped-reads']);
+    return keys.length > 0 && causes.length > 0 && this.isPossible(causes) ? { causes, keys } : undefined;
+  }
+
+  private isPossible(causes: readonly Cause[]): boolean {
+    const version = this.deps.clusterVersion?.();
+    return causes.every((cause) => cause.some((id) => mayHaveDifference(version, id)));
+  }
+
+  private alarmCauses(request: InternalRaftRequest): Cause[] {
+    const error = this.checks.checkAlarms(this.checks.costOf(request));
+    if (error === undefined) return [];
+    const cause: DifferenceId[] = this.deps.alarms.haveOverlapped ? ['two-alarms'] : [];
+    const { txn } = request;
+    if (error === 'ErrGRPCNoSpace' && txn !== undefined && outerTxnCost(txn) === 0) cause.push('nested-cost');
+    return [cause];
+  }
+
+  private authCauses(request: InternalRaftRequest, identity: Identity): Cause[] {
+    const { auth, alarms } = this.deps;
+    if (this.checks.checkAuth(request, identity) === undefined) return [];
+    const byAlarm: Cause = alarms.hasNoSpace || alarms.hasCorrupt ? ['alarm-permissions'] : [];
+    if (request.txn !== undefined) {
+      return partsOf(request.txn)
+        .filter(([, part]) => auth.permissions.checkTxn(identity, part) !== undefined)
+        .map(([cause]) => [...cause, ...byAlarm]);
+    }
+    if (this.checks.costOf(request) !== undefined) return [byAlarm];
+    if (!changesAuth(request)) return [[]];
+    const isDenied = auth.isEnabled && auth.permissions.checkAdmin(identity) !== undefined;
+    const causes = isDenied ? [byAlarm] : [];
+    return auth.differenceOf(request) === 'invalid-grant' ? [...causes, ['invalid-grant']] : causes;
+  }
+}
+
+/** Splits a transaction into the part whose permissions all releases check, and the parts that some releases skip. */
+function partsOf({ compare, success, failure }: TxnRequest): (readonly [Cause, TxnRequest])[] {
+  const { TxnRequest, RequestOp, PutRequest } = etcdserverpb;
+  const operations = [...success, ...failure];
+  const partWith = (isIncluded: (operation: etcdserverpb.RequestOp) => boolean) =>
+    TxnRequest.create({ success: operations.filter(isIncluded) });
+  const writes = operations.flatMap(({ requestPut, requestDeleteRange }) => {
+    if (requestPut !== undefined) return RequestOp.create({ requestPut: PutRequest.create({ key: requestPut.key }) });
+    return requestDeleteRange === undefined ? [] : RequestOp.create({ requestDeleteRange });
+  });
+  return [
+    [[], TxnRequest.create({ compare, success: writes })],
+    [['skipped-reads'], partWith(({ requestRange }) => requestRange !== undefined)],
+    [['put-permissions'], partWith(({ requestPut }) => requestPut !== undefined)],
+    // A release that checks nested transactions may still skip the lease and the previous value of their puts.
+    [['nested-permissions', 'put-permissions'], partWith(isNestedTxn)],
+  ];
+}
+
+function keyOf(request: InternalRaftRequest): Uint8Array | string {
+  const lease = request.leaseGrant ?? request.leaseRevoke;
+  if (lease !== undefined) return `lease ${lease.id.toString(16)}`;
+  if (request.alarm !== undefined) return `member ${request.alarm.memberId.toString(16)}`;
+  return (request.put ?? request.deleteRange)?.key ?? namesIn(request).join(' ');
+}
