@@ -168,6 +168,12 @@ const table = {
     fixedIn: [],
     handling: 'avoid',
   },
+  'delete-and-put': {
+    behaviour: 'stops after a compaction at a transaction that deletes a key and then puts it',
+    since: '3.4.34',
+    fixedIn: [],
+    handling: 'avoid',
+  },
   'unknown-alarm': {
     behaviour: 'stops on an alarm of an unknown type',
     since: '3.5.0',

@@ -22,10 +22,10 @@ test("hashes have etcd's format, and etcd's hashes are accepted", async () => {
   for (const broken of ['', 'x', '$2a$04$short']) assert.equal(await passwords.verify('u', '', broken), false);
 });
 
-test('a password may have up to 72 bytes, and may be empty or contain a zero byte', async () => {
+test('a password may have up to 72 bytes, and may be empty or contain any bytes', async () => {
   const passwords = new Passwords(hashing);
   for (const password of ['x'.repeat(73), 'é'.repeat(37)]) assert.equal(passwords.isTooLong(password), true);
-  for (const password of ['', 'x'.repeat(72), 'a\0b', 'é'.repeat(36)]) {
+  for (const password of ['', 'x'.repeat(72), 'a\0b', 'é'.repeat(36), '\udcfc'.repeat(72)]) {
     assert.equal(passwords.isTooLong(password), false);
     const hash = await hashOf(passwords, password);
     assert.equal(await passwords.verify('u', password, hash), true);

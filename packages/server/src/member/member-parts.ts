@@ -77,7 +77,10 @@ export function makeParts(context: PartContext): MemberParts {
   const hub = makeHub(context, header);
   const expiry = makeExpiry(context, replica);
   const limits = config.writeLimits && new WriteLimits({ ...deps, auth: state.auth, store }, config.writeLimits);
-  const releases = new MemberReleases({ clock, logger, peerClient, cluster, memberId }, versionPollTimeoutMs(config));
+  const releases = new MemberReleases(
+    { clock, logger, peerClient, cluster, memberId, activeSince: (id) => replica.network.activeSince(id) },
+    versionPollTimeoutMs(config),
+  );
   const clusterVersion = () => cluster.version;
   const gate = new ProposalGate({ logger, auth: state.auth, alarms, clusterVersion, reads: replica, releases });
   const reports = new DivergenceReports({ logger, metrics: deps.metrics, releases });

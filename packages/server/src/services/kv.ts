@@ -17,6 +17,7 @@ import {
   isReadOnlyTxn,
   isSerializableTxn,
   putCost,
+  putsDeletedKey,
   type Quota,
   readTxn,
   type TxnResult,
@@ -141,7 +142,8 @@ function serveTxn(call: UnaryCall, bytes: Uint8Array, member: MemberContext, sou
     const proposal = canonicalEncoding(etcdserverpb.TxnRequest, request, bytes);
     const enclosing = enclosingTxn(request, proposal, member.gate.admitsOldReleases);
     const outcome = new (enclosing === undefined ? TxnOutcome : EnclosedTxnOutcome)(call, source.header);
-    member.access.propose(call, RequestField.txn, enclosing ?? proposal, outcome);
+    if (putsDeletedKey(request)) proposeDeleteAndPut(call, copyBytes(enclosing ?? proposal), outcome, member);
+    else member.access.propose(call, RequestField.txn, enclosing ?? proposal, outcome);
     return;
   }
   const { access } = member;
@@ -160,6 +162,16 @@ function serveTxn(call: UnaryCall, bytes: Uint8Array, member: MemberContext, sou
   };
   if (mayReadNow) readAndReply();
   else serveLinearizableRead(source.reads, call, readAndReply);
+}
+
+function proposeDeleteAndPut(
+  call: UnaryCall,
+  txn: Uint8Array,
+  outcome: TxnOutcome,
+  { access, gate }: MemberContext,
+): void {
+  const propose = () => access.propose(call, RequestField.txn, txn, outcome);
+  access.asUser(call, () => gate.unlessAffected(call, ['delete-and-put'], propose));
 }
 
 /** Returns whether a read-only transaction completes in one step. Then its bytes need not be copied. */

@@ -89,12 +89,7 @@ export class ProposalGate {
     const error = this.refusalOf(request, identity);
     const isUnknownName = !namesIn(request).every((name) => isUtf8Text(name) || this.isStoredName(name));
     if (!isUpToDate && (error !== undefined || isUnknownName || this.dependsOnRecentEntries(request, identity))) {
-      this.deps.reads.linearizableRead({
-        readable: () => {
-          if (!call.cancelled) repeat();
-        },
-        failed: (symbol) => failCall(call, symbol),
-      });
+      this.catchUp(call, repeat);
     } else if (isUnknownName) {
       // Only old releases create such names. As in etcd 3.7, other text must be UTF-8.
       const { code, message } = unmarshalFailed('string field contains invalid UTF-8');
@@ -120,6 +115,19 @@ export class ProposalGate {
       this.deps.logger.warn('refused a request that is not safe for another member', { difference, members: affected });
       const { sentCode, message } = errors.NotSafeForMember;
       call.fail(sentCode, `${message}: ${affected[0]} ${knownDifferences[difference].behaviour}`);
+    });
+  }
+
+  /** Runs `then` when this member is up to date. A change of the leader does not fail the call, which is a write. */
+  private catchUp(call: Call, then: () => void): void {
+    this.deps.reads.linearizableRead({
+      readable: () => {
+        if (!call.cancelled) then();
+      },
+      failed: (symbol) => {
+        if (symbol === 'ErrGRPCLeaderChanged' && !call.cancelled) this.catchUp(call, then);
+        else failCall(call, symbol);
+      },
     });
   }
 

@@ -1,9 +1,10 @@
 import assert from 'node:assert/strict';
 import type { TestContext } from 'node:test';
 import { etcdserverpb } from '@quorate/api';
-import { MemoryDisk, nextTurn, SeededRandom, utf8FromBytes, utf8ToBytes } from '@quorate/base';
+import { MemoryDisk, nextTurn, SeededRandom, silentLogger, utf8FromBytes, utf8ToBytes } from '@quorate/base';
 import { NodeClock } from '@quorate/base/node';
 import { type Message, MessageType } from '@quorate/raft';
+import type { PeerVersion } from '@quorate/rafthttp';
 import { noPeers } from '@quorate/replica/core';
 import { makeConfig } from '../config/config.ts';
 import { parseArguments } from '../config/parse.ts';
@@ -33,6 +34,9 @@ export class LocalCluster {
   /** The fatal errors of the members. */
   readonly errors: unknown[] = [];
   snapshotsSent = 0;
+  /** The version that every member seems to have to the other members. Set it before the start. */
+  peerVersion: Omit<PeerVersion, 'cluster'> = { server: etcdVersion, isQuorate: true };
+  logger = silentLogger;
   private readonly flags: readonly string[];
 
   constructor(names: readonly string[], flags: readonly string[] = []) {
@@ -109,10 +113,11 @@ export class LocalCluster {
     return Member.open(
       {
         ...memberDeps(disk, random),
+        logger: this.logger,
         connect: (source) => this.networkOf(source.memberId),
         peerClient: {
           ...noPeerClient,
-          version: async () => ({ server: etcdVersion, cluster: this.members[0]?.cluster.version }),
+          version: async () => ({ ...this.peerVersion, cluster: this.members[0]?.cluster.version }),
           members: async () => {
             const [first] = this.members as [Member];
             return { clusterId: first.clusterId, members: first.cluster.members };

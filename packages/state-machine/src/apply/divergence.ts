@@ -1,7 +1,7 @@
 import { type DifferenceId, etcdserverpb, knownDifferences, mayHaveDifference } from '@quorate/api';
 import type { Steps } from '@quorate/base';
 import { changesAuth, type Identity, namesIn } from '../auth/index.ts';
-import { isNestedTxn } from '../mvcc/nested-txns.ts';
+import { withNestedTxns } from '../mvcc/nested-txns.ts';
 import type { MvccStore } from '../mvcc/store.ts';
 import { writesIgnoringReads } from '../mvcc/txn.ts';
 import type { EntryChecks, EntryChecksDeps } from './entry-checks.ts';
@@ -9,6 +9,7 @@ import { outerTxnCost } from './quota.ts';
 
 const { AlarmAction, AlarmType } = etcdserverpb;
 type InternalRaftRequest = etcdserverpb.InternalRaftRequest;
+type RequestOp = etcdserverpb.RequestOp;
 type TxnRequest = etcdserverpb.TxnRequest;
 
 /** Lists differences of which one is enough to miss a check. No release misses the check if the list is empty. */
@@ -97,23 +98,39 @@ export class DivergenceFinder {
   }
 }
 
-/** Splits a transaction into the part whose permissions all releases check, and the parts that some releases skip. */
-function partsOf({ compare, success, failure }: TxnRequest): (readonly [Cause, TxnRequest])[] {
-  const { TxnRequest, RequestOp, PutRequest } = etcdserverpb;
-  const operations = [...success, ...failure];
-  const partWith = (isIncluded: (operation: etcdserverpb.RequestOp) => boolean) =>
-    TxnRequest.create({ success: operations.filter(isIncluded) });
-  const writes = operations.flatMap(({ requestPut, requestDeleteRange }) => {
+/**
+ * Splits a transaction into the part whose permissions all releases check, and the parts that some releases skip. A
+ * release that skips nested transactions also has the difference `put-permissions`.
+ */
+function partsOf(request: TxnRequest): (readonly [Cause, TxnRequest])[] {
+  const nested = withNestedTxns(request).slice(1);
+  const outer = [...request.success, ...request.failure];
+  const inner = nested.flatMap(({ success, failure }) => [...success, ...failure]);
+  const part = (success: RequestOp[], compare: etcdserverpb.Compare[] = []) =>
+    etcdserverpb.TxnRequest.create({ compare, success });
+  return [
+    [[], part(plainWritesOf(outer), request.compare)],
+    [['skipped-reads'], part(outer.filter(isRange))],
+    [['put-permissions'], part([...outer, ...inner].filter(({ requestPut }) => requestPut !== undefined))],
+    [
+      ['nested-permissions'],
+      part(
+        [...plainWritesOf(inner), ...inner.filter(isRange)],
+        nested.flatMap(({ compare }) => compare),
+      ),
+    ],
+  ];
+}
+
+const isRange = ({ requestRange }: RequestOp): boolean => requestRange !== undefined;
+
+/** Returns the deletes, and the puts without their leases and previous values. */
+function plainWritesOf(operations: readonly RequestOp[]): RequestOp[] {
+  const { RequestOp, PutRequest } = etcdserverpb;
+  return operations.flatMap(({ requestPut, requestDeleteRange }) => {
     if (requestPut !== undefined) return RequestOp.create({ requestPut: PutRequest.create({ key: requestPut.key }) });
     return requestDeleteRange === undefined ? [] : RequestOp.create({ requestDeleteRange });
   });
-  return [
-    [[], TxnRequest.create({ compare, success: writes })],
-    [['skipped-reads'], partWith(({ requestRange }) => requestRange !== undefined)],
-    [['put-permissions'], partWith(({ requestPut }) => requestPut !== undefined)],
-    // A release that checks nested transactions may still skip the lease and the previous value of their puts.
-    [['nested-permissions', 'put-permissions'], partWith(isNestedTxn)],
-  ];
 }
 
 function keyOf(request: InternalRaftRequest): Uint8Array | string {

@@ -159,3 +159,15 @@ test('the whole membership can be replaced', () => {
   assert.deepEqual(cluster.state, other);
   assert.deepEqual(new Cluster({ backend }).state, other);
 });
+
+test('a cluster of version 3.4 or 3.5 has one learner, whatever the flag says', () => {
+  for (const [version, kind] of [
+    ['3.4.0', 'refused'],
+    ['3.5.0', 'refused'],
+    ['3.6.0', 'added'],
+  ] as const) {
+    const cluster = new Cluster({ backend: start().backend }, { learnersMax: 2 });
+    cluster.setClusterVersion(version);
+    assert.equal(cluster.apply(add(member(4n, ['http://d:1'], { isLearner: true }))).kind, kind, version);
+  }
+});

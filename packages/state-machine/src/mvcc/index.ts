@@ -21,3 +21,4 @@ export {
 export { loadStore, openStore } from './restore.ts';
 export { type DeleteResult, MvccStore, type StoreDeps, type StoreOptions } from './store.ts';
 export { readTxn, runTxn, type TxnResult } from './txn.ts';
+export { putsDeletedKey } from './txn-overlap.ts';

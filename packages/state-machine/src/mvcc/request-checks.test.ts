@@ -40,3 +40,19 @@ test('an invalid operation is reported before a duplicate key, wherever it is in
   }
   assert.equal(check({ success: [...twice, txnOp({ success: [putOp('b')] })] }, 3), 'ErrGRPCTooManyOps');
 });
+
+test('a put that keeps its value is rejected if a delete without an end may have removed the key, at any depth', () => {
+  const keep = putOp('b', '', { ignoreValue: true });
+  const nested = (...success: etcdserverpb.RequestOp[]) => txnOp({ success: [txnOp({ failure: success })] });
+  const deleteAll = deleteOp('a', '\0');
+  for (const success of [
+    [deleteAll, keep],
+    [deleteAll, nested(keep)],
+    [nested(deleteAll), keep],
+    [nested(deleteAll), nested(keep)],
+  ]) {
+    assert.equal(check({ success }), 'ErrGRPCDuplicateKey');
+  }
+  assert.equal(check({ success: [txnOp({ success: [deleteAll], failure: [keep] })] }), undefined);
+  assert.equal(check({ success: [deleteOp('c', '\0'), nested(keep)] }), undefined);
+});

@@ -29,6 +29,20 @@ export function hasOverlap(operations: readonly etcdserverpb.RequestOp[]): boole
   return collectChanges(operations) === undefined;
 }
 
+/** Returns whether a valid transaction has a put inside a delete without an upper bound. */
+export function putsDeletedKey({ success, failure }: etcdserverpb.TxnRequest): boolean {
+  return hasPutInOpenDelete(success) || hasPutInOpenDelete(failure);
+}
+
+function hasPutInOpenDelete(operations: readonly etcdserverpb.RequestOp[]): boolean {
+  const changes = operations.some(mayHaveOpenDelete) ? collectChanges(operations) : undefined;
+  return changes !== undefined && [...changes.puts].some((key) => mayBeDeleted(changes, key));
+}
+
+function mayHaveOpenDelete({ requestDeleteRange, requestTxn }: etcdserverpb.RequestOp): boolean {
+  return requestTxn !== undefined || requestDeleteRange?.rangeEnd[0] === 0;
+}
+
 function collectChanges(operations: readonly etcdserverpb.RequestOp[]): Changes | undefined {
   const changes: Changes = { puts: new Set(), deletes: [], openDeletes: [], keptKeys: [] };
   for (const { requestDeleteRange: request } of operations) {

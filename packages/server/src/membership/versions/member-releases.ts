@@ -1,4 +1,4 @@
-import { type DifferenceId, etcdVersion, hasDifference, knownDifferences, mayHaveDifference } from '@quorate/api';
+import { type DifferenceId, etcdVersion, hasDifference, mayHaveDifference } from '@quorate/api';
 import type { Clock } from '@quorate/base';
 import type { PeerVersion } from '@quorate/rafthttp';
 import { type Cluster, compareVersions, type MemberInfo, memberIdText } from '@quorate/state-machine';
@@ -7,7 +7,9 @@ import { pollVersions, type VersionPollDeps } from './member-versions.ts';
 
 export interface MemberReleasesDeps extends VersionPollDeps {
   readonly clock: Pick<Clock, 'nowMs'>;
-  readonly cluster: Pick<Cluster, 'members' | 'version'>;
+  readonly cluster: Pick<Cluster, 'members' | 'member' | 'version'>;
+  /** Returns the time at which a member has connected, or undefined if it is not connected. */
+  readonly activeSince: (id: bigint) => number | undefined;
   readonly memberId: bigint;
 }
 
@@ -19,15 +21,24 @@ export interface MemberRelease {
   has(id: DifferenceId): boolean;
 }
 
-/** A member can be replaced by another release at any time, so its version is read again after this time. */
-const validMs = 1_000;
+interface Poll {
+  readonly startMs: number;
+  readonly hasResponded: boolean;
+  /** The last version that the member has reported, in this poll or an earlier one. */
+  readonly version: PeerVersion | undefined;
+}
 
-/** Reads the releases of the other members on demand. It remembers the last release of a member that is down. */
+/** A member that has not responded is asked again after this time, or when it connects. */
+const retryMs = 10_000;
+
+/**
+ * Reads the releases of the other members on demand. A member can change its release only by a restart, so a result is
+ * valid until the member connects again.
+ */
 export class MemberReleases {
   private readonly deps: MemberReleasesDeps;
   private readonly pollTimeoutMs: number;
-  private known = new Map<bigint, PeerVersion | undefined>();
-  private validUntilMs = Number.NEGATIVE_INFINITY;
+  private readonly polls = new Map<bigint, Poll>();
   private polling: Promise<void> | undefined;
 
   constructor(deps: MemberReleasesDeps, pollTimeoutMs: number) {
@@ -36,9 +47,9 @@ export class MemberReleases {
   }
 
   async read(): Promise<MemberRelease[]> {
-    const isValid = this.deps.clock.nowMs() < this.validUntilMs && this.others().every(({ id }) => this.known.has(id));
-    if (!isValid) {
-      this.polling ??= this.poll();
+    const stale = this.others().filter(({ id }) => this.isStale(id));
+    if (stale.length > 0) {
+      this.polling ??= this.poll(stale);
       await this.polling;
     }
     return this.others().map((member) => this.releaseOf(member));
@@ -48,26 +59,37 @@ export class MemberReleases {
     return this.deps.cluster.members.filter(({ id }) => id !== this.deps.memberId);
   }
 
-  private async poll(): Promise<void> {
-    const versions = await pollVersions(this.deps, this.others(), this.pollTimeoutMs);
-    this.known = new Map([...versions].map(([id, version]) => [id, version ?? this.known.get(id)]));
-    this.validUntilMs = this.deps.clock.nowMs() + validMs;
+  private isStale(id: bigint): boolean {
+    const last = this.polls.get(id);
+    if (last === undefined) return true;
+    const connectedMs = this.deps.activeSince(id) ?? Number.NEGATIVE_INFINITY;
+    return connectedMs > last.startMs || (!last.hasResponded && this.deps.clock.nowMs() >= last.startMs + retryMs);
+  }
+
+  private async poll(members: readonly MemberInfo[]): Promise<void> {
+    const startMs = this.deps.clock.nowMs();
+    for (const [id, version] of await pollVersions(this.deps, members, this.pollTimeoutMs)) {
+      const hasResponded = version !== undefined;
+      this.polls.set(id, { startMs, hasResponded, version: version ?? this.polls.get(id)?.version });
+    }
+    for (const id of this.polls.keys()) if (this.deps.cluster.member(id) === undefined) this.polls.delete(id);
     this.polling = undefined;
   }
 
   private releaseOf({ id, name }: MemberInfo): MemberRelease {
-    const version = this.known.get(id);
+    const version = this.polls.get(id)?.version;
     const describe = (release: string) => `${name} (${memberIdText(id)}, ${release})`.trimStart();
     if (version?.isQuorate) return { description: describe('Quorate'), has: () => false };
     if (version !== undefined) {
       return { description: describe(`etcd ${version.server}`), has: (one) => hasDifference(version.server, one) };
     }
-    // A cluster of Quorate alone has the newest version. In such a cluster, a member that is down raises no false alarm.
+    // A cluster of Quorate alone has the newest version. There, a member that is down must cause no false alarms and no
+    // refusals, except for the entries that would stop etcd at once.
     const clusterVersion = this.deps.cluster.version;
     const isNewest = compareVersions(clusterVersion ?? '', withoutPatch(etcdVersion) ?? '') >= 0;
     return {
       description: describe('version unknown'),
-      has: (one) => mayHaveDifference(clusterVersion, one) && (!isNewest || knownDifferences[one].handling === 'avoid'),
+      has: (one) => mayHaveDifference(clusterVersion, one) && (!isNewest || one === 'invalid-text'),
     };
   }
 }

@@ -15,6 +15,7 @@ import type { MvccStore } from '../../mvcc/store.ts';
 import { readTxn } from '../../mvcc/txn.ts';
 import { AlarmStore } from '../alarm-store.ts';
 import { Applier } from '../applier.ts';
+import type { Divergence } from '../divergence.ts';
 import { Quota } from '../quota.ts';
 import type { ApplyResult } from '../types.ts';
 
@@ -34,21 +35,19 @@ export class TestMachine {
   readonly store: MvccStore;
   readonly applier: Applier;
   readonly membership: string[] = [];
+  readonly divergences: Divergence[] = [];
+  clusterVersion: string | undefined = '3.7.0';
   overQuota = 0;
   private lastId = 0n;
 
-  private constructor(
-    backend: Backend,
-    lessor: Lessor,
-    store: MvccStore,
-    quota: Quota,
-    auth: AuthStore = new AuthStore({ backend, leases: lessor }),
-  ) {
+  private constructor(backend: Backend, lessor: Lessor, store: MvccStore, quota: Quota, auth?: AuthStore) {
     this.backend = backend;
     this.lessor = lessor;
     this.store = store;
     this.alarms = new AlarmStore(backend);
-    this.auth = auth;
+    const clusterVersion = () => this.clusterVersion;
+    const hashPassword = (password: string) => `hash of ${password}`;
+    this.auth = auth ?? new AuthStore({ backend, leases: lessor, clusterVersion, hashPassword });
     const { membership } = this;
     this.applier = new Applier(
       {
@@ -62,6 +61,8 @@ export class TestMachine {
           setDowngrade: (enabled, version) => membership.push(`downgrade ${enabled} ${version}`),
         },
         quota,
+        clusterVersion,
+        onDivergence: (divergence) => this.divergences.push(divergence),
         logger: silentLogger,
         onOverQuota: () => {
           this.overQuota += 1;

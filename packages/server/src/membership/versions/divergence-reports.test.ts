@@ -1,0 +1,61 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { type DifferenceId, divergentEntriesMetric } from '@quorate/api';
+import { noMetrics } from '@quorate/base';
+import { divergenceBy } from '@quorate/state-machine';
+import { DivergenceReports, waitingReportsMax } from './divergence-reports.ts';
+import { MemberReleases } from './member-releases.ts';
+import { urlOf, VersionSetup } from './testing/version-setup.ts';
+
+function start(clusterVersion: string, servers: Readonly<Record<string, string | undefined>>) {
+  const setup = new VersionSetup(2n, 3n);
+  setup.cluster.setClusterVersion(clusterVersion);
+  setup.setPeerVersions(servers);
+  const connections = new Map<bigint, number>();
+  const counted: string[] = [];
+  const reported: string[] = [];
+  const reports = new DivergenceReports({
+    releases: new MemberReleases({ ...setup, activeSince: (id) => connections.get(id) }, 1_000),
+    logger: {
+      ...setup.logger,
+      error: (_message, fields) => reported.push(`${fields?.difference}: ${fields?.members}`),
+    },
+    metrics: {
+      ...noMetrics,
+      counter: (name, _help, labels) => ({ add: () => counted.push(`${name} ${labels?.difference}`) }),
+    },
+  });
+  /** Returns the reports about entries with these differences, without the names of the members. */
+  const report = async (...ids: DifferenceId[]) => {
+    for (const id of ids) reports.entryDiverged(divergenceBy(id, 'k'), 1);
+    await setup.clock.advanceAsync(2_000);
+    return reported.splice(0).map((line) => line.replace(/\w* ?\(/g, '('));
+  };
+  return { setup, report, counted, connections };
+}
+
+test('an entry is logged and counted only for the members whose patch has the difference', async () => {
+  const { report, counted } = start('3.5.0', { 2: '3.5.21', 3: '3.5.37' });
+  assert.deepEqual(await report('nested-permissions', 'invalid-grant'), ['nested-permissions:(2, etcd 3.5.21)']);
+  assert.deepEqual(counted, [`${divergentEntriesMetric} nested-permissions`]);
+});
+
+test('a member that is down keeps its last release, and a member that has become Quorate is not reported', async () => {
+  const { setup, report, connections } = start('3.5.0', { 2: '3.5.21', 3: '3.5.21' });
+  await report('permission-order');
+  setup.setPeerVersions({ 2: undefined });
+  setup.peers.responses.set(urlOf(3n), { version: { server: '3.7.4', cluster: undefined, isQuorate: true } });
+  for (const id of [2n, 3n]) connections.set(id, setup.clock.nowMs());
+  assert.deepEqual(await report('permission-order'), ['permission-order:(2, etcd 3.5.21)']);
+});
+
+test('a member that has never responded is reported only in a cluster with an old version', async () => {
+  assert.deepEqual(await start('3.6.0', { 2: '3.6.18' }).report('nested-cost'), ['nested-cost:(3, version unknown)']);
+  assert.deepEqual(await start('3.7.0', { 2: '3.7.4' }).report('nested-cost'), []);
+});
+
+test('a flood of one difference is cut off, and hides no other difference', async () => {
+  const { report } = start('3.5.0', { 2: '3.5.21', 3: '3.5.37' });
+  const lines = await report(...Array<DifferenceId>(5 * waitingReportsMax).fill('nested-cost'), 'nested-permissions');
+  assert.deepEqual([lines.length, lines.at(-1)], [waitingReportsMax + 1, 'nested-permissions:(2, etcd 3.5.21)']);
+});
