@@ -1,10 +1,12 @@
-// Generates `docs/reference` from the built packages. With `--check` it writes nothing, and fails if a page is stale.
+// Generates `docs/reference` and the table of `docs/spec/etcd-releases.md` from the built packages. With `--check` it writes nothing, and fails if a page is stale.
+import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { root } from '../bundling.mjs';
 import { apiPage, publishedModules } from './api.mjs';
 import { memberFlagsPage, subcommandPage, subcommands, summaryOf } from './flags.mjs';
 import { code, codeList, page, table } from './markdown.mjs';
 import { metricsPage } from './metrics.mjs';
+import { withDifferences } from './releases.mjs';
 import { stalePages, writePages } from './update.mjs';
 
 const trees = await subcommands();
@@ -41,7 +43,11 @@ for (const module of modules) pages.set(module.path, apiPage(module));
 
 const folder = join(root, 'docs', 'reference');
 const stale = stalePages(folder, pages).map((path) => `docs/reference/${path}`);
+const releasesPath = 'docs/spec/etcd-releases.md';
+const releasesPage = readFileSync(join(root, releasesPath), 'utf8').replaceAll('\r\n', '\n');
+if (withDifferences(releasesPage) !== releasesPage) stale.push(releasesPath);
 if (!process.argv.includes('--check')) {
+  writeFileSync(join(root, releasesPath), withDifferences(releasesPage));
   writePages(folder, pages);
   console.log([...stale, `${stale.length} of ${pages.size} pages have changed`].join('\n'));
 } else if (stale.length > 0) {

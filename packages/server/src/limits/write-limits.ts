@@ -1,4 +1,4 @@
-import { etcdserverpb, GrpcStatus, prefixRangeEnd } from '@quorate/api';
+import { decodeStored, etcdserverpb, GrpcStatus, prefixRangeEnd } from '@quorate/api';
 import { type Clock, type Interval, type Logger, latin1FromBytes, openEnd, RateLimitedLogger } from '@quorate/base';
 import { type AuthStore, type Identity, intervalEnd, type MvccStore, RangeSizes } from '@quorate/state-machine';
 import type { MetricsRegistry } from '@quorate/telemetry';
@@ -141,7 +141,7 @@ function textInterval(start: Uint8Array, end: unknown): Interval {
 /** Returns undefined for a request that cannot contain a put. */
 function decodeWrite(field: number, request: Uint8Array): Write | undefined {
   if (field === RequestField.put) return { requestPut: etcdserverpb.PutRequest.decode(request) };
-  return field === RequestField.txn ? { requestTxn: etcdserverpb.TxnRequest.decode(request) } : undefined;
+  return field === RequestField.txn ? { requestTxn: decodeStored(etcdserverpb.TxnRequest, request) } : undefined;
 }
 
 function refusalText({ name, max }: WriteLimitConfig, resource: LimitedResource): string {

@@ -75,7 +75,6 @@ export function makeParts(context: PartContext): MemberParts {
   const storageVersion = () => storageVersionOf(state.backend);
   const header = new HeaderBytes(clusterId, memberId, () => machine.appliedTerm);
   const hub = makeHub(context, header);
-  const expiry = makeExpiry(context, replica);
   const limits = config.writeLimits && new WriteLimits({ ...deps, auth: state.auth, store }, config.writeLimits);
   const releases = new MemberReleases(
     { clock, logger, peerClient, cluster, memberId, activeSince: (id) => replica.network.activeSince(id) },
@@ -83,6 +82,7 @@ export function makeParts(context: PartContext): MemberParts {
   );
   const clusterVersion = () => cluster.version;
   const gate = new ProposalGate({ logger, auth: state.auth, alarms, clusterVersion, reads: replica, releases });
+  const expiry = makeExpiry(context, replica, gate);
   const reports = new DivergenceReports({ logger, metrics: deps.metrics, releases });
   const access = openAccess(deps, config, state.auth, replica, gate, appliedIndex, limits);
   const noSpace = new NoSpaceAlarm({ logger, memberId, alarms, quota, proposals: replica });
@@ -241,12 +241,13 @@ function makeHub({ deps, config, state }: PartContext, header: HeaderBytes): Wat
   return hub;
 }
 
-function makeExpiry(context: PartContext, proposals: LeaderProposals): LeaseExpiry {
+function makeExpiry(context: PartContext, proposals: LeaderProposals, gate: ProposalGate): LeaseExpiry {
   const { deps, config, state, requestTimeoutMs } = context;
   const { clock, logger, metrics, spans } = deps;
   const { lessor, auth } = state;
   const expired = metrics.counter('etcd_debugging_server_lease_expired_total', 'The total number of expired leases.');
-  const revoke = (ids: readonly bigint[]) => revokeLeases({ proposals, expired, spans }, ids, auth.rootIdentity);
+  const revoke = (ids: readonly bigint[]) =>
+    revokeLeases({ proposals, expired, spans }, ids, gate.revokerOf(auth.rootIdentity));
   const checkpoint = (leases: readonly LeaseCheckpoint[]) => checkpointLeases(proposals, leases);
   const hasCheckpoints = config.featureGates.get('LeaseCheckpoint') === true;
   return new LeaseExpiry(

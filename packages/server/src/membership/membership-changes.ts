@@ -23,6 +23,7 @@ import { waitForApplied } from '../replica/applied-entries.ts';
 import type { LinearizableReads } from '../replica/member-replica.ts';
 import type { ProposalOutcome } from '../replica/proposals.ts';
 import { callLeader } from './call-leader.ts';
+import { isSafePeerUrl } from './safe-peer-url.ts';
 
 /** The result of a membership change: the members after it and the id of the changed one, or an error. */
 export type MembershipResult =
@@ -152,7 +153,8 @@ export class MembershipChanges {
 
   /** Returns the sorted URLs, or undefined if a member of this cluster could stop on one of them. */
   private checkUrls(peerUrls: readonly string[]): string[] | undefined {
-    return checkPeerUrls(peerUrls, mayHaveDifference(this.deps.cluster.version, 'socket-url'));
+    const needsPort = mayHaveDifference(this.deps.cluster.version, 'socket-url');
+    return peerUrls.every((url) => isSafePeerUrl(url, needsPort)) ? checkPeerUrls(peerUrls) : undefined;
   }
 
   /**

@@ -13,7 +13,7 @@ export interface AccessDeps {
   readonly auth: AuthStore;
   readonly tokens: TokenProvider;
   readonly proposals: Proposals;
-  readonly gate: Pick<ProposalGate, 'inspects' | 'pass'>;
+  readonly gate: Pick<ProposalGate, 'inspects' | 'pass' | 'revokerOf'>;
   /** It is undefined unless limits are configured. */
   readonly limits?: WriteLimits | undefined;
   readonly appliedIndex: () => number;
@@ -98,12 +98,13 @@ export class Access {
     request: Uint8Array,
     outcome: ProposalOutcome,
   ): void {
-    const { limits, proposals } = this.deps;
+    const { limits, proposals, gate } = this.deps;
     const admitted = limits === undefined ? outcome : limits.admit(call, field, request, outcome, identity);
     if (admitted === undefined) return;
     // A revocation never waits for its turn. Neither does a grant, so that no revocation overtakes its grant.
     const isOfLease = field === RequestField.leaseRevoke || field === RequestField.leaseGrant;
-    proposals.propose(field, request, admitted, identity, isOfLease ? undefined : connectionOf(call));
+    const proposer = field === RequestField.leaseRevoke ? gate.revokerOf(identity) : identity;
+    proposals.propose(field, request, admitted, proposer, isOfLease ? undefined : connectionOf(call));
   }
 
   /** Serves the call if the caller is an authenticated user. */

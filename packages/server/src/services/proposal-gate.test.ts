@@ -195,6 +195,21 @@ test('a put inside a delete without an end is refused only beside an etcd that w
   assert.equal((await (await start(t)).call(Txn, { success: [deleteAll, put('b')] })).header?.revision, 2);
 });
 
+test("an administrator's revocation that follows a change of users is applied by all releases", limited, async (t) => {
+  const { leader, call, logIn, enableAuth, errors } = await start(t, '3.5.9');
+  const { LeaseGrant, LeaseRevoke } = services.Lease.methods;
+  await call(LeaseGrant, { id: 1n, ttl: 60 });
+  await call(Put, { key: key('a'), lease: 1n });
+  await enableAuth();
+  await logIn('root');
+  const revoked = call(LeaseRevoke, { id: 1n });
+  const role = etcdserverpb.AuthRoleAddRequest.encode({ name: 'first' });
+  await proposeRequest(leader.proposals, RequestField.authRoleAdd, role, { username: 'root', authRevision: 1 });
+  assert.equal((await revoked).header?.revision, 3);
+  await leader.checkRead(false);
+  assert.deepEqual(errors, []);
+});
+
 test('a client may nest transactions as deeply as --max-txn-ops allows', limited, async (t) => {
   const { call } = await start(t);
   let operation = put('a');

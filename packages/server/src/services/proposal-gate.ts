@@ -1,6 +1,6 @@
 import {
   type DifferenceId,
-  type ErrorSymbol,
+  decodeStored,
   errors,
   etcdserverpb,
   isUtf8Text,
@@ -8,7 +8,7 @@ import {
   mayHaveDifference,
   unmarshalFailed,
 } from '@quorate/api';
-import type { Logger } from '@quorate/base';
+import { assert, type Logger } from '@quorate/base';
 import {
   type AlarmStore,
   type AuthStore,
@@ -86,7 +86,7 @@ export class ProposalGate {
   pass(proposal: Proposal, propose: () => void, repeat: () => void): void {
     const { call, identity, isUpToDate } = proposal;
     const request = requestOf(proposal);
-    const error = this.refusalOf(request, identity);
+    const error = this.checks.check(request, identity);
     const isUnknownName = !namesIn(request).every((name) => isUtf8Text(name) || this.isStoredName(name));
     if (!isUpToDate && (error !== undefined || isUnknownName || this.dependsOnRecentEntries(request, identity))) {
       this.catchUp(call, repeat);
@@ -96,6 +96,16 @@ export class ProposalGate {
       call.fail(code, message);
     } else if (error !== undefined) failCall(call, error);
     else this.unlessAffected(call, this.differencesOf(request, identity), propose);
+  }
+
+  /**
+   * Returns the identity for the entry that revokes a lease. Old patches refuse a revocation of an administrator after a
+   * change of users, and later patches apply it. With the highest auth revision, all of them apply it.
+   */
+  revokerOf(identity: Identity | undefined): Identity | undefined {
+    if (identity === undefined || !this.admits('root-lease-revision')) return identity;
+    const isAdmin = this.deps.auth.permissions.checkAdmin(identity) === undefined;
+    return isAdmin ? { username: identity.username, authRevision: Number.MAX_SAFE_INTEGER } : identity;
   }
 
   /** Fails the call if another member has one of the differences, and calls `propose` otherwise. */
@@ -131,14 +141,6 @@ export class ProposalGate {
     });
   }
 
-  private refusalOf(request: InternalRaftRequest, identity: Identity): ErrorSymbol | undefined {
-    const error = this.checks.check(request, identity);
-    if (error !== undefined || request.leaseRevoke === undefined || !this.admits('root-lease-revision')) return error;
-    // The client gets a new token and repeats the request.
-    const isOld = this.deps.auth.permissions.revokesWithOldToken(identity, request.leaseRevoke.id);
-    return isOld ? 'ErrGRPCAuthOldRevision' : undefined;
-  }
-
   /**
    * Returns whether an entry that this member has not applied yet could make the members disagree on the request. For
    * most requests it cannot, because all releases refuse an entry whose auth revision is old.
@@ -149,7 +151,6 @@ export class ProposalGate {
     if (changesAuth(request) || (this.hasAlarm() && this.admits('two-alarms'))) return true;
     if (!auth.isEnabled) return false;
     if (identity.authRevision > auth.revision) return true;
-    if (request.leaseRevoke !== undefined) return this.admits('root-lease-revision');
     // The permission for a lease depends on its keys.
     const { txn } = request;
     return txn !== undefined && auth.permissions.checkAdmin(identity) !== undefined && attachesLease(txn);
@@ -182,7 +183,8 @@ export class ProposalGate {
 
 function requestOf({ field, bytes }: Proposal): InternalRaftRequest {
   const { key, message } = fields.get(field) ?? {};
-  return InternalRaftRequest.create({ [key as string]: message?.().decode(bytes) });
+  assert(key !== undefined && message !== undefined, `field ${field} is a request`);
+  return InternalRaftRequest.create({ [key]: decodeStored(message(), bytes) });
 }
 
 function attachesLease(txn: etcdserverpb.TxnRequest): boolean {

@@ -86,17 +86,6 @@ const peerUrls: [string[], string[] | undefined][] = [
   [['http://a:1/path'], undefined],
   [['http://a:x'], undefined],
   [['ftp://a:1'], undefined],
-  [['http://a^b:1'], undefined],
-  [['http://a%41:1'], undefined],
-  [['http://[a]:1'], undefined],
-  [['http://[1:2]:1'], undefined],
-  [['http://a:1#%zz'], undefined],
-  [['http://a:1?\u0001'], undefined],
-  [['\ufeffhttp://a:1'], undefined],
-  [['unix://a:b'], undefined],
-  [['unix:///a%'], undefined],
-  [['http://user:pass@bücher_1:1?%'], ['http://user:pass@bücher_1:1?%']],
-  [['http://[fe80::1%25eth0]:1'], ['http://[fe80::1%25eth0]:1']],
   [['http://a:1', 'b'], undefined],
   [
     [' HTTP://b:1', 'https://[::1]:2380 '],
@@ -167,9 +156,4 @@ test('encoded v2 requests are equal to those of etcd', () => {
   const attributes = utf8FromBytes(encodeV2Attributes(7n, 0xc437c30fb21fc940n, 'a', ['http://127.0.0.1:23791']));
   assert.ok(attributes.includes('/0/members/c437c30fb21fc940/attributes'));
   assert.ok(attributes.includes('{"name":"a","clientURLs":["http://127.0.0.1:23791"]}'));
-});
-
-test('old releases accept a socket only with a port', () => {
-  assert.deepEqual(checkPeerUrls(['unix://a:1'], true), ['unix://a:1']);
-  for (const url of ['unix:///tmp/x', 'unix://a', 'unixs://a:1/x']) assert.equal(checkPeerUrls([url], true), undefined);
 });

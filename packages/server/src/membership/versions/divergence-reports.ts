@@ -1,4 +1,4 @@
-import { type DifferenceId, divergentEntriesMetric, encodeByteText, knownDifferences } from '@quorate/api';
+import { type DifferenceId, encodeByteText, knownDifferences } from '@quorate/api';
 import { type Counter, type Logger, latin1FromBytes, type Metrics } from '@quorate/base';
 import type { Divergence } from '@quorate/state-machine';
 import type { MemberPart } from '../../member/member-part.ts';
@@ -34,7 +34,7 @@ export class DivergenceReports implements MemberPart {
     for (const [difference, { handling }] of Object.entries(knownDifferences)) {
       if (handling === 'report' || difference === 'nested-cost') {
         const help = 'The number of applied entries that a member with another release may have applied differently.';
-        this.counters.set(difference, deps.metrics.counter(divergentEntriesMetric, help, { difference }));
+        this.counters.set(difference, deps.metrics.counter('quorate_divergent_entries_total', help, { difference }));
       }
     }
   }
