@@ -78,6 +78,28 @@ function splitFields(bytes: Uint8Array): Uint8Array[] {
   return fields;
 }
 
+/** Checks that the decoder for stored messages fails only with its own error. */
+function decodeLeniently(type: AnyMessageCodec, bytes: Uint8Array): void {
+  try {
+    if (type === api.etcdserverpb.InternalRaftRequest) api.decodeStored(type, bytes);
+  } catch (error) {
+    codeOf(error, (thrown) => thrown instanceof DecodeError);
+  }
+}
+
+/** Checks that the canonical encoding has the same values, and that another encoding of them is not shorter. */
+function checkCanonical(type: AnyMessageCodec, message: object, bytes: Uint8Array): void {
+  const values = JSON.stringify(plain(type, message));
+  const canonical = api.canonicalEncoding(type, message, bytes);
+  const decoded = type.decode(canonical);
+  verify(JSON.stringify(plain(type, decoded)) === values, `${type.name}: the canonical encoding has other values`);
+  const text = JSON.stringify(decoded, (_key, value) => (typeof value === 'bigint' ? 0 : value));
+  verify(!text.includes('"unknown":'), `${type.name}: the canonical encoding has unknown fields`);
+  // A number above 2^53 is shorter after it was decoded.
+  const isSaturated = values.includes(String(Number.MAX_SAFE_INTEGER));
+  verify(isSaturated || type.byteLength(decoded) === canonical.length, `${type.name}: the encoding is not canonical`);
+}
+
 export const protobufTarget: Target = {
   name: 'protobuf',
   coveredPaths: ['/api/dist/'],
@@ -99,6 +121,7 @@ export const protobufTarget: Target = {
     } catch (error) {
       code = codeOf(error, (thrown) => thrown instanceof DecodeError);
       compareWithProtobufjs(type, bytes, undefined, code);
+      decodeLeniently(type, bytes);
       return code;
     }
     const encoded = type.encode(message);
@@ -107,6 +130,7 @@ export const protobufTarget: Target = {
     verify(equalBytes(type.encode(again), encoded), `${type.name}: the message changes when it is written and read`);
     verify(JSON.stringify(plain(type, again)) === JSON.stringify(plain(type, message)), `${type.name}: other values`);
     compareWithProtobufjs(type, bytes, message, code);
+    if (/^etcdserverpb\.\w+Request$/.test(type.name)) checkCanonical(type, message, bytes);
     return code;
   },
 };

@@ -41,7 +41,7 @@ function clientOf(t: TestContext, member: Member) {
 
 /** Starts three members. Each takes the others for this release of etcd, or for Quorate. */
 async function start(t: TestContext, release?: string) {
-  const cluster = new LocalCluster(['a', 'b', 'c'], ['--election-timeout=300']);
+  const cluster = new LocalCluster(['a', 'b', 'c'], ['--election-timeout=300', '--strict-reconfig-check=false']);
   const errors: Record<string, unknown>[] = [];
   if (release !== undefined) cluster.peerVersion = { server: release };
   cluster.logger = { ...silentLogger, error: (message, fields) => errors.push({ message, ...fields }) };
@@ -208,6 +208,25 @@ test("an administrator's revocation that follows a change of users is applied by
   assert.equal((await revoked).header?.revision, 3);
   await leader.checkRead(false);
   assert.deepEqual(errors, []);
+});
+
+test('changes of members that an old etcd would stop on or misread are refused or completed', limited, async (t) => {
+  const { MemberAdd, MemberUpdate } = services.Cluster.methods;
+  const { leader, call, refusalOf, errors } = await start(t, '3.5.12');
+  for (const url of ['unix:///tmp/peer', 'http://a^b:1']) {
+    assert.match(await refusalOf(() => call(MemberAdd, { peerUrls: [url] })), /URLs are invalid/);
+  }
+  const id = (await call(MemberAdd, { peerUrls: ['http://d:1'], isLearner: true })).member?.id;
+  const { members } = await call(MemberUpdate, { id, peerUrls: ['http://d:2'] });
+  assert.equal(members.find((member) => member.id === id)?.isLearner, true);
+  // A report of the update would come before the report of this later entry.
+  await proposeRequest(
+    leader.proposals,
+    RequestField.txn,
+    TxnRequest.encode(TxnRequest.create({ success: [put('a'), readAt(9)] })),
+  );
+  await until(() => errors.length > 0);
+  assert.equal(errors[0]?.difference, 'skipped-reads');
 });
 
 test('a client may nest transactions as deeply as --max-txn-ops allows', limited, async (t) => {

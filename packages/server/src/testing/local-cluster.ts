@@ -37,6 +37,8 @@ export class LocalCluster {
   /** The version that every member seems to have to the other members. Set it before the start. */
   peerVersion: Omit<PeerVersion, 'cluster'> = { server: etcdVersion, isQuorate: true };
   logger = silentLogger;
+  /** Changes the message of a snapshot on its way. */
+  editSnapshot = (message: Message): Message => message;
   private readonly flags: readonly string[];
 
   constructor(names: readonly string[], flags: readonly string[] = []) {
@@ -155,7 +157,10 @@ export class LocalCluster {
       if (isLost || from === undefined) throw new Error('the member is disconnected');
       const outgoing = await from.openSnapshot(message);
       try {
-        await this.memberById(message.to)?.peerRequestHandler.receiveSnapshot(outgoing.message, outgoing.chunks());
+        await this.memberById(message.to)?.peerRequestHandler.receiveSnapshot(
+          this.editSnapshot(outgoing.message),
+          outgoing.chunks(),
+        );
       } finally {
         outgoing.close();
       }

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { utf8FromBytes, utf8ToBytes } from '@quorate/base';
 import type { MembershipState } from './cluster.ts';
-import { decodeV2Store, encodeV2Store } from './v2-store.ts';
+import { decodeV2Store, encodeV2Store, splitV2Store } from './v2-store.ts';
 
 const state: MembershipState = {
   members: [
@@ -60,3 +60,13 @@ for (const text of broken) {
     assert.throws(() => decodeV2Store(utf8ToBytes(text)), { code: 'membership/bad-v2-store' });
   });
 }
+
+test('keys of the v2 API are found at any depth, and the membership beside them is readable', () => {
+  let node = '{"Value":"v","Children":null}';
+  for (let depth = 0; depth < 100; depth++) node = `{"Children":{"d":${node}}}`;
+  const store = JSON.parse(utf8FromBytes(encodeV2Store(state)));
+  store.Root.Children['1'] = JSON.parse(node);
+  const data = utf8ToBytes(JSON.stringify(store));
+  assert.deepEqual(splitV2Store(data), { state, clientPaths: ['/1'] });
+  assert.throws(() => decodeV2Store(data), { code: 'membership/bad-v2-store' });
+});
