@@ -1,3 +1,4 @@
+import { compareVersions, parseVersion } from '@quorate/api';
 import { endpointAddress, listed, shownName } from '@quorate/text-formats';
 import { groupsOf } from './finding.ts';
 import {
@@ -88,6 +89,21 @@ export class ClusterView {
   get hasAutopilot(): boolean {
     const voters = this.responders.filter(({ now }) => !now.isLearner);
     return this.responders.length > 0 && (voters.length > 0 ? voters : this.responders).every(hasAutopilot);
+  }
+
+  /** The responders that are known to run etcd. */
+  get etcdResponders(): readonly Responder[] {
+    return this.responders.filter((responder) => programOf(responder) === 'etcd');
+  }
+
+  /** Tells whether etcd and Quorate run side by side. */
+  get isMixed(): boolean {
+    return this.etcdResponders.length > 0 && this.responders.some((responder) => programOf(responder) === 'quorate');
+  }
+
+  /** Tells whether a member reports an entry that another member may have applied differently. */
+  get hasDivergentEntries(): boolean {
+    return this.responders.some(({ now }) => (metricsOf(now)?.divergentEntries?.size ?? 0) > 0);
   }
 
   get learners(): readonly ViewedMember[] {
@@ -191,6 +207,17 @@ export class ClusterView {
 }
 
 export const isWorking = ({ now, read = 'served' }: Responder): boolean => now.hasLeader && read === 'served';
+
+/** Quorate reports a version of etcd 3.7, so only the metrics tell it from that release. */
+export function programOf({ now }: Responder): 'etcd' | 'quorate' | undefined {
+  const metrics = metricsOf(now);
+  if (metrics !== undefined) return metrics.isQuorate ? 'quorate' : 'etcd';
+  return parseVersion(now.version) !== undefined && compareVersions(now.version, '3.7.0') < 0 ? 'etcd' : undefined;
+}
+
+/** A member does not read its index and its state at the same moment, so they fit only while it is idle. */
+export const isIdle = ({ now, before }: Responder): boolean =>
+  now.appliedIndex === now.committedIndex && now.appliedIndex === before?.appliedIndex;
 
 export const idsOf = (responders: readonly Responder[]): bigint[] => responders.map(({ now }) => now.id);
 

@@ -1,11 +1,14 @@
 import { listed } from '@quorate/text-formats';
+import { checkAuthRevisions } from './checks/auth-revisions.ts';
 import { checkCertificates } from './checks/certificates.ts';
 import { checkConnections } from './checks/connections.ts';
 import type { Context } from './checks/context.ts';
 import { checkData } from './checks/data.ts';
 import { checkDisks } from './checks/disk.ts';
+import { checkDivergentEntries } from './checks/divergent-entries.ts';
 import { checkHistories } from './checks/histories.ts';
 import { checkLag } from './checks/lag.ts';
+import { checkMove } from './checks/move.ts';
 import { checkQuorum } from './checks/quorum.ts';
 import { recovery, startText } from './checks/recovery.ts';
 import { checkSpace } from './checks/space.ts';
@@ -13,7 +16,15 @@ import { checkSpeed } from './checks/speed.ts';
 import { checkVersions } from './checks/versions.ts';
 import { ClusterView } from './cluster-view.ts';
 import type { CommandWriter } from './command-writer.ts';
-import { type Finding, findingCodes, type Result, type Skipped, severities, step } from './finding.ts';
+import {
+  type Confirmation,
+  type Finding,
+  findingCodes,
+  type Result,
+  type Skipped,
+  severities,
+  step,
+} from './finding.ts';
 import { isFailure, type Observations, type Prefixes } from './observations.ts';
 
 export interface Diagnosis {
@@ -21,6 +32,7 @@ export interface Diagnosis {
   readonly view: ClusterView;
   /** The worst finding is the first. */
   readonly findings: readonly Finding[];
+  readonly confirmed: readonly Confirmation[];
   readonly skipped: readonly Skipped[];
   readonly prefixes: Prefixes | undefined;
 }
@@ -32,10 +44,13 @@ const memberChecks: readonly Check[] = [
   checkConnections,
   checkLag,
   checkData,
+  checkAuthRevisions,
+  checkDivergentEntries,
   checkSpace,
   checkSpeed,
   checkDisks,
   checkVersions,
+  checkMove,
 ];
 
 export function diagnose(observations: Observations, command: CommandWriter): Diagnosis {
@@ -54,6 +69,7 @@ export function diagnose(observations: Observations, command: CommandWriter): Di
     status: worst === 'note' ? 'healthy' : worst,
     view,
     findings,
+    confirmed: results.filter((result) => 'subject' in result),
     skipped: results.filter((result) => 'check' in result),
     prefixes: isFailure(observations.prefixes) ? undefined : observations.prefixes,
   };

@@ -12,6 +12,9 @@ export const findingCodes = [
   'reads-fail',
   'hash-mismatch',
   'revision-mismatch',
+  'key-mismatch',
+  'auth-revision-mismatch',
+  'divergent-entries',
   'alarm-corrupt',
   'alarm-nospace',
   'certificate-invalid',
@@ -36,6 +39,15 @@ export const findingCodes = [
   'never-compacted',
   'fragmented',
   'downgrade-in-progress',
+  'release-unsupported',
+  'alarm-during-move',
+  'learner-listed-as-voter',
+  'v2-keys',
+  'patch-outdated',
+  'empty-password',
+  'invalid-grant',
+  'name-not-utf8',
+  'v2-api',
   'version-skew',
 ] as const;
 
@@ -60,15 +72,44 @@ export interface Finding {
 
 /** A check that could not be made, for all members or for some. */
 export interface Skipped {
-  readonly check: 'quorum' | 'connections' | 'lag' | 'hashes' | 'alarms' | 'space' | 'prefixes' | 'disk';
+  readonly check:
+    | 'quorum'
+    | 'connections'
+    | 'lag'
+    | 'hashes'
+    | 'alarms'
+    | 'space'
+    | 'prefixes'
+    | 'disk'
+    | 'keys'
+    | 'auth-revisions'
+    | 'releases'
+    | 'v2-keys'
+    | 'users';
   readonly reason: string;
 }
 
-export type Result = Finding | Skipped;
+/** The good result of a check that a user waits for. */
+export interface Confirmation {
+  readonly subject: Extract<Skipped['check'], 'keys' | 'auth-revisions' | 'releases' | 'v2-keys' | 'users'>;
+  readonly summary: string;
+  readonly members: readonly bigint[];
+}
+
+export type Result = Finding | Skipped | Confirmation;
 
 export const step = (text: string, ...commands: string[]): Step => ({ text, commands });
 
 export const counted = (count: number, noun: string): string => `${count} ${noun}${count === 1 ? '' : 's'}`;
+
+/** A list in a finding has at most so many items. */
+export const shownItemsMax = 10;
+
+/** Returns the first items of a list, and says how many follow. */
+export function firstOf(items: readonly string[], total = items.length): string[] {
+  const shown = items.slice(0, shownItemsMax);
+  return total > shown.length ? [...shown, `and ${total - shown.length} more`] : shown;
+}
 
 /** Groups items by a key. The largest group is the first. */
 export function groupsOf<Item>(items: readonly Item[], keyOf: (item: Item) => unknown): [Item, ...Item[]][] {

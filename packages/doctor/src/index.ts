@@ -1,8 +1,8 @@
-export { comparableGroups } from './checks/data.ts';
+export { comparableGroups, hashesDiffer } from './checks/data.ts';
 export { ClusterView, isSameAddress, isWorking, type ViewedMember } from './cluster-view.ts';
 export { type CommandWriter, slowTimeout } from './command-writer.ts';
 export { type Diagnosis, diagnose } from './diagnose.ts';
-export type { Finding, Step } from './finding.ts';
+export { type Finding, type Step, shownItemsMax } from './finding.ts';
 export * from './observations.ts';
 export { connectedIds, readingOf, type StatusFields } from './reading.ts';
 export { reportLines } from './report.ts';

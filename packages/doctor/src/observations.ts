@@ -1,4 +1,4 @@
-import type { etcdserverpb } from '@quorate/api';
+import type { authpb, etcdserverpb } from '@quorate/api';
 import type { Buckets, SlowMember } from '@quorate/base';
 
 export type ListedMember = Pick<etcdserverpb.Member, 'id' | 'name' | 'peerUrls' | 'clientUrls' | 'isLearner'>;
@@ -62,6 +62,11 @@ export interface MetricsDetails {
   readonly compactRevision: number | undefined;
   /** The log is on disk up to this index. etcd does not report it, because etcd applies only synced entries. */
   readonly syncedIndex?: number | undefined;
+  /** Raft has the member as a learner. etcd forgets this at a restart if a snapshot has replaced the entry. */
+  readonly isRaftLearner?: boolean | undefined;
+  readonly authRevision?: number | undefined;
+  /** The number of entries that another member may have applied differently, by the id of the difference. */
+  readonly divergentEntries?: ReadonlyMap<string, number> | undefined;
   readonly keys: number;
   readonly walFsync: Buckets;
   readonly backendCommit: Buckets;
@@ -116,6 +121,61 @@ export interface Hash {
   readonly hash: number;
   /** Names a release before etcd 3.6. These compute hashes in different ways. */
   readonly release?: string | undefined;
+}
+
+/** Two readings of a member. The member has applied all entries that any member had applied at the first readings. */
+export interface CaughtUp {
+  readonly first: Reading;
+  readonly last: Reading;
+}
+
+export interface DifferingKey {
+  readonly key: Uint8Array;
+  /** The compared members that do not have the key. */
+  readonly missingAt: readonly bigint[];
+  /** The fields that differ between the members that have the key. */
+  readonly fields: readonly ('value' | 'revisions' | 'lease')[];
+}
+
+export interface KeyComparison {
+  /** The revision of the last page. After a compaction, the comparison continues at a newer revision. */
+  readonly revision: number;
+  /** The number of keys that were compared. */
+  readonly keys: number;
+  /** Groups of members with equal keys, largest first. */
+  readonly groups: readonly (readonly bigint[])[];
+  /** These members have not reached the revision of another member, although they have applied the same entries. */
+  readonly lowerRevisions: ReadonlyMap<bigint, number>;
+  readonly differingKeys: number;
+  readonly firstDiffering: readonly DifferingKey[];
+  /** The members whose keys were not all read. */
+  readonly failures: ReadonlyMap<bigint, Failure>;
+  /** Tells why the comparison has ended before the last key. */
+  readonly cutShort?: Failure | undefined;
+}
+
+/** The users and roles of the cluster. */
+export interface Access {
+  readonly users: readonly string[];
+  /** The grants by the name of the role. */
+  readonly roles: ReadonlyMap<string, readonly authpb.Permission[] | Failure>;
+  /** The users that can log in with an empty password; undefined if the doctor has not tried that. */
+  readonly emptyPasswords?: readonly string[] | Failure | undefined;
+}
+
+/** What the v2 API of a member shows. */
+export interface V2Content {
+  /** Is `many` if the list is too long to read. */
+  readonly keys: readonly string[] | 'many';
+  readonly users: readonly string[];
+  readonly roles: readonly string[];
+}
+
+/** The data that matters for a move from etcd to Quorate. */
+export interface StoredData {
+  readonly access: Access | Failure;
+  /** Has the members whose release has a v2 API. */
+  readonly v2: ReadonlyMap<bigint, V2Content | 'disabled' | Failure>;
 }
 
 export interface PrefixSize {
@@ -180,6 +240,13 @@ export interface Observations {
   /** The hashes by the ids of the members. */
   readonly hashes: ReadonlyMap<bigint, Hash | Failure> | Failure;
   readonly prefixes: Prefixes | Failure;
+  /** The user has asked for the checks of a move. */
+  readonly isMoveRequested?: boolean;
+  /** The doctor reads this and the following fields only if a check needs them. */
+  readonly caughtUp?: ReadonlyMap<bigint, CaughtUp | Failure> | undefined;
+  readonly keyComparison?: KeyComparison | Failure | undefined;
+  readonly isAuthEnabled?: boolean | undefined;
+  readonly stored?: StoredData | undefined;
   readonly certificates: readonly Certificate[];
   readonly directories: readonly (Directory | UnusableDirectory)[];
 }

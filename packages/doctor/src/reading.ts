@@ -1,4 +1,4 @@
-import type { etcdserverpb } from '@quorate/api';
+import { divergentEntriesMetric, type etcdserverpb } from '@quorate/api';
 import { bucketsOf, parseMetrics, type Sample, slowMembersOf } from '@quorate/base';
 import { type Alarm, type Failure, isFailure, type MetricsDetails, type Reading } from './observations.ts';
 
@@ -14,6 +14,8 @@ const names = {
   revision: 'etcd_debugging_mvcc_current_revision',
   compactRevision: 'etcd_debugging_mvcc_compact_revision',
   keys: 'etcd_debugging_mvcc_keys_total',
+  authRevision: 'etcd_debugging_auth_revision',
+  divergentEntries: divergentEntriesMetric,
   bytes: 'etcd_mvcc_db_total_size_in_bytes',
   bytesInUse: 'etcd_mvcc_db_total_size_in_use_in_bytes',
   quotaBytes: 'etcd_server_quota_backend_bytes',
@@ -70,7 +72,8 @@ export function readingOf(
 
 /** The status has the alarms as text. The call Alarm needs a leader, and appends an entry to the log. */
 function alarmIn(error: string): Alarm[] {
-  const name = /alarm:\s*(\w+)/.exec(error)?.[1];
+  // The text omits the fields that are 0, such as the type NONE.
+  const name = /^(?:memberID:\s*\d+)?\s*$/.test(error) ? 'NONE' : /alarm:\s*(-?\w+)/.exec(error)?.[1];
   return name === undefined ? [] : [{ name, memberId: BigInt(/memberID:\s*(\d+)/.exec(error)?.[1] ?? 0) }];
 }
 
@@ -101,6 +104,13 @@ function fromMetrics(text: string): Omit<Reading, 'status'> | Failure {
       ...peerDetails((name) => samples.get(names[name]) ?? []),
       compactRevision: first('compactRevision')?.value,
       syncedIndex: first('syncedIndex')?.value,
+      isRaftLearner: value('isLearner') === 1,
+      authRevision: first('authRevision')?.value,
+      divergentEntries: new Map(
+        (samples.get(names.divergentEntries) ?? []).flatMap(({ labels: { difference = '' }, value: count }) =>
+          count > 0 ? [[difference, count]] : [],
+        ),
+      ),
       keys: value('keys'),
       walFsync: bucketsOf(samples.get(names.walFsync)),
       backendCommit: bucketsOf(samples.get(names.backendCommit)),

@@ -9,7 +9,7 @@ const spaceCodes: readonly Finding['code'][] = ['alarm-nospace', 'quota-near'];
 
 /** Returns the report for a terminal. */
 export function reportLines(diagnosis: Diagnosis): string[] {
-  const { findings, skipped, prefixes, view } = diagnosis;
+  const { findings, confirmed, skipped, prefixes, view } = diagnosis;
   const skippedLines = groupsOf(skipped, ({ reason }) => reason).map(
     (group) => `Skipped ${listed(group.map(({ check }) => check))}: ${group[0].reason}`,
   );
@@ -18,6 +18,7 @@ export function reportLines(diagnosis: Diagnosis): string[] {
   const sections = [
     [[verdictText(diagnosis), ...clusterSentences(view)].join(' ')],
     ...findings.map(findingLines),
+    confirmed.map(({ summary }) => summary),
     prefixes !== undefined && showsPrefixes ? prefixLines(prefixes) : [],
     skippedLines,
   ];

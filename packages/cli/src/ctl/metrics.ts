@@ -6,7 +6,7 @@ import type { TlsOptions } from '@quorate/client';
 import { connectedIds } from '@quorate/doctor';
 import { endpointAddress } from '@quorate/text-formats';
 
-const metricsCharactersMax = 16 * 1024 * 1024;
+const pageCharactersMax = 16 * 1024 * 1024;
 
 /** The flags give paths, and the system gives the bytes of its authorities. */
 const contentOf = (pem: TlsOptions['ca']): Buffer | undefined =>
@@ -25,22 +25,40 @@ export const connectionOptions = (tls: TlsOptions | undefined) => ({
   rejectUnauthorized: tls?.skipVerification !== true,
 });
 
+export interface HttpPage {
+  readonly status: number;
+  /** Is undefined if the page is too long. */
+  readonly text: string | undefined;
+}
+
 /** Returns the text of `/metrics` of an endpoint. */
 export async function readMetrics(endpoint: string, tls: TlsOptions | undefined, timeoutMs: number): Promise<string> {
+  const { text } = await readPage(endpoint, '/metrics', tls, timeoutMs);
+  if (text === undefined) throw new Error('the metrics are too long');
+  return text;
+}
+
+export async function readPage(
+  endpoint: string,
+  path: string,
+  tls: TlsOptions | undefined,
+  timeoutMs: number,
+): Promise<HttpPage> {
   const address = endpointAddress(endpoint);
   if (address === undefined || /^unixs?:/i.test(endpoint)) throw new Error(`${endpoint} is not a TCP address`);
   const isSecure = usesTls(endpoint, tls);
   const get = isSecure ? getHttps : getHttp;
   const options = { agent: false, signal: AbortSignal.timeout(timeoutMs), ...connectionOptions(tls) };
   // An error after the headers also ends the response, which reports it.
-  const request = get(`${isSecure ? 'https' : 'http'}://${address}/metrics`, options).on('error', () => {});
+  const request = get(`${isSecure ? 'https' : 'http'}://${address}${path}`, options).on('error', () => {});
   const [response] = (await once(request, 'response')) as [IncomingMessage];
+  const status = response.statusCode ?? 0;
   let text = '';
-  for await (const chunk of response) {
+  for await (const chunk of response.setEncoding('utf8')) {
     text += chunk;
-    if (text.length > metricsCharactersMax) throw new Error('the metrics are too long');
+    if (text.length > pageCharactersMax) return { status, text: undefined };
   }
-  return text;
+  return { status, text };
 }
 
 /** Returns the ids of a member and of the peers that it is connected to, or undefined if its metrics cannot be read. */

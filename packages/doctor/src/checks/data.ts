@@ -1,5 +1,5 @@
 import { shellWord } from '@quorate/text-formats';
-import { idsOf, isWorking } from '../cluster-view.ts';
+import { idsOf, isIdle, isWorking } from '../cluster-view.ts';
 import { type Finding, groupsOf, type Result, type Step, step } from '../finding.ts';
 import {
   type Alarm,
@@ -14,12 +14,13 @@ import {
 } from '../observations.ts';
 import { type Context, skippedFor } from './context.ts';
 import { decideFirstText, hasOtherHistory } from './histories.ts';
+import { comparisonOf, differingKeysStep, keyEvidence, keyResults } from './keys.ts';
 import { isLagging } from './lag.ts';
 import { addedText, joinCommand, joinFlag, replaceStep, sourcesWithout, wipeText } from './replacement.ts';
 
 /** Groups of members with equal data, largest first. */
 interface Difference {
-  readonly code: 'hash-mismatch' | 'revision-mismatch';
+  readonly code: 'hash-mismatch' | 'revision-mismatch' | 'key-mismatch';
   readonly groups: readonly (readonly bigint[])[];
   readonly evidence: string;
 }
@@ -35,6 +36,9 @@ export function comparableGroups(hashes: ReadonlyMap<bigint, Hash | Failure>): [
   );
 }
 
+export const hashesDiffer = (hashes: ReadonlyMap<bigint, Hash | Failure>): boolean =>
+  comparableGroups(hashes).some((group) => group.some(({ hash }) => hash !== group[0].hash));
+
 function hashDifference({ observations: { hashes } }: Context): Difference | undefined {
   for (const comparable of isFailure(hashes) ? [] : comparableGroups(hashes)) {
     const groups = groupsOf(comparable, ({ hash }) => hash).map((group) => group.map(({ id }) => id));
@@ -44,14 +48,15 @@ function hashDifference({ observations: { hashes } }: Context): Difference | und
   return undefined;
 }
 
-/** A member does not read its index and its revision at the same moment, so only idle members count. */
+function keyDifference(context: Context): Difference | undefined {
+  const comparison = comparisonOf(context);
+  if (comparison === undefined || comparison.groups.length < 2) return undefined;
+  const code = comparison.lowerRevisions.size > 0 ? 'revision-mismatch' : 'key-mismatch';
+  return { code, groups: comparison.groups, evidence: keyEvidence(context, comparison) };
+}
+
 function revisionDifference({ view }: Context): Difference | undefined {
-  const idle = view.responders.filter(
-    ({ now, before }) =>
-      now.appliedIndex === now.committedIndex &&
-      now.appliedIndex === before?.appliedIndex &&
-      now.revision === before.revision,
-  );
+  const idle = view.responders.filter((one) => isIdle(one) && one.now.revision === one.before?.revision);
   for (const comparable of groupsOf(idle, ({ now }) => now.appliedIndex)) {
     const groups = groupsOf(comparable, ({ now }) => now.revision);
     const revisions = groups.map(([{ now }]) => now.revision).reverse();
@@ -61,7 +66,8 @@ function revisionDifference({ view }: Context): Difference | undefined {
   return undefined;
 }
 
-const differenceOf = (context: Context) => hashDifference(context) ?? revisionDifference(context);
+export const differenceOf = (context: Context): Difference | undefined =>
+  hashDifference(context) ?? keyDifference(context) ?? revisionDifference(context);
 
 /**
  * Returns the members whose data equals that of a majority of all voters, including the voters that were not compared.
@@ -117,6 +123,7 @@ export function checkData(context: Context): Result[] {
     ...(difference === undefined ? [] : [differenceFinding(context, difference)]),
     ...corruptAlarm(context, difference !== undefined),
     ...skippedHashes(context),
+    ...keyResults(context, difference !== undefined),
     ...(knowsAlarms ? [] : skippedFor(context, 'alarms', statusFailures)),
   ];
 }
@@ -126,18 +133,29 @@ function differenceFinding(context: Context, difference: Difference): Finding {
   const { code, groups, evidence } = difference;
   const confirmed = confirmedBy(context, difference);
   const members = groups.flat().filter((id) => !confirmed.includes(id));
+  const samples = groups.flatMap((group) => group.slice(0, 1));
+  const keys = differingKeysStep(context);
   if (confirmed.length > 0) {
     const summary = `The data of ${view.namesOf(members)} differs from that of ${view.namesOf(confirmed)}: ${evidence}.`;
-    return { code, severity: 'critical', summary, members, steps: repairSteps(context, members) };
+    const steps = mayDifferByRelease(context) ? decisionSteps(context, samples) : repairSteps(context, members);
+    return { code, severity: 'critical', summary, members, steps: [...keys, ...steps] };
   }
   const sides = groups.map((group) => view.namesOf(group)).sort();
   const summary = `The members have different data (${sides.join(' / ')}), and no side is a majority of the voters: ${evidence}.`;
-  const samples = groups.flatMap((group) => group.slice(0, 1));
-  return { code, severity: 'critical', summary, members, steps: decisionSteps(context, samples) };
+  return { code, severity: 'critical', summary, members, steps: [...keys, ...decisionSteps(context, samples)] };
 }
 
-/** @param ids one member of each side */
-function decisionSteps(context: Context, ids: readonly bigint[]): Step[] {
+/**
+ * If releases have applied an entry differently, the majority is no better than the other side. A new member would also
+ * read that entry from the log again.
+ */
+const mayDifferByRelease = ({ view }: Context): boolean => view.isMixed || view.hasDivergentEntries;
+
+/**
+ * Returns the steps that keep the data of one side, which the user chooses.
+ * @param ids one member of each side
+ */
+export function decisionSteps(context: Context, ids: readonly bigint[]): Step[] {
   const { view, command } = context;
   const [first = '', ...others] = ids.flatMap((id) => view.responderOf(id)?.endpoint ?? []);
   const diffs = others.map((other) =>
@@ -156,12 +174,14 @@ function decisionSteps(context: Context, ids: readonly bigint[]): Step[] {
  * `--force-new-cluster` would keep the log, from which new members would compute other data than the chosen database
  * has.
  */
-function restoreSteps({ view }: Context, ids: readonly bigint[]): Step[] {
+function restoreSteps(context: Context, ids: readonly bigint[]): Step[] {
+  const { view } = context;
   const sources = view.members.filter(({ id }) => ids.includes(id));
-  const restore = step(
+  const restoring = step(
     'Decide which side is right, and stop all members. Each command below restores one side. Move the data directory and any --wal-dir of its member aside, run the command there with the --initial-cluster-token and the --wal-dir of that member, and start the member:',
     ...sources.map(restoreCommand),
   );
+  const restore = { ...restoring, details: [lossText, ...(mayDifferByRelease(context) ? releaseTexts : [])] };
   const manual = `Add the others one at a time with "member add NAME --peer-urls=URLS", and a learner with --learner. After adding one, ${addedText}.`;
   if (!view.hasAutopilot) return [restore, step(manual)];
   const automatic =
@@ -174,6 +194,14 @@ function restoreSteps({ view }: Context, ids: readonly bigint[]): Step[] {
     ...(view.learners.length > 0 ? [step(learners)] : []),
   ];
 }
+
+const lossText =
+  'You lose the keys, leases, users and grants that only another side has, even if clients got a response for them. The saved files keep them. Write those that you need again after the restore.';
+
+const releaseTexts = [
+  'The majority may be the side that lacks writes. Do not just replace a member: a new member may read the same log, and differ again.',
+  'Start all members with the program and the release of the member that you restore.',
+];
 
 const snapshotFileOf = (id: bigint): string => `member-${id.toString(16)}.db`;
 
@@ -258,5 +286,9 @@ function skippedHashes(context: Context): Result[] {
   const [first = [], ...others] = comparableGroups(hashes);
   const apart = { problem: 'no other member has a hash for the same revision, compaction and release' };
   const alone = [...(first.length === 1 && hashes.size > 1 ? first : []), ...others.flat()];
-  return skippedFor(context, 'hashes', [...failures, ...alone.map(({ id }) => [id, apart] as const)]);
+  // The comparison of the keys takes the place of hashes that are not comparable.
+  const comparison = comparisonOf(context);
+  const compared = comparison?.cutShort === undefined ? (comparison?.groups.flat() ?? []) : [];
+  const left = alone.filter(({ id }) => !compared.includes(id));
+  return skippedFor(context, 'hashes', [...failures, ...left.map(({ id }) => [id, apart] as const)]);
 }

@@ -25,10 +25,17 @@ export const extraCommands: readonly Command[] = [
     description: `Examines all members that the endpoints know: quorum, lag, hashes, alarms, space, largest prefixes, disk latency, certificates
 and versions. It changes nothing. The exit code is 0 without a problem, 6 with warnings, and 7 with critical findings.
 
+With --move it checks a move from etcd to Quorate: the releases of etcd, keys of the v2 API, users, roles and alarms. It also compares the
+keys of all members. A cluster with members of both programs gets these checks without the flag.
+
 After a lost majority it names the member to recover from. For members that do not serve clients it needs their data directories, or files
 with the output of "quorate utl inspect -w json" for them.`,
     group,
-    flags: [flag('quick', 'bool', 'omits the checks that read the database: hashes and largest prefixes'), separator],
+    flags: [
+      flag('move', 'bool', 'checks a move from etcd to Quorate, before it and after it'),
+      flag('quick', 'bool', 'omits the checks that read the database: hashes, keys and largest prefixes'),
+      separator,
+    ],
     run: async (invocation) => (await import('../doctor/main.ts')).doctor(invocation),
   },
   {

@@ -22,7 +22,12 @@ export async function doctor(invocation: Invocation): Promise<void> {
       if (session.format !== 'simple' && session.format !== 'json') session.print({});
       const directories = [];
       for (const path of args) directories.push(await readDirectory(program, path));
-      const observing = observe(session, { separator, isQuick: flags.isOn('quick'), directories });
+      const observing = observe(session, {
+        separator,
+        isQuick: flags.isOn('quick'),
+        isMoveRequested: flags.isOn('move'),
+        directories,
+      });
       const observations = await new Progress(program.stderr, 'Examining').during(observing);
       const diagnosis = diagnose(observations, commandWriter(invocation));
       session.print(reportRendering(diagnosis));

@@ -12,7 +12,7 @@ export function reportRendering(diagnosis: Diagnosis): Rendering {
 }
 
 /** Ids are hexadecimal strings, as commands take them. A JSON number would lose digits. */
-function reportObject({ status, view, findings, skipped, prefixes }: Diagnosis): object {
+function reportObject({ status, view, findings, confirmed, skipped, prefixes }: Diagnosis): object {
   const hex = (id: bigint | undefined): string | undefined => id?.toString(16);
   const sizeObject = ({ prefix, children, ...rest }: PrefixSize): object => ({
     ...textField('prefix', prefix),
@@ -52,6 +52,7 @@ function reportObject({ status, view, findings, skipped, prefixes }: Diagnosis):
       recoverFrom: hex(recoverFrom),
       steps,
     })),
+    confirmed: confirmed.map((one) => ({ ...one, members: one.members.map(hex) })),
     skipped,
     members,
     prefixes: prefixes && { ...prefixes, largest: prefixes.largest.map(sizeObject) },

@@ -1,5 +1,13 @@
 import { services } from '@quorate/api';
-import { comparableGroups, type Failure, type Hash, isFailure, lagMin, type Responder } from '@quorate/doctor';
+import {
+  comparableGroups,
+  type Failure,
+  type Hash,
+  hashesDiffer,
+  isFailure,
+  lagMin,
+  type Responder,
+} from '@quorate/doctor';
 import type { CallProblem, Prober } from './prober.ts';
 
 const { Status, HashKV } = services.Maintenance.methods;
@@ -9,6 +17,10 @@ type Hashes = Map<bigint, Hash | CallProblem>;
 type Caller = Pick<Prober, 'call'>;
 
 const releaseOf = (version: string): string | undefined => /^3\.[0-5](?=\.)/.exec(version)?.[0];
+
+/** Returns in how many ways the members compute their hashes. */
+export const hashMethodsOf = (responders: readonly Responder[]): number =>
+  new Set(responders.map(({ now }) => releaseOf(now.version))).size;
 
 /**
  * Reads the hashes of the members at one revision. It repeats that if a compaction interferes, and once to confirm a
@@ -21,13 +33,13 @@ export async function readHashes(
   // etcd's learners reject the call.
   const voters = responders.filter(({ now }) => !now.isLearner);
   if (voters.length < 2) return new Map();
-  const releases = new Set(voters.map(({ now }) => releaseOf(now.version))).size;
+  const releases = hashMethodsOf(voters);
   let difference: Hashes | undefined;
   for (let round = 1; ; round++) {
     const hashes = await readRound(prober, voters, round > 1);
     const groups = comparableGroups(hashes);
     const failures = [...hashes.values()].filter((hash): hash is CallProblem => isFailure(hash));
-    const differs = groups.some((group) => group.some(({ hash }) => hash !== group[0].hash));
+    const differs = hashesDiffer(hashes);
     const isDisturbed = groups.length > releases || failures.some(({ symbol }) => symbol === 'ErrGRPCCompacted');
     if (differs ? difference !== undefined : !isDisturbed && failures.length === 0) return hashes;
     if (differs) difference = hashes;

@@ -13,11 +13,13 @@ import {
   statusOf,
 } from '@quorate/doctor';
 import type { Session } from '../../session.ts';
+import { compareMembers } from './compare-members.ts';
 import { watchConnections } from './connections.ts';
 import { handshake, ownCertificates } from './handshake.ts';
 import { readHashes } from './hashes.ts';
 import { surveyPrefixes } from './prefixes.ts';
 import { Prober } from './prober.ts';
+import { readStoredData } from './stored-data.ts';
 
 const { MemberList } = services.Cluster.methods;
 const { Range } = services.KV.methods;
@@ -36,6 +38,7 @@ const smallDatabaseBytes = 16 * 1024 * 1024;
 export interface ObserveOptions {
   readonly separator: Buffer;
   readonly isQuick: boolean;
+  readonly isMoveRequested: boolean;
   readonly directories: Observations['directories'];
 }
 
@@ -45,7 +48,7 @@ export interface ObserveOptions {
  */
 export async function observe(
   session: Session,
-  { separator, isQuick, directories }: ObserveOptions,
+  { separator, isQuick, isMoveRequested, directories }: ObserveOptions,
 ): Promise<Observations> {
   const { tls } = session.settings.options;
   // This rejects endpoints that are no addresses, as other commands do. It opens no connection.
@@ -75,13 +78,19 @@ export async function observe(
   await visit(advertisedUrls(new ClusterView(found, failed), session.endpoints), false);
   const view = new ClusterView(found, failed);
   const { responders: examined } = view;
-  const watching = watchConnections({ clock: new NodeClock(), read: (url) => prober.read(url) }, view, isQuick);
+  const clock = new NodeClock();
+  const watching = watchConnections({ clock, read: (url) => prober.read(url) }, view, isQuick);
   const omitted = { problem: '--quick is set' };
   const hashes = isQuick ? omitted : await readHashes(prober, examined);
+  const compared = await compareMembers({ clock, prober }, view, { hashes, isQuick, isMoveRequested });
   const prefixes = isQuick ? omitted : await readPrefixes(prober, examined, separator);
   const connections = await watching;
   const responders = await Promise.all(found.map((one) => (examined.includes(one) ? conclude(prober, one) : one)));
-  return { nowMs: Date.now(), responders, failed, connections, hashes, prefixes, certificates, directories };
+  // etcd appends the calls for users and roles to the log. They come last, so that an idle cluster is seen as idle.
+  const stored =
+    isMoveRequested || view.isMixed ? await readStoredData({ clock, prober }, view, isMoveRequested) : undefined;
+  const move = { ...compared, stored, isMoveRequested };
+  return { nowMs: Date.now(), responders, failed, connections, hashes, prefixes, certificates, directories, ...move };
 }
 
 /** Returns the URLs of the members that have not responded at an endpoint of the user. */

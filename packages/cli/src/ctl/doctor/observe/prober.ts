@@ -1,9 +1,10 @@
 import { type Method, services } from '@quorate/api';
+import type { Clock } from '@quorate/base';
 import { type CallPolicy, type Client, type Credentials, callPolicies, EtcdError } from '@quorate/client';
 import { type Failure, isFailure, type Reading, readingOf } from '@quorate/doctor';
 import { formatDuration } from '@quorate/text-formats';
 import { describeFailure } from '../../call-failure.ts';
-import { readMetrics, usesTls } from '../../metrics.ts';
+import { type HttpPage, readMetrics, readPage, usesTls } from '../../metrics.ts';
 import type { Session } from '../../session.ts';
 
 const { Authenticate } = services.Auth.methods;
@@ -30,6 +31,12 @@ const rejectionsAfterRead = [
 export interface CallProblem extends Failure {
   /** The name of etcd's error, if the member has sent one. */
   readonly symbol?: string | undefined;
+}
+
+/** The dependencies of the readers that repeat calls until a time is over. */
+export interface ReaderDeps {
+  readonly clock: Clock;
+  readonly prober: Pick<Prober, 'call' | 'read' | 'readPage' | 'timeoutMs'>;
 }
 
 /** Makes calls to single members. Each call ends within the timeout, and returns its error. */
@@ -97,6 +104,12 @@ export class Prober {
     // The metrics replace a status that the member rejects. They must not hide that it serves no clients.
     if (isFailure(status) && status.symbol === undefined) return page.then(() => status);
     return readingOf(status, await page);
+  }
+
+  readPage(endpoint: string, path: string): Promise<HttpPage | Failure> {
+    return readPage(endpoint, path, this.session.settings.options.tls, this.timeoutMs).catch((error: Error) => ({
+      problem: `${path} cannot be read: ${error.message}`,
+    }));
   }
 
   async readLinearizably(endpoint: string): Promise<'served' | Failure> {
