@@ -123,7 +123,7 @@ async function recover(finding: Finding, source: Machine, others: readonly Machi
 }
 
 /** Changes the value of one key in the databases, so that it ends with the digit of each member. */
-async function damageValues(machines: Three, digits: readonly number[]): Promise<void> {
+export async function damageValues(machines: Three, digits: readonly number[]): Promise<void> {
   await machines[0].put('differs', 'original-0');
   for (const machine of machines) await machine.get('differs');
   await stopAll(machines);

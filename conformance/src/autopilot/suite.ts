@@ -3,6 +3,7 @@ import type { Options } from '../options.ts';
 import type { Report } from '../support/report.ts';
 import { doctorScenarios } from './doctor-scenarios.ts';
 import { historyScenarios } from './history-scenarios.ts';
+import { moveScenarios } from './move-scenarios.ts';
 import { repairScenarios } from './repair-scenarios.ts';
 import { runScenarios } from './run-scenarios.ts';
 import { Site } from './site.ts';
@@ -27,6 +28,7 @@ export async function runAutopilotSuite(options: Options, report: Report): Promi
     walScenarios,
     spaceScenarios,
     doctorScenarios,
+    moveScenarios,
   ].flat();
   await runScenarios(scenarios, { options, report, concurrency, newSite: () => new Site(scratchDir('autopilot')) });
 }
