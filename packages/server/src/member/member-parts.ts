@@ -221,6 +221,7 @@ function makeMembership(context: PartContext, { machine, snapshotter, replica }:
       snapshotter,
       appliedIndex,
       proposals: replica,
+      reads: replica,
       backend: () => state.backend,
       isLeader: () => replica.isLeader,
       firstCandidate: () => context.instance.firstCandidate(),

@@ -74,3 +74,17 @@ test('a member that the log does not list yet publishes nothing', () => {
   publisherOf(setup).leaderKnown();
   assert.deepEqual(setup.proposed, []);
 });
+
+test('a member that still applies its log does not take itself for the only member', async () => {
+  const setup = new VersionSetup();
+  let caughtUp = () => {};
+  setup.reads.linearizableRead = ({ readable }) => {
+    caughtUp = readable;
+  };
+  publisherOf(setup).leaderKnown();
+  setup.add(2n);
+  setup.setPeerVersions({ 2: '3.4.23' });
+  caughtUp();
+  await setup.clock.advanceAsync(0);
+  assert.deepEqual(setup.proposed, [v2Request]);
+});

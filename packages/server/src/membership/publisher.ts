@@ -3,9 +3,10 @@ import type { Clock, Logger, Timer } from '@quorate/base';
 import type { PeerClient } from '@quorate/rafthttp';
 import { type Cluster, encodeV2Attributes } from '@quorate/state-machine';
 import { formatDuration } from '@quorate/text-formats';
+import type { LinearizableReads } from '../replica/member-replica.ts';
 import type { EntryProposals } from '../replica/proposals.ts';
 import { type Candidate, withCandidate } from './instance/candidate.ts';
-import { chooseForm, type EntryForm } from './versions/entry-form.ts';
+import { chooseForm, type EntryForm, understandsV3 } from './versions/entry-form.ts';
 import { pollVersions } from './versions/member-versions.ts';
 import { peerWaitMs } from './versions/version-monitor.ts';
 
@@ -15,6 +16,7 @@ const retryMs = 500;
 export interface PublisherDeps {
   readonly clock: Clock;
   readonly proposals: EntryProposals;
+  readonly reads: Pick<LinearizableReads, 'linearizableRead'>;
   readonly cluster: Cluster;
   readonly logger: Logger;
   readonly peerClient: Pick<PeerClient, 'version'>;
@@ -89,7 +91,22 @@ export class Publisher {
     this.waitTimer?.cancel();
   }
 
+  /**
+   * Only a cluster version from 3.5 on decides the format by itself. Otherwise the format depends on the members, and a
+   * member that still applies its log knows only some of them.
+   */
   private publish(): void {
+    if (understandsV3(this.deps.cluster.version)) this.propose('v3');
+    else this.deps.reads.linearizableRead({ readable: () => this.chooseFormAndPropose(), failed: this.failed });
+  }
+
+  private readonly failed = (symbol: string): void => {
+    if (symbol === 'ErrGRPCStopped') return;
+    this.warn(symbol);
+    this.retry();
+  };
+
+  private chooseFormAndPropose(): void {
     const { cluster, memberId } = this.deps;
     const others = cluster.members.filter((member) => member.id !== memberId);
     const form = chooseForm(cluster.version, others, undefined);
@@ -123,11 +140,7 @@ export class Publisher {
         this.isPublished = true;
         this.resolvePublished();
       },
-      failed: (symbol: string) => {
-        if (symbol === 'ErrGRPCStopped') return;
-        this.warn(symbol);
-        this.retry();
-      },
+      failed: this.failed,
     };
     proposals.proposeEntry((id) => this.encode(form, id, firstCandidate()), outcome);
   }

@@ -9,7 +9,7 @@ import type { EntryProposals } from '../../replica/proposals.ts';
 import { minorVersion } from '../../version.ts';
 import { checkClusterVersion } from '../bootstrap/cluster-version-check.ts';
 import type { Candidate } from '../instance/candidate.ts';
-import { Publisher } from '../publisher.ts';
+import { Publisher, type PublisherDeps } from '../publisher.ts';
 import { versionPollTimeoutMs } from './member-versions.ts';
 import { StorageVersion } from './storage-version.ts';
 import { VersionMonitor } from './version-monitor.ts';
@@ -18,6 +18,7 @@ export interface ClusterVersionsDeps {
   readonly clock: Clock;
   readonly logger: Logger;
   readonly proposals: EntryProposals;
+  readonly reads: PublisherDeps['reads'];
   readonly cluster: Cluster;
   readonly backend: () => Backend;
   readonly peerClient: Pick<PeerClient, 'version'>;

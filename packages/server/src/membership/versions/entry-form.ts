@@ -15,6 +15,11 @@ export type EntryForm = 'v2' | 'v3';
  */
 const firstWithV3 = '3.5.0';
 
+/** Returns whether all members support `v3`. A member that is older than the cluster version stops, so there is none. */
+export function understandsV3(clusterVersion: string | undefined): boolean {
+  return clusterVersion !== undefined && compareVersions(clusterVersion, firstWithV3) >= 0;
+}
+
 /**
  * Returns the format that every member understands; undefined while that is not known.
  * @param versions the versions of the other members; undefined when they were not read.
@@ -24,9 +29,7 @@ export function chooseForm(
   others: readonly MemberInfo[],
   versions: VersionTable | undefined,
 ): EntryForm | undefined {
-  // A member that is older than the cluster version stops, so there is none.
-  if (clusterVersion !== undefined && compareVersions(clusterVersion, firstWithV3) >= 0) return 'v3';
-  if (others.length === 0) return 'v3';
+  if (understandsV3(clusterVersion) || others.length === 0) return 'v3';
   if (versions === undefined) return undefined;
   let isUnknown = false;
   for (const { id } of others) {

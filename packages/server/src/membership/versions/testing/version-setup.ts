@@ -3,6 +3,7 @@ import { type Logger, latin1FromBytes, silentLogger } from '@quorate/base';
 import { ManualClock } from '@quorate/base/testing';
 import { Cluster, encodeMember, readV2Request } from '@quorate/state-machine';
 import { BucketId, createMemoryBackend } from '@quorate/storage';
+import type { LinearizableReads } from '../../../replica/member-replica.ts';
 import { type EntryProposals, type ProposalOutcome, RequestField } from '../../../replica/proposals.ts';
 import { FakePeers, listed } from '../../bootstrap/testing/peers.ts';
 
@@ -51,6 +52,9 @@ export class VersionSetup {
       );
     }
   }
+
+  /** The member is up to date at once, unless a test replaces the function. */
+  readonly reads: Pick<LinearizableReads, 'linearizableRead'> = { linearizableRead: ({ readable }) => readable() };
 
   readonly proposals: EntryProposals = {
     propose: (field, request, outcome) => this.record(`${requestNames.get(field)} ${textOf(field, request)}`, outcome),
