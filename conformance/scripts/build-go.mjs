@@ -22,6 +22,7 @@ const programs = [
  */
 const optionalPrograms = [
   { name: 'etcd36', module: 'etcd36', package: 'go.etcd.io/etcd/server/v3' },
+  { name: 'etcd38', module: 'etcd38', package: 'go.etcd.io/etcd/server/v3' },
   { name: 'benchmark', module: 'benchmark', package: 'go.etcd.io/etcd/v3/tools/benchmark' },
   { name: 'e2e.test', module: 'upstream', package: 'go.etcd.io/etcd/tests/v3/e2e', test: true, tags: 'e2e' },
   { name: 'common.test', module: 'upstream', package: 'go.etcd.io/etcd/tests/v3/common', test: true, tags: 'e2e' },

@@ -65,7 +65,7 @@ export function missingPrograms(): string[] {
   return builtPrograms.filter((name) => !existsSync(join(binDir, name)));
 }
 
-function built(name: (typeof builtPrograms)[number] | 'etcd36'): Program {
+function built(name: (typeof builtPrograms)[number] | 'etcd36' | 'etcd38'): Program {
   const command = join(binDir, name);
   if (existsSync(command)) return { found: true, command, args: [] };
   return { found: false, reason: `${name} is not built (npm run build-go -w @quorate/conformance -- ${name})` };
@@ -123,6 +123,9 @@ export function toolProgram(tool: ToolName, version: ToolVersion): Program {
   if (tool === 'etcdutl') return { found: false, reason: 'there is no etcdutl 3.4' };
   return installed('etcdctl', 'ETCDCTL34');
 }
+
+/** The newest alpha of etcd 3.8, for {@link etcdAt}. */
+export const etcd38Program = (): Program => built('etcd38');
 
 export function bboltProgram(): Program {
   return built('bbolt');
