@@ -11,11 +11,10 @@ for argument do
 done
 # The image of etcd has no entry point, so a command that was written for it begins with the program.
 case ${0##*/}:${1-} in
-  quorate:etcd | quorate:/usr/local/bin/etcd) shift ;;
-  quorate:/usr/local/bin/etcd[cu]tl) tool=${1##*/} && shift && set -- "$tool" "$@" ;;
+  quorate:/usr/local/bin/etcd | quorate:/usr/local/bin/etcd[cu]tl) program=${1##*/} && shift && set -- "$program" "$@" ;;
 esac
 case ${0##*/} in
-  etcdctl | etcdutl) set -- "${0##*/}" "$@" ;;
+  etcd | etcdctl | etcdutl) set -- "${0##*/}" "$@" ;;
 esac
 self=$(readlink -f "$0")
 exec "${self%/*}/dist/bin/quorate" "$@"

@@ -50,6 +50,7 @@ const longTests = [
   'cli/ctl/load.',
   'cli/ctl/why-no-response',
   'cli/mistakes',
+  'cli/process-name',
   'cli/signals',
   'cli/terminal-process',
   'client/embedding-example',

@@ -2,9 +2,18 @@
 // script. Then it tries it.
 
 import { spawnSync } from 'node:child_process';
-import { chmodSync, copyFileSync, mkdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import {
+  chmodSync,
+  copyFileSync,
+  mkdirSync,
+  readFileSync,
+  rmSync,
+  statSync,
+  symlinkSync,
+  writeFileSync,
+} from 'node:fs';
 import { join } from 'node:path';
-import { launch, prepareServer, scratchDir } from '@quorate/harness';
+import { checkProcessName, launch, prepareServer, processTools, scratchDir } from '@quorate/harness';
 import { inject } from 'postject';
 import { bundleCommonJs, root } from '../bundling.mjs';
 import { embeddedPages } from './embedded-pages.mjs';
@@ -26,9 +35,9 @@ import { ownArguments } from './packages/cli/src/command-line/words.ts';
 import { endOnSignals } from './packages/cli/src/end-on-signals.ts';
 import { run } from './packages/cli/src/run.ts';
 endOnSignals();
-// Under the names of etcd's tools, which are links to the file, it is that tool.
+// Under the names of etcd's programs, which are links to the file, it is that program.
 const name = basename(process.argv0, '.exe');
-run(name === 'etcdctl' || name === 'etcdutl' ? [name, ...ownArguments()] : ownArguments());`;
+run(['etcd', 'etcdctl', 'etcdutl'].includes(name) ? [name, ...ownArguments()] : ownArguments());`;
 
 /** @param {string} command @param {string[]} args */
 function run(command, ...args) {
@@ -75,5 +84,14 @@ async function tryExecutable() {
   await member.stop();
 }
 
+/** Starts a member by a link `etcd` on the PATH. */
+async function tryAsEtcd() {
+  if (process.platform !== 'linux' || !processTools().every(({ found }) => found)) return;
+  const links = scratchDir('links');
+  symlinkSync(program, join(links, 'etcd'));
+  await checkProcessName({ command: 'etcd', env: { PATH: `${links}:${process.env.PATH}` } });
+}
+
 await buildExecutable();
 await tryExecutable();
+await tryAsEtcd();

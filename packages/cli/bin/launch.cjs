@@ -10,16 +10,21 @@ const tools = ['etcdctl', 'etcdutl'];
 const shortCommands = [...tools, 'ctl', 'utl', 'backup', 'help', 'version', '--version', '--help'];
 const bundle = join(__dirname, existsSync(join(__dirname, '../main.js')) ? '..' : '../dist/bundle');
 
-/** @param {string} name the command, unless a link with the name of a tool leads to it */
+/** @param {string} name the command, unless a link with the name of a program of etcd leads to it */
 exports.launch = (name) => {
-  const tool = [name, basename(process.argv[1])].find((one) => tools.includes(one));
-  if (tool !== undefined) process.argv.splice(2, 0, tool);
+  const program = [name, basename(process.argv[1])].find((one) => one === 'etcd' || tools.includes(one));
+  if (program !== undefined) process.argv.splice(2, 0, program);
   const args = process.argv.slice(2);
   const isCtl = args[0] === 'ctl' || args[0] === 'etcdctl';
   const main = join(bundle, isCtl ? 'ctl.cjs' : 'main.js');
-  const options = process.env.QUORATE_NODE_OPTIONS || (shortCommands.includes(args[0]) ? '' : serverOptions);
+  const isEtcd = args[0] === 'etcd';
+  const command = isEtcd ? args[1] : args[0];
+  const options = process.env.QUORATE_NODE_OPTIONS || (shortCommands.includes(command) ? '' : serverOptions);
   if (options !== '' && canRestart(args))
-    require('./restart.cjs').restart([...options.split(/\s+/).filter(Boolean), ...process.execArgv, main, ...args]);
+    require('./restart.cjs').restart(
+      [...options.split(/\s+/).filter(Boolean), ...process.execArgv, main, ...args],
+      isEtcd ? 'etcd' : undefined,
+    );
   else if (isCtl) require(main);
   else import(pathToFileURL(main).href);
 };

@@ -9,14 +9,17 @@ const notifyScript = join(__dirname, 'notify-socket.pl');
 /** A terminal and systemd signal both processes. The child must get their signal first, or it would take that for a second one. */
 const forwardDelayMs = 50;
 
-/** @param {string[]} args the arguments of Node.js */
-exports.restart = async (args) => {
+/**
+ * @param {string[]} args the arguments of Node.js
+ * @param {string} name the first word of the new command line
+ */
+exports.restart = async (args, name = process.execPath) => {
   const perl = process.env.NOTIFY_SOCKET ? findProgram('perl') : undefined;
   const { execve } = /** @type {{ execve?: (file: string, args: string[], env: object) => never }} */ (process);
   if (execve !== undefined && process.platform !== 'win32') {
-    const command = [...(perl === undefined ? [] : [perl, notifyScript]), process.execPath, ...args];
-    execve(command[0], command, process.env);
-  } else supervise(args, perl === undefined ? undefined : await openNotifySocket(perl));
+    const start = perl === undefined ? [name] : [perl, notifyScript, process.execPath];
+    execve(perl ?? process.execPath, [...start, ...args], process.env);
+  } else supervise(args, name, perl === undefined ? undefined : await openNotifySocket(perl));
 };
 
 /** @param {string} name */
@@ -29,11 +32,13 @@ function findProgram(name) {
 /**
  * Runs a child process, forwards signals to it and its notifications to systemd, and ends as it ends.
  * @param {string[]} args
+ * @param {string} argv0
  * @param {((message: Buffer) => void) | undefined} notify
  */
-function supervise(args, notify) {
+function supervise(args, argv0, notify) {
   const notifies = notify !== undefined;
   const child = spawn(process.execPath, ['--require', join(__dirname, 'supervised.cjs'), ...args], {
+    argv0,
     stdio: ['inherit', 'inherit', 'inherit', 'ipc', notifies ? 'pipe' : 'ignore'],
     env: { ...process.env, QUORATE_LAUNCHER_PID: String(process.pid), ...(notifies && { QUORATE_NOTIFY_FD: '4' }) },
   });

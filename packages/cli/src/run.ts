@@ -1,9 +1,13 @@
 import type { Program } from './command-line/command.ts';
 import { ownProgram } from './command-line/own-program.ts';
+import { etcdName, showAsEtcd } from './process-name.ts';
 
 /** Runs this process with these arguments. */
 export async function run(args: readonly string[]): Promise<void> {
-  process.exitCode = await runQuorate(args, ownProgram());
+  const isEtcd = args[0] === etcdName;
+  const words = isEtcd ? args.slice(1) : args;
+  if (isEtcd) showAsEtcd(words);
+  process.exitCode = await runQuorate(words, ownProgram());
 }
 
 /**
