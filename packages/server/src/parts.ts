@@ -25,6 +25,7 @@ export { Member } from './member/member.ts';
 export type { MemberDeps } from './member/member-deps.ts';
 export { openPilotedMember, type PilotedMemberDeps } from './member/open-piloted-member.ts';
 export { describeNewCluster } from './membership/bootstrap/first-start.ts';
+export { checkDatabaseVersion } from './membership/bootstrap/newer-data.ts';
 export type { PeerNetwork } from './replica/peer-network.ts';
 export type { NewMember } from './restore/new-member.ts';
 export {

@@ -1,6 +1,6 @@
 import { type CodedError, type Disk, hasCode } from '@quorate/base';
 import { LogStatusFile } from '@quorate/replica/core';
-import { type DataDirectoryLayout, inspectDatabase } from '@quorate/storage';
+import { type BackendView, type DataDirectoryLayout, inspectDatabase } from '@quorate/storage';
 import { catchUpPeer } from '../catch-up-peer.ts';
 import type { Advice, AutopilotDeps, AutopilotOptions } from '../contract.ts';
 import type { AutopilotClient } from '../protocol.ts';
@@ -14,6 +14,8 @@ export interface DiagnosisDeps extends AutopilotDeps {
   readonly advice: Advice;
   /** Returns the finding if an error of the member means that its files are damaged or outdated. */
   readonly describeDamage: (error: unknown) => string | undefined;
+  /** Throws if a newer release has written the database. Such a database is not damaged. */
+  readonly checkDatabaseVersion?: (content: BackendView) => void;
 }
 
 export interface DiagnosisOptions extends AutopilotOptions {
@@ -89,7 +91,8 @@ export class Diagnosis {
     const isSmall = file.size() <= newDatabaseBytes;
     await file.close();
     try {
-      if ((await inspectDatabase(this.deps, database)).consistentIndex === 0) return undefined;
+      const { consistentIndex } = await inspectDatabase(this.deps, database, this.deps.checkDatabaseVersion);
+      if (consistentIndex === 0) return undefined;
       return { kind: 'unusable', text: `${database} has entries, but ${wal} has no log` };
     } catch (error) {
       return isSmall ? undefined : this.damageOf(error);

@@ -138,7 +138,9 @@ async function writeDirectory(
     await record();
   };
   const deps = { ...source, logger: silentLogger, metrics: noMetrics, sha256 };
-  await restoreSnapshot(deps, { createDatabase, layout, member, bumpRevision: bump }).finally(() => stopListening());
+  const onNewerData = (text: string) => source.note(`Warning: ${text}`);
+  const options = { createDatabase, layout, member, bumpRevision: bump, onNewerData };
+  await restoreSnapshot(deps, options).finally(() => stopListening());
   return written as WrittenDatabase;
 }
 

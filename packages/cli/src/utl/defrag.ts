@@ -1,6 +1,7 @@
 import { chown, stat } from 'node:fs/promises';
 import { NodeClock } from '@quorate/base/node';
 import { layoutOf, openBackend } from '@quorate/storage';
+import { checkDatabaseVersion } from 'quorate/parts';
 import { ExitError, exitCodes, type Invocation } from '../command-line/command.ts';
 import { Progress } from '../command-line/progress.ts';
 import { consoleLog } from './console-log.ts';
@@ -22,7 +23,7 @@ export async function defrag({ program, flags }: Invocation): Promise<void> {
   const deps = { disk, clock, logger: consoleLog(program, 'defrag') };
   const { database: backend, close } = await openOrExit(path, () =>
     openInDirectory(deps, path, { lockTimeoutMs: lockTimeoutOf(flags) }, (options) =>
-      openBackend(deps, path, { ...options, onFatal: () => {} }),
+      openBackend(deps, path, { ...options, checkContent: checkDatabaseVersion, onFatal: () => {} }),
     ),
   );
   try {

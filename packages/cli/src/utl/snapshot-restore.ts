@@ -44,6 +44,7 @@ export async function snapshotRestore(invocation: Invocation): Promise<void> {
         bumpRevision: bump,
         skipsHashCheck: flags.isOn('skip-hash-check'),
         onStart: () => logger.info('restoring snapshot', fields),
+        onNewerData: (text) => logger.warn(text),
         onProgress: (done, total) => (done < total ? progress.report(done, total) : progress.end()),
       });
     } catch (error) {

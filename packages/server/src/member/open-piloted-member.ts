@@ -6,6 +6,7 @@ import type { MemberConfig } from '../config/config.ts';
 import { checkInitialCluster, describeNewCluster } from '../membership/bootstrap/first-start.ts';
 import type { FirstStart } from '../membership/bootstrap/first-start-contract.ts';
 import { otherPeerUrls } from '../membership/bootstrap/join-cluster.ts';
+import { checkDatabaseVersion } from '../membership/bootstrap/newer-data.ts';
 import { describeDamage } from '../membership/bootstrap/recovery-advice.ts';
 import { makeHistoryAdvice } from '../membership/instance/history-advice.ts';
 import { autopilotOptions, clusterTokenDigest } from './make-autopilot.ts';
@@ -45,7 +46,7 @@ export async function openPilotedMember(deps: PilotedMemberDeps, config: MemberC
   }
   const isFounder = wantsToFound && flagsError === undefined;
   const start = new MemberStart(
-    { ...deps, describeDamage, advice: makeHistoryAdvice(deps.clock, config) },
+    { ...deps, describeDamage, checkDatabaseVersion, advice: makeHistoryAdvice(deps.clock, config) },
     {
       ...autopilotOptions(config),
       layout,

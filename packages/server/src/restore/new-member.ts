@@ -21,9 +21,11 @@ import {
   encodeWalMetadata,
   isRevisionKey,
   MetaKey,
+  readCommitted,
   SnapshotStore,
   Wal,
 } from '@quorate/storage';
+import { newerVersionOf } from '../membership/bootstrap/newer-data.ts';
 
 /** A member of a cluster that begins with the data of a snapshot. */
 export interface NewMember {
@@ -46,6 +48,7 @@ const firstTerm = 1;
 /**
  * Replaces the members in the database, and sets its consistent index to the end of the new log.
  * @param bump the number that is added to the revision, which then counts as compacted; 0 for none
+ * @returns the version of the database, if it is too high for this release
  * @throws CodedError restore/open-database, restore/foreign-database, restore/revision
  */
 export async function writeMembership(
@@ -53,12 +56,13 @@ export async function writeMembership(
   { database: path }: DataDirectoryLayout,
   member: NewMember,
   bump: number,
-): Promise<void> {
+): Promise<string | undefined> {
   const database = await Database.open(deps, path).catch((cause: unknown) => {
     if (!(cause instanceof CodedError)) throw cause;
     throw new CodedError('restore/open-database', `failed to open database ${path}`, { cause });
   });
   try {
+    const newerVersion = readCommitted(database, newerVersionOf);
     const transaction = database.beginWrite();
     try {
       if (transaction.bucket(bucketNameBytes[BucketId.key] as Uint8Array) === undefined) {
@@ -74,6 +78,7 @@ export async function writeMembership(
       throw error;
     }
     await transaction.commit();
+    return newerVersion;
   } finally {
     await database.close();
   }

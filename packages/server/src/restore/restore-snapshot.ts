@@ -9,6 +9,7 @@ import {
   type SnapshotFileDeps,
   touchDirectory,
 } from '@quorate/storage';
+import { downgradeAdvice } from '../membership/bootstrap/newer-data.ts';
 import { type NewMember, type NewMemberDeps, startLog, writeMembership } from './new-member.ts';
 
 /** The dependencies of `restoreSnapshot`. */
@@ -29,6 +30,11 @@ export interface RestoreOptions extends CopyOptions {
    * The restore calls this function after it has checked that the directories are unused, and before the copy begins.
    */
   readonly onStart?: () => void;
+  /**
+   * The restore calls this function if the data is from a newer release of etcd. That release can start on the restored
+   * directory, but Quorate cannot. The text names the version.
+   */
+  readonly onNewerData?: (text: string) => void;
 }
 
 /** The options of a restore that creates its database with a function instead of copying a file. */
@@ -85,7 +91,8 @@ async function writeMember(
   await touchDirectory(disk, staged.snap);
   if ('createDatabase' in options) await options.createDatabase(staged.database);
   else await copySnapshot(deps, options.snapshotPath, staged.database, options);
-  await writeMembership(deps, staged, member, options.bumpRevision);
+  const newerVersion = await writeMembership(deps, staged, member, options.bumpRevision);
+  if (newerVersion !== undefined) options.onNewerData?.(downgradeAdvice(newerVersion));
   try {
     await startLog(deps, staged, member, options.walSegmentBytes);
     if (await disk.exists(layout.member)) {

@@ -29,7 +29,7 @@ import type { BackendHost } from './backend-host.ts';
 import { BackendMetrics } from './backend-metrics.ts';
 import { Batch } from './batch.ts';
 import { BucketId, bucketNameBytes, type PlainBucketId } from './bucket-id.ts';
-import { CommittedReader } from './committed-reader.ts';
+import { CommittedReader, readCommitted } from './committed-reader.ts';
 import { removeCompactCopy } from './compact-copy.ts';
 import { Deferred } from './deferred.ts';
 import { Defragmenter } from './defragmenter.ts';
@@ -53,6 +53,8 @@ export interface BackendOptions
    * proved readable.
    */
   readonly replacement?: string;
+  /** {@link openBackend} calls it before it changes a file. It throws to reject the database. */
+  readonly checkContent?: (content: BackendView) => void;
   /**
    * The free space that {@link Backend.shrink} tolerates, as the third argument of `isWorthShrinking`. The default is
    * 16 MiB.
@@ -81,6 +83,7 @@ export async function openBackend(deps: BackendDeps, path: string, options: Back
   const mustExist = options.mustExist === true || replacement !== undefined;
   const database = await Database.open(deps, replacement ?? path, { ...options, mustExist });
   try {
+    if (options.checkContent !== undefined) readCommitted(database, options.checkContent);
     if (replacement !== undefined) await replaceFile(deps.disk, replacement, path);
     await removeCompactCopy(deps.disk, path);
     const backend = new BboltBackend(deps, path, options, database);

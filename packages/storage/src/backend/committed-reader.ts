@@ -1,5 +1,5 @@
 import { CodedError, latin1ToBytes, readUint64BE } from '@quorate/base';
-import type { Bucket, Cursor, ReadTransaction } from '@quorate/bbolt';
+import type { Bucket, Cursor, Database, ReadTransaction } from '@quorate/bbolt';
 import type { BackendErrorCode, BackendView, PairVisitor, RevisionSpanVisitor, RevisionVisitor } from './backend.ts';
 import { BucketId, bucketNameBytes, MetaKey, type PlainBucketId } from './bucket-id.ts';
 import {
@@ -125,6 +125,16 @@ export class CommittedReader implements BackendView {
     const number = value.length === 8 ? readUint64BE(value, 0) : Number.NaN;
     if (Number.isNaN(number)) throw corrupt('a number in bucket meta is not an unsigned 64-bit integer in bounds');
     return number;
+  }
+}
+
+/** Calls `read` with the content of the last commit. */
+export function readCommitted<Result>(database: Database, read: (content: BackendView) => Result): Result {
+  const content = new CommittedReader(database.beginRead());
+  try {
+    return read(content);
+  } finally {
+    content.close();
   }
 }
 

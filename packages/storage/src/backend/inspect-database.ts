@@ -1,6 +1,6 @@
 import { Database } from '@quorate/bbolt';
-import type { BackendDeps } from './bbolt-backend.ts';
-import { CommittedReader } from './committed-reader.ts';
+import type { BackendDeps, BackendOptions } from './bbolt-backend.ts';
+import { readCommitted } from './committed-reader.ts';
 
 /**
  * Reads the consistent index and term from the file of a store that is not open elsewhere. It reads only a few pages.
@@ -9,16 +9,14 @@ import { CommittedReader } from './committed-reader.ts';
 export async function inspectDatabase(
   deps: BackendDeps,
   path: string,
+  checkContent?: BackendOptions['checkContent'],
 ): Promise<{ readonly consistentIndex: number; readonly consistentTerm: number }> {
   const database = await Database.open(deps, path, { readOnly: true });
   try {
-    const transaction = database.beginRead();
-    try {
-      const { consistentIndex, consistentTerm } = new CommittedReader(transaction);
-      return { consistentIndex, consistentTerm };
-    } finally {
-      transaction.close();
-    }
+    return readCommitted(database, (content) => {
+      checkContent?.(content);
+      return { consistentIndex: content.consistentIndex, consistentTerm: content.consistentTerm };
+    });
   } finally {
     await database.close();
   }

@@ -38,11 +38,11 @@ export interface WalOptions {
    */
   readonly sharesEntryData?: boolean;
   /**
-   * {@link Wal.open} calls it with the index of the last entry, before it cuts anything off. Damage in the middle of
-   * the log can look like a torn end, so a caller that knows of a later durable entry throws here, and the files stay
-   * as they are.
+   * {@link Wal.open} calls it with the index of the last entry and the entries that it has read, before it cuts
+   * anything off. Damage in the middle of the log can look like a torn end, so a caller that knows of a later durable
+   * entry throws here, and the files stay as they are.
    */
-  readonly checkEnd?: (lastIndex: number) => void;
+  readonly checkEnd?: (lastIndex: number, entries: readonly Entry[]) => void;
 }
 
 export interface OpenedWal {
@@ -193,7 +193,7 @@ export class Wal {
       const content = new ContentCollector(snapshot);
       const end = await collect(files, deps.clock, content);
       if (end.error === undefined || end.error.code === 'wal/unexpected-eof')
-        options.checkEnd?.(snapshot.index + content.entries.length);
+        options.checkEnd?.(snapshot.index + content.entries.length, content.entries);
       if (end.error !== undefined) throw end.error;
       if (!content.snapshotFound) deps.logger.warn('WAL has no record of the snapshot', { index: snapshot.index });
       const tail = files.at(-1) as DiskFile;

@@ -13,7 +13,7 @@ import { type Backend, BucketId, encodeRevisionKey, MetaKey, openBackend } from 
  *
  *     2 put a=1   3 put b=2   4 put a=3, put "line\nbreak"=\xff   5 delete b
  */
-export async function createStore(path: string): Promise<void> {
+export async function createStore(path: string, storageVersion = '3.7.0'): Promise<void> {
   const deps = { disk: new NodeDisk({ unsafeNoSync: true }), clock: new NodeClock() };
   const onFatal = (error: unknown) => {
     throw error;
@@ -25,7 +25,7 @@ export async function createStore(path: string): Promise<void> {
   putKey(backend, 'line\nbreak', '\xff', 4, 1, { create: 4, version: 1 });
   backend.putRevision(5, 0, true, new KeyValueEncoder().tombstone(latin1ToBytes('b'), 0, 1));
   const meta = (key: string, value: Uint8Array) => backend.put(BucketId.meta, latin1ToBytes(key), value);
-  meta(MetaKey.storageVersion, utf8ToBytes('3.7.0'));
+  meta(MetaKey.storageVersion, utf8ToBytes(storageVersion));
   meta(MetaKey.finishedCompactRevision, encodeRevisionKey(3, 0, false));
   meta(MetaKey.scheduledCompactRevision, encodeRevisionKey(3, 0, false));
   const user = authpb.User.create({ name: utf8ToBytes('root'), password: utf8ToBytes('$2a$10$secret') });
@@ -49,8 +49,8 @@ function putKey(
 }
 
 /** Creates a snapshot of this store, as `etcdctl snapshot save` does. */
-export async function createSnapshot(path: string): Promise<void> {
-  await createStore(path);
+export async function createSnapshot(path: string, storageVersion?: string): Promise<void> {
+  await createStore(path, storageVersion);
   const database = readFileSync(path);
   writeFileSync(path, Buffer.concat([database, createHash('sha256').update(database).digest()]));
 }

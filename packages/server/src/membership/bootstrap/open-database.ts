@@ -13,9 +13,10 @@ export async function replaceDatabase(
   old: Backend | undefined,
   received: string,
   path: string,
+  checks: Pick<BackendOptions, 'checkContent'> = {},
 ): Promise<Backend> {
   await old?.retire();
-  const backend = await openDatabase(deps, config, path, { replacement: received });
+  const backend = await openDatabase(deps, config, path, { ...checks, replacement: received });
   await old?.markReplaced?.();
   return backend;
 }
@@ -25,7 +26,7 @@ export async function openDatabase(
   deps: MemberDeps,
   config: MemberConfig,
   path: string,
-  file: Pick<BackendOptions, 'mustExist' | 'replacement'> = {},
+  file: Pick<BackendOptions, 'mustExist' | 'replacement' | 'checkContent'> = {},
 ): Promise<Backend> {
   const sinceMs = deps.clock.nowMs();
   deps.onStartStep?.('opening the database');

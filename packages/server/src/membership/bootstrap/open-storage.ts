@@ -1,5 +1,5 @@
 import { CleanupStack, CodedError, hasCode } from '@quorate/base';
-import { type ConfState, emptyConfState, isEmptyHardState } from '@quorate/raft';
+import { type ConfState, type Entry, emptyConfState, isEmptyHardState } from '@quorate/raft';
 import {
   findSnapshots,
   type LogStatus,
@@ -32,6 +32,7 @@ import type { FirstStart } from './first-start-contract.ts';
 import { forceNewCluster } from './force-new-cluster.ts';
 import { joinCluster } from './join-cluster.ts';
 import type { MemberStorage } from './member-storage.ts';
+import { checkDatabaseVersion, checkLogVersion } from './newer-data.ts';
 import { openDatabase, replaceDatabase } from './open-database.ts';
 import { logOpened } from './opened-log.ts';
 import { staleLogError, withAdvice } from './recovery-advice.ts';
@@ -81,6 +82,8 @@ interface Files {
   readonly opened: CleanupStack;
 }
 
+const notNewer = { checkContent: checkDatabaseVersion };
+
 const walOptionsOf = (deps: MemberDeps, config: MemberConfig, { wal }: DataDirectoryLayout) => ({
   directory: wal,
   unsafeNoSync: config.unsafeNoFsync,
@@ -97,7 +100,7 @@ async function createStorage(
   first: FirstStart,
 ): Promise<MemberStorage> {
   const { layout, opened } = files;
-  const backend = opened.add(await openDatabase(deps, config, layout.database));
+  const backend = opened.add(await openDatabase(deps, config, layout.database, notNewer));
   // A database with entries belongs to another log, so the configured WAL directory is wrong.
   checkDatabase(layout.database, backend.consistentIndex, 0, 0);
   const cluster = new Cluster({ backend, logger: deps.logger }, { learnersMax: config.learnersMax });
@@ -132,7 +135,8 @@ async function reopenStorage(deps: MemberDeps, config: MemberConfig, files: File
   const found = await findSnapshots(deps, layout.wal, files.snapshots);
   const backend = await databaseAt(deps, config, files, found.record, existing);
   const start = chooseStart(found, backend, deps.logger);
-  const checkEnd = (lastIndex: number) => {
+  const checkEnd = (lastIndex: number, entries: readonly Entry[]) => {
+    checkLogVersion(entries, backend.consistentIndex);
     if (config.forceNewCluster && backend.consistentIndex > lastIndex) {
       deps.logger.error('adjusted commit index is ahead of the last WAL entry', {
         'adjusted-commit-index': backend.consistentIndex,
@@ -217,7 +221,7 @@ async function openExistingDatabase(
   // An empty file is a database at index 0.
   const mustExist = file.size() > 0;
   await file.close();
-  return opened.add(await openDatabase(deps, config, layout.database, { mustExist }));
+  return opened.add(await openDatabase(deps, config, layout.database, { ...notNewer, mustExist }));
 }
 
 /**
@@ -237,7 +241,7 @@ async function databaseAt(
       'consistent-index': existing?.consistentIndex ?? 0,
       'snapshot-index': index,
     });
-    const backend = opened.add(await replaceDatabase(deps, config, existing, received, path));
+    const backend = opened.add(await replaceDatabase(deps, config, existing, received, path, notNewer));
     await existing?.close();
     return backend;
   }
