@@ -9,7 +9,8 @@ import { scratchDir } from '@quorate/harness';
 
 const skip = process.platform === 'win32';
 
-const installed = 'etcd etcdctl chromium-headless-shell curl openssl strace perl python3 flock script go node';
+const installed =
+  'etcd etcdctl chromium-headless-shell curl openssl strace perl python3 flock script pgrep busybox go node';
 
 /** @param {Record<string, string | undefined>} stubs the shell code of programs by their names; undefined if missing */
 function runCi(stubs) {
