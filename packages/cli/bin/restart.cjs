@@ -56,7 +56,9 @@ function supervise(args, argv0, notify) {
   });
 }
 
+// Without a socket the script sends nothing, because Node.js aborts when it receives another kind of file.
 const sendSocket = `
+if (process.env.QUORATE_NOTIFY_FD === undefined) process.exit();
 const descriptor = Number(process.env.QUORATE_NOTIFY_FD);
 const handle = new (process.binding('pipe_wrap').Pipe)(0);
 handle.open(descriptor);
