@@ -1,4 +1,5 @@
-// Generates `docs/reference` and the table of `docs/spec/etcd-releases.md` from the built packages. With `--check` it writes nothing, and fails if a page is stale.
+// Generates `docs/reference` and the table of `docs/spec/etcd-releases.md` from the built packages. With `--check` it
+// writes nothing, and fails if a page is stale.
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { root } from '../bundling.mjs';

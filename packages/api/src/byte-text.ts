@@ -2,9 +2,9 @@ import { decodeUtf8, decodeUtf8Lossy, encodeUtf8, utf8Length, writeUtf8 } from '
 import { cursor, readLength } from './wire.ts';
 
 /*
- * Up to 3.6, etcd accepts any bytes as the name of a user or a role, and as a password. A string holds such bytes without
- * loss: each byte that is not part of a UTF-8 sequence becomes the lone surrogate U+DC00 + byte, which valid UTF-8 never
- * decodes to.
+ * Up to 3.6, etcd accepts any bytes as the name of a user or a role, and as a password. A string holds such bytes
+ * without loss: each byte that is not part of a UTF-8 sequence becomes the lone surrogate U+DC00 + byte, which valid
+ * UTF-8 never decodes to.
  */
 const escapeBase = 0xdc00;
 const escapedByte = /([\udc80-\udcff])/u;

@@ -67,6 +67,12 @@ const table = {
     handling: 'report',
     needsAuth: true,
   },
+  'missing-options': {
+    behaviour: 'stores no password for a new user if the request has no options',
+    fixedIn: ['3.4.4'],
+    handling: 'report',
+    needsAuth: true,
+  },
   'permission-order': {
     behaviour:
       'may replace or keep a permission that is granted with another type, in a role with 7 or more permissions',

@@ -15,6 +15,7 @@ const learnerText = 'Compare the output of "member list" at each member. Replace
 const otherChecks: Partial<Record<DifferenceId, string>> = {
   'hashed-password': passwordText,
   'empty-password': passwordText,
+  'missing-options': passwordText,
   'permission-order': 'Revoke the affected permission of the role, and grant it again.',
   'root-lease-revision': 'Compare the output of "lease list" at each member.',
   'two-alarms': 'End all alarms, and then restart each etcd member.',

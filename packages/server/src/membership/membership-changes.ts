@@ -141,7 +141,8 @@ export class MembershipChanges {
   async update(id: bigint, peerUrls: readonly string[], onCancel: OnCancel): Promise<MembershipResult> {
     const { cluster, replica } = this.deps;
     if (this.checkUrls(peerUrls) === undefined) return failed('ErrGRPCMemberBadURLs');
-    // Old patches take the role of the member from the entry. The role must be up to date, unless the member is a voter.
+    // Old patches take the role of the member from the entry. The role must be up to date, unless the member is a
+    // voter.
     if (mayHaveDifference(cluster.version, 'learner-update') && cluster.member(id)?.isLearner !== false) {
       const error = await readBarrier(replica);
       if (error !== undefined) return failed(error);

@@ -1,4 +1,4 @@
-import { isIPv6 } from 'node:net';
+import { isIP } from 'node:net';
 
 /** Matches a character of a host. Only characters outside of ASCII and `%` itself may be escaped. */
 const hostCharacter = String.raw`(?:[\w\-.~!$&'()*+,;=<>"\u00a1-\u{10ffff}]|%(?:25|[89a-f][\da-f]))`;
@@ -19,6 +19,6 @@ const urlLengthMax = 4_096;
 export function isSafePeerUrl(url: string, needsPort: boolean): boolean {
   const [, authority, rest = ''] = (url.length <= urlLengthMax && urlFormat.exec(url)) || [];
   const [host, address, port] = (authority !== undefined && authorityFormat.exec(authority)) || [];
-  if (host === undefined || !restFormat.test(rest) || (address !== undefined && !isIPv6(address))) return false;
+  if (host === undefined || !restFormat.test(rest) || (address !== undefined && isIP(address) !== 6)) return false;
   return !needsPort || (port !== undefined && !rest.startsWith('/'));
 }

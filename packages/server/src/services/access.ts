@@ -63,8 +63,8 @@ export class Access {
   }
 
   /**
-   * Proposes a request with the caller's identity, if `check` returns no error and the gate lets it pass. `request` must
-   * have its canonical encoding, and is copied before this returns.
+   * Proposes a request with the caller's identity, if `check` returns no error and the gate lets it pass. `request`
+   * must have its canonical encoding, and is copied before this returns.
    */
   propose(call: Call, field: number, request: Uint8Array, outcome: ProposalOutcome, check: Check = allowAny): void {
     const { gate } = this.deps;

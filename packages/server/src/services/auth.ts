@@ -140,10 +140,11 @@ function serveUserAdd(call: UnaryCall, bytes: Uint8Array, member: MemberContext,
   const request = decodeRequest(call, etcdserverpb.AuthUserAddRequest, bytes);
   if (request === undefined) return;
   const { name } = request;
-  const options = request.options && { noPassword: request.options.noPassword };
+  // The first patches of 3.4 store no password without the options.
+  const options = { noPassword: request.options?.noPassword ?? false };
   const proposeWith = (password: PasswordFields) =>
     propose(call, member, addUser, etcdserverpb.AuthUserAddRequest.encode({ name, options, ...password }));
-  if (options?.noPassword) proposeWith(noPassword);
+  if (options.noPassword) proposeWith(noPassword);
   else preparePassword(call, request.password, member, source, proposeWith);
 }
 

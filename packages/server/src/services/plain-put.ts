@@ -3,7 +3,8 @@ import { putCost, readShortLength } from '@quorate/state-machine';
 
 /**
  * Returns the quota's cost of a put that has only a key and a value, without decoding the request. Returns -1 for any
- * other request, which the caller must decode and check. A plain put needs no further check, and has its canonical encoding.
+ * other request, which the caller must decode and check. A plain put needs no further check, and has its canonical
+ * encoding.
  *
  *     0a length key | 12 length value        (an empty value is missing)
  */

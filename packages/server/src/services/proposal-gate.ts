@@ -99,8 +99,8 @@ export class ProposalGate {
   }
 
   /**
-   * Returns the identity for the entry that revokes a lease. Old patches refuse a revocation of an administrator after a
-   * change of users, and later patches apply it. With the highest auth revision, all of them apply it.
+   * Returns the identity for the entry that revokes a lease. Old patches refuse a revocation of an administrator after
+   * a change of users, and later patches apply it. With the highest auth revision, all of them apply it.
    */
   revokerOf(identity: Identity | undefined): Identity | undefined {
     if (identity === undefined || !this.admits('root-lease-revision')) return identity;

@@ -58,8 +58,8 @@ export const durability = [
     edits: [
       edit(
         'apply/applier.js',
-        'const result = this.put(putEntry.call, anonymous);\n            this.advance(entry.index, entry.term);',
-        'this.advance(entry.index, entry.term);\n            const result = this.put(putEntry.call, anonymous);',
+        'const result = this.put(putEntry.call);\n            this.advance(entry.index, entry.term);',
+        'this.advance(entry.index, entry.term);\n            const result = this.put(putEntry.call);',
       ),
       edit(
         'apply/applier.js',

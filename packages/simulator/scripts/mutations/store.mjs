@@ -18,10 +18,12 @@ export const store = [
     edits: [
       edit(
         'mvcc/txn.js',
-        'const succeeded = run.path[run.pathIndex++];',
-        `const judged = { ...run, revision: run.store.currentRevision + 1, path: [] };
-    yield* choosePath(judged, request);
-    const [succeeded] = judged.path;`,
+        'current = openBranch(branches[branchCount++]);',
+        `const judged = { ...run, revision: run.store.currentRevision + 1 };
+            const inner = yield* execute(run, yield* choosePath(judged, requestTxn));
+            const skipped = (yield* choosePath(run, requestTxn)).operations.length;
+            operations.splice(operations.findIndex((one) => one.requestTxn === requestTxn) + 1, skipped);
+            current = { ...inner, operationsLeft: 0 };`,
       ),
     ],
   },

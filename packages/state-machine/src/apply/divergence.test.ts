@@ -137,6 +137,8 @@ test('requests of an administrator are reported for the releases that treat them
   assert.deepEqual(run('grant missing read b a'), ['ErrGRPCInvalidAuthMgmt', '']);
   assert.deepEqual(run(`user-add-plain long ${'x'.repeat(73)}`), ['PasswordForNoPasswordUser', '3.4.23']);
   assert.deepEqual(run('user-add hashed'), ['ok', '3.4.23']);
+  auth.run('user-add-plain plain secret');
+  assert.deepEqual(machine.divergences.pop()?.causes, [['missing-options']]);
   assert.deepEqual(run('grant r write a c'), ['ok', '']);
   auth.setUp(...[...'defgh'].map((end) => `grant r read a ${end}`));
   assert.deepEqual(run('grant r read a d'), ['ok', '']);

@@ -71,7 +71,8 @@ export function authDifferenceOf(records: AuthRecords, request: InternalRaftRequ
   if ((user === undefined) === (add === undefined) || (add ?? user)?.options?.noPassword) return undefined;
   if (isPasswordTooLong(withPassword.password)) return 'long-password';
   if (user !== undefined && user.options === undefined) return 'user-without-options';
-  return withPassword.hashedPassword === '' ? undefined : 'hashed-password';
+  if (withPassword.hashedPassword !== '') return 'hashed-password';
+  return add !== undefined && add.options === undefined ? 'missing-options' : undefined;
 }
 
 /**

@@ -8,8 +8,8 @@ interface KeyRange {
 }
 
 /**
- * Returns whether a grant permits any key. Old releases of etcd have stored other grants too. They take an empty key for
- * a key after all others, so such a grant permits nothing, whatever its end is.
+ * Returns whether a grant permits any key. Old releases of etcd have stored other grants too. They take an empty key
+ * for a key after all others, so such a grant permits nothing, whatever its end is.
  */
 export function isValidGrant({ key, rangeEnd }: KeyRange): boolean {
   return key.length > 0 && (rangeEnd.length === 0 || isOpen(rangeEnd) || compareBytes(key, rangeEnd) < 0);

@@ -15,7 +15,9 @@ export type EntryForm = 'v2' | 'v3';
  */
 const firstWithV3 = '3.5.0';
 
-/** Returns whether all members support `v3`. A member that is older than the cluster version stops, so there is none. */
+/**
+ * Returns whether all members support `v3`. A member that is older than the cluster version stops, so there is none.
+ */
 export function understandsV3(clusterVersion: string | undefined): boolean {
   return clusterVersion !== undefined && compareVersions(clusterVersion, firstWithV3) >= 0;
 }
