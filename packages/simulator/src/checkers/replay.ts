@@ -79,12 +79,23 @@ export function replayLog(log: readonly AppliedEntry[]): Replay {
 function requestOf(request: etcdserverpb.InternalRaftRequest): ModelRequest | undefined {
   if (request.put !== undefined) return { method: 'put', message: request.put };
   if (request.deleteRange !== undefined) return { method: 'delete', message: request.deleteRange };
-  if (request.txn !== undefined) return { method: 'txn', message: request.txn };
+  if (request.txn !== undefined) return { method: 'txn', message: txnOfClient(request.txn) };
   if (request.compaction !== undefined) return { method: 'compact', message: request.compaction };
   if (request.leaseGrant !== undefined) return { method: 'lease-grant', message: request.leaseGrant };
   if (request.leaseRevoke !== undefined) return { method: 'lease-revoke', message: request.leaseRevoke };
   if (request.alarm !== undefined) return { method: 'alarm', message: request.alarm };
   return undefined;
+}
+
+/**
+ * Returns the transaction that the client has sent. A member encloses every transaction that writes and has a nested
+ * transaction, so an entry of this shape is never the request itself.
+ */
+function txnOfClient(txn: etcdserverpb.TxnRequest): etcdserverpb.TxnRequest {
+  const { compare, success, failure } = txn;
+  const isEnclosing = compare.length === 0 && success.length === 1 && failure.length === 1;
+  const write = failure[0]?.requestPut ?? failure[0]?.requestDeleteRange;
+  return (isEnclosing && write !== undefined ? success[0]?.requestTxn : undefined) ?? txn;
 }
 
 export function isOfKeyValue(request: ModelRequest): request is KeyValueRequest {
