@@ -14,6 +14,7 @@ import { ClusterVersions } from '../membership/versions/cluster-versions.ts';
 import { DivergenceReports } from '../membership/versions/divergence-reports.ts';
 import { MemberReleases } from '../membership/versions/member-releases.ts';
 import { versionPollTimeoutMs } from '../membership/versions/member-versions.ts';
+import { OldEntries } from '../membership/versions/old-entries.ts';
 import { storageVersionOf } from '../membership/versions/storage-version.ts';
 import type { MemberReplica } from '../replica/member-replica.ts';
 import type { LeaderProposals } from '../replica/proposals.ts';
@@ -134,7 +135,8 @@ export function makeParts(context: PartContext): MemberParts {
     },
     stop: () => hub.close(),
   };
-  const data = [watches, { stop: () => state.close() }, snapshotter, context.instance];
+  const oldEntries = new OldEntries({ cluster, snapshotter, canSave: (index) => policy.canSave(index) });
+  const data = [watches, { stop: () => state.close() }, oldEntries, snapshotter, context.instance];
   const optional = [autopilot, limits].filter((part) => part !== undefined);
   const tasks = [instanceParts.monitor, speed, load.counter, maintenance, noSpace, reports, ...optional];
   return {

@@ -1,0 +1,43 @@
+import type { AppliedEntries, RaftStatus, Snapshotter } from '@quorate/replica/core';
+import { type Cluster, compareVersions } from '@quorate/state-machine';
+import type { MemberPart } from '../../member/member-part.ts';
+import { clusterVersion } from '../../version.ts';
+import { placeholderVersion } from './cluster-version.ts';
+
+export interface OldEntriesDeps {
+  readonly cluster: Pick<Cluster, 'version'>;
+  readonly snapshotter: Pick<Snapshotter, 'force' | 'dropThrough'>;
+  /** Returns whether the state of the member is that of this index, and is not ahead of it. */
+  readonly canSave: (index: number) => boolean;
+}
+
+/**
+ * Makes sure that a new member gets a snapshot if an old etcd has applied a part of the log. That etcd may have applied
+ * some entries differently. A member that reads these entries again would then differ from all other members, and after
+ * the last etcd has left, no member could report that.
+ */
+export class OldEntries implements MemberPart {
+  private readonly deps: OldEntriesDeps;
+  private hasOldEntries: boolean;
+
+  constructor(deps: OldEntriesDeps) {
+    this.deps = deps;
+    this.hasOldEntries = isOld(deps.cluster.version);
+  }
+
+  clusterVersionChanged(previous: string | undefined, version: string): void {
+    this.hasOldEntries ||= isOld(version);
+    // After a restart, the version no longer tells of the old entries. The log then begins after this snapshot.
+    if (isOld(previous) && !isOld(version)) this.deps.snapshotter.force();
+  }
+
+  entriesApplied(entries: AppliedEntries, raft: RaftStatus): void {
+    // A member with an empty log needs a snapshot as soon as the first entry is missing.
+    if (this.hasOldEntries && this.deps.canSave(entries.appliedIndex))
+      this.deps.snapshotter.dropThrough(1, entries, raft);
+  }
+}
+
+function isOld(version: string | undefined): boolean {
+  return version !== undefined && version !== placeholderVersion && compareVersions(version, clusterVersion) < 0;
+}
