@@ -1,6 +1,7 @@
 import { type KeyObject, randomBytes, sign } from 'node:crypto';
 import { isIP } from 'node:net';
 import { bitString, der, integer, objectId, sequence, tags, time } from './der.ts';
+import { extensionIds, nameTags, usageIds } from './parsed-certificate.ts';
 
 /** The name of a subject or an issuer. Certificates contain its parts in this order. */
 export interface DistinguishedName {
@@ -34,12 +35,8 @@ type Digest = 'sha1' | 'sha256' | 'sha512';
 const ids = {
   organization: '2.5.4.10',
   commonName: '2.5.4.3',
-  keyUsage: '2.5.29.15',
-  subjectAlternativeName: '2.5.29.17',
-  basicConstraints: '2.5.29.19',
-  extendedKeyUsage: '2.5.29.37',
-  server: '1.3.6.1.5.5.7.3.1',
-  client: '1.3.6.1.5.5.7.3.2',
+  ...extensionIds,
+  ...usageIds,
 } as const;
 
 const signatureIds: Readonly<Record<Digest, string>> = {
@@ -114,16 +111,16 @@ function extensions({ hosts, isAuthority, usages }: CertificateFields): Buffer[]
   return result;
 }
 
-function extension(id: string, isCritical: boolean, value: Uint8Array): Buffer {
+export function extension(id: string, isCritical: boolean, value: Uint8Array): Buffer {
   const critical = isCritical ? [der(tags.boolean, Buffer.of(0xff))] : [];
   return sequence(objectId(id), ...critical, der(tags.octetString, value));
 }
 
-function alternativeName(host: string): Buffer {
-  return isIP(host) === 0 ? der(0x82, Buffer.from(host)) : der(0x87, addressBytes(host));
+export function alternativeName(host: string): Buffer {
+  return isIP(host) === 0 ? der(nameTags.dns, Buffer.from(host)) : der(nameTags.address, addressBytes(host));
 }
 
-function addressBytes(address: string): Buffer {
+export function addressBytes(address: string): Buffer {
   if (isIP(address) === 4) return Buffer.from(address.split('.').map(Number));
   // The URL parser normalizes IPv6 addresses, so there is at most one `::`.
   const plain = new URL(`http://[${address}]`).hostname.slice(1, -1);
@@ -134,7 +131,7 @@ function addressBytes(address: string): Buffer {
   return Buffer.from(groups.map((group) => group.padStart(4, '0')).join(''), 'hex');
 }
 
-function pem(label: string, bytes: Buffer): string {
+export function pem(label: string, bytes: Buffer): string {
   const lines = bytes.toString('base64').match(/.{1,64}/g) ?? [];
   return `-----BEGIN ${label}-----\n${lines.join('\n')}\n-----END ${label}-----\n`;
 }

@@ -76,7 +76,7 @@ test("a certificate is valid for a host by Go's rules", () => {
     ['*.etcd', 'a.b.etcd', false],
     ['a*.etcd', 'ab.etcd', false],
     ['a.*.etcd', 'a.b.etcd', false],
-    ['*', 'localhost', true],
+    ['*', 'localhost', false],
     ['10.0.0.1', '10.0.0.1', true],
     ['10.0.0.1', '10.0.0.2', false],
   ];

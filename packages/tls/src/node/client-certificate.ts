@@ -17,21 +17,26 @@ export const notAllowedText = 'client certificate authentication failed';
 
 type Allowed = Pick<TlsSettings, 'allowedCommonNames' | 'allowedHostnames'>;
 
+type NamedCertificate = Pick<X509Certificate, 'subjectAltName'>;
+
 /** Returns true if the certificate is valid for this host name or address. The common name does not count, as in Go. */
-export function isValidFor(certificate: X509Certificate, host: string): boolean {
-  if (isIP(host) !== 0) return certificate.checkIP(host) !== undefined;
-  return alternativeNames(certificate).names.some((name) => isNameOf(name, host));
+export function isValidFor(certificate: NamedCertificate, host: string): boolean {
+  const { addresses, names } = alternativeNames(certificate);
+  return isIP(host) === 0 ? names.some((name) => isNameOf(name, host)) : addresses.includes(canonicalAddress(host));
 }
 
 /**
- * Returns true if the name in a certificate matches the host, by Go's rules: `*` stands for exactly the first label.
- * OpenSSL refuses a name such as `*.etcd`, which certificates for the short names of Kubernetes have.
+ * Returns true if the name in a certificate matches the host, by Go's rules: `*` stands for exactly the first label,
+ * and another label must follow. OpenSSL refuses a name such as `*.etcd`, which certificates for the short names of
+ * Kubernetes have.
  */
 function isNameOf(name: string, host: string): boolean {
   const labels = name.toLowerCase().split('.');
   const parts = host.toLowerCase().replace(/\.$/, '').split('.');
-  if (labels.length !== parts.length || parts.includes('')) return false;
-  return labels.every((label, i) => label === parts[i] || (i === 0 && label === '*'));
+  if (parts.includes('')) return false;
+  if (name.toLowerCase() === host.toLowerCase()) return true;
+  if (labels.length !== parts.length) return false;
+  return labels.every((label, i) => label === parts[i] || (i === 0 && label === '*' && labels.length > 1));
 }
 
 /** Returns true if the lists of allowed names are empty or contain a name of the certificate. */
@@ -47,11 +52,12 @@ function commonNameOf(certificate: X509Certificate): string {
   return [subject?.CN].flat().at(-1) ?? '';
 }
 
-/** Returns the certificate of the client and the intermediate certificates up to a trusted authority. */
+/** Returns the certificate of the client, and then the other certificates that the client has sent. */
 export function peerCertificateChain(socket: TLSSocket): X509Certificate[] {
   const chain: X509Certificate[] = [];
+  // Despite its name, `issuerCertificate` is the next certificate of the handshake.
   let certificate = socket.getPeerX509Certificate();
-  while (certificate !== undefined && (chain.length === 0 || certificate.subject !== certificate.issuer)) {
+  while (certificate !== undefined) {
     chain.push(certificate);
     certificate = certificate.issuerCertificate;
   }
@@ -60,7 +66,9 @@ export function peerCertificateChain(socket: TLSSocket): X509Certificate[] {
 
 /** Returns the error text if a certificate of the chain is revoked. */
 export function revocationProblem(chain: readonly X509Certificate[], revoked: ReadonlySet<string>): string | undefined {
-  const serial = chain.map(({ serialNumber }) => serialText(serialNumber)).find((number) => revoked.has(number));
+  // A client on Node.js also sends the root, whose serial number may equal that of a certificate that it has signed.
+  const signed = chain.filter(({ subject, issuer }, i) => i === 0 || subject !== issuer);
+  const serial = signed.map(({ serialNumber }) => serialText(serialNumber)).find((number) => revoked.has(number));
   if (serial === undefined) return undefined;
   const bytes = serial.padStart(serial.length + (serial.length % 2), '0');
   return `transport: certificate serial ${bytes.toLowerCase()} revoked`;
@@ -73,7 +81,7 @@ export interface AlternativeNames {
 }
 
 /** Node quotes names with special characters, so that one name cannot look like two. */
-export function alternativeNames(certificate: X509Certificate): AlternativeNames {
+export function alternativeNames(certificate: NamedCertificate): AlternativeNames {
   // The value is undefined without the extension, although the types do not say so.
   const text: string = certificate.subjectAltName ?? '';
   const [addresses, names]: [string[], string[]] = [[], []];

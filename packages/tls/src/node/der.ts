@@ -41,6 +41,46 @@ export function readValue(bytes: Uint8Array, offset: number, end: number): DerVa
   return start + length > end ? undefined : { tag, start, end: start + length };
 }
 
+/** A value with its content. */
+export interface DerElement {
+  readonly tag: number;
+  readonly content: Buffer;
+}
+
+/** Reads the values that follow each other in `bytes`, up to the first invalid value. */
+export function readElements(bytes: Buffer | undefined): DerElement[] {
+  const elements: DerElement[] = [];
+  if (bytes === undefined) return elements;
+  for (let next = readValue(bytes, 0, bytes.length); next; next = readValue(bytes, next.end, bytes.length)) {
+    elements.push({ tag: next.tag, content: bytes.subarray(next.start, next.end) });
+  }
+  return elements;
+}
+
+/** Decodes the content of a non-negative integer. */
+export function smallInteger(content: Uint8Array): number {
+  return content.reduce((value, byte) => value * 256 + byte, 0);
+}
+
+/** The time to decode an arc grows with the square of its length. No known identifier is longer than this. */
+export const objectIdBytesMax = 64;
+
+/** Decodes the content of an object identifier to its dotted form, or to hexadecimal if it is too long. */
+export function objectIdText(content: Buffer = Buffer.alloc(0)): string {
+  if (content.length > objectIdBytesMax) return content.toString('hex');
+  const arcs: bigint[] = [];
+  let arc = 0n;
+  for (const byte of content) {
+    arc = (arc << 7n) | BigInt(byte & 0x7f);
+    if (byte >= 0x80) continue;
+    arcs.push(arc);
+    arc = 0n;
+  }
+  const [firstTwo = 0n, ...rest] = arcs;
+  const first = firstTwo < 80n ? firstTwo / 40n : 2n;
+  return [first, firstTwo - first * 40n, ...rest].join('.');
+}
+
 export function der(tag: number, ...parts: readonly Uint8Array[]): Buffer {
   const content = Buffer.concat(parts);
   const { length } = content;

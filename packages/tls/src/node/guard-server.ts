@@ -16,7 +16,7 @@ import { HandshakeQueue } from './handshake-queue.ts';
 import { problemText } from './problems.ts';
 import { systemResolver } from './system-resolver.ts';
 import { handshakeTimeoutMs, type TlsMaterial } from './tls-material.ts';
-import { weakSignature } from './weak-signature.ts';
+import { VerifiedChains } from './verified-chains.ts';
 
 export interface GuardOptions {
   readonly logger: Logger;
@@ -41,6 +41,8 @@ export function guardServer(server: Server, material: TlsMaterial, options: Guar
   const addresses = new WeakMap<Socket, string>();
   const rejected = (socket: Socket, error: unknown) =>
     logRejection(logger, endpoint, socket, addresses.get(socket) ?? addressText(socket), error);
+  const chains = new VerifiedChains(() => invalidateSessions(server));
+  allowTrustedClients(server, material);
   const startTls = detachListeners(server, 'connection');
   const serve = detachListeners(server, 'secureConnection');
   const queue = new HandshakeQueue(
@@ -64,7 +66,7 @@ export function guardServer(server: Server, material: TlsMaterial, options: Guar
     const ignore = () => {};
     // Until the socket has a handler, its errors would have no listener.
     socket.on('error', ignore);
-    problemOfClient(material, socket, resolver).then((problem) => {
+    problemOfClient(material, chains, socket, resolver).then((problem) => {
       if (problem !== undefined) {
         rejected(socket, new Error(problem));
         socket.destroy();
@@ -97,7 +99,26 @@ function renew(server: Server, material: TlsMaterial): void {
   const context = material.serverContext;
   if (context === undefined) return;
   server.setSecureContext(context);
+  allowTrustedClients(server, material);
+  invalidateSessions(server);
+}
+
+function invalidateSessions(server: Server): void {
   server.setTicketKeys(randomBytes(ticketKeyBytes));
+}
+
+interface ServerInternals {
+  readonly _sharedCreds?: { readonly context?: { setAllowPartialTrustChain?(): void } };
+}
+
+/**
+ * etcd accepts a client whose own certificate is in the CA file. OpenSSL needs `allowPartialTrustChain` for that, and a
+ * server of Node.js does not pass this option to its context. If these internals change, only such clients are
+ * rejected.
+ */
+function allowTrustedClients(server: Server, material: TlsMaterial): void {
+  if (material.serverContext?.allowPartialTrustChain !== true) return;
+  (server as ServerInternals)._sharedCreds?.context?.setAllowPartialTrustChain?.();
 }
 
 /** Removes Node's listeners for an event and returns a function that calls them later. */
@@ -112,18 +133,21 @@ function detachListeners<S extends Socket>(server: Server, event: string): (sock
 /** Returns the reason to reject a client whose handshake has succeeded. */
 async function problemOfClient(
   material: TlsMaterial,
+  chains: VerifiedChains,
   socket: TLSSocket,
   resolver: Resolver,
 ): Promise<string | undefined> {
   if (!material.demandsCertificate) return undefined;
   const { settings } = material;
-  const chain = peerCertificateChain(socket);
-  const [certificate] = chain;
+  const sent = peerCertificateChain(socket);
+  const [certificate] = sent;
   if (certificate === undefined) return "tls: client didn't provide a certificate";
   // A certificate of a resumed session was checked when the session started, but it may have expired since.
   if (Date.parse(certificate.validTo) < Date.now()) return problemText({ code: 'CERT_HAS_EXPIRED' });
-  const weak = weakSignature(chain);
-  if (weak !== undefined) return weak;
+  const chain = socket.isSessionReused() ? chains.chainOf(certificate) : sent;
+  const chainProblem = material.chainProblem(chain);
+  if (chainProblem !== undefined) return `tls: failed to verify certificate: ${chainProblem}`;
+  chains.add(chain);
   if (!isAllowed(settings, certificate)) return notAllowedText;
   const { remoteAddress } = socket;
   if (!settings.skipClientSanVerification && remoteAddress !== undefined) {

@@ -1,5 +1,6 @@
 import { createPrivateKey, X509Certificate } from 'node:crypto';
 import { readFile } from 'node:fs/promises';
+import { rsaBitsMin } from './certificate-algorithms.ts';
 import { problemText, tlsConfigError } from './problems.ts';
 
 export interface PemFile {
@@ -79,9 +80,6 @@ function mismatch(certificate: PemFile, key: PemFile): string | undefined {
   if (new X509Certificate(certificate.content).checkPrivateKey(createPrivateKey(key.content))) return undefined;
   return `tls: private key does not match public key: ${key.path} is not the key of the certificate in ${certificate.path}`;
 }
-
-/** Smaller RSA keys are insecure: Go does not sign handshakes with them, and OpenSSL does not load them. */
-const rsaBitsMin = 1024;
 
 function shortKey({ path, content }: PemFile): string | undefined {
   const bits = createPrivateKey(content).asymmetricKeyDetails?.modulusLength;

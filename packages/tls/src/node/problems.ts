@@ -25,6 +25,7 @@ const texts: Readonly<Record<string, string>> = {
   CERT_HAS_EXPIRED: 'tls: failed to verify certificate: x509: certificate has expired or is not yet valid',
   CERT_NOT_YET_VALID: 'tls: failed to verify certificate: x509: certificate has expired or is not yet valid',
   INVALID_PURPOSE: 'tls: failed to verify certificate: x509: certificate specifies an incompatible key usage',
+  PATH_LENGTH_EXCEEDED: 'tls: failed to verify certificate: x509: too many intermediates for path length constraint',
   // Node.js has no codes for the newer checks of OpenSSL, such as that of the security level.
   UNSPECIFIED: 'tls: failed to verify certificate: x509: insecure algorithm, short key or violated constraint',
   DEPTH_ZERO_SELF_SIGNED_CERT: 'tls: failed to verify certificate: x509: certificate signed by unknown authority',

@@ -24,3 +24,11 @@ export async function readSystemAuthorities(): Promise<Buffer | undefined> {
   }
   return undefined;
 }
+
+/** Returns the authorities of the system, which etcd trusts, and those that the user has added to Node.js. */
+export async function readDefaultAuthorities(): Promise<Buffer | undefined> {
+  const system = await readSystemAuthorities();
+  // Node.js also ignores this variable if it cannot read the file.
+  const added = await readFile(process.env.NODE_EXTRA_CA_CERTS ?? '').catch(() => undefined);
+  return system && added ? Buffer.concat([system, Buffer.from('\n'), added]) : system;
+}

@@ -5,8 +5,9 @@ import type { TlsSettings } from '../tls-settings.ts';
 import { type PemFile, problemOfPair, readPemFile } from './pem-problems.ts';
 import { problemText, tlsConfigError } from './problems.ts';
 import { revokedSerials } from './revocation-list.ts';
+import { allowWeakOwnCertificate } from './security-level.ts';
 import { readSystemAuthorities } from './system-authorities.ts';
-import { allowWeakOwnCertificate } from './weak-signature.ts';
+import { Trust } from './trust.ts';
 
 /** The contents of the TLS files after one reading. */
 export interface TlsContents {
@@ -14,6 +15,7 @@ export interface TlsContents {
   readonly server: SecureContextOptions | undefined;
   /** The context for outgoing connections. */
   readonly client: SecureContext;
+  readonly trust: Trust;
   /** The files with the certificates that this process sends to others. */
   readonly certificates: readonly PemFile[];
 }
@@ -43,14 +45,14 @@ export async function readTlsContents(
   common: SecureContextOptions,
   verifies: boolean,
 ): Promise<TlsContents> {
-  const authorities = verifies ? await readAuthorities(paths.trustedCaFile) : undefined;
-  const options = authorities === undefined ? common : { ...common, ca: authorities };
+  const trust = new Trust(verifies ? await readAuthorities(paths.trustedCaFile) : undefined);
   const pair = await readPair(paths.certFile, paths.keyFile);
   const clientPair = paths.clientCertFile === '' ? pair : await readPair(paths.clientCertFile, paths.clientKeyFile);
-  const server = pair === undefined ? undefined : withPair(options, pair);
-  const client = clientPair === pair ? (server ?? options) : withPair(options, clientPair as KeyPair);
+  const server = pair && withPair({ ...common, ...trust.contextOptions('client') }, pair);
+  const dialing = { ...common, ...trust.contextOptions('server') };
+  const client = clientPair === undefined ? dialing : withPair(dialing, clientPair);
   const files = [pair, clientPair].flatMap((each) => (each === undefined ? [] : [each.certificate]));
-  return { server, client: secureContext(client), certificates: [...new Set(files)] };
+  return { server, client: secureContext(client), trust, certificates: [...new Set(files)] };
 }
 
 interface KeyPair {

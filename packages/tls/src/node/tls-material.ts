@@ -1,13 +1,20 @@
 import { X509Certificate } from 'node:crypto';
-import type { ConnectionOptions, SecureContext, SecureContextOptions, SecureVersion, TlsOptions } from 'node:tls';
+import type {
+  ConnectionOptions,
+  PeerCertificate,
+  SecureContext,
+  SecureContextOptions,
+  SecureVersion,
+  TlsOptions,
+} from 'node:tls';
 import type { Logger } from '@quorate/base';
 import type { TlsSettings, TlsVersion } from '../tls-settings.ts';
 import { chooseCiphers, unknownSuite } from './cipher-suites.ts';
 import { isAllowed, isValidFor, notAllowedText, revocationProblem } from './client-certificate.ts';
 import { expiryProblem } from './pem-problems.ts';
 import { problemText, tlsConfigError } from './problems.ts';
+import { securityLevelOptions } from './security-level.ts';
 import { readRevokedSerials, readTlsContents, type TlsContents, type TlsPaths, versionOfFiles } from './tls-files.ts';
-import { weakSignature } from './weak-signature.ts';
 
 /** etcd's time limit for handshakes. */
 export const handshakeTimeoutMs = 10_000;
@@ -84,11 +91,17 @@ export class TlsMaterial {
   get clientOptions(): ConnectionOptions & { readonly secureContext: SecureContext } {
     const { autoTls, serverName } = this.settings;
     return {
+      ...securityLevelOptions(),
       secureContext: this.contents.client,
       rejectUnauthorized: !autoTls,
       ...(serverName === '' ? {} : { servername: serverName }),
-      checkServerIdentity: (host, certificate) => this.problemOfServer(host, new X509Certificate(certificate.raw)),
+      checkServerIdentity: (host, certificate) => this.problemOfServer(host, certificate),
     };
+  }
+
+  /** Returns the reason why etcd rejects the certificates of a client, although the handshake has accepted them. */
+  chainProblem(chain: readonly X509Certificate[]): string | undefined {
+    return this.contents.trust.problemOfClient(chain);
   }
 
   /**
@@ -140,9 +153,10 @@ export class TlsMaterial {
    * Checks a server like Go: only its alternative names count, never its common name. The lists of allowed names apply,
    * too.
    */
-  private problemOfServer(host: string, certificate: X509Certificate): Error | undefined {
-    const weak = weakSignature([certificate]);
-    if (weak !== undefined) return new Error(weak);
+  private problemOfServer(host: string, sent: PeerCertificate): Error | undefined {
+    const problem = this.contents.trust.problemOfServer(sent);
+    if (problem !== undefined) return problem;
+    const certificate = new X509Certificate(sent.raw);
     if (!isValidFor(certificate, host)) return new Error(`x509: certificate is not valid for ${host}`);
     return isAllowed(this.settings, certificate) ? undefined : new Error(notAllowedText);
   }
@@ -237,12 +251,12 @@ function commonOptions(logger: Logger, settings: TlsSettings): SecureContextOpti
     minVersion: nodeVersion(minVersion),
     ...(maxVersion === '' ? {} : { maxVersion: nodeVersion(maxVersion) }),
   };
-  if (cipherSuites.length === 0) return versions;
+  if (cipherSuites.length === 0) return { ...versions, ...securityLevelOptions() };
   const { ciphers, missing } = chooseCiphers(cipherSuites);
   if (missing.length > 0) {
     logger.warn('cipher suites that the OpenSSL of this Node is built without', { 'cipher-suites': missing });
   }
-  return { ...versions, ciphers, honorCipherOrder: true };
+  return { ...versions, ciphers, ...securityLevelOptions(ciphers), honorCipherOrder: true };
 }
 
 function nodeVersion(version: TlsVersion): SecureVersion {

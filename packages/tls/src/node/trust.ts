@@ -1,0 +1,141 @@
+import type { X509Certificate } from 'node:crypto';
+import {
+  type ConnectionOptions,
+  checkServerIdentity,
+  type DetailedPeerCertificate,
+  type PeerCertificate,
+  type SecureContextOptions,
+} from 'node:tls';
+import { pem } from './certificate-writer.ts';
+import { chainProblem } from './chain-rules.ts';
+import { isValidFor } from './client-certificate.ts';
+import { objectId, sequence } from './der.ts';
+import { ParsedCertificate, type Role, usageIds } from './parsed-certificate.ts';
+import { securityLevelOptions } from './security-level.ts';
+
+const certificatePattern = /-----BEGIN ((?:X509 |TRUSTED )?CERTIFICATE)-----([^-]*)-----END \1-----/g;
+
+type Authorities = string | Buffer | readonly (string | Buffer)[];
+
+/**
+ * Decides which certificates of others are accepted, by etcd's rules. Everything that verifies a certificate uses this
+ * class. OpenSSL verifies each chain with the options from `contextOptions`, and this class then applies the rules that
+ * only etcd has.
+ */
+export class Trust {
+  private readonly blocks: readonly Block[] | undefined;
+  private readonly anchors: readonly ParsedCertificate[] | undefined;
+
+  /** @param authorities the trusted certificates in PEM. The default is the authorities of Node.js. */
+  constructor(authorities?: Authorities) {
+    const text = authorities === undefined ? undefined : [authorities].flat().join('\n');
+    this.blocks =
+      text === undefined ? undefined : withoutExpired([...text.matchAll(certificatePattern)].map(readBlock));
+    this.anchors = this.blocks?.flatMap(({ certificate }) => certificate ?? []);
+  }
+
+  /**
+   * Returns the options of a context that verifies others in this role. Each trusted certificate ends a chain, as in
+   * etcd. By default OpenSSL continues until it reaches a self-signed certificate.
+   */
+  contextOptions(role: Role): SecureContextOptions {
+    if (this.blocks === undefined) return {};
+    // Node.js takes an empty string for a missing option, and would then trust its own authorities.
+    const ca = Buffer.from(this.blocks.map((block) => textFor(role, block)).join('\n'));
+    return { ca, allowPartialTrustChain: true };
+  }
+
+  /** Returns the reason to reject a client whose handshake has succeeded. `sent` begins with its own certificate. */
+  problemOfClient(sent: readonly X509Certificate[]): string | undefined {
+    return this.problemOf('client', sent);
+  }
+
+  /** Returns the reason to reject the chain of a server, which Node.js has passed to `checkServerIdentity`. */
+  problemOfServer(certificate: PeerCertificate): Error | undefined {
+    const problem = this.problemOf('server', linkedCertificates(certificate as DetailedPeerCertificate));
+    return problem === undefined ? undefined : Object.assign(new Error(problem), { code: 'CERT_REJECTED' });
+  }
+
+  private problemOf(role: Role, certificates: readonly (Buffer | X509Certificate)[]): string | undefined {
+    try {
+      const [leaf, ...others] = certificates.map((each) => new ParsedCertificate(each));
+      if (leaf === undefined) return 'x509: no certificate';
+      const { anchors } = this;
+      return chainProblem({
+        role,
+        sent: [leaf, ...others],
+        anchors,
+        mayLackIssuers: role === 'server',
+        nowMs: Date.now(),
+      });
+    } catch {
+      return 'x509: malformed certificate';
+    }
+  }
+}
+
+/** Returns the options with which `tls.connect` or `https.request` verifies a server by etcd's rules. */
+export function verifyServerOptions(authorities?: Authorities): ConnectionOptions {
+  const trust = new Trust(authorities);
+  return {
+    ...securityLevelOptions(),
+    ...trust.contextOptions('server'),
+    checkServerIdentity: (host, certificate) => trust.problemOfServer(certificate) ?? nameProblem(host, certificate),
+  };
+}
+
+/** The error has the code and the text of Node.js, because programs and the tools' advice recognize them. */
+function nameProblem(host: string, certificate: PeerCertificate): Error | undefined {
+  if (isValidFor({ subjectAltName: certificate.subjectaltname }, host)) return undefined;
+  const reason = `${host} matches no alternative name. The common name and partial wildcards do not count`;
+  const error = new Error(`Hostname/IP does not match certificate's altnames: ${reason}`);
+  return checkServerIdentity(host, certificate) ?? Object.assign(error, { code: 'ERR_TLS_CERT_ALTNAME_INVALID' });
+}
+
+/** Returns a certificate and its issuers in DER. A root is its own issuer. */
+export function linkedCertificates(first: DetailedPeerCertificate): Buffer[] {
+  const chain = new Set<DetailedPeerCertificate>();
+  for (let next = first; next?.raw !== undefined && !chain.has(next); next = next.issuerCertificate) chain.add(next);
+  return [...chain].map(({ raw }) => raw);
+}
+
+interface Block {
+  readonly text: string;
+  /** The block has OpenSSL's trust settings after the certificate. */
+  readonly hasTrustSettings: boolean;
+  /** Is undefined if the text is damaged. */
+  readonly certificate: ParsedCertificate | undefined;
+}
+
+function readBlock([text, label, base64 = '']: RegExpMatchArray): Block {
+  const block = { text, hasTrustSettings: label === trustedLabel };
+  try {
+    return { ...block, certificate: new ParsedCertificate(Buffer.from(base64, 'base64')) };
+  } catch {
+    return { ...block, certificate: undefined };
+  }
+}
+
+/**
+ * OpenSSL prefers a trusted issuer even if it has expired, and then tries no other path. If all authorities have
+ * expired, they stay, so that the error names the expiry.
+ */
+function withoutExpired(blocks: readonly Block[]): readonly Block[] {
+  const nowMs = Date.now();
+  const valid = blocks.filter(({ certificate }) => certificate === undefined || !(certificate.notAfterMs < nowMs));
+  return valid.length === 0 ? blocks : valid;
+}
+
+const trustedLabel = 'TRUSTED CERTIFICATE';
+
+/**
+ * Adds OpenSSL's trust settings, `{ { usage } }`, to an authority that needs them. They make the authority the end of a
+ * chain on a server, which ignores `allowPartialTrustChain`. They also replace the authority's extended key usages,
+ * among which OpenSSL does not understand "any".
+ */
+function textFor(role: Role, { text, hasTrustSettings, certificate }: Block): string {
+  if (certificate === undefined || hasTrustSettings || !certificate.allows(role)) return text;
+  const isNeeded = (role === 'client' && !certificate.isSelfIssued) || certificate.usages.includes(usageIds.any);
+  if (!isNeeded) return text;
+  return pem(trustedLabel, Buffer.concat([certificate.raw, sequence(sequence(objectId(usageIds[role])))]));
+}
