@@ -1,6 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { connect } from 'node:tls';
 import type { Logger } from '@quorate/base';
+import { verifyServerOptions } from '@quorate/tls/node';
 import { srvResolver } from 'quorate';
 
 /** Configures which SRV records to look up, and which servers to accept. */
@@ -65,7 +66,8 @@ export async function discoverServers(
 /** Tells whether the server has a certificate for its name from the certificate authorities. */
 function isTrusted(logger: Logger, { host, port }: DiscoveredServer, ca: Buffer): Promise<boolean> {
   return new Promise((resolve) => {
-    const socket = connect({ host, port, ca, servername: host, ALPNProtocols: ['h2'] }, () => finish(true));
+    const options = { host, port, servername: host, ALPNProtocols: ['h2'], ...verifyServerOptions(ca) };
+    const socket = connect(options, () => finish(true));
     const finish = (isValid: boolean, error?: Error) => {
       socket.destroy();
       if (error) logger.warn('a server is not trusted', { address: `${host}:${port}`, error: error.message });

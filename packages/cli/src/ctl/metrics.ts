@@ -5,6 +5,7 @@ import { get as getHttps } from 'node:https';
 import type { TlsOptions } from '@quorate/client';
 import { connectedIds } from '@quorate/doctor';
 import { endpointAddress } from '@quorate/text-formats';
+import { verifyServerOptions } from '@quorate/tls/node';
 
 const pageCharactersMax = 16 * 1024 * 1024;
 
@@ -48,7 +49,13 @@ export async function readPage(
   if (address === undefined || /^unixs?:/i.test(endpoint)) throw new Error(`${endpoint} is not a TCP address`);
   const isSecure = usesTls(endpoint, tls);
   const get = isSecure ? getHttps : getHttp;
-  const options = { agent: false, signal: AbortSignal.timeout(timeoutMs), ...connectionOptions(tls) };
+  const secure = connectionOptions(tls);
+  const options = {
+    agent: false,
+    signal: AbortSignal.timeout(timeoutMs),
+    ...secure,
+    ...verifyServerOptions(secure.ca),
+  };
   // An error after the headers also ends the response, which reports it.
   const request = get(`${isSecure ? 'https' : 'http'}://${address}${path}`, options).on('error', () => {});
   const [response] = (await once(request, 'response')) as [IncomingMessage];

@@ -8,6 +8,7 @@ const remedies: readonly (readonly [RegExp, string])[] = [
   ],
   [/CERT_HAS_EXPIRED|CERT_NOT_YET_VALID/, 'Check the dates of the certificate and the clock of this computer.'],
   [/SELF_SIGNED|UNABLE_TO_(?:GET|VERIFY)|CERT_SIGNATURE/, 'Name the authority of the member with --cacert.'],
+  [/CERT_REJECTED/, 'Replace the certificate of the member or of its authority.'],
 ];
 
 const remedyOf = ({ code, message }: NodeJS.ErrnoException): string | undefined =>

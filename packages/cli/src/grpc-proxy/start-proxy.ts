@@ -10,7 +10,14 @@ import { NodeClock, NodeRandom } from '@quorate/base/node';
 import { Client } from '@quorate/client';
 import { EndpointPool, OrderedUpstream, registerProxy } from '@quorate/proxy';
 import { MetricsRegistry } from '@quorate/telemetry';
-import { guardServer, problemOfPair, readSystemAuthorities, TlsMaterial, withSelfSigned } from '@quorate/tls/node';
+import {
+  guardServer,
+  problemOfPair,
+  readSystemAuthorities,
+  TlsMaterial,
+  verifyServerOptions,
+  withSelfSigned,
+} from '@quorate/tls/node';
 import { type ConnectionObserver, createGrpcServer, type GrpcServer } from '@quorate/transport';
 import { bindServer, createGrpcClient, gunzip, gzip, type Listener, listen } from '@quorate/transport/node';
 import { makeProfilePages, type ProfilePages } from 'quorate';
@@ -132,7 +139,7 @@ async function readDialTls(config: ProxyConfig): Promise<ConnectionOptions | und
   }
   return {
     ...(cert === undefined || key === undefined ? {} : { cert, key }),
-    ...(ca === undefined ? {} : { ca }),
+    ...verifyServerOptions(ca),
     rejectUnauthorized: !skipsVerification,
   };
 }

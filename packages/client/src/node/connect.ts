@@ -1,10 +1,11 @@
 import dns from 'node:dns';
 import { readFileSync } from 'node:fs';
 import type { LookupFunction } from 'node:net';
-import { type ConnectionOptions, checkServerIdentity, type PeerCertificate } from 'node:tls';
+import type { ConnectionOptions } from 'node:tls';
 import { silentLogger } from '@quorate/base';
 import { NodeClock, NodeRandom } from '@quorate/base/node';
 import { endpointAddress, endpointProblem } from '@quorate/text-formats';
+import { verifyServerOptions } from '@quorate/tls/node';
 import { createGrpcClient } from '@quorate/transport/node';
 import { requireOptions } from '../arguments.ts';
 import { Client, type ClientOptions } from '../client.ts';
@@ -20,7 +21,10 @@ export type Pem = string | Uint8Array;
 
 /** Settings for endpoints with `https`. */
 export interface TlsOptions {
-  /** The certificate authorities (CAs) that may sign the servers' certificates. The default is the CAs of Node.js. */
+  /**
+   * The certificate authorities (CAs) that may sign the servers' certificates. An intermediate CA is enough. The
+   * default is the CAs of Node.js.
+   */
   readonly ca?: Pem | readonly Pem[] | undefined;
   /** The certificate of the client. */
   readonly cert?: Pem | undefined;
@@ -127,21 +131,13 @@ function rotatedLookup(attempt: number): LookupFunction {
     });
 }
 
-/** Also accepts a wildcard before a single label, as Go does. `*.etcd` names the pods of a Kubernetes service. */
-function checkServerName(host: string, certificate: PeerCertificate): Error | undefined {
-  const [, parent] = /^[\w-]+\.([\w-]+)\.?$/.exec(host.toLowerCase()) ?? [];
-  const names = certificate.subjectaltname?.toLowerCase().split(', ') ?? [];
-  return parent !== undefined && names.includes(`dns:*.${parent}`) ? undefined : checkServerIdentity(host, certificate);
-}
-
 function tlsOptions({ ca, cert, key, serverName, skipVerification }: TlsOptions = {}): ConnectionOptions {
   return {
-    ...(ca === undefined ? {} : { ca: (Array.isArray(ca) ? ca : [ca as Pem]).map(readPem) }),
+    ...verifyServerOptions(ca === undefined ? undefined : [ca].flat().map(readPem)),
     ...(cert === undefined ? {} : { cert: readPem(cert) }),
     ...(key === undefined ? {} : { key: readPem(key) }),
     ...(serverName === undefined ? {} : { servername: serverName }),
     rejectUnauthorized: skipVerification !== true,
-    checkServerIdentity: checkServerName,
   };
 }
 

@@ -9,7 +9,7 @@ import { request as httpsRequest, Agent as SecureAgent } from 'node:https';
 import { clearImmediate, setImmediate } from 'node:timers';
 import { concatBytes, emptyBytes } from '@quorate/base';
 import type { PeerDialer, PeerExchange, PeerRequest, PeerResponse, PeerStreamEvents } from '../peer-http.ts';
-import { type PeerConnectOptions, peerTarget, prepareSocket } from './peer-target.ts';
+import { type PeerConnectOptions, peerTarget, prepareSocket, secureOptions } from './peer-target.ts';
 import { RequestPool, responseBytesMax } from './request-pool.ts';
 import { openResponseStream } from './response-stream.ts';
 import { cancelled, unreachable } from './unreachable.ts';
@@ -96,7 +96,7 @@ export class NodePeerDialer implements PeerDialer {
     // If the files have changed, only later connections use them. A connection that fails for this reason is retried.
     if (isSecure) void tls?.refresh();
     const sent = isSecure
-      ? httpsRequest({ ...common, agent: agents.https, ...tls?.clientOptions })
+      ? httpsRequest({ ...common, agent: agents.https, ...secureOptions(tls) })
       : httpRequest({ ...common, agent: agents.http });
     // Go's clients do not send this header either, so that the connection can be used again.
     sent.removeHeader('Connection');

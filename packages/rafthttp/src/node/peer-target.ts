@@ -1,7 +1,7 @@
 import { connect, isIP, type OnReadOpts, type Socket } from 'node:net';
 import { clearTimeout, setTimeout } from 'node:timers';
-import { connect as connectSecurely } from 'node:tls';
-import { handshakeTimeoutMs, type TlsMaterial } from '@quorate/tls/node';
+import { type ConnectionOptions, connect as connectSecurely } from 'node:tls';
+import { handshakeTimeoutMs, type TlsMaterial, verifyServerOptions } from '@quorate/tls/node';
 import { tcpKeepAlive } from '@quorate/transport/node';
 import type { PeerRequest } from '../peer-http.ts';
 
@@ -71,14 +71,19 @@ export function connectPeer(
 function openSocket({ isSecure, address }: PeerTarget, onread: OnReadOpts, tls: TlsMaterial | undefined): Socket {
   if ('socketPath' in address) {
     const where = { path: address.socketPath, onread };
-    return isSecure ? connectSecurely({ ...where, ...tls?.clientOptions }) : connect(where);
+    return isSecure ? connectSecurely({ ...where, ...secureOptions(tls) }) : connect(where);
   }
   const { host } = address;
   const where = { host, port: Number(address.port ?? (isSecure ? 443 : 80)), onread };
   if (!isSecure) return connect(where);
   // A name goes into the handshake, an address does not (RFC 6066).
   const name = isIP(host) === 0 ? { servername: host } : {};
-  return connectSecurely({ ...where, ...name, ALPNProtocols: ['http/1.1'], ...tls?.clientOptions });
+  return connectSecurely({ ...where, ...name, ALPNProtocols: ['http/1.1'], ...secureOptions(tls) });
+}
+
+/** Returns the options of a connection with TLS. A member without TLS files still verifies a peer with an https URL. */
+export function secureOptions(tls: TlsMaterial | undefined): ConnectionOptions {
+  return tls?.clientOptions ?? verifyServerOptions();
 }
 
 /** Returns the request line and the headers, with the empty line after them. */

@@ -2,7 +2,7 @@ import { readFileSync } from 'node:fs';
 import { CodedError } from '@quorate/base';
 import { type Client, connect, type TlsOptions } from '@quorate/client';
 import { endpointAddress, endpointProblem } from '@quorate/text-formats';
-import { problemOfPair } from '@quorate/tls/node';
+import { problemOfPair, readDefaultAuthorities } from '@quorate/tls/node';
 import type { V3DiscoveryConfig } from '../config/discovery-config.ts';
 import type { Registry } from '../membership/discovery/registry-cluster.ts';
 
@@ -11,18 +11,22 @@ export class ClientRegistry implements Registry {
   private readonly client: Client;
 
   /** @throws CodedError config/start, tls/config */
-  constructor(config: V3DiscoveryConfig) {
+  static async open(config: V3DiscoveryConfig): Promise<ClientRegistry> {
+    const urls = config.endpoints.map((endpoint) => urlOf(config, endpoint));
+    const tls = tlsOf(config);
+    const needsSystem = tls.ca === undefined && urls.some((url) => /^\w+s:/.test(url));
+    return new ClientRegistry(urls, needsSystem ? { ...tls, ca: await readDefaultAuthorities() } : tls, config);
+  }
+
+  private constructor(urls: readonly string[], tls: TlsOptions, config: V3DiscoveryConfig) {
     const { user, password, requestTimeoutMs, keepaliveTimeMs, dialTimeoutMs } = config;
-    this.client = connect(
-      config.endpoints.map((endpoint) => urlOf(config, endpoint)),
-      {
-        tls: tlsOf(config),
-        timeoutMs: requestTimeoutMs,
-        connectTimeoutMs: dialTimeoutMs,
-        keepaliveMs: keepaliveTimeMs || undefined,
-        credentials: user === '' ? undefined : { user, password },
-      },
-    );
+    this.client = connect(urls, {
+      tls,
+      timeoutMs: requestTimeoutMs,
+      connectTimeoutMs: dialTimeoutMs,
+      keepaliveMs: keepaliveTimeMs || undefined,
+      credentials: user === '' ? undefined : { user, password },
+    });
   }
 
   async get(key: string): Promise<string | undefined> {

@@ -35,7 +35,7 @@ export async function findByRegistry(platform: Platform, sha1: Sha1, config: Mem
   if (v3.endpoints.length === 0 || (await isMemberInitialized(platform, config))) return config;
   // Few members use this, and loading the client would delay the start of the others.
   const { ClientRegistry } = await import('./client-registry.ts');
-  const registry = new ClientRegistry(v3);
+  const registry = await ClientRegistry.open(v3);
   try {
     return await discoverByRegistry({ ...platform, sha1, registry }, config);
   } finally {

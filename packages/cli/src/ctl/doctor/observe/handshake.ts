@@ -1,10 +1,11 @@
 import { X509Certificate } from 'node:crypto';
 import { once } from 'node:events';
 import { connect, isIP, type Socket } from 'node:net';
-import { connect as connectWithTls, type DetailedPeerCertificate, TLSSocket } from 'node:tls';
+import { connect as connectWithTls, TLSSocket } from 'node:tls';
 import type { TlsOptions } from '@quorate/client';
 import type { Certificate } from '@quorate/doctor';
 import { endpointAddress } from '@quorate/text-formats';
+import { linkedCertificates, securityLevelOptions } from '@quorate/tls/node';
 import { connectionOptions, usesTls } from '../../metrics.ts';
 
 const chainLengthMax = 8;
@@ -29,7 +30,13 @@ export async function handshake(endpoint: string, tls: TlsOptions | undefined, t
   let isAccepted = false;
   try {
     socket = usesTls(endpoint, tls)
-      ? connectWithTls({ ...target, ...connectionOptions(tls), servername, rejectUnauthorized: false })
+      ? connectWithTls({
+          ...target,
+          ...securityLevelOptions(),
+          ...connectionOptions(tls),
+          servername,
+          rejectUnauthorized: false,
+        })
       : connect(target);
     await once(
       socket.on('error', () => {}),
@@ -39,24 +46,14 @@ export async function handshake(endpoint: string, tls: TlsOptions | undefined, t
     isAccepted = true;
     if (!(socket instanceof TLSSocket)) return { isAccepted, chain: [] };
     await once(socket, 'secureConnect', { signal });
-    return { isAccepted, chain: chainOf(socket).map(({ raw }, i) => certificateOf(raw, endpoint, i > 0)) };
+    const chain = linkedCertificates(socket.getPeerCertificate(true)).slice(0, chainLengthMax);
+    return { isAccepted, chain: chain.map((raw, i) => certificateOf(raw, endpoint, i > 0)) };
   } catch {
     // The call Status fails too, and reports the reason.
     return { isAccepted, chain: [] };
   } finally {
     socket?.destroy();
   }
-}
-
-function chainOf(socket: TLSSocket): DetailedPeerCertificate[] {
-  const chain: DetailedPeerCertificate[] = [];
-  let next: DetailedPeerCertificate | undefined = socket.getPeerCertificate(true);
-  // A root is its own issuer.
-  while (next?.raw !== undefined && !chain.includes(next) && chain.length < chainLengthMax) {
-    chain.push(next);
-    next = next.issuerCertificate;
-  }
-  return chain;
 }
 
 export function ownCertificates(tls: TlsOptions | undefined): Certificate[] {
