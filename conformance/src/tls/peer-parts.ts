@@ -1,3 +1,5 @@
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
 import {
   prepareCluster,
   type RunningServer,
@@ -6,6 +8,7 @@ import {
   spawnServer,
   waitUntil,
 } from '@quorate/harness';
+import { makeCertificateShapes } from '@quorate/tls/testing';
 import type { Options } from '../options.ts';
 import type { Report } from '../support/report.ts';
 import { errorText } from '../support/text.ts';
@@ -54,7 +57,21 @@ function pairArgs({ cert, key }: LeafFiles): string[] {
   return [`--peer-cert-file=${cert}`, `--peer-key-file=${key}`];
 }
 
-async function makePeerParts({ authority, other }: TlsFixture): Promise<PeerPart[]> {
+/** The CA file has only an intermediate. With cert-manager, the certificate file has the intermediate too. */
+function intermediateParts(folder: string): PeerPart[] {
+  return makeCertificateShapes((name) => /issuing_ca|intermediate as ca\.crt/.test(name)).map(
+    ({ name, ca, owner }, i) => {
+      const args = Object.entries({ 'trusted-ca': ca, cert: owner.cert, key: owner.key }).map(([flag, content]) => {
+        const path = join(folder, `intermediate-${i}-${flag}.pem`);
+        writeFileSync(path, content);
+        return `--peer-${flag}-file=${path}`;
+      });
+      return { name, args: [args, args, args] };
+    },
+  );
+}
+
+async function makePeerParts({ folder, authority, other }: TlsFixture): Promise<PeerPart[]> {
   const ca = `--peer-trusted-ca-file=${authority.file}`;
   const common = [ca, '--peer-client-cert-auth'];
   const accepted = [...pairArgs(await authority.issue('peer', { commonName: 'member' })), ...common];
@@ -80,6 +97,7 @@ async function makePeerParts({ authority, other }: TlsFixture): Promise<PeerPart
   const revoked = await issueArgs('peer-revoked', { serialNumber: '0abc' });
   return [
     { name: 'one CA', args: [accepted, accepted, accepted] },
+    ...intermediateParts(folder),
     { name: 'separate client certificates', args: [split, split, split] },
     { name: 'allowed common names', args: withThird(accepted, ['--peer-cert-allowed-cn=x,member']) },
     { name: 'self-signed certificates', args: Array.from({ length: 3 }, () => ['--peer-auto-tls']) },

@@ -14,7 +14,7 @@ import {
 
 const COMMAND_TIMEOUT = '2s';
 /** etcd logs this line when it serves a client port, also in version 3.4. */
-const READY_LINE = /serving client traffic securely/;
+export const READY_LINE = /serving client traffic securely/;
 
 /** Starts a server with a TLS client port and waits until it serves. */
 export async function launchSecure(

@@ -16,6 +16,7 @@ import { runIdentityPart } from './identity-part.ts';
 import { runPeerParts } from './peer-parts.ts';
 import { runReloadPart } from './reload-part.ts';
 import { etcdctl, handshake, launchSecure, outcomeText, rejections } from './secure-server.ts';
+import { runShapeParts } from './shape-parts.ts';
 import { runStartParts } from './start-parts.ts';
 
 /** Compares TLS on client and peer ports with the real etcd, with the same certificates. */
@@ -41,6 +42,7 @@ export async function runTlsSuite(options: Options, report: Report): Promise<voi
   }
   await runStartParts(fixture, options, report);
   await runPeerParts(fixture, options, report);
+  await runShapeParts(fixture, options, report);
   if (!options.keep) removeScratchDir(folder);
 }
 
