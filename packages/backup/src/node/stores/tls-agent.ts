@@ -49,7 +49,7 @@ export class TlsAgent extends https.Agent {
       const socket = proxy === undefined ? tcp : await this.openTunnel(tcp, { server, proxy, signal });
       const secure = startTls.call(this, { ...(options as tls.ConnectionOptions), socket });
       this.tcpSockets.set(secure, tcp);
-      return secure;
+      return afterHandshake(secure, signal);
     };
     connect().then(
       (socket) => callback?.(null, socket),
@@ -60,7 +60,7 @@ export class TlsAgent extends https.Agent {
   private async openTunnel(tcp: net.Socket, route: Route & { readonly proxy: HttpProxy }): Promise<net.Socket> {
     const { server, proxy, signal } = route;
     const options = { ...this.verification, socket: tcp, host: hostOf(proxy.url), servername: serverNameOf(proxy.url) };
-    const socket = proxy.url.protocol === 'https:' ? tls.connect(options) : tcp;
+    const socket = proxy.url.protocol === 'https:' ? await afterHandshake(tls.connect(options), signal) : tcp;
     const path = `${server.hostname}:${portOf(server)}`;
     const headers = { ...proxy.headers, host: path, connection: 'keep-alive' };
     const request = http.request({ method: 'CONNECT', path, headers, createConnection: () => socket });
@@ -71,6 +71,20 @@ export class TlsAgent extends https.Agent {
     // The TLS socket above reports the errors from now on.
     return socket.on('error', () => {});
   }
+}
+
+/**
+ * A request must not get its socket during the handshake. Node.js 24 would take the server's part of the handshake for
+ * an unexpected response, and close the connection.
+ */
+async function afterHandshake(socket: tls.TLSSocket, signal: AbortSignal): Promise<tls.TLSSocket> {
+  // The socket can also fail after an abort, when nothing waits for it.
+  await once(
+    socket.on('error', () => {}),
+    'secureConnect',
+    { signal },
+  );
+  return socket;
 }
 
 /** TLS sends only names to the server, and no addresses. */
