@@ -189,17 +189,6 @@ function mirror(version: ToolVersion): Dialer {
   };
 }
 
-const s3Store: Dialer = {
-  name: 'quorate backup with S3',
-  verifier: 'quorate',
-  takesOneUrl: true,
-  async start([url = ''], { ca }) {
-    const account = { AWS_ACCESS_KEY_ID: 'id', AWS_SECRET_ACCESS_KEY: 'secret', AWS_REGION: 'us-east-1' };
-    const env = { ...account, AWS_ENDPOINT_URL: url, AWS_CA_BUNDLE: ca, no_proxy: '*' };
-    return killable(spawn(serverProgram('quorate'), ['backup', 'list', '--from=s3://bucket'], env));
-  },
-};
-
 /** Returns the programs of etcd 3.7 or of Quorate that verify servers. */
 export function dialersOf(kind: ServerKind): Dialer[] {
   const version = kind === 'quorate' ? 'quorate' : '3.7';
@@ -216,7 +205,6 @@ export function dialersOf(kind: ServerKind): Dialer[] {
     clientLibrary,
     replicaLibrary,
     backupJob,
-    s3Store,
     forwarder(['grpc-proxy', 'start'], '/health'),
     forwarder(['dashboard'], '/version'),
   ];

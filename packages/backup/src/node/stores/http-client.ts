@@ -3,7 +3,6 @@ import https from 'node:https';
 import type { Socket } from 'node:net';
 import { CodedError } from '@quorate/base';
 import { printable } from '@quorate/text-formats';
-import { verifyServerOptions } from '@quorate/tls/node';
 import type { Env } from './aws-profile.ts';
 import { type HttpProxy, proxyFor } from './proxy-settings.ts';
 import { readSendQueue } from './send-queue.ts';
@@ -61,7 +60,7 @@ export class HttpClient {
   private readonly env: Env;
 
   constructor(options: { readonly ca: string | undefined; readonly env: Env }) {
-    this.secure = new TlsAgent({ keepAlive: true, timeout: idleTimeoutMs }, verifyServerOptions(options.ca));
+    this.secure = new TlsAgent({ keepAlive: true, timeout: idleTimeoutMs, ca: options.ca });
     this.env = options.env;
   }
 

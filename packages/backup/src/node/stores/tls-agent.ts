@@ -24,13 +24,6 @@ const { createConnection: startTls } = https.Agent.prototype as unknown as { cre
 /** Keeps TLS connections, directly or through the tunnel of a proxy. Each request must have {@link RoutedOptions}. */
 export class TlsAgent extends https.Agent {
   private readonly tcpSockets = new WeakMap<net.Socket, net.Socket>();
-  /** The same rules apply to the server and to the proxy. */
-  private readonly verification: tls.ConnectionOptions;
-
-  constructor(options: http.AgentOptions, verification: tls.ConnectionOptions) {
-    super({ ...options, ...verification });
-    this.verification = verification;
-  }
 
   /** Returns the TCP connection below a socket. It counts each received byte, while TLS counts only whole records. */
   tcpSocketOf(socket: net.Socket): net.Socket {
@@ -59,7 +52,7 @@ export class TlsAgent extends https.Agent {
 
   private async openTunnel(tcp: net.Socket, route: Route & { readonly proxy: HttpProxy }): Promise<net.Socket> {
     const { server, proxy, signal } = route;
-    const options = { ...this.verification, socket: tcp, host: hostOf(proxy.url), servername: serverNameOf(proxy.url) };
+    const options = { socket: tcp, host: hostOf(proxy.url), servername: serverNameOf(proxy.url), ca: this.options.ca };
     const socket = proxy.url.protocol === 'https:' ? await afterHandshake(tls.connect(options), signal) : tcp;
     const path = `${server.hostname}:${portOf(server)}`;
     const headers = { ...proxy.headers, host: path, connection: 'keep-alive' };
