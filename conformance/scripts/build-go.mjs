@@ -1,8 +1,9 @@
 // Builds the reference programs (etcd, etcdctl, etcdutl, bbolt, filecheck, h2spec) into conformance/.bin/, in the
 // versions of conformance/go/go.mod. Arguments choose programs by name. A binary is up to date when it is newer than
-// go.mod, go.sum and its local sources; --force builds it again.
+// go.mod, go.sum and its local sources; --force builds it again. A name such as etcd-3.5.21 builds that release.
 import { spawnSync } from 'node:child_process';
-import { existsSync, mkdirSync, readdirSync, renameSync, statSync } from 'node:fs';
+import { existsSync, mkdirSync, mkdtempSync, readdirSync, renameSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 
@@ -44,11 +45,18 @@ function modifiedAt(path) {
   return statSync(path).mtimeMs;
 }
 
+/** Returns the program for a name such as `etcd-3.5.21`. Releases before 3.5 are not in this Go module. */
+function releaseOf(name) {
+  const release = /^etcd-(3\..+)$/.exec(name)?.[1];
+  return release === undefined ? [] : [{ name, release, package: 'go.etcd.io/etcd/server/v3' }];
+}
+
 function moduleDirOf(program) {
   return join(moduleDir, program.module ?? '.');
 }
 
 function sourcesOf(program) {
+  if (program.release !== undefined) return [];
   const own = program.package.startsWith('./') ? join(moduleDirOf(program), program.package) : undefined;
   const files = own === undefined ? [] : readdirSync(own).map((name) => join(own, name));
   return [join(moduleDirOf(program), 'go.mod'), join(moduleDirOf(program), 'go.sum'), ...files];
@@ -61,27 +69,36 @@ function isUpToDate(program) {
   return sourcesOf(program).every((source) => built >= modifiedAt(source));
 }
 
-function build(program) {
+function build(program, cwd = moduleDirOf(program), mode = 'readonly') {
   const target = join(binDir, program.name);
   // The build writes to another file and renames it, so that an interrupted build never looks up to date.
   const partial = `${target}.part`;
   const command = program.test ? ['test', '-c', '-vet=off'] : ['build'];
   if (program.tags !== undefined) command.push(`-tags=${program.tags}`);
   const run = spawnSync('go', [...command, '-trimpath', '-o', partial, program.package], {
-    cwd: moduleDirOf(program),
+    cwd,
     stdio: 'inherit',
-    env: { ...process.env, CGO_ENABLED: '0', GOFLAGS: '-mod=readonly -buildvcs=false' },
+    env: { ...process.env, CGO_ENABLED: '0', GOFLAGS: `-mod=${mode} -buildvcs=false` },
   });
   if (run.status !== 0) return false;
   renameSync(partial, target);
   return true;
 }
 
+/** Builds a release in a temporary module. Go's checksum database verifies the downloads, so no go.sum is needed. */
+function buildRelease(program) {
+  const directory = mkdtempSync(join(tmpdir(), `${program.name}-`));
+  writeFileSync(join(directory, 'go.mod'), `module release\nrequire ${program.package} v${program.release}\n`);
+  const isBuilt = build(program, directory, 'mod');
+  rmSync(directory, { recursive: true });
+  return isBuilt;
+}
+
 function main() {
   const force = process.argv.includes('--force');
   const names = process.argv.slice(2).filter((argument) => !argument.startsWith('-'));
-  const selected =
-    names.length === 0 ? programs : [...programs, ...optionalPrograms].filter(({ name }) => names.includes(name));
+  const known = [...programs, ...optionalPrograms, ...names.flatMap(releaseOf)];
+  const selected = names.length === 0 ? programs : known.filter(({ name }) => names.includes(name));
   const stale = selected.filter((program) => force || !isUpToDate(program));
   if (stale.length === 0) {
     console.log('conformance/.bin is up to date');
@@ -99,7 +116,8 @@ function main() {
   let failed = 0;
   for (const program of stale) {
     const began = Date.now();
-    if (build(program)) console.log(`built ${program.name} (${((Date.now() - began) / 1000).toFixed(1)} s)`);
+    const isBuilt = program.release === undefined ? build(program) : buildRelease(program);
+    if (isBuilt) console.log(`built ${program.name} (${((Date.now() - began) / 1000).toFixed(1)} s)`);
     else failed++;
   }
   return failed === 0 ? 0 : 1;

@@ -48,6 +48,7 @@ function parseList<T extends string>(value: string, allowed: readonly T[], optio
 }
 
 function parseMixed(value: string): ServerKind {
+  if (/^etcd-3\.\d+\.\d+$/.test(value)) return value as ServerKind;
   return /[/\\]/.test(value) ? etcdAt(value) : oneOf(value, [...serverKinds, 'etcd36'], 'mix-with');
 }
 

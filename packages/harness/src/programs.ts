@@ -7,7 +7,7 @@ export const repositoryDir = fileURLToPath(new URL('../../..', import.meta.url))
 export const conformanceDir = join(repositoryDir, 'conformance');
 const binDir = join(conformanceDir, '.bin');
 
-/** The kinds with a full version in their name come from {@link etcdAt}. */
+/** A kind such as `etcd-3.5.21` is the program of that name in conformance/.bin, or comes from {@link etcdAt}. */
 export type ServerKind = 'quorate' | 'etcd34' | 'etcd35' | 'etcd36' | 'etcd37' | `etcd-${string}`;
 export type ClientVersion = '3.4' | '3.7';
 
@@ -65,7 +65,7 @@ export function missingPrograms(): string[] {
   return builtPrograms.filter((name) => !existsSync(join(binDir, name)));
 }
 
-function built(name: (typeof builtPrograms)[number] | 'etcd36' | 'etcd38'): Program {
+function built(name: (typeof builtPrograms)[number] | ServerKind): Program {
   const command = join(binDir, name);
   if (existsSync(command)) return { found: true, command, args: [] };
   return { found: false, reason: `${name} is not built (npm run build-go -w @quorate/conformance -- ${name})` };
@@ -103,8 +103,10 @@ export function serverProgram(kind: ServerKind): Program {
     case 'etcd36':
     case 'etcd37':
       return built(kind);
-    default:
-      return { found: true, command: etcdPaths.get(kind) ?? kind, args: [] };
+    default: {
+      const command = etcdPaths.get(kind);
+      return command === undefined ? built(kind) : { found: true, command, args: [] };
+    }
   }
 }
 
