@@ -4,51 +4,35 @@ import { join } from 'node:path';
 import { SeededRandom } from '@quorate/base';
 import { scratchDir } from '@quorate/harness';
 import type { Options } from '../options.ts';
-import { RandomChoices } from '../support/random-choices.ts';
 import type { Report } from '../support/report.ts';
 import { type AuthCase, enabledCases, logins, setupCases } from './auth-cases.ts';
 import { runDirectoryPart } from './auth-directory.ts';
+import { AuthGenerator, authSetUp, LEASES, ROLES, USERS } from './auth-generator.ts';
 import { canonicalMessage } from './canonical.ts';
 import type { Connection } from './connection.ts';
+import type { GeneratedCall } from './generator.ts';
 import { runPart, type ServerPair, type ServerRole } from './pair.ts';
-import { bytes as b, range } from './requests.ts';
-import type { Message } from './services.ts';
+import { ALL_KEYS } from './requests.ts';
 
 const STEPS = 1500;
 const WAIT_MS = 10_000;
-const USERS = ['u1', 'u2', 'u3', 'u4'] as const;
-const ROLES = ['r1', 'r2', 'r3', 'root'] as const;
-const LEASES = ['11', '12', '13'] as const;
-const OPEN = '\0';
 
-interface Call {
-  readonly method: string;
-  readonly request: Message;
-  readonly masked?: readonly string[];
+interface Call extends GeneratedCall {
   /** Tells whether the reference must succeed. */
   readonly expectOk?: boolean | undefined;
 }
 
 /** Makes random changes of users and roles, and random requests with changing identities. */
-class AuthClient extends RandomChoices {
+class AuthClient extends AuthGenerator {
   private readonly pair: ServerPair;
   /** The tokens of both servers, by user name. */
   private readonly tokens = new Map<string, Record<ServerRole, string>>();
   private readonly seed: number;
-  private step = 0;
 
   constructor(pair: ServerPair, seed: number) {
     super(new SeededRandom(seed + 5));
     this.pair = pair;
     this.seed = seed;
-  }
-
-  private interval(): { key: Buffer; range_end: Buffer } {
-    const keys = ['a', 'b', 'c', 'd', 'e', 'f'];
-    const key = this.chance(2) ? '' : this.pick(keys);
-    const form = this.below(10);
-    const end = form < 4 ? '' : form < 8 ? this.pick([...keys, 'g']) : form < 9 ? OPEN : `${key}\0`;
-    return { key: b(key), range_end: b(end) };
   }
 
   private async call(call: Call, identity: string, name = this.nameOf(`as ${identity}`)): Promise<void> {
@@ -123,97 +107,6 @@ class AuthClient extends RandomChoices {
     }
   }
 
-  private drawAdministration(): Call {
-    const user = this.chance(5) ? 'root' : this.pick(USERS);
-    const role = this.pick(ROLES);
-    switch (this.below(14)) {
-      case 0:
-        return {
-          method: 'Auth.UserAdd',
-          request: { name: user, password: 'pw', options: { no_password: this.chance(20) } },
-        };
-      case 1:
-        return { method: 'Auth.UserDelete', request: { name: user } };
-      case 2:
-        return {
-          method: 'Auth.UserChangePassword',
-          request: { name: user, password: user === 'root' ? 'rootpw' : 'pw' },
-        };
-      case 3:
-      case 4:
-        return {
-          method: 'Auth.UserGrantRole',
-          request: { user, role: this.chance(85) ? this.pick(ROLES.slice(0, 3)) : role },
-        };
-      case 5:
-        return { method: 'Auth.UserRevokeRole', request: { name: user, role } };
-      case 6:
-        return { method: 'Auth.RoleAdd', request: { name: role } };
-      case 7:
-        return this.chance(40)
-          ? { method: 'Auth.RoleDelete', request: { role } }
-          : { method: 'Auth.RoleGet', request: { role } };
-      case 8:
-        return { method: 'Auth.RoleRevokePermission', request: { role, ...this.interval() } };
-      case 9:
-        return { method: 'Auth.UserGet', request: { name: user } };
-      case 10:
-        return { method: this.pick(['Auth.UserList', 'Auth.RoleList', 'Auth.AuthStatus']), request: {} };
-      default:
-        return {
-          method: 'Auth.RoleGrantPermission',
-          request: { name: role, perm: { permType: this.below(3), ...this.interval() } },
-        };
-    }
-  }
-
-  private operation(): Message {
-    const form = this.below(4);
-    if (form === 0) return { request_range: this.interval() };
-    if (form === 1) return { request_delete_range: { ...this.interval(), prev_kv: this.chance(40) } };
-    if (form === 2) {
-      return { request_txn: { success: [{ request_range: this.interval() }], failure: [{ request_put: this.put() }] } };
-    }
-    return { request_put: this.put() };
-  }
-
-  private put(): Message {
-    return {
-      key: this.interval().key,
-      value: b(`v${this.step}`),
-      prev_kv: this.chance(30),
-      lease: this.chance(20) ? this.pick(LEASES) : '0',
-    };
-  }
-
-  private drawRequest(): Call {
-    const form = this.below(100);
-    if (form < 30) return { method: 'KV.Range', request: { ...this.interval(), serializable: this.chance(40) } };
-    if (form < 48) return { method: 'KV.Put', request: this.put() };
-    if (form < 58) {
-      return { method: 'KV.DeleteRange', request: { ...this.interval(), prev_kv: this.chance(40) } };
-    }
-    if (form < 78) {
-      const compare = this.chance(50) ? [{ ...this.interval(), target: 0, version: 0, result: 3 }] : [];
-      return { method: 'KV.Txn', request: { compare, success: [this.operation()], failure: [this.operation()] } };
-    }
-    const lease = { ID: this.pick(LEASES) };
-    if (form < 82) return { method: 'Lease.LeaseGrant', request: { ...lease, TTL: 1000 * Number(lease.ID) } };
-    if (form < 84) return { method: 'Lease.LeaseRevoke', request: lease };
-    if (form < 88) {
-      return { method: 'Lease.LeaseTimeToLive', request: { ...lease, keys: true }, masked: ['TTL', 'keys'] };
-    }
-    if (form < 90) return { method: 'Lease.LeaseLeases', request: {} };
-    if (form < 92) return { method: 'Cluster.MemberList', request: {}, masked: ['members'] };
-    if (form < 94) return { method: 'Maintenance.HashKV', request: {} };
-    if (form < 95) return { method: 'Maintenance.Defragment', request: {} };
-    if (form < 96) return { method: 'Maintenance.Alarm', request: { action: this.below(1) } };
-    if (form < 97) return { method: 'Cluster.MemberRemove', request: { ID: 4711 } };
-    if (form < 98) return { method: 'KV.Compact', request: { revision: 1 } };
-    if (form < 99) return { method: 'Maintenance.Downgrade', request: { action: 0, version: '3.5' } };
-    return { method: 'Maintenance.MoveLeader', request: { targetID: 4711 } };
-  }
-
   /** Compares only the first response of a stream, or the error. */
   private async compareFirst(what: string, identity: string, { method, request }: Call, context: string) {
     const readFirst = async (connection: Connection, serverRole: ServerRole) => {
@@ -242,31 +135,7 @@ class AuthClient extends RandomChoices {
   }
 
   async setUp(): Promise<void> {
-    const grant = (name: string, permType: number, key: string, end: string): Call => ({
-      method: 'Auth.RoleGrantPermission',
-      request: { name, perm: range(key, end, { permType }) },
-    });
-    const calls: readonly Call[] = [
-      { method: 'Auth.UserAdd', request: { name: 'root', password: 'rootpw' } },
-      { method: 'Auth.RoleAdd', request: { name: 'root' } },
-      { method: 'Auth.UserGrantRole', request: { user: 'root', role: 'root' } },
-      ...USERS.map((name) => ({ method: 'Auth.UserAdd', request: { name, password: 'pw' } })),
-      ...ROLES.slice(0, 3).map((name) => ({ method: 'Auth.RoleAdd', request: { name } })),
-      ...USERS.slice(0, 3).map((user, index) => ({
-        method: 'Auth.UserGrantRole',
-        request: { user, role: ROLES[index] },
-      })),
-      grant('r1', 2, 'a', 'c'),
-      grant('r1', 0, 'c', 'e'),
-      grant('r2', 1, 'b', 'f'),
-      grant('r3', 2, 'd', OPEN),
-      ...['a', 'b', 'c', 'd', 'e', 'f'].map((key) => ({
-        method: 'KV.Put',
-        request: { key: b(key), value: b('first') },
-      })),
-      { method: 'Auth.AuthEnable', request: {} },
-    ];
-    for (const call of calls) await this.call(call, 'anonymous');
+    for (const call of [...authSetUp, { method: 'Auth.AuthEnable', request: {} }]) await this.call(call, 'anonymous');
     await this.authenticate('root', 'rootpw');
     for (const name of USERS) await this.authenticate(name, 'pw');
   }
@@ -300,7 +169,7 @@ class AuthClient extends RandomChoices {
     }
     for (const name of [...USERS, 'root']) await this.call({ method: 'Auth.UserGet', request: { name } }, 'root');
     for (const role of ROLES) await this.call({ method: 'Auth.RoleGet', request: { role } }, 'root');
-    await this.call({ method: 'KV.Range', request: { key: b(OPEN), range_end: b(OPEN) } }, 'root');
+    await this.call({ method: 'KV.Range', request: ALL_KEYS }, 'root');
   }
 }
 
