@@ -22,15 +22,15 @@ export const usage = `usage: node conformance/dist/main.js [options]
   --only p                 controllers, load or scenario: one part of the suite kubernetes
   --dns-seconds n          delay of the DNS of the suite kubernetes (default 6)
   --seed n                 seed of the random suites, or the word random (default 1)
-  --operations n           random operations of the gRPC suite (default 6000)
+  --operations n           random operations of the suites grpc and agreement (default 6000)
   --rounds n               rounds of the suites kill and replica (default 20)
 ${soakUsage}
   --minutes n              duration of the suites chaos, partition, client, robustness, autopilot-soak and leader-soak; above 0 it also selects the full form of mixed and tls
   --open-with a,b          servers that must open the data directory after a kill (default etcd34,etcd35,etcd37)
-  --mix-with a,b           other servers of the mixed suite, also etcd36 and paths of any etcd (default etcd34,etcd35,etcd37)
+  --mix-with a,b           other servers of the suites mixed and agreement, also etcd36, releases such as etcd-3.5.21, and paths of any etcd (default of mixed: etcd34,etcd35,etcd37)
   --previous path          bin/quorate of an earlier release, which the suites autopilot and backup upgrade from
   --verbose                print each step that passed
-  --quick                  run only the CI tests of the suites upstream, robustness, mistakes, autopilot and backup
+  --quick                  run only the CI tests of the suites upstream, robustness, mistakes, autopilot, backup and agreement
   --keep                   keep scratch directories
   --help`;
 
@@ -86,7 +86,7 @@ export function parseOptions(args: readonly string[]): CommandLine | undefined {
       ...soakFlags,
       minutes: { type: 'string', default: '0' },
       'open-with': { type: 'string', default: 'etcd34,etcd35,etcd37' },
-      'mix-with': { type: 'string', default: 'etcd34,etcd35,etcd37' },
+      'mix-with': { type: 'string' },
       previous: { type: 'string' },
       verbose: { type: 'boolean', default: false },
       keep: { type: 'boolean', default: false },
@@ -130,7 +130,7 @@ export function parseOptions(args: readonly string[]): CommandLine | undefined {
     minutes: parseNumber(values.minutes, 'minutes', 'of 0 or more'),
     openWith: parseList(values['open-with'], serverKinds, 'open-with'),
     mixWith: values['mix-with']
-      .split(',')
+      ?.split(',')
       .filter((item) => item !== '')
       .map(parseMixed),
     previous: values.previous,

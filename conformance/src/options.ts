@@ -12,7 +12,7 @@ export interface Options {
   readonly filter: string;
   readonly verbose: boolean;
   readonly keep: boolean;
-  /** Runs only the tests of the suites `upstream`, `robustness`, `mistakes`, `autopilot` and `backup` that CI runs. */
+  /** Runs only the tests of the suites that CI runs in a short form. */
   readonly quick: boolean;
   readonly seed: number;
   readonly operations: number;
@@ -25,7 +25,8 @@ export interface Options {
   /** The duration of the cluster suites; 0 selects their quick form. */
   readonly minutes: number;
   readonly openWith: readonly ServerKind[];
-  readonly mixWith: readonly ServerKind[];
+  /** Without the flag, the suite `agreement` has its own list, and other suites use {@link mixedKindsOf}. */
+  readonly mixWith: readonly ServerKind[] | undefined;
   /** The command of an earlier release, which the suites `autopilot` and `backup` upgrade from. */
   readonly previous: string | undefined;
 }
@@ -36,4 +37,8 @@ export interface Options {
  */
 export function referencesOf({ reference }: Options): readonly ServerKind[] {
   return reference === 'etcd37' ? ['etcd37', 'etcd34'] : [reference];
+}
+
+export function mixedKindsOf({ mixWith }: Options): readonly ServerKind[] {
+  return mixWith ?? ['etcd34', 'etcd35', 'etcd37'];
 }

@@ -1,3 +1,4 @@
+import { runAgreementSuite } from './agreement/suite.ts';
 import { runLeaderSoak } from './autopilot/leader-soak.ts';
 import { runAutopilotSoak } from './autopilot/soak.ts';
 import { runAutopilotSuite } from './autopilot/suite.ts';
@@ -66,6 +67,7 @@ export const suites = {
   chaos: byDefault(runChaosSuite),
   partition: byDefault(runPartitionSuite),
   mixed: byDefault(runMixedSuite),
+  agreement: slow(runAgreementSuite),
   maintenance: byDefault(runMaintenanceSuite),
   tls: byDefault(runTlsSuite),
   tracing: byDefault(runTracingSuite),

@@ -1,14 +1,28 @@
-import { SeededRandom } from '@quorate/base';
-import { minorVersion } from '@quorate/harness';
+import type { CallResult } from '../grpc/connection.ts';
 import type { Message } from '../grpc/services.ts';
 import type { ClusterMember } from '../support/cluster-member.ts';
 import type { LiveCluster } from './live-cluster.ts';
-import { authenticate, CALL_TIMEOUT_MS, call, callOrThrow } from './mixed-auth-calls.ts';
-import { writeRandomly } from './mixed-auth-random.ts';
-import type { MixedPart } from './mixed-part.ts';
-import { amongEtcd, type MixedRun } from './mixed-part.ts';
+import { amongEtcd, type MixedPart } from './mixed-part.ts';
 
 /** Checks that users, roles and permissions apply on members of both kinds, also after a leader change. */
+
+const CALL_TIMEOUT_MS = 8000;
+
+async function callOrThrow(member: ClusterMember, method: string, request: Message, token?: string): Promise<Message> {
+  const result = await call(member, method, request, token);
+  if (!result.ok) throw new Error(`${method} at ${member.name}: ${result.details}`);
+  return result.message;
+}
+
+function call(member: ClusterMember, method: string, request: Message, token?: string): Promise<CallResult> {
+  const metadata: Record<string, string> = token === undefined ? {} : { token };
+  return member.connection.unary(method, request, { timeoutMs: CALL_TIMEOUT_MS, metadata });
+}
+
+/** Returns a token of a user. */
+async function authenticate(member: ClusterMember, name: string): Promise<string> {
+  return String((await callOrThrow(member, 'Auth.Authenticate', { name, password: `${name}-password` })).token);
+}
 
 async function enableAuth(at: ClusterMember): Promise<void> {
   for (const [name, role] of [
@@ -69,7 +83,7 @@ async function listAll(member: ClusterMember): Promise<string> {
   return JSON.stringify(results.map(({ header: _header, ...rest }) => rest));
 }
 
-async function checkAuth(live: LiveCluster, run: MixedRun): Promise<void> {
+async function checkAuth(live: LiveCluster): Promise<void> {
   const [etcdMember, memberUnderTest] = live.cluster.members as [ClusterMember, ClusterMember];
   await live.stopWriting();
   await enableAuth(etcdMember);
@@ -87,11 +101,6 @@ async function checkAuth(live: LiveCluster, run: MixedRun): Promise<void> {
   for (const member of [memberUnderTest, etcdMember]) {
     const name = `${live.name}: a token of ${member.name} (${member.kind}) at all members`;
     live.report.verdict(name, await checkToken(member, live.cluster.members));
-  }
-  // Before etcd 3.7, a member may apply a transaction that another member of etcd denies.
-  if (minorVersion(run.etcdKind) > 6) {
-    const problems = await writeRandomly(new SeededRandom(run.seed), live.cluster.members);
-    live.report.verdict(`${live.name}: random writes under changing permissions`, problems);
   }
   const lists = await Promise.all(live.cluster.members.map(listAll));
   live.report.verdict(`${live.name}: users and roles are the same`, new Set(lists).size === 1 ? [] : lists);

@@ -6,7 +6,6 @@ export interface MixedRun {
   /** The kind of etcd in this run. */
   readonly etcdKind: ServerKind;
   readonly kindUnderTest: ServerKind;
-  readonly seed: number;
 }
 
 export interface MixedPart {

@@ -1,5 +1,5 @@
 import { minorVersion, type ServerKind, serverProgram } from '@quorate/harness';
-import type { Options } from '../options.ts';
+import { mixedKindsOf, type Options } from '../options.ts';
 import type { Report } from '../support/report.ts';
 import { errorText } from '../support/text.ts';
 import { LiveCluster } from './live-cluster.ts';
@@ -18,7 +18,7 @@ async function runPart(part: MixedPart, etcdKind: ServerKind, options: Options, 
   const name = `mixed ${etcdKind} and ${kindUnderTest}, ${part.name}`;
   if (!name.includes(options.filter)) return;
   const { seed, keep } = options;
-  const run = { etcdKind, kindUnderTest, seed };
+  const run = { etcdKind, kindUnderTest };
   const { extraArgs = () => [] } = part;
   let live: LiveCluster | undefined;
   try {
@@ -40,7 +40,7 @@ async function runPart(part: MixedPart, etcdKind: ServerKind, options: Options, 
 /** Runs clusters of etcd members together with members under test. */
 export async function runMixedSuite(options: Options, report: Report): Promise<void> {
   const isQuick = options.minutes === 0;
-  for (const etcdKind of options.mixWith) {
+  for (const etcdKind of mixedKindsOf(options)) {
     if (report.lacks(`mixed with ${etcdKind}`, serverProgram(etcdKind))) continue;
     const isBothEtcd = etcdKind !== 'quorate' && options.serverUnderTest !== 'quorate';
     if (isBothEtcd && Math.abs(minorVersion(etcdKind) - minorVersion(options.serverUnderTest)) > 1) {

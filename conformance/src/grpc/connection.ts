@@ -7,8 +7,7 @@ import {
   type StatusObject,
   status,
 } from '@grpc/grpc-js';
-import type { Message } from './services.ts';
-import { loadMethods } from './services.ts';
+import { type Message, methodOf } from './services.ts';
 
 export type CallResult =
   | { readonly ok: true; readonly message: Message }
@@ -17,6 +16,8 @@ export type CallResult =
 export interface CallOptions {
   readonly metadata?: Readonly<Record<string, string>>;
   readonly timeoutMs?: number;
+  /** Replaces the decoder of the response. */
+  readonly decode?: (response: Buffer) => Message;
 }
 
 export interface StreamResult {
@@ -37,10 +38,11 @@ function toMetadata(fields: Readonly<Record<string, string>> = {}): Metadata {
 }
 
 /** Returns the first arguments of every call of the gRPC library. */
-function methodOf(name: string) {
-  const method = loadMethods().get(name);
-  if (method === undefined) throw new Error(`no method ${name}`);
-  return [method.path, method.requestSerialize, method.responseDeserialize] as const;
+function argumentsOf(name: string, { decode }: CallOptions) {
+  const { path, requestSerialize, responseDeserialize } = methodOf(name);
+  const encode = (request: Message | Buffer): Buffer =>
+    Buffer.isBuffer(request) ? request : requestSerialize(request);
+  return [path, encode, decode ?? responseDeserialize] as const;
 }
 
 const deadlineOf = ({ timeoutMs = CALL_TIMEOUT_MS }: CallOptions) => ({ deadline: Date.now() + timeoutMs });
@@ -61,8 +63,9 @@ export class Connection {
     });
   }
 
-  unary(name: string, request: Message, options: CallOptions = {}): Promise<CallResult> {
-    const method = methodOf(name);
+  /** A buffer is an encoded request. */
+  unary(name: string, request: Message | Buffer, options: CallOptions = {}): Promise<CallResult> {
+    const method = argumentsOf(name, options);
     return new Promise((resolve) => {
       this.client.makeUnaryRequest(
         ...method,
@@ -78,7 +81,7 @@ export class Connection {
   }
 
   serverStream(name: string, request: Message, options: CallOptions = {}): Promise<StreamResult> {
-    const method = methodOf(name);
+    const method = argumentsOf(name, options);
     return new Promise((resolve) => {
       const messages: Message[] = [];
       const call = this.client.makeServerStreamRequest(
@@ -97,7 +100,9 @@ export class Connection {
   }
 
   duplex(name: string, options: CallOptions = {}): DuplexCall {
-    return new DuplexCall(this.client.makeBidiStreamRequest(...methodOf(name), toMetadata(options.metadata)));
+    return new DuplexCall(
+      this.client.makeBidiStreamRequest(...argumentsOf(name, options), toMetadata(options.metadata)),
+    );
   }
 
   close(): void {

@@ -48,3 +48,9 @@ export function loadMethods(): ReadonlyMap<string, Method> {
   }
   return methods;
 }
+
+export function methodOf(name: string): Method {
+  const method = loadMethods().get(name);
+  if (method === undefined) throw new Error(`no method ${name}`);
+  return method;
+}

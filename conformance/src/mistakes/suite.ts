@@ -1,6 +1,6 @@
 import { SeededRandom } from '@quorate/base';
 import { type ServerKind, serverProgram } from '@quorate/harness';
-import type { Options } from '../options.ts';
+import { mixedKindsOf, type Options } from '../options.ts';
 import type { Report } from '../support/report.ts';
 import { activities } from './activities.ts';
 import { type Cell, Matrix } from './matrix.ts';
@@ -11,7 +11,7 @@ import { withCluster } from './support.ts';
 export async function runMistakesSuite(options: Options, report: Report): Promise<void> {
   const { serverUnderTest: kind, filter, quick } = options;
   const isInstalled = (other: ServerKind): boolean => !report.lacks(`mistakes with ${other}`, serverProgram(other));
-  const others = [kind, ...(quick ? [] : options.mixWith.filter(isInstalled))];
+  const others = [kind, ...(quick ? [] : mixedKindsOf(options).filter(isInstalled))];
   const scenarios = [...singleScenarios(kind), ...others.flatMap((other) => clusterScenarios(kind, other))];
   for (const { name, kinds, run } of scenarios) {
     if (name.includes(filter)) await report.check(name, () => withCluster(kinds, run));
