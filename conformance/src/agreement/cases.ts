@@ -2,7 +2,7 @@ import { minorVersion, scratchDir } from '@quorate/harness';
 import { Etcd3 } from 'etcd3';
 import { authSetUp } from '../grpc/auth-generator.ts';
 import type { CallResult } from '../grpc/connection.ts';
-import { bytes, opRange, range } from '../grpc/requests.ts';
+import { bytes, opDelete, opRange, range } from '../grpc/requests.ts';
 import type { Message } from '../grpc/services.ts';
 import { Cluster } from '../support/cluster.ts';
 import type { ClusterMember } from '../support/cluster-member.ts';
@@ -11,13 +11,14 @@ import {
   ADMIN,
   AlarmAction,
   AlarmType,
+  compactionAfter,
   DowngradeAction,
   nested,
   PASSWORD,
   plainRequest,
   type Request,
 } from './request.ts';
-import { type Run, resultText } from './run.ts';
+import { type Lane, type Run, resultText } from './run.ts';
 
 /** Sends a request and compares the members. Ends the case if the cluster no longer agrees. */
 type Send = (side: Side, request: Request, expected?: RegExp) => Promise<CallResult>;
@@ -61,6 +62,9 @@ function throughBoth(name: string, run: (context: Context, side: Side) => Promis
 /** The user u1 may write the keys from a to c, and u2 may write but not read the keys from b to f. */
 const refusedRequests: readonly Case[] = [
   ...throughBoth('a denied nested put', ({ send }, side) => send(side, txn(nested(opPut('z'), 2), 'u1'), DENIED)),
+  ...throughBoth('a write with a denied read', ({ send }, side) =>
+    send(side, txn({ success: [opRange('z'), opPut('a')] }, 'u1'), DENIED),
+  ),
   ...throughBoth('a denied put with prev_kv', ({ send }, side) =>
     send(side, txn({ success: [opPut('c', { prev_kv: true })] }, 'u2'), DENIED),
   ),
@@ -101,6 +105,12 @@ const unusualRequests: readonly Case[] = [
     await send(side, plainRequest('Auth.UserDelete', { name }));
   }),
   ...throughBoth('a transaction nested 60 deep', ({ send }, side) => send(side, txn(nested(opPut('a'), 60)), OK)),
+  ...throughBoth('a delete and a put of one key, and a compaction', async ({ send, cluster }, side) => {
+    const request = txn({ success: [opDelete('y', '\0'), opPut('z')] });
+    await send('underTest', plainRequest('KV.Put', put('z')), OK);
+    await send(side, request);
+    await send(side, compactionAfter(request, cluster.view.revision));
+  }),
   ...throughBoth('a field with a wrong wire type', ({ send }, side) =>
     // The lease, which is a varint, follows as an empty byte string.
     send(side, withBytes(plainRequest('KV.Put', put('a')), 'a wrong wire type', '1a00')),
@@ -158,14 +168,14 @@ const cases: readonly Case[] = [
   { name: 'a downgrade by one version', run: downgrade },
 ];
 
-/** Ends a case after a verdict that {@link Run} has handled. */
+/** Ends a case after a verdict that {@link Lane} has handled. */
 class ClusterEnded extends Error {}
 
-async function runCase(run: Run, name: string, { run: body }: Case, context: Omit<Context, 'send'>): Promise<void> {
-  const { cluster } = context;
+async function runCase(lane: Lane, name: string, { run: body }: Case, cluster: CheckedCluster): Promise<void> {
+  const { kinds, spareUrls } = lane.run.settings;
   const send: Send = async (side, request, expected) => {
     const member = side === 'etcd' ? cluster.etcdMembers[0] : cluster.underTest;
-    const { result, verdict } = await run.send(name, member, request);
+    const { result, verdict } = await lane.send(name, member, request);
     if (verdict.type !== 'agreed') throw new ClusterEnded(verdict.type);
     // The responses of etcd depend on its patch.
     if (side === 'underTest' && expected?.test(resultText(result)) === false) {
@@ -174,13 +184,13 @@ async function runCase(run: Run, name: string, { run: body }: Case, context: Omi
     return result;
   };
   try {
-    await body({ ...context, send });
+    await body({ send, cluster, minor: minorVersion(kinds.etcd), spareUrls });
   } catch (error) {
-    await run.discardCluster();
+    await lane.discardCluster();
     if (!(error instanceof ClusterEnded)) throw error;
     if (error.message === 'failed') return;
   }
-  run.report.pass(name);
+  lane.run.report.pass(name);
 }
 
 /** etcd before 3.4.25 and 3.5.8 stores a grant with an empty key. The grant must permit nothing after the move. */
@@ -222,19 +232,20 @@ async function checkEmptyKeyGrant({ report, settings: { kinds } }: Run, name: st
 }
 
 /** Sends fixed requests that are known to be dangerous. The cases share a cluster while its members agree. */
-export async function runCases(run: Run, filter: string, spareUrls: readonly string[]): Promise<void> {
+export async function runCases(run: Run, filter: string): Promise<void> {
   const nameOf = (what: string): string => `${run.name}, case: ${what}`;
-  const minor = minorVersion(run.settings.kinds.etcd);
-  for (const one of cases) {
-    const name = nameOf(one.name);
-    if (!name.includes(filter)) continue;
-    // The leader carries out a downgrade. As the leader, the server also applies an entry that stops all etcd members.
-    const cluster = await run.cluster({ leader: 'underTest', isAuthEnabled: true });
-    await run.report.guard(name, () => runCase(run, name, one, { cluster, minor, spareUrls }));
-  }
-  await run.finishCluster(nameOf('the whole state after the cases'));
+  // The leader carries out a downgrade. As the leader, the server also applies an entry that stops all etcd members.
+  await run.inLane(nameOf('a new cluster'), 'underTest', async (lane) => {
+    for (const one of cases) {
+      const name = nameOf(one.name);
+      if (!name.includes(filter)) continue;
+      const cluster = await lane.cluster({ isAuthEnabled: true });
+      await run.report.guard(name, () => runCase(lane, name, one, cluster));
+    }
+    await lane.finishCluster(nameOf('the whole state at the end'));
+  });
   const name = nameOf('a stored grant with an empty key');
-  if (name.includes(filter) && minor < 6) {
+  if (name.includes(filter) && minorVersion(run.settings.kinds.etcd) < 6) {
     await run.report.guard(name, () => checkEmptyKeyGrant(run, name));
   }
 }

@@ -1,9 +1,10 @@
 import { SeededRandom } from '@quorate/base';
 import type { Options } from '../options.ts';
-import type { Side } from './checked-cluster.ts';
-import type { Request } from './request.ts';
-import { type Condition, RequestGenerator } from './request-generator.ts';
-import { Counts, type Run, resultText } from './run.ts';
+import type { ClusterMember } from '../support/cluster-member.ts';
+import type { CheckedCluster, Side, Verdict } from './checked-cluster.ts';
+import { compactionAfter, type Request } from './request.ts';
+import { type Condition, OPEN_DELETE, RequestGenerator } from './request-generator.ts';
+import { Counts, type Lane, type Run, resultText } from './run.ts';
 
 /** The number of conditions is odd, so that each condition occurs with both kinds of leader. */
 const CONDITIONS: readonly Condition[] = [
@@ -14,95 +15,111 @@ const CONDITIONS: readonly Condition[] = [
   { name: 'with a small quota under test', isAuthEnabled: true, smallQuota: 'underTest' },
 ];
 /** A round has its own cluster. Long rounds would end with few users and permissions. */
-const ROUND_REQUESTS_MAX = 1000;
+const ROUND_REQUESTS_MAX = 2000;
+const SIDES = ['underTest', 'etcd'] as const;
 const FAILURES_MAX = 25;
 /** A run of at least this many requests must get each of the responses below through both kinds of member. */
 const COVERAGE_REQUESTS_MIN = 500;
 const REQUIRED_RESPONSES = ['ok', 'etcdserver: permission denied', 'etcdserver: mvcc: database space exceeded'];
 
-/** Remembers the requests that have ended a cluster, because a new cluster costs as much as hundreds of requests. */
-class Culprits {
-  private readonly requests: Request[] = [];
-  private readonly repeatsMax: number;
+interface Round {
+  readonly name: string;
+  readonly seed: number;
+  readonly condition: Condition;
+  readonly leader: Side;
+  readonly requests: number;
+}
 
-  constructor(repeatsMax: number) {
-    this.repeatsMax = repeatsMax;
-  }
+/** The requests that have ended a cluster of one lane. A new cluster costs as much as hundreds of requests. */
+interface Culprits {
+  /** Requests of these kinds are no longer sent to etcd. */
+  readonly etcd: Request[];
+  /** Requests of these kinds are no longer sent to the server under test. The run has already failed. */
+  readonly underTest: Request[];
+}
 
-  add(request: Request): void {
-    this.requests.push(request);
-  }
-
-  /** Returns whether the request has all traits of enough earlier culprits. */
-  covers({ traits }: Request): boolean {
-    const similar = this.requests.filter((culprit) => culprit.traits.every((trait) => traits.includes(trait)));
-    return similar.length >= this.repeatsMax;
-  }
+function hasKindOf({ traits }: Request, culprits: readonly Request[]): boolean {
+  return culprits.some((culprit) => culprit.traits.every((trait) => traits.includes(trait)));
 }
 
 /** Sends random requests through random members, in rounds with different conditions. */
 export class RandomRequests {
   private readonly run: Run;
   private readonly options: Options;
-  private readonly spareUrls: readonly string[];
-  private readonly excused: Culprits;
-  private readonly failed: Record<Side, Culprits> = { underTest: new Culprits(1), etcd: new Culprits(1) };
   private readonly responses: Record<Side, Counts> = { underTest: new Counts(), etcd: new Counts() };
-  private readonly sent = { underTest: 0, etcd: 0 };
-  private drawn = 0;
   private failures = 0;
 
-  constructor(run: Run, options: Options, spareUrls: readonly string[]) {
+  constructor(run: Run, options: Options) {
     this.run = run;
     this.options = options;
-    this.spareUrls = spareUrls;
-    this.excused = new Culprits(options.quick ? 1 : 3);
   }
 
+  /** Each kind of leader has a lane. The lanes run at the same time and share no choices, so a seed repeats a run. */
   async sendAll(total: number): Promise<void> {
-    const { report, name, settings } = this.run;
-    const rounds = CONDITIONS.length * Math.ceil(total / ROUND_REQUESTS_MAX / CONDITIONS.length);
-    for (let round = 0; round < rounds && this.failures < FAILURES_MAX; round++) {
-      await this.sendRound(round, Math.round((total * (round + 1)) / rounds));
-    }
-    for (const side of ['underTest', 'etcd'] as const) {
-      if (this.sent[side] === 0) continue;
-      const responses = this.responses[side];
-      const title = `${name}: ${this.sent[side]} random requests through ${settings.kinds[side]}`;
-      report.note(this.options.verbose ? [title, ...responses.lines()].join('\n') : title);
-      if (total < COVERAGE_REQUESTS_MIN || this.options.filter !== '' || this.failures >= FAILURES_MAX) continue;
-      const missing = REQUIRED_RESPONSES.filter((text) => !responses.has(text));
-      report.verdict(
-        `${title} are accepted and refused`,
-        missing.map((text) => `no response was "${text}"`),
-      );
-    }
+    const { run, options } = this;
+    const rounds = this.rounds(total).filter(({ name }) => name.includes(options.filter));
+    const sendLane = (leader: Side): Promise<void> =>
+      run.inLane(`${run.name}, seed ${options.seed}`, leader, async (lane) => {
+        const culprits: Culprits = { etcd: [], underTest: [] };
+        for (const round of rounds) if (round.leader === leader) await this.sendRound(lane, round, culprits);
+      });
+    await Promise.all(SIDES.map(sendLane));
+    if (rounds.length === 0) return;
+    const isComplete = total >= COVERAGE_REQUESTS_MIN && options.filter === '' && this.failures === 0;
+    for (const side of SIDES) this.reportResponses(side, isComplete);
   }
 
-  private async sendRound(round: number, end: number): Promise<void> {
-    const { run, options } = this;
-    const condition = CONDITIONS[round % CONDITIONS.length] as Condition;
-    const leader = (round + options.seed) % 2 === 0 ? 'etcd' : 'underTest';
-    const name = `${run.name}, seed ${options.seed}, round ${round} ${condition.name}`;
-    if (!name.includes(options.filter)) {
-      this.drawn = end;
-      return;
-    }
-    const generator = new RequestGenerator(new SeededRandom(options.seed * 1000 + round), condition, this.spareUrls);
-    for (; this.drawn < end && this.failures < FAILURES_MAX; this.drawn++) {
-      const cluster = await run.cluster({ ...condition, leader });
+  private rounds(total: number): Round[] {
+    const { seed } = this.options;
+    const length = CONDITIONS.length * Math.ceil(total / ROUND_REQUESTS_MAX / CONDITIONS.length);
+    return Array.from({ length }, (_, round) => {
+      const condition = CONDITIONS[round % CONDITIONS.length] as Condition;
+      return {
+        name: `${this.run.name}, seed ${seed}, round ${round} ${condition.name}`,
+        seed: seed * length + round,
+        condition,
+        leader: SIDES[(seed + round) % SIDES.length] as Side,
+        requests: Math.floor((total + round) / length),
+      };
+    });
+  }
+
+  private async sendRound(lane: Lane, { name, seed, condition, requests }: Round, culprits: Culprits): Promise<void> {
+    const generator = new RequestGenerator(new SeededRandom(seed), condition, this.run.settings.spareUrls);
+    for (let number = 0; number < requests && this.failures < FAILURES_MAX; number++) {
+      const cluster = await lane.cluster(condition);
       const request = generator.next(cluster.view);
       const etcdMember = generator.pick(cluster.etcdMembers);
-      const isForEtcd = generator.chance(50) && !this.excused.covers(request) && !this.failed.etcd.covers(request);
-      const side = isForEtcd ? 'etcd' : 'underTest';
-      if (this.failed[side].covers(request)) continue;
-      const member = isForEtcd ? etcdMember : cluster.underTest;
-      const { result, verdict } = await run.send(`${name}, request ${this.drawn}`, member, request);
-      this.sent[side]++;
-      this.responses[side].add(resultText(result));
-      if (verdict.type === 'failed') this.failures++;
-      if (verdict.type !== 'agreed') (verdict.type === 'failed' ? this.failed[side] : this.excused).add(request);
+      const side = generator.chance(50) && !hasKindOf(request, culprits.etcd) ? 'etcd' : 'underTest';
+      if (hasKindOf(request, culprits[side])) continue;
+      const member = side === 'etcd' ? etcdMember : cluster.underTest;
+      const { type } = await this.send(lane, `${name}, request ${number}`, cluster, member, request);
+      if (type !== 'agreed') culprits[side].push(request);
+      if (type === 'failed') this.failures++;
     }
-    await run.finishCluster(`${name}: the whole state before request ${this.drawn}`);
+    await lane.finishCluster(`${name}: the whole state at the end`);
+  }
+
+  private async send(
+    lane: Lane,
+    name: string,
+    cluster: CheckedCluster,
+    member: ClusterMember,
+    request: Request,
+  ): Promise<Verdict> {
+    const { result, verdict } = await lane.send(name, member, request);
+    this.responses[member === cluster.underTest ? 'underTest' : 'etcd'].add(resultText(result));
+    if (verdict.type !== 'agreed' || !request.traits.includes(OPEN_DELETE)) return verdict;
+    return (await lane.send(name, member, compactionAfter(request, cluster.view.revision))).verdict;
+  }
+
+  private reportResponses(side: Side, isComplete: boolean): void {
+    const { report, name, settings } = this.run;
+    const responses = this.responses[side];
+    const sent = [...responses.values()].reduce((sum, count) => sum + count, 0);
+    const title = `${name}: ${sent} random requests through ${settings.kinds[side]}`;
+    report.note(this.options.verbose ? [title, ...responses.lines()].join('\n') : title);
+    const problems = REQUIRED_RESPONSES.filter((text) => !responses.has(text)).map((text) => `none gives "${text}"`);
+    if (isComplete) report.verdict(`${title} are accepted and refused`, problems);
   }
 }

@@ -1,7 +1,7 @@
 import type { Random } from '@quorate/base';
 import { AuthGenerator, ROLES, USERS } from '../grpc/auth-generator.ts';
 import { type GeneratedCall, Generator } from '../grpc/generator.ts';
-import { bytes, opDelete, opRange, range } from '../grpc/requests.ts';
+import { bytes, OPEN_END, opDelete, opRange, range } from '../grpc/requests.ts';
 import type { Message } from '../grpc/services.ts';
 import { RandomChoices } from '../support/random-choices.ts';
 import type { ClusterSettings } from './checked-cluster.ts';
@@ -40,16 +40,20 @@ const UNKNOWN_MEMBER = '4711';
 /** etcd accepts requests of 1.5 MiB, and gRPC accepts 512 KiB more. */
 const REQUEST_BYTES_MAX = 1.5 * 1024 * 1024;
 
+/** The check for overlapping operations in a transaction ignores a delete with an open end. */
+export const OPEN_DELETE = 'open delete';
+
 /** Returns the traits of a message and of all messages in it. */
 function traitsOf(message: Message): string[] {
   const { key, range_end: end } = message as { key?: Buffer; range_end?: Buffer };
-  const isInverted = key !== undefined && end !== undefined && end.some(Boolean) && key.compare(end) >= 0;
+  const isInverted = end?.some(Boolean) && (key?.compare(end) ?? -1) >= 0;
   const own = {
     nested: message.request_txn !== undefined,
     lease: message.request_put !== undefined && ((message.request_put as Message).lease ?? '0') !== '0',
     prev_kv: message.prev_kv === true,
     revision: message.request_range !== undefined && ((message.request_range as Message).revision ?? 0) !== 0,
     'empty range': message.permType !== undefined && (isInverted || key?.length === 0),
+    [OPEN_DELETE]: (message.request_delete_range as { range_end?: Buffer } | undefined)?.range_end?.equals(OPEN_END),
     no_password: message.no_password === true,
   };
   const inner = Object.values(message)
@@ -63,7 +67,6 @@ export class RequestGenerator extends RandomChoices {
   private readonly keyValues: Generator;
   private readonly auth: AuthGenerator;
   private readonly condition: Condition;
-  /** The peer URLs for new members. Nothing listens there. With only two of them, the cluster keeps its quorum. */
   private readonly spareUrls: readonly string[];
 
   constructor(random: Random, condition: Condition, spareUrls: readonly string[]) {
@@ -148,7 +151,6 @@ export class RequestGenerator extends RandomChoices {
       ['old or future read', opRange('a', 'c', { revision: atRevision })],
       ['old or future read', opRange('a', '', { revision: atRevision, count_only: true })],
       ['odd sort', opRange('a', 'z', { [this.pick(['sort_order', 'sort_target'])]: this.pick(ODD_ENUMS) })],
-      // The check for overlapping operations ignores a delete with an open end.
       ['overlap', { request_delete_range: { ...range('a', '\0'), prev_kv: this.chance(50) } }],
       ['overlap', this.chance(50) ? put : opDelete('a', 'z')],
       ['ignore_value', { request_put: { key: bytes(this.pick(['missing', 'aa'])), ignore_value: true } }],

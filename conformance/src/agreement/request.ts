@@ -21,10 +21,20 @@ export interface Request {
   readonly user: string;
   /** The properties that can make members apply the request differently. They define the kind of the request. */
   readonly traits: readonly string[];
+  /** The earlier request whose effect this request reveals. */
+  readonly after?: Request;
 }
 
 export function plainRequest(method: string, message: Message, user = ADMIN): Request {
   return { method, message, bytes: encodeRequest(method, message), user, traits: [method] };
+}
+
+/**
+ * Some patches of etcd lose a key if one transaction deletes and then puts the key, and a compaction has the revision
+ * of that transaction. An immediate compaction prevents that a later request through another member gets the blame.
+ */
+export function compactionAfter(request: Request, revision: number): Request {
+  return { ...plainRequest('KV.Compact', { revision, physical: true }), after: request };
 }
 
 /** Wraps an operation in transactions. With the depth 1, the result is a transaction without nesting. */
@@ -32,11 +42,12 @@ export function nested(operation: Message, depth: number): Message {
   return { success: [depth === 1 ? operation : { request_txn: nested(operation, depth - 1) }] };
 }
 
-export function describeRequest({ message, bytes, user, traits }: Request): string {
+export function describeRequest({ message, bytes, user, traits, after }: Request): string {
   const text = JSON.stringify(JSON.parse(canonicalMessage(message)));
   return [
     `${traits.join(', ')}; as ${user}`,
     text.length > TEXT_SHOWN_MAX ? `${text.slice(0, TEXT_SHOWN_MAX)}…` : text,
     `${bytes.length} bytes: ${bytes.toString('hex', 0, BYTES_SHOWN_MAX)}${bytes.length > BYTES_SHOWN_MAX ? '…' : ''}`,
+    ...(after === undefined ? [] : [`after ${describeRequest(after)}`]),
   ].join('\n');
 }

@@ -2,7 +2,7 @@ import type { CallResult } from '../grpc/connection.ts';
 import type { ClusterMember } from '../support/cluster-member.ts';
 import type { Report } from '../support/report.ts';
 import { indent } from '../support/text.ts';
-import { CheckedCluster, type ClusterSettings, type Verdict } from './checked-cluster.ts';
+import { CheckedCluster, type ClusterSettings, type Side, type Verdict } from './checked-cluster.ts';
 import { loggedReports } from './reports.ts';
 import { describeRequest, type Request } from './request.ts';
 
@@ -19,62 +19,32 @@ export class Counts extends Map<string, number> {
 
 export const resultText = (result: CallResult): string => (result.ok ? 'ok' : result.details.slice(0, 100));
 
-/** Sends the requests beside one version of etcd. It reports failures, and closes a cluster that no longer agrees. */
+interface RunSettings extends Pick<ClusterSettings, 'kinds' | 'keep'> {
+  /** The peer URLs for new members. Nothing listens there. With only two of them, a cluster keeps its quorum. */
+  readonly spareUrls: readonly string[];
+}
+
+/** The settings and the counts of all clusters beside one version of etcd. */
 export class Run {
   readonly name: string;
   readonly report: Report;
-  readonly settings: Pick<ClusterSettings, 'kinds' | 'keep'>;
-  private readonly visibleReports = new Counts();
-  private readonly invisibleReports = new Counts();
-  private readonly etcdStops = new Counts();
-  private current: CheckedCluster | undefined;
-  private clusterCount = 0;
+  readonly settings: RunSettings;
+  readonly visibleReports = new Counts();
+  readonly invisibleReports = new Counts();
+  readonly etcdStops = new Counts();
+  clusterCount = 0;
 
-  constructor(report: Report, name: string, settings: Run['settings']) {
+  constructor(report: Report, name: string, settings: RunSettings) {
     this.report = report;
     this.name = name;
     this.settings = settings;
   }
 
-  /** Returns the current cluster. Starts a cluster with these settings if there is none. */
-  async cluster(settings: Omit<ClusterSettings, 'kinds' | 'keep'>): Promise<CheckedCluster> {
-    if (this.current !== undefined) return this.current;
-    this.clusterCount++;
-    this.current = await CheckedCluster.start({ ...this.settings, ...settings });
-    return this.current;
-  }
-
-  /** Sends a request to a member of the current cluster. */
-  async send(name: string, member: ClusterMember, request: Request): Promise<{ result: CallResult; verdict: Verdict }> {
-    const { result, verdict } = await (this.current as CheckedCluster).send(member, request);
-    if (verdict.type === 'reported') {
-      for (const id of verdict.ids) {
-        this.visibleReports.add(id);
-        this.invisibleReports.add(id, -1);
-      }
-    } else if (verdict.type === 'etcd stopped') {
-      this.etcdStops.add(`${request.traits.join(', ')}: ${verdict.cause}`);
-    } else if (verdict.type === 'failed') {
-      const detail = `${describeRequest(request)}\nresponse: ${resultText(result)}\n${verdict.detail}`;
-      this.report.fail(`${name} through ${member.name} (${member.kind})`, detail);
-    }
-    if (verdict.type !== 'agreed') await this.discardCluster();
-    return { result, verdict };
-  }
-
-  /** Compares the whole state of the current cluster, and closes the cluster. */
-  async finishCluster(name: string): Promise<void> {
-    const verdict = await this.current?.checkAll();
-    if (verdict !== undefined) this.report.verdict(name, verdict.type === 'failed' ? [verdict.detail] : []);
-    await this.discardCluster();
-  }
-
-  async discardCluster(): Promise<void> {
-    const { current } = this;
-    if (current === undefined) return;
-    this.current = undefined;
-    await current.close();
-    for (const { difference } of loggedReports(current.underTest)) this.invisibleReports.add(difference);
+  /** Runs `work` with a lane of its own, and reports an error as a failure. */
+  async inLane(name: string, leader: Side, work: (lane: Lane) => Promise<void>): Promise<void> {
+    const lane = new Lane(this, leader);
+    await this.report.guard(name, () => work(lane));
+    await lane.discardCluster();
   }
 
   summary(): string {
@@ -86,5 +56,58 @@ export class Run {
       section('requests to etcd that have stopped etcd', this.etcdStops),
     ];
     return `${this.name}: ${this.clusterCount} clusters\n${indent(sections.join('\n'))}`;
+  }
+}
+
+/** A sequence of clusters. The lane reports failures, and closes a cluster that no longer agrees. */
+export class Lane {
+  readonly run: Run;
+  private readonly leader: Side;
+  private current: CheckedCluster | undefined;
+
+  constructor(run: Run, leader: Side) {
+    this.run = run;
+    this.leader = leader;
+  }
+
+  /** Returns the current cluster. Starts a cluster with these settings if there is none. */
+  async cluster(settings: Omit<ClusterSettings, 'kinds' | 'keep' | 'leader'>): Promise<CheckedCluster> {
+    if (this.current !== undefined) return this.current;
+    this.run.clusterCount++;
+    this.current = await CheckedCluster.start({ ...this.run.settings, ...settings, leader: this.leader });
+    return this.current;
+  }
+
+  /** Sends a request to a member of the current cluster. */
+  async send(name: string, member: ClusterMember, request: Request): Promise<{ result: CallResult; verdict: Verdict }> {
+    const { result, verdict } = await (this.current as CheckedCluster).send(member, request);
+    if (verdict.type === 'reported') {
+      for (const id of verdict.ids) {
+        this.run.visibleReports.add(id);
+        this.run.invisibleReports.add(id, -1);
+      }
+    } else if (verdict.type === 'etcd stopped') {
+      this.run.etcdStops.add(`${(request.after ?? request).traits.join(', ')}: ${verdict.cause}`);
+    } else if (verdict.type === 'failed') {
+      const detail = `${describeRequest(request)}\nresponse: ${resultText(result)}\n${verdict.detail}`;
+      this.run.report.fail(`${name} through ${member.name} (${member.kind})`, detail);
+    }
+    if (verdict.type !== 'agreed') await this.discardCluster();
+    return { result, verdict };
+  }
+
+  /** Compares the whole state of the current cluster, and closes the cluster. */
+  async finishCluster(name: string): Promise<void> {
+    const verdict = await this.current?.checkAll();
+    if (verdict !== undefined) this.run.report.verdict(name, verdict.type === 'failed' ? [verdict.detail] : []);
+    await this.discardCluster();
+  }
+
+  async discardCluster(): Promise<void> {
+    const { current } = this;
+    if (current === undefined) return;
+    this.current = undefined;
+    await current.close();
+    for (const { difference } of loggedReports(current.underTest)) this.run.invisibleReports.add(difference);
   }
 }

@@ -28,12 +28,8 @@ export async function runAgreementSuite(options: Options, report: Report): Promi
   for (const etcd of options.mixWith ?? (quick ? QUICK_KINDS : KINDS)) {
     const name = `agreement with ${etcd}`;
     if (report.lacks(name, serverProgram(etcd))) continue;
-    const run = new Run(report, name, { kinds: { underTest, etcd }, keep });
-    await report.guard(`${name}, seed ${options.seed}`, async () => {
-      await runCases(run, options.filter, spareUrls);
-      await new RandomRequests(run, options, spareUrls).sendAll(requests);
-    });
-    await run.discardCluster();
+    const run = new Run(report, name, { kinds: { underTest, etcd }, keep, spareUrls });
+    await Promise.all([runCases(run, options.filter), new RandomRequests(run, options).sendAll(requests)]);
     report.note(run.summary());
   }
 }

@@ -60,6 +60,7 @@ export class Connection {
       'grpc.initial_reconnect_backoff_ms': 50,
       'grpc.max_reconnect_backoff_ms': 500,
       'grpc.enable_retries': 0,
+      'grpc.enable_channelz': 0,
     });
   }
 
