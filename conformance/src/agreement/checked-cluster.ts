@@ -9,6 +9,7 @@ import { errorText } from '../support/text.ts';
 import { waitFor } from '../support/wait-for.ts';
 import {
   AUTH_REVISION_METRIC,
+  alarms,
   allParts,
   authRevisionBy,
   keys,
@@ -184,7 +185,10 @@ export class CheckedCluster {
   async send(member: ClusterMember, request: Request): Promise<{ result: CallResult; verdict: Verdict }> {
     const index = member === this.underTest ? undefined : Number((await this.status()).raftAppliedIndex);
     const result = await this.call(member, request);
-    const comparison = await this.compare(partsChangedBy(request, result, this.authRevision));
+    const parts = partsChangedBy(request, result, this.authRevision);
+    // Any write can reach the quota of a member, which then raises an alarm by itself.
+    const mayRaiseAlarm = this.settings.smallQuota !== undefined && this.view.alarms.length === 0;
+    const comparison = await this.compare(mayRaiseAlarm ? [...parts, alarms] : parts);
     return { result, verdict: await this.judge(comparison, index) };
   }
 

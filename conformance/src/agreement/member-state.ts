@@ -99,7 +99,7 @@ const compaction: Part = (reader) =>
 const leases: Part = (reader) =>
   reader.lines('Lease.LeaseLeases', {}, ({ leases }) => (leases as Message[]).map(({ ID }) => `lease ${ID}`).sort());
 
-const alarms: Part = (reader) =>
+export const alarms: Part = (reader) =>
   reader.lines('Maintenance.Alarm', { action: AlarmAction.get }, ({ alarms }) => {
     const textOf = ({ alarm, memberID }: Message): string => `alarm ${alarm} of member ${memberID}`;
     reader.view.alarms = (alarms as Message[]).sort((a, b) => textOf(a).localeCompare(textOf(b)));
@@ -181,8 +181,7 @@ export function allParts(authRevision: Part): Part[] {
 
 /** Returns the parts other than the keys that a request can change. */
 export function partsChangedBy({ method, message }: Request, result: CallResult, authRevision: Part): Part[] {
-  const raised = !result.ok && result.code === 'RESOURCE_EXHAUSTED' ? [alarms] : [];
-  if (/LeaseGrant|LeaseRevoke/.test(method)) return [leases, ...raised];
+  if (/LeaseGrant|LeaseRevoke/.test(method)) return [leases];
   if (/Compact/.test(method)) return [compaction];
   if (/Alarm/.test(method)) return [alarms];
   if (/Member|Downgrade/.test(method)) return [members];
@@ -192,5 +191,5 @@ export function partsChangedBy({ method, message }: Request, result: CallResult,
   }
   if (/User(Delete|Grant|Revoke)/.test(method)) return [authRevision, user(message.user ?? message.name)];
   if (/Role(Add|Grant|Revoke)/.test(method)) return [authRevision, role(message.role ?? message.name)];
-  return raised;
+  return [];
 }
