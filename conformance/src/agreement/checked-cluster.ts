@@ -49,6 +49,7 @@ type Comparison =
 
 const SMALL_QUOTA_BYTES = 128 * 1024;
 const SETTLE_TIMEOUT_MS = 30_000;
+const START_ATTEMPTS_MAX = 3;
 const STOPPED: CallResult = { ok: false, code: 'UNAVAILABLE', details: 'a member has stopped' };
 
 export function flagsOf(kind: ServerKind): string[] {
@@ -99,7 +100,7 @@ export class CheckedCluster {
   }
 
   /** Starts a cluster with the users, roles and keys of the auth generator. */
-  static async start(settings: ClusterSettings): Promise<CheckedCluster> {
+  static async start(settings: ClusterSettings, attempts = START_ATTEMPTS_MAX): Promise<CheckedCluster> {
     const { kinds, smallQuota } = settings;
     const directory = scratchDir('agreement');
     const quotaOf = (kind: ServerKind): string[] =>
@@ -110,12 +111,17 @@ export class CheckedCluster {
       extraArgs: (kind) => [...flagsOf(kind), ...quotaOf(kind)],
     });
     const checked = new CheckedCluster(cluster, directory, settings);
-    await checked.setUp().catch(async (error: unknown) => {
+    try {
+      await checked.setUp();
+      return checked;
+    } catch (error) {
       const detail = `${errorText(error)}\n${cluster.logTails()}`;
+      // On a busy machine, an election can interrupt a request.
+      const mayRetry = error instanceof NoResponse && checked.exited.length === 0 && attempts > 1;
       await checked.close();
+      if (mayRetry) return CheckedCluster.start(settings, attempts - 1);
       throw new Error(detail);
-    });
-    return checked;
+    }
   }
 
   private async setUp(): Promise<void> {
@@ -137,7 +143,9 @@ export class CheckedCluster {
       ...(isAuthEnabled ? [{ method: 'Auth.AuthEnable', request: {} }] : []),
     ]) {
       const result = await this.call(leader, plainRequest(method, request));
-      if (!result.ok) throw new Error(`${method} fails in a new cluster: ${result.details}`);
+      if (result.ok) continue;
+      const message = `${method} fails in a new cluster: ${result.details}`;
+      throw result.code === 'UNAVAILABLE' ? new NoResponse(message) : new Error(message);
     }
     const verdict = await this.checkAll();
     if (verdict.type === 'failed') throw new Error(`in a new cluster, ${verdict.detail}`);

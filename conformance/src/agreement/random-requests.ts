@@ -86,11 +86,13 @@ export class RandomRequests {
 
   private async sendRound(lane: Lane, { name, seed, condition, requests }: Round, culprits: Culprits): Promise<void> {
     const generator = new RequestGenerator(new SeededRandom(seed), condition, this.run.settings.spareUrls);
+    // Only a request to etcd may end a cluster, and new clusters take most of the time of a short run.
+    const etcdPercent = this.options.quick ? 25 : 50;
     for (let number = 0; number < requests && this.failures < FAILURES_MAX; number++) {
       const cluster = await lane.cluster(condition);
       const request = generator.next(cluster.view);
       const etcdMember = generator.pick(cluster.etcdMembers);
-      const side = generator.chance(50) && !hasKindOf(request, culprits.etcd) ? 'etcd' : 'underTest';
+      const side = generator.chance(etcdPercent) && !hasKindOf(request, culprits.etcd) ? 'etcd' : 'underTest';
       if (hasKindOf(request, culprits[side])) continue;
       const member = side === 'etcd' ? etcdMember : cluster.underTest;
       const { type } = await this.send(lane, `${name}, request ${number}`, cluster, member, request);

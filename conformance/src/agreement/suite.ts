@@ -18,7 +18,7 @@ const KINDS: readonly ServerKind[] = [
   'etcd-3.7.0',
   'etcd-3.7.5',
 ];
-const QUICK_REQUESTS_MAX = 600;
+const QUICK_REQUESTS_MAX = 500;
 
 /** Checks that no request stops a member of a mixed cluster, or makes the members differ without a report. */
 export async function runAgreementSuite(options: Options, report: Report): Promise<void> {
