@@ -1,3 +1,4 @@
+import { isUtf8 } from 'node:buffer';
 import { cursor, readBytes, readTag } from '@quorate/api';
 import { showBytes } from '../grpc/canonical.ts';
 import type { CallOptions, CallResult } from '../grpc/connection.ts';
@@ -132,8 +133,12 @@ export const authRevisionBy = {
 
 export const AUTH_REVISION_METRIC = 'etcd_debugging_auth_revision';
 
+/** A member may refuse a call with a name that is not UTF-8, so only the lists show such a name. */
+const isText = (name: unknown): boolean => typeof name === 'string' || isUtf8(name as Buffer);
+
 function user(name: unknown): Part {
   return async (reader) => {
+    if (!isText(name)) return [`user ${show(name)}`];
     const result = await reader.call('Auth.UserGet', { name }, { decode: decodeNames });
     return [`user ${show(name)}: ${result.ok ? (result.message.names as Buffer[]).map(show).join(' ') : 'none'}`];
   };
@@ -141,6 +146,7 @@ function user(name: unknown): Part {
 
 function role(name: unknown): Part {
   return async (reader) => {
+    if (!isText(name)) return [`role ${show(name)}`];
     const result = await reader.call('Auth.RoleGet', { role: name });
     if (!result.ok) return [`role ${show(name)}: none`];
     // Since etcd 3.6, the response for this role is fixed and does not show the stored permissions.
@@ -185,7 +191,8 @@ export function partsChangedBy({ method, message }: Request, result: CallResult,
   if (/Compact/.test(method)) return [compaction];
   if (/Alarm/.test(method)) return [alarms];
   if (/Member|Downgrade/.test(method)) return [members];
-  if (/AuthEnable|AuthDisable|RoleDelete/.test(method)) return allParts(authRevision);
+  const hasOddName = !isText(message.name ?? '') || !isText(message.role ?? '');
+  if (hasOddName || /AuthEnable|AuthDisable|RoleDelete/.test(method)) return allParts(authRevision);
   if (/UserAdd|UserChangePassword/.test(method)) {
     return [authRevision, user(message.name), ...(result.ok ? [passwords(message)] : [])];
   }
