@@ -138,11 +138,12 @@ export class CheckedCluster {
     }
     for (const { method, request } of [
       ...authSetUp,
-      { method: 'Auth.UserAdd', request: { name: ADMIN, password: PASSWORD, options: {} } },
+      { method: 'Auth.UserAdd', request: { name: ADMIN, password: PASSWORD } },
       { method: 'Auth.UserGrantRole', request: { user: ADMIN, role: 'root' } },
       ...(isAuthEnabled ? [{ method: 'Auth.AuthEnable', request: {} }] : []),
     ]) {
-      const result = await this.call(leader, plainRequest(method, request));
+      // The first patches of etcd 3.4 store no password for a user without options.
+      const result = await this.call(leader, plainRequest(method, { ...request, options: {} }));
       if (result.ok) continue;
       const message = `${method} fails in a new cluster: ${result.details}`;
       throw result.code === 'UNAVAILABLE' ? new NoResponse(message) : new Error(message);

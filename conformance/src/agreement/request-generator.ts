@@ -204,7 +204,8 @@ export class RequestGenerator extends RandomChoices {
       { ...alarm(this.pick(ODD_ENUMS), AlarmType.noSpace), trait: 'odd action' },
       { method: 'Lease.LeaseGrant', request: lease, trait: 'odd lease' },
       { method: 'Lease.LeaseRevoke', request: lease, trait: 'odd lease' },
-      { method: 'KV.Compact', request: { revision: this.pick([0, -1, revision, '9223372036854775807']) } },
+      // After a compaction at revision 0, HashKV would return the old result of that compaction.
+      { method: 'KV.Compact', request: { revision: this.pick([-1, revision, '9223372036854775807']) } },
       { method: 'Maintenance.Downgrade', request: downgrade },
     ]);
   }
