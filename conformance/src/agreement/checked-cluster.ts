@@ -272,7 +272,7 @@ export class CheckedCluster {
     }
     const detail = `the members differ\n${comparison.diff}`;
     if (index === undefined) return { type: 'failed', detail };
-    const { ids, problems } = await reportsAfter(this.underTest, index);
+    const { ids, problems } = await reportsAfter(this.underTest, index, this.etcdMembers);
     return problems.length === 0
       ? { type: 'reported', ids }
       : { type: 'failed', detail: [detail, ...problems].join('\n') };

@@ -8,6 +8,7 @@ interface DifferenceReport {
   readonly level: string;
   readonly difference: string;
   readonly index: number;
+  readonly members?: unknown;
 }
 
 export function loggedReports(member: ClusterMember): DifferenceReport[] {
@@ -20,6 +21,7 @@ export function loggedReports(member: ClusterMember): DifferenceReport[] {
 export async function reportsAfter(
   member: ClusterMember,
   index: number,
+  others: readonly ClusterMember[],
 ): Promise<{ readonly ids: string[]; readonly problems: string[] }> {
   const recent = (): DifferenceReport[] => loggedReports(member).filter((report) => report.index > index);
   if (!(await member.server?.child.waitForOutput(() => recent().length > 0, LOG_TIMEOUT_MS))) {
@@ -27,6 +29,8 @@ export async function reportsAfter(
   }
   const [all, reports] = [loggedReports(member), recent()];
   const problems: string[] = [];
+  const named = JSON.stringify(reports.map(({ members }) => members));
+  if (!others.some(({ name }) => named.includes(name))) problems.push(`the report names no running member: ${named}`);
   for (const report of reports) {
     const { level, difference } = report;
     const missing = ['difference', 'keys', 'members'].filter((field) => !(field in report));

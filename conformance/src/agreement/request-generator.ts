@@ -36,6 +36,7 @@ const HASHED_PASSWORD = btoa('$2a$04$abcdefghijklmnopqrstuu0HtfOlPbTiymk5tcV.3Ts
 const DEPTHS = [10, 48, 49, 50, 51, 100, 127, 128, 129, 300];
 const ODD_ENUMS = [3, 7, -1, 2 ** 31 - 1];
 const ODD_URLS = ['', 'no url', 'http://127.0.0.1', 'ftp://127.0.0.1:1', 'http://127.0.0.1:1/path'];
+const SORT_TARGET_MAX = 4;
 const UNKNOWN_MEMBER = '4711';
 /** etcd accepts requests of 1.5 MiB, and gRPC accepts 512 KiB more. */
 const REQUEST_BYTES_MAX = 1.5 * 1024 * 1024;
@@ -54,6 +55,7 @@ function traitsOf(message: Message): string[] {
     revision: message.request_range !== undefined && ((message.request_range as Message).revision ?? 0) !== 0,
     'empty range': message.permType !== undefined && (isInverted || key?.length === 0),
     [OPEN_DELETE]: (message.request_delete_range as { range_end?: Buffer } | undefined)?.range_end?.equals(OPEN_END),
+    'odd sort': Number(message.sort_target) > SORT_TARGET_MAX,
     no_password: message.no_password === true,
   };
   const inner = Object.values(message)
@@ -89,8 +91,7 @@ export class RequestGenerator extends RandomChoices {
     const encoded = encoding === undefined ? plain : encodeRequest(method, message, { encoding, choices: this });
     const traits = [
       method,
-      trait,
-      ...new Set(traitsOf(message)),
+      ...new Set([trait, ...traitsOf(message)]),
       view.isAuthEnabled && user !== ADMIN ? 'not as root' : undefined,
       ...new Set(view.alarms.map(({ alarm }) => (alarm === AlarmType.noSpace ? 'NOSPACE' : 'another alarm'))),
       encoded.equals(plain) ? undefined : encoding,
@@ -102,7 +103,7 @@ export class RequestGenerator extends RandomChoices {
     return this.chance(adminPercent) ? ADMIN : this.pick(['anonymous', 'forged', ...USERS, ...USERS, ...USERS]);
   }
 
-  private restoreCondition({ isAuthEnabled, alarms }: View): Draft | undefined {
+  private restoreCondition({ isAuthEnabled, alarms, members }: View): Draft | undefined {
     const { condition } = this;
     if (!this.chance(25)) return undefined;
     const alarmCall = (request: Message): Draft => ({ method: 'Maintenance.Alarm', request, user: ADMIN });
@@ -110,6 +111,11 @@ export class RequestGenerator extends RandomChoices {
     if (unwanted !== undefined) return alarmCall({ ...unwanted, action: AlarmAction.deactivate });
     if (condition.hasNoSpace && alarms.length === 0) {
       return alarmCall({ action: AlarmAction.activate, memberID: UNKNOWN_MEMBER, alarm: AlarmType.noSpace });
+    }
+    // The version of an unstarted member is unknown. The server then refuses and reports more, which can hide faults.
+    const unstarted = members.find(({ name }) => name === '');
+    if (unstarted !== undefined && this.chance(15)) {
+      return { method: 'Cluster.MemberRemove', request: { ID: unstarted.ID }, user: ADMIN };
     }
     if (isAuthEnabled !== condition.isAuthEnabled && this.chance(50)) {
       return { method: isAuthEnabled ? 'Auth.AuthDisable' : 'Auth.AuthEnable', request: {}, user: ADMIN };
