@@ -209,7 +209,7 @@ async function checkEmptyKeyGrant({ report, settings: { kinds } }: Run, name: st
     return (await Promise.all(results)).map(resultText);
   };
   try {
-    for (const { method, request } of authSetUp) await member.connection.unary(method, request);
+    for (const { method, request } of authSetUp) await member.connection.unary(method, { ...request, options: {} });
     const perm = range('', '\0', { permType: 2 });
     const granted = await member.connection.unary('Auth.RoleGrantPermission', { name: 'r1', perm });
     if (!granted.ok) return report.skip(name, `this etcd refuses the grant (${granted.details})`);

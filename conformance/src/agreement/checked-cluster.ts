@@ -20,7 +20,7 @@ import {
   StateReader,
   type View,
 } from './member-state.ts';
-import { reportsAfter } from './reports.ts';
+import { loggedReports, reportsAfter } from './reports.ts';
 import { ADMIN, PASSWORD, plainRequest, type Request } from './request.ts';
 
 /** The two kinds of member in a cluster. */
@@ -259,7 +259,12 @@ export class CheckedCluster {
 
   /** @param index the applied index before a request to an etcd member; undefined if nothing is excused */
   private async judge(comparison: Comparison, index: number | undefined): Promise<Verdict> {
-    if (comparison.type === 'agreed') return comparison;
+    if (comparison.type === 'agreed') {
+      // A reported entry may have changed an auth revision that the suite cannot read. etcd would then drop later
+      // writes.
+      const mayDiffer = index !== undefined && this.authRevision === authRevisionBy.nothing;
+      return mayDiffer && loggedReports(this.underTest).length > 0 ? { type: 'reported', ids: [] } : comparison;
+    }
     if (comparison.type === 'stopped') {
       if (!(await this.isUnderTestAlive())) {
         const cause = this.underTest.isRunning

@@ -65,7 +65,7 @@ export function missingPrograms(): string[] {
   return builtPrograms.filter((name) => !existsSync(join(binDir, name)));
 }
 
-function built(name: (typeof builtPrograms)[number] | ServerKind): Program {
+function built(name: (typeof builtPrograms)[number] | ServerKind | 'etcd38'): Program {
   const command = join(binDir, name);
   if (existsSync(command)) return { found: true, command, args: [] };
   return { found: false, reason: `${name} is not built (npm run build-go -w @quorate/conformance -- ${name})` };
