@@ -54,7 +54,7 @@ export class RandomRequests {
     this.options = options;
   }
 
-  /** Each kind of leader has a lane. The lanes run at the same time and share no choices, so a seed repeats a run. */
+  /** Each kind of leader has a lane. The lanes run at the same time, so they share no random choices. */
   async sendAll(total: number): Promise<void> {
     const { run, options } = this;
     const rounds = this.rounds(total).filter(({ name }) => name.includes(options.filter));
