@@ -2,7 +2,8 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { type DifferenceId, divergentEntriesMetric } from '@quorate/api';
 import { noMetrics } from '@quorate/base';
-import { divergenceBy } from '@quorate/state-machine';
+import { divergenceBy, encodeMember } from '@quorate/state-machine';
+import { listed } from '../bootstrap/testing/peers.ts';
 import { DivergenceReports, waitingReportsMax } from './divergence-reports.ts';
 import { MemberReleases } from './member-releases.ts';
 import { urlOf, VersionSetup } from './testing/version-setup.ts';
@@ -10,6 +11,7 @@ import { urlOf, VersionSetup } from './testing/version-setup.ts';
 function start(clusterVersion: string, servers: Readonly<Record<string, string | undefined>>) {
   const setup = new VersionSetup(2n, 3n);
   setup.cluster.setClusterVersion(clusterVersion);
+  for (const id of [2n, 3n]) setup.cluster.setAttributes(id, 'm', []);
   setup.setPeerVersions(servers);
   const connections = new Map<bigint, number>();
   const counted: string[] = [];
@@ -52,6 +54,16 @@ test('a member that is down keeps its last release, and a member that has become
 test('a member that has never responded is reported only in a cluster with an old version', async () => {
   assert.deepEqual(await start('3.6.0', { 2: '3.6.18' }).report('nested-cost'), ['nested-cost:(3, version unknown)']);
   assert.deepEqual(await start('3.7.0', { 2: '3.7.4' }).report('nested-cost'), []);
+});
+
+test('a member that has never started is not reported', async () => {
+  const { setup, report } = start('3.5.0', { 2: '3.5.37', 3: '3.5.37' });
+  setup.cluster.apply({
+    type: 3,
+    nodeId: 4n,
+    context: encodeMember({ ...listed(4n, urlOf(4n)), name: '', isLearner: true }),
+  });
+  assert.deepEqual(await report('nested-cost'), []);
 });
 
 test('a flood of one difference is cut off, and hides no other difference', async () => {

@@ -1,7 +1,7 @@
 import { type DifferenceId, etcdVersion, hasDifference, mayHaveDifference } from '@quorate/api';
 import type { Clock } from '@quorate/base';
 import type { PeerVersion } from '@quorate/rafthttp';
-import { type Cluster, compareVersions, type MemberInfo, memberIdText } from '@quorate/state-machine';
+import { type Cluster, compareVersions, isStarted, type MemberInfo, memberIdText } from '@quorate/state-machine';
 import { withoutPatch } from './cluster-version.ts';
 import { pollVersions, type VersionPollDeps } from './member-versions.ts';
 
@@ -55,8 +55,9 @@ export class MemberReleases {
     return this.others().map((member) => this.releaseOf(member));
   }
 
+  /** A member that was added but has never started has no release yet. */
   private others(): MemberInfo[] {
-    return this.deps.cluster.members.filter(({ id }) => id !== this.deps.memberId);
+    return this.deps.cluster.members.filter((member) => member.id !== this.deps.memberId && isStarted(member));
   }
 
   private isStale(id: bigint): boolean {
