@@ -56,12 +56,11 @@ export class DivergenceFinder {
   *ofRefused(store: MvccStore, request: InternalRaftRequest, identity: Identity): Steps<Divergence | undefined> {
     const { txn } = request;
     const causes = this.alarmCauses(request);
-    if (!this.isPossible(causes)) return undefined;
-    causes.push(...this.authCauses(request, identity));
-    if (txn === undefined) {
-      return causes.length > 0 && this.isPossible(causes) ? { causes, keys: [keyOf(request)] } : undefined;
-    }
+    // Since 3.7, all releases check permissions and reads alike.
     if (!this.isPossible(causes.length > 0 ? causes : [['skipped-reads']])) return undefined;
+    causes.push(...this.authCauses(request, identity));
+    if (!this.isPossible(causes)) return undefined;
+    if (txn === undefined) return causes.length > 0 ? { causes, keys: [keyOf(request)] } : undefined;
     const { keys, hasFailedRead } = yield* writesIgnoringReads(store, txn);
     if (hasFailedRead) causes.push(['skipped-reads']);
     return keys.length > 0 && causes.length > 0 && this.isPossible(causes) ? { causes, keys } : undefined;

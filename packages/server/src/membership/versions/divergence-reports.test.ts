@@ -31,7 +31,7 @@ function start(clusterVersion: string, servers: Readonly<Record<string, string |
   const report = async (...ids: DifferenceId[]) => {
     for (const id of ids) reports.entryDiverged(divergenceBy(id, 'k'), 1);
     await setup.clock.advanceAsync(2_000);
-    return reported.splice(0).map((line) => line.replace(/\w* ?\(/g, '('));
+    return reported.splice(0).map((line) => line.replace(/ m \(/g, '('));
   };
   return { setup, report, counted, connections };
 }
