@@ -73,6 +73,19 @@ const table = {
     handling: 'report',
     needsAuth: true,
   },
+  'auth-replay': {
+    behaviour:
+      'gets another auth revision by a restart or a swap, unless a key was written after the last change of users',
+    fixedIn: ['3.4.8'],
+    handling: 'report',
+    needsAuth: true,
+  },
+  'snapshot-permissions': {
+    behaviour: 'keeps its old permissions after it has received a snapshot, until it restarts',
+    fixedIn: ['3.4.22', '3.5.6'],
+    handling: 'report',
+    needsAuth: true,
+  },
   'permission-order': {
     behaviour:
       'may replace or keep a permission that is granted with another type, in a role with 7 or more permissions',

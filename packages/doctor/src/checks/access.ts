@@ -46,13 +46,20 @@ function isEmptyGrant({ key, rangeEnd }: authpb.Permission): boolean {
   return key.length === 0 || (rangeEnd.length > 0 && !isOpen && compareBytes(key, rangeEnd) >= 0);
 }
 
+/** Quorate and newer releases of etcd show this permission for the role root, but it is no stored grant. */
+const isShownForRoot = (role: string, { key, rangeEnd }: authpb.Permission): boolean =>
+  role === 'root' && key.length === 0 && rangeEnd.length === 1 && rangeEnd[0] === 0;
+
 /** The finding is a note, because no command ends the risk: the entry of a revoked grant stays in the log. */
 function invalidGrants({ view, command }: Context, { roles }: Access): Finding[] {
   const details = [...roles].flatMap(([role, grants]) =>
-    (isFailure(grants) ? [] : grants).filter(isEmptyGrant).map(({ key, rangeEnd }) => {
-      const range = rangeEnd.length === 0 ? `the key ${goQuote(key)}` : `from ${goQuote(key)} to ${goQuote(rangeEnd)}`;
-      return `role ${shown(role)}: ${range}`;
-    }),
+    (isFailure(grants) ? [] : grants)
+      .filter((grant) => isEmptyGrant(grant) && !isShownForRoot(role, grant))
+      .map(({ key, rangeEnd }) => {
+        const range =
+          rangeEnd.length === 0 ? `the key ${goQuote(key)}` : `from ${goQuote(key)} to ${goQuote(rangeEnd)}`;
+        return `role ${shown(role)}: ${range}`;
+      }),
   );
   if (details.length === 0) return [];
   const replace =

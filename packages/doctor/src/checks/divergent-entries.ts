@@ -18,6 +18,9 @@ const otherChecks: Partial<Record<DifferenceId, string>> = {
   'missing-options': passwordText,
   'permission-order': 'Revoke the affected permission of the role, and grant it again.',
   'root-lease-revision': 'Compare the output of "lease list" at each member.',
+  'snapshot-permissions': 'Restart the etcd member that has received the snapshot, so that it reads the permissions.',
+  'auth-replay':
+    'Upgrade etcd 3.4 to a patch that shows its auth revision. Until then, a member may drop the writes of another member.',
   'two-alarms': 'End all alarms, and then restart each etcd member.',
   'alarm-without-type': 'Run "alarm disarm" at an etcd member.',
   'learner-update': learnerText,

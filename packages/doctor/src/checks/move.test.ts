@@ -67,6 +67,15 @@ test('the advised patch fixes the differences of its minor version that can matt
   assert.match(textOf(move({ version: '3.5.36', authRevision: 4 })), /^Healthy.*has no known difference/s);
 });
 
+test('the permission that a member shows for the role root is no invalid grant', () => {
+  const grants = [authpb.Permission.create({ rangeEnd: Buffer.from([0]) })];
+  assert.deepEqual(codes(move({}, { roles: new Map([['root', grants]]) })), []);
+  assert.deepEqual(
+    codes(move({}, { roles: new Map([['app', grants]]) })).map((code) => code.trim()),
+    ['note invalid-grant'],
+  );
+});
+
 test('releases outside 3.4 to 3.7 are critical, and an unknown program is skipped', () => {
   assert.deepEqual(codes(move({ version: '3.3.27' })), ['critical release-unsupported 1,2,3']);
   assert.deepEqual(commands(move({ version: '3.8.0-alpha.0' })), ['c1:1,c2:1,c3:1 downgrade enable 3.7.0']);

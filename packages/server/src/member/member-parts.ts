@@ -135,7 +135,12 @@ export function makeParts(context: PartContext): MemberParts {
     },
     stop: () => hub.close(),
   };
-  const oldEntries = new OldEntries({ cluster, snapshotter, canSave: (index) => policy.canSave(index) });
+  const oldEntries = new OldEntries({
+    cluster,
+    auth: state.auth,
+    snapshotter,
+    canSave: (index) => policy.canSave(index),
+  });
   const data = [watches, { stop: () => state.close() }, oldEntries, snapshotter, context.instance];
   const optional = [autopilot, limits].filter((part) => part !== undefined);
   const tasks = [instanceParts.monitor, speed, load.counter, maintenance, noSpace, reports, ...optional];

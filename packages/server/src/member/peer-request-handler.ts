@@ -1,4 +1,4 @@
-import { errors } from '@quorate/api';
+import { errors, mayHaveDifference } from '@quorate/api';
 import type { Autopilot } from '@quorate/autopilot';
 import { CodedError, type Disk } from '@quorate/base';
 import type { Message, RawNode, Snapshot } from '@quorate/raft';
@@ -140,6 +140,10 @@ export class PeerRequestHandler implements PeerSource {
 
   reportSnapshot(id: bigint, status: 'finished' | 'failed'): void {
     this.deps.replica.withNode((node) => node.reportSnapshot(id, status));
+    const { auth, cluster, backend } = this.deps.state;
+    if (status === 'finished' && auth.isEnabled && mayHaveDifference(cluster.version, 'snapshot-permissions')) {
+      this.deps.onDivergence({ causes: [['snapshot-permissions']], keys: [], memberId: id }, backend.consistentIndex);
+    }
   }
 
   removedByPeer(): void {

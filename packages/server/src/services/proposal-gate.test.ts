@@ -229,6 +229,16 @@ test('changes of members that an old etcd would stop on or misread are refused o
   assert.equal(errors[0]?.difference, 'skipped-reads');
 });
 
+test('a snapshot is reported if its receiver would keep its old permissions', limited, async (t) => {
+  const { cluster, leader, enableAuth, errors } = await start(t, '3.5.5');
+  await enableAuth();
+  const { name, member } = cluster.follower();
+  leader.peerRequestHandler.reportSnapshot(member.memberId, 'finished');
+  await until(() => errors.length > 0);
+  assert.equal(errors[0]?.difference, 'snapshot-permissions');
+  assert.match(String(errors[0]?.members), new RegExp(`^${name} \\(\\w+, etcd 3.5.5\\)$`));
+});
+
 test('a client may nest transactions as deeply as --max-txn-ops allows', limited, async (t) => {
   const { call } = await start(t);
   let operation = put('a');

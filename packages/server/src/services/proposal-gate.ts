@@ -16,6 +16,7 @@ import {
   EntryChecks,
   type Identity,
   namesIn,
+  timelessAuthRevision,
   withNestedTxns,
 } from '@quorate/state-machine';
 import type { Call } from '@quorate/transport';
@@ -105,7 +106,7 @@ export class ProposalGate {
   revokerOf(identity: Identity | undefined): Identity | undefined {
     if (identity === undefined || !this.admits('root-lease-revision')) return identity;
     const isAdmin = this.deps.auth.permissions.checkAdmin(identity) === undefined;
-    return isAdmin ? { username: identity.username, authRevision: Number.MAX_SAFE_INTEGER } : identity;
+    return isAdmin ? { username: identity.username, authRevision: timelessAuthRevision } : identity;
   }
 
   /** Fails the call if another member has one of the differences, and calls `propose` otherwise. */

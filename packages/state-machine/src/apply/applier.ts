@@ -184,6 +184,7 @@ export class Applier {
     const idLow = lowOf(id);
     const isAwaited = this.deps.isAwaited?.(idHigh, idLow) ?? true;
     const identity = request.header ?? anonymous;
+    this.report(this.divergences.ofAuthRevision(request, identity), index);
     const cost = this.checks.costOf(request);
     let result: ApplyResult | ErrorSymbol | undefined =
       this.checks.checkAlarms(cost) ?? this.checks.checkAuth(request, identity);

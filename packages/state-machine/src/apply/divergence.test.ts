@@ -172,3 +172,15 @@ test('an empty password has a hash only in a cluster of 3.4', async () => {
     assert.equal(utf8FromBytes(machine.auth.records.user('al')?.password as Uint8Array), hash);
   }
 });
+
+test('an entry with another auth revision is reported for the first patches of 3.4', async () => {
+  const { machine } = await start('3.4.0');
+  for (const step of [-1, 1]) {
+    machine.identity = { username: 'al', authRevision: machine.auth.revision + step };
+    machine.put('a', 'v');
+    assert.deepEqual(
+      machine.divergences.splice(0).map(({ causes }) => causes),
+      [[['auth-replay']]],
+    );
+  }
+});

@@ -1,6 +1,6 @@
 import { type DifferenceId, etcdserverpb, knownDifferences, mayHaveDifference } from '@quorate/api';
 import type { Steps } from '@quorate/base';
-import { changesAuth, type Identity, namesIn } from '../auth/index.ts';
+import { changesAuth, type Identity, namesIn, timelessAuthRevision } from '../auth/index.ts';
 import { withNestedTxns } from '../mvcc/nested-txns.ts';
 import type { MvccStore } from '../mvcc/store.ts';
 import { writesIgnoringReads } from '../mvcc/txn.ts';
@@ -21,6 +21,8 @@ export interface Divergence {
   readonly causes: readonly Cause[];
   /** The keys, or the name of the user, role, lease or member, that the entry is about. */
   readonly keys: readonly (Uint8Array | string)[];
+  /** If it is set, only this member can diverge. */
+  readonly memberId?: bigint;
 }
 
 /** Returns the divergence of an entry that a single difference causes. */
@@ -50,6 +52,12 @@ export class DivergenceFinder {
     } else id = auth.differenceOf(request);
     if (id === undefined || knownDifferences[id].handling === 'avoid') return undefined;
     return this.isPossible([[id]]) ? divergenceBy(id, keyOf(request)) : undefined;
+  }
+
+  /** Examines the auth revision of an entry. No member that agrees with this one can know a higher revision. */
+  ofAuthRevision(request: InternalRaftRequest, { authRevision }: Identity): Divergence | undefined {
+    const isAhead = authRevision > this.deps.auth.revision && authRevision !== timelessAuthRevision;
+    return isAhead && this.isPossible([['auth-replay']]) ? divergenceBy('auth-replay', keyOf(request)) : undefined;
   }
 
   /** Examines a request that has failed without a change, by {@link EntryChecks} or by a read of its transaction. */
@@ -82,17 +90,20 @@ export class DivergenceFinder {
 
   private authCauses(request: InternalRaftRequest, identity: Identity): Cause[] {
     const { auth, alarms } = this.deps;
-    if (this.checks.checkAuth(request, identity) === undefined) return [];
-    const byAlarm: Cause = alarms.hasNoSpace || alarms.hasCorrupt ? ['alarm-permissions'] : [];
+    const error = this.checks.checkAuth(request, identity);
+    if (error === undefined) return [];
+    // With one of these differences, a release misses every part of the check.
+    const ofWhole: DifferenceId[] = alarms.hasNoSpace || alarms.hasCorrupt ? ['alarm-permissions'] : [];
+    if (error === 'ErrGRPCAuthOldRevision') ofWhole.push('auth-replay');
     if (request.txn !== undefined) {
       return partsOf(request.txn)
         .filter(([, part]) => auth.permissions.checkTxn(identity, part) !== undefined)
-        .map(([cause]) => [...cause, ...byAlarm]);
+        .map(([cause]) => [...cause, ...ofWhole]);
     }
-    if (this.checks.costOf(request) !== undefined) return [byAlarm];
+    if (this.checks.costOf(request) !== undefined) return [ofWhole];
     if (!changesAuth(request)) return [[]];
     const isDenied = auth.isEnabled && auth.permissions.checkAdmin(identity) !== undefined;
-    const causes = isDenied ? [byAlarm] : [];
+    const causes = isDenied ? [ofWhole] : [];
     return auth.differenceOf(request) === 'invalid-grant' ? [...causes, ['invalid-grant']] : causes;
   }
 }

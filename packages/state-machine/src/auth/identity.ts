@@ -7,5 +7,8 @@ export interface Identity {
 
 export const anonymous: Identity = { username: '', authRevision: 0 };
 
+/** An entry with this auth revision is never too old. Only a member sets it, after it has checked the user. */
+export const timelessAuthRevision = Number.MAX_SAFE_INTEGER;
+
 /** The user and the role with this name have all permissions. */
 export const rootName = 'root';

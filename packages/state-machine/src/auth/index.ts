@@ -1,6 +1,6 @@
 export type { AuthResult, TokenObserver } from './auth-handler.ts';
 export { changesAuth, namesIn } from './auth-requests.ts';
 export { AuthStore, type AuthStoreDeps } from './auth-store.ts';
-export { anonymous, type Identity, rootName } from './identity.ts';
+export { anonymous, type Identity, rootName, timelessAuthRevision } from './identity.ts';
 export type { PutAccess } from './permissions.ts';
 export { isPasswordTooLong } from './user-requests.ts';

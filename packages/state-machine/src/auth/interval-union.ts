@@ -1,11 +1,7 @@
+import type { KeyRange } from '@quorate/api';
 import { compareBytes } from '@quorate/base';
 import { GrantTree } from './grant-tree.ts';
 import type { Interval } from './interval.ts';
-
-interface KeyRange {
-  readonly key: Uint8Array;
-  readonly rangeEnd: Uint8Array;
-}
 
 /**
  * Returns whether a grant permits any key. Old releases of etcd have stored other grants too. They take an empty key

@@ -10,8 +10,7 @@ export interface DivergenceReportsDeps {
   readonly releases: Pick<MemberReleases, 'read'>;
 }
 
-interface Report {
-  readonly causes: Divergence['causes'];
+interface Report extends Divergence {
   readonly keys: readonly string[];
   readonly index: number;
 }
@@ -39,13 +38,14 @@ export class DivergenceReports implements MemberPart {
     }
   }
 
-  entryDiverged({ causes, keys }: Divergence, index: number): void {
+  entryDiverged(divergence: Divergence, index: number): void {
+    const { causes, keys } = divergence;
     if (this.waiting.size === 0) void this.deps.releases.read().then((members) => this.reportWaiting(members));
     const kind = causes.join(' ');
     const reports = this.waiting.get(kind) ?? [];
     this.waiting.set(kind, reports);
     if (reports.length < waitingReportsMax)
-      reports.push({ causes, index, keys: keys.slice(0, shownKeysMax).map(shown) });
+      reports.push({ ...divergence, index, keys: keys.slice(0, shownKeysMax).map(shown) });
   }
 
   stop(): void {
@@ -58,8 +58,10 @@ export class DivergenceReports implements MemberPart {
     if (!this.isStopped) for (const report of reports) this.report(report, members);
   }
 
-  private report({ causes, keys, index }: Report, members: readonly MemberRelease[]): void {
-    const affected = members.filter((member) => causes.every((cause) => cause.some(member.has)));
+  private report({ causes, keys, index, memberId }: Report, members: readonly MemberRelease[]): void {
+    const affected = members.filter(
+      ({ id, has }) => id === (memberId ?? id) && causes.every((cause) => cause.some(has)),
+    );
     const difference: DifferenceId | undefined = causes[0]?.find((id) => affected.some((member) => member.has(id)));
     if (difference === undefined) return;
     this.counters.get(difference)?.add(1);

@@ -15,6 +15,7 @@ export interface MemberReleasesDeps extends VersionPollDeps {
 
 /** Describes what another member runs. */
 export interface MemberRelease {
+  readonly id: bigint;
   /** Names the member and its release for the log, as in `m2 (91bc3c398fb3c146, etcd 3.5.21)`. */
   readonly description: string;
   /** Returns whether the member has the difference. A member that has never responded may have it. */
@@ -55,9 +56,8 @@ export class MemberReleases {
     return this.others().map((member) => this.releaseOf(member));
   }
 
-  /** A member that was added but has never started has no release yet. */
   private others(): MemberInfo[] {
-    return this.deps.cluster.members.filter((member) => member.id !== this.deps.memberId && isStarted(member));
+    return this.deps.cluster.members.filter(({ id }) => id !== this.deps.memberId);
   }
 
   private isStale(id: bigint): boolean {
@@ -77,18 +77,21 @@ export class MemberReleases {
     this.polling = undefined;
   }
 
-  private releaseOf({ id, name }: MemberInfo): MemberRelease {
+  private releaseOf(member: MemberInfo): MemberRelease {
+    const { id, name } = member;
     const version = this.polls.get(id)?.version;
     const describe = (release: string) => `${name} (${memberIdText(id)}, ${release})`.trimStart();
-    if (version?.isQuorate) return { description: describe('Quorate'), has: () => false };
+    if (version?.isQuorate) return { id, description: describe('Quorate'), has: () => false };
     if (version !== undefined) {
-      return { description: describe(`etcd ${version.server}`), has: (one) => hasDifference(version.server, one) };
+      return { id, description: describe(`etcd ${version.server}`), has: (one) => hasDifference(version.server, one) };
     }
+    if (!isStarted(member)) return { id, description: describe('not started'), has: () => false };
     // A cluster of Quorate alone has the newest version. There, a member that is down must cause no false alarms and no
     // refusals, except for the entries that would stop etcd at once.
     const clusterVersion = this.deps.cluster.version;
     const isNewest = compareVersions(clusterVersion ?? '', withoutPatch(etcdVersion) ?? '') >= 0;
     return {
+      id,
       description: describe('version unknown'),
       has: (one) => mayHaveDifference(clusterVersion, one) && (!isNewest || one === 'invalid-text'),
     };

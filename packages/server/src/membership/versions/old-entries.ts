@@ -1,11 +1,13 @@
+import { mayHaveDifference } from '@quorate/api';
 import type { AppliedEntries, RaftStatus, Snapshotter } from '@quorate/replica/core';
-import { type Cluster, compareVersions } from '@quorate/state-machine';
+import { type AuthStore, type Cluster, compareVersions } from '@quorate/state-machine';
 import type { MemberPart } from '../../member/member-part.ts';
 import { clusterVersion } from '../../version.ts';
 import { placeholderVersion } from './cluster-version.ts';
 
 export interface OldEntriesDeps {
   readonly cluster: Pick<Cluster, 'version'>;
+  readonly auth: Pick<AuthStore, 'isEnabled'>;
   readonly snapshotter: Pick<Snapshotter, 'force' | 'dropThrough'>;
   /** Returns whether the state of the member is that of this index, and is not ahead of it. */
   readonly canSave: (index: number) => boolean;
@@ -32,9 +34,12 @@ export class OldEntries implements MemberPart {
   }
 
   entriesApplied(entries: AppliedEntries, raft: RaftStatus): void {
+    const { auth, cluster, canSave, snapshotter } = this.deps;
+    if (!this.hasOldEntries || !canSave(entries.appliedIndex)) return;
+    // A snapshot would harm an old etcd that joins. While such an etcd can be a member, reports cover the old entries.
+    if (auth.isEnabled && mayHaveDifference(cluster.version, 'snapshot-permissions')) return;
     // A member with an empty log needs a snapshot as soon as the first entry is missing.
-    if (this.hasOldEntries && this.deps.canSave(entries.appliedIndex))
-      this.deps.snapshotter.dropThrough(1, entries, raft);
+    snapshotter.dropThrough(1, entries, raft);
   }
 }
 
