@@ -1,5 +1,5 @@
 import { CleanupStack, CodedError, hasCode } from '@quorate/base';
-import { type ConfState, type Entry, emptyConfState, isEmptyHardState } from '@quorate/raft';
+import { type ConfState, type Entry, EntryType, emptyConfState, isEmptyHardState } from '@quorate/raft';
 import {
   findSnapshots,
   type LogStatus,
@@ -8,7 +8,7 @@ import {
   type RaftLog,
   raftStorageOf,
 } from '@quorate/replica/core';
-import { Cluster, memberIdText } from '@quorate/state-machine';
+import { Cluster, memberIdText, rewindToIndex } from '@quorate/state-machine';
 import {
   type Backend,
   checkLogPair,
@@ -151,6 +151,11 @@ async function reopenStorage(deps: MemberDeps, config: MemberConfig, files: File
   const cluster = new Cluster({ backend, logger: deps.logger }, { learnersMax: config.learnersMax });
   const confState = restoreMembership(start, content.entries, { backend, cluster, learnersMax: config.learnersMax });
   checkMembership(cluster, memberId);
+  // Only etcd 3.4 stores no term.
+  if (backend.consistentTerm === 0) {
+    const normal = content.entries.filter(({ type }) => type === EntryType.Normal);
+    rewindToIndex(backend, normal, start.index === 0);
+  }
   const logStatus = await files.logStatusFile.load();
   if (logStatus.kind === 'stale' && !config.forceNewCluster) {
     throw staleLogError(

@@ -1,0 +1,55 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { etcdserverpb } from '@quorate/api';
+import { latin1ToBytes } from '@quorate/base';
+import { NodeClock } from '@quorate/base/node';
+import { rewindToIndex } from './rewind.ts';
+import { TestMachine } from './testing/test-machine.ts';
+
+const { InternalRaftRequest, PutRequest, AlarmAction, AlarmType } = etcdserverpb;
+type Request = Partial<etcdserverpb.InternalRaftRequest>;
+
+const clock = new NodeClock();
+const put = (lease = 0n): Request => ({ put: PutRequest.create({ key: latin1ToBytes('k'), lease }) });
+const grant: Request = { leaseGrant: { id: 7n, ttl: 60 } };
+const alarm = (action: number): Request => ({ alarm: { action, memberId: 1n, alarm: AlarmType.NOSPACE } });
+const [raise, disarm] = [alarm(AlarmAction.ACTIVATE), alarm(AlarmAction.DEACTIVATE)];
+
+const stateOf = ({ store, lessor, alarms }: TestMachine) => [store.currentRevision, lessor.size, alarms.hasNoSpace];
+
+/**
+ * Applies all requests, but stores only the index of those `before`, as etcd 3.4 does. Returns the states before and
+ * after a restart.
+ */
+async function restart(before: readonly Request[], after: readonly Request[], firstKeptIndex = 1) {
+  const header = etcdserverpb.RequestHeader.create({ id: 1n });
+  const entries = [...before, ...after].map((request, i) => ({
+    index: i + 1,
+    term: 1,
+    data: InternalRaftRequest.encode(InternalRaftRequest.create({ ...request, header })),
+  }));
+  const first = await TestMachine.open(clock);
+  for (const entry of entries) first.applier.apply(entry);
+  const { backend } = first;
+  await backend.commit();
+  Object.assign(backend, { consistentIndex: before.length });
+  rewindToIndex(backend, entries.slice(firstKeptIndex - 1), firstKeptIndex === 1);
+  const second = await TestMachine.open(clock, { backend });
+  for (const entry of entries.slice(before.length)) second.applier.apply(entry);
+  return [stateOf(first), stateOf(second)] as const;
+}
+
+const cases: readonly [string, before: Request[], after: Request[], firstKeptIndex?: number][] = [
+  ['a put before the grant of its lease', [put()], [put(7n), grant]],
+  ['a put during an alarm that has ended', [put(), raise], [put(), disarm], 2],
+  ['a grant before an alarm', [put()], [grant, raise]],
+  ['a second grant of a lease that has keys', [grant, put(7n)], [grant]],
+  ['a second grant whose first entry is no longer in the log', [grant, put(7n)], [raise, grant], 3],
+  ['an alarm whose first entry is no longer in the log', [raise, grant], [put(), raise], 3],
+];
+for (const [name, before, after, firstKeptIndex] of cases) {
+  test(`a database of etcd 3.4 keeps its state if its last entries have ${name}`, async () => {
+    const [expected, actual] = await restart(before, after, firstKeptIndex);
+    assert.deepEqual(actual, expected);
+  });
+}
