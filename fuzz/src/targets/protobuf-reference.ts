@@ -126,11 +126,13 @@ export function compareWithProtobufjs(
   }
   // protobufjs misreads the end of a group in a message without fields.
   if (object === undefined && type.fields.length === 0) return;
+  // protobufjs rejects a name that is not UTF-8, also if a later field replaces it.
+  if (
+    rejection.includes('not valid for encoding utf-8') &&
+    /^(authpb|etcdserverpb\.(Auth|Internal|RequestHeader))/.test(type.name)
+  )
+    return;
   verify(object !== undefined, `${type.name}: accepted, protobufjs rejects it: ${rejection}`);
   const [own, other] = [JSON.stringify(plain(type, message)), JSON.stringify(plainOfProtobufjs(type, object))];
-  // protobufjs does not keep the bytes of a name that is not UTF-8.
-  verify(
-    own === other || /\\udc[89a-f]/.test(own),
-    `${type.name}: ${own.slice(0, 300)} instead of ${other.slice(0, 300)}`,
-  );
+  verify(own === other, `${type.name}: ${own.slice(0, 300)} instead of ${other.slice(0, 300)}`);
 }

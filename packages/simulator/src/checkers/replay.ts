@@ -91,7 +91,7 @@ function requestOf(request: etcdserverpb.InternalRaftRequest): ModelRequest | un
  * Returns the transaction that the client has sent. A member encloses every transaction that writes and has a nested
  * transaction, so an entry of this shape is never the request itself.
  */
-function txnOfClient(txn: etcdserverpb.TxnRequest): etcdserverpb.TxnRequest {
+export function txnOfClient(txn: etcdserverpb.TxnRequest): etcdserverpb.TxnRequest {
   const { compare, success, failure } = txn;
   const isEnclosing = compare.length === 0 && success.length === 1 && failure.length === 1;
   const write = failure[0]?.requestPut ?? failure[0]?.requestDeleteRange;

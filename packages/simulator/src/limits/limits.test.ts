@@ -5,7 +5,7 @@ import { makeSimulationDeps } from '../node/simulation-deps.ts';
 import { runScenario } from '../run.ts';
 
 test('a run with limits rejects and delays writes, without a violation', async () => {
-  const scenario = drawScenario(2, { limits: true, operations: 40 });
+  const scenario = drawScenario(3, { limits: true, operations: 40 });
   const { violations, situations } = await runScenario(scenario, makeSimulationDeps());
   assert.deepEqual(violations, []);
   assert.ok(situations.has('write rejected by a limit') && situations.has('member delays writes'));

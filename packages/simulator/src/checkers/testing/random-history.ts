@@ -4,7 +4,7 @@ import type { AppliedEntry, History, KeyValueRequest, Operation, Outcome, WatchR
 import { isReadOnly, KeyValueModel } from '../../model/key-value-model.ts';
 import type { ModelRequest } from '../../model/state.ts';
 import { RandomRequests } from '../../model/testing/random-requests.ts';
-import { Replay } from '../replay.ts';
+import { Replay, txnOfClient } from '../replay.ts';
 import { expectedEvents } from '../watch-events.ts';
 
 export interface RandomHistoryOptions {
@@ -172,12 +172,17 @@ export function encodeEntry(request: ModelRequest, id: number): Uint8Array {
   const entry = InternalRaftRequest.create({ header: RequestHeader.create({ id: BigInt(id) }) });
   if (request.method === 'put') entry.put = request.message;
   else if (request.method === 'delete') entry.deleteRange = request.message;
-  else if (request.method === 'txn') entry.txn = request.message;
+  else if (request.method === 'txn') entry.txn = proposedTxn(request.message);
   else if (request.method === 'compact') entry.compaction = request.message;
   else if (request.method === 'lease-grant') entry.leaseGrant = request.message;
   else if (request.method === 'lease-revoke') entry.leaseRevoke = request.message;
   else if (request.method === 'alarm') entry.alarm = request.message;
   return InternalRaftRequest.encode(entry);
+}
+
+/** Encloses a transaction that looks like an enclosing transaction, as a member does. */
+function proposedTxn(txn: etcdserverpb.TxnRequest): etcdserverpb.TxnRequest {
+  return txnOfClient(txn) === txn ? txn : { ...txn, success: [etcdserverpb.RequestOp.create({ requestTxn: txn })] };
 }
 
 class WatchResponses {
