@@ -50,8 +50,9 @@ const table = {
     needsAuth: true,
   },
   'root-lease-revision': {
-    behaviour: 'refuses to revoke a lease for an administrator whose token is older than the last change of users',
-    fixedIn: ['3.5.10'],
+    behaviour:
+      'refuses to revoke a lease, also one that has expired, if users or roles have changed since an administrator or the leader got the token',
+    fixedIn: ['3.4.27', '3.5.10'],
     handling: 'report',
     needsAuth: true,
   },
@@ -81,7 +82,7 @@ const table = {
     needsAuth: true,
   },
   'snapshot-permissions': {
-    behaviour: 'keeps its old permissions after it has received a snapshot, until it restarts',
+    behaviour: 'keeps its old permissions, and may refuse all tokens, from the receipt of a snapshot until it restarts',
     fixedIn: ['3.4.22', '3.5.6'],
     handling: 'report',
     needsAuth: true,

@@ -29,7 +29,7 @@ export function checkAccess(context: Context): Result[] {
   ];
   const { users, roles } = access;
   if (results.length > 0 || users.length + roles.size === 0) return results;
-  const summary = `The move needs no change of users or roles: checked ${counted(users.length, 'user')} and ${counted(roles.size, 'role')}.`;
+  const summary = `All releases read the stored users and roles alike: checked ${counted(users.length, 'user')} and ${counted(roles.size, 'role')}.`;
   return [{ subject: 'users', summary, members: [] }];
 }
 

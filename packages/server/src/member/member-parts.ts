@@ -84,7 +84,7 @@ export function makeParts(context: PartContext): MemberParts {
   const clusterVersion = () => cluster.version;
   const gate = new ProposalGate({ logger, auth: state.auth, alarms, clusterVersion, reads: replica, releases });
   const expiry = makeExpiry(context, replica, gate);
-  const reports = new DivergenceReports({ logger, metrics: deps.metrics, releases });
+  const reports = new DivergenceReports({ logger, metrics: deps.metrics, releases, cluster, memberId });
   const access = openAccess(deps, config, state.auth, replica, gate, appliedIndex, limits);
   const noSpace = new NoSpaceAlarm({ logger, memberId, alarms, quota, proposals: replica });
   const maintenance = new Maintenance(

@@ -1,4 +1,5 @@
 import { compareVersions, type DowngradeInfo, parseVersion } from '@quorate/state-machine';
+import { clusterVersion } from '../../version.ts';
 import type { VersionTable } from './member-versions.ts';
 
 /** The new cluster version; undefined to keep the current one, or the reason why it cannot follow a downgrade. */
@@ -6,6 +7,11 @@ export type VersionDecision = string | undefined | { readonly problem: string };
 
 /** The version of a new cluster while some of its members have not reported theirs. */
 export const placeholderVersion = '3.0.0';
+
+/** Returns whether a cluster version shows that a member runs an older minor version than this member. */
+export function isOldVersion(version: string | undefined): boolean {
+  return version !== undefined && version !== placeholderVersion && compareVersions(version, clusterVersion) < 0;
+}
 
 /**
  * Decides the cluster version, which the leader sets. It is the minor version of the oldest member. It is raised only

@@ -17,6 +17,7 @@ function start(clusterVersion: string, servers: Readonly<Record<string, string |
   const counted: string[] = [];
   const reported: string[] = [];
   const reports = new DivergenceReports({
+    ...setup,
     releases: new MemberReleases({ ...setup, activeSince: (id) => connections.get(id) }, 1_000),
     logger: {
       ...setup.logger,
@@ -64,6 +65,14 @@ test('a member that has never started is not reported', async () => {
     context: encodeMember({ ...listed(4n, urlOf(4n)), name: '', isLearner: true }),
   });
   assert.deepEqual(await report('nested-cost'), []);
+});
+
+test('an entry from before this member was added is reported, because the others may have run an older patch', async () => {
+  const { setup, report } = start('3.5.0', { 2: '3.5.37', 3: '3.5.37' });
+  setup.cluster.apply({ type: 1, nodeId: setup.memberId, context: new Uint8Array(0) });
+  assert.deepEqual(await report('put-permissions', 'auth-replay'), [
+    'put-permissions:(2, etcd 3.5.37),m (3, etcd 3.5.37)',
+  ]);
 });
 
 test('a flood of one difference is cut off, and hides no other difference', async () => {

@@ -1,22 +1,29 @@
-import { type DifferenceId, encodeByteText, knownDifferences } from '@quorate/api';
+import { type DifferenceId, encodeByteText, hasDifference, knownDifferences } from '@quorate/api';
 import { type Counter, type Logger, latin1FromBytes, type Metrics } from '@quorate/base';
-import type { Divergence } from '@quorate/state-machine';
+import { type Cluster, compareVersions, type Divergence } from '@quorate/state-machine';
 import type { MemberPart } from '../../member/member-part.ts';
+import { isOldVersion } from './cluster-version.ts';
 import type { MemberRelease, MemberReleases } from './member-releases.ts';
 
 export interface DivergenceReportsDeps {
   readonly logger: Logger;
   readonly metrics: Metrics;
   readonly releases: Pick<MemberReleases, 'read'>;
+  readonly cluster: Pick<Cluster, 'member' | 'version'>;
+  readonly memberId: bigint;
 }
 
 interface Report extends Divergence {
   readonly keys: readonly string[];
   readonly index: number;
+  /** Is set for an entry from before this member was added. Any patch from this release on may have applied it. */
+  readonly formerRelease: string | undefined;
 }
 
 /** At most this many entries with the same causes wait for the releases of the members. Further ones are dropped. */
 export const waitingReportsMax = 100;
+/** Earlier patches of 3.4 differ on ordinary entries, so they would cause false alarms in every new member. */
+const formerReleaseMin = '3.4.8';
 const shownKeysMax = 16;
 const shownKeyBytesMax = 256;
 
@@ -45,7 +52,12 @@ export class DivergenceReports implements MemberPart {
     const reports = this.waiting.get(kind) ?? [];
     this.waiting.set(kind, reports);
     if (reports.length < waitingReportsMax)
-      reports.push({ ...divergence, index, keys: keys.slice(0, shownKeysMax).map(shown) });
+      reports.push({
+        ...divergence,
+        index,
+        formerRelease: this.formerRelease(),
+        keys: keys.slice(0, shownKeysMax).map(shown),
+      });
   }
 
   stop(): void {
@@ -58,11 +70,20 @@ export class DivergenceReports implements MemberPart {
     if (!this.isStopped) for (const report of reports) this.report(report, members);
   }
 
-  private report({ causes, keys, index, memberId }: Report, members: readonly MemberRelease[]): void {
+  private formerRelease(): string | undefined {
+    const { cluster, memberId } = this.deps;
+    const { version = '' } = cluster;
+    if (cluster.member(memberId) !== undefined || !isOldVersion(version)) return undefined;
+    return compareVersions(version, formerReleaseMin) < 0 ? formerReleaseMin : version;
+  }
+
+  private report({ causes, keys, index, memberId, formerRelease }: Report, members: readonly MemberRelease[]): void {
+    const has = (member: MemberRelease, id: DifferenceId) =>
+      member.has(id) || (formerRelease !== undefined && hasDifference(formerRelease, id));
     const affected = members.filter(
-      ({ id, has }) => id === (memberId ?? id) && causes.every((cause) => cause.some(has)),
+      (member) => member.id === (memberId ?? member.id) && causes.every((cause) => cause.some((id) => has(member, id))),
     );
-    const difference: DifferenceId | undefined = causes[0]?.find((id) => affected.some((member) => member.has(id)));
+    const difference = causes[0]?.find((id) => affected.some((member) => has(member, id)));
     if (difference === undefined) return;
     this.counters.get(difference)?.add(1);
     this.deps.logger.error('applied an entry that another member applies differently', {

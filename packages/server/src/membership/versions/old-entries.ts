@@ -1,9 +1,8 @@
 import { mayHaveDifference } from '@quorate/api';
 import type { AppliedEntries, RaftStatus, Snapshotter } from '@quorate/replica/core';
-import { type AuthStore, type Cluster, compareVersions } from '@quorate/state-machine';
+import type { AuthStore, Cluster } from '@quorate/state-machine';
 import type { MemberPart } from '../../member/member-part.ts';
-import { clusterVersion } from '../../version.ts';
-import { placeholderVersion } from './cluster-version.ts';
+import { isOldVersion } from './cluster-version.ts';
 
 export interface OldEntriesDeps {
   readonly cluster: Pick<Cluster, 'version'>;
@@ -24,13 +23,13 @@ export class OldEntries implements MemberPart {
 
   constructor(deps: OldEntriesDeps) {
     this.deps = deps;
-    this.hasOldEntries = isOld(deps.cluster.version);
+    this.hasOldEntries = isOldVersion(deps.cluster.version);
   }
 
   clusterVersionChanged(previous: string | undefined, version: string): void {
-    this.hasOldEntries ||= isOld(version);
+    this.hasOldEntries ||= isOldVersion(version);
     // After a restart, the version no longer tells of the old entries. The log then begins after this snapshot.
-    if (isOld(previous) && !isOld(version)) this.deps.snapshotter.force();
+    if (isOldVersion(previous) && !isOldVersion(version)) this.deps.snapshotter.force();
   }
 
   entriesApplied(entries: AppliedEntries, raft: RaftStatus): void {
@@ -41,8 +40,4 @@ export class OldEntries implements MemberPart {
     // A member with an empty log needs a snapshot as soon as the first entry is missing.
     snapshotter.dropThrough(1, entries, raft);
   }
-}
-
-function isOld(version: string | undefined): boolean {
-  return version !== undefined && version !== placeholderVersion && compareVersions(version, clusterVersion) < 0;
 }
