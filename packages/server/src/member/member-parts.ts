@@ -84,7 +84,6 @@ export function makeParts(context: PartContext): MemberParts {
   const clusterVersion = () => cluster.version;
   const gate = new ProposalGate({ logger, auth: state.auth, alarms, clusterVersion, reads: replica, releases });
   const expiry = makeExpiry(context, replica, gate);
-  const reports = new DivergenceReports({ logger, metrics: deps.metrics, releases, cluster, memberId });
   const access = openAccess(deps, config, state.auth, replica, gate, appliedIndex, limits);
   const noSpace = new NoSpaceAlarm({ logger, memberId, alarms, quota, proposals: replica });
   const maintenance = new Maintenance(
@@ -92,6 +91,13 @@ export function makeParts(context: PartContext): MemberParts {
     options,
   );
   const { peers, changes, guard, versions } = makeMembership(context, replicaParts);
+  const reports = new DivergenceReports({
+    logger,
+    metrics: deps.metrics,
+    releases,
+    cluster,
+    caughtUp: versions.published,
+  });
   const instanceParts = makeInstanceParts(context, { replica, versions, appliedIndex });
   const autopilot = makeAutopilot(context, { replica, changes, quota, history, appliedIndex });
   const streams = new OpenStreams();

@@ -19,7 +19,7 @@ const stateOf = ({ store, lessor, alarms }: TestMachine) => [store.currentRevisi
 
 /**
  * Applies all requests, but stores only the index of those `before`, as etcd 3.4 does. Returns the states before and
- * after a restart.
+ * after a restart, and the entries in doubt.
  */
 async function restart(before: readonly Request[], after: readonly Request[], firstKeptIndex = 1) {
   const header = etcdserverpb.RequestHeader.create({ id: 1n });
@@ -33,10 +33,10 @@ async function restart(before: readonly Request[], after: readonly Request[], fi
   const { backend } = first;
   await backend.commit();
   Object.assign(backend, { consistentIndex: before.length });
-  rewindToIndex(backend, entries.slice(firstKeptIndex - 1), firstKeptIndex === 1);
+  const doubtful = rewindToIndex(backend, entries.slice(firstKeptIndex - 1), firstKeptIndex === 1);
   const second = await TestMachine.open(clock, { backend });
   for (const entry of entries.slice(before.length)) second.applier.apply(entry);
-  return [stateOf(first), stateOf(second)] as const;
+  return [stateOf(first), stateOf(second), doubtful] as const;
 }
 
 const cases: readonly [string, before: Request[], after: Request[], firstKeptIndex?: number][] = [
@@ -49,7 +49,22 @@ const cases: readonly [string, before: Request[], after: Request[], firstKeptInd
 ];
 for (const [name, before, after, firstKeptIndex] of cases) {
   test(`a database of etcd 3.4 keeps its state if its last entries have ${name}`, async () => {
-    const [expected, actual] = await restart(before, after, firstKeptIndex);
+    const [expected, actual, doubtful] = await restart(before, after, firstKeptIndex);
     assert.deepEqual(actual, expected);
+    assert.deepEqual(doubtful, []);
+  });
+}
+
+const revoke: Request = { leaseRevoke: { id: 7n } };
+const doubts: typeof cases = [
+  ['a lease that is granted again', [grant, revoke], [put(7n), grant]],
+  ['the end of an alarm whose first entry is no longer in the log', [put(), raise], [put(), disarm], 3],
+  ['a revocation before an alarm', [grant, put()], [revoke, grant, raise], 3],
+];
+for (const [name, before, after, firstKeptIndex] of doubts) {
+  test(`an entry that the log cannot decide is named: ${name}`, async () => {
+    const [expected, actual, doubtful] = await restart(before, after, firstKeptIndex);
+    assert.notDeepEqual(actual, expected);
+    assert.deepEqual(doubtful, [3]);
   });
 }

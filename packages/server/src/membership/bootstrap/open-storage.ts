@@ -125,6 +125,16 @@ async function createStorage(
   };
 }
 
+function rewind({ logger }: MemberDeps, backend: Backend, entries: readonly Entry[], isWholeLog: boolean): void {
+  const normal = entries.filter(({ type }) => type === EntryType.Normal);
+  const indexes = rewindToIndex(backend, normal, isWholeLog);
+  if (indexes.length === 0) return;
+  logger.error('applies entries again that etcd 3.4 may have refused for an alarm or a lease', {
+    indexes: indexes.slice(0, 16),
+    hint: 'run `quorate ctl doctor` to compare the members',
+  });
+}
+
 async function reopenStorage(deps: MemberDeps, config: MemberConfig, files: Files): Promise<MemberStorage> {
   const { layout, opened } = files;
   await checkLogPair(deps.disk, layout);
@@ -149,13 +159,10 @@ async function reopenStorage(deps: MemberDeps, config: MemberConfig, files: File
   opened.add(wal);
   const { nodeId: memberId, clusterId } = decodeWalMetadata(wal.metadata);
   const cluster = new Cluster({ backend, logger: deps.logger }, { learnersMax: config.learnersMax });
+  const isOfEtcd34 = cluster.version?.startsWith('3.4.') === true;
   const confState = restoreMembership(start, content.entries, { backend, cluster, learnersMax: config.learnersMax });
   checkMembership(cluster, memberId);
-  // Only etcd 3.4 stores no term.
-  if (backend.consistentTerm === 0) {
-    const normal = content.entries.filter(({ type }) => type === EntryType.Normal);
-    rewindToIndex(backend, normal, start.index === 0);
-  }
+  if (isOfEtcd34) rewind(deps, backend, content.entries, start.index === 0);
   const logStatus = await files.logStatusFile.load();
   if (logStatus.kind === 'stale' && !config.forceNewCluster) {
     throw staleLogError(

@@ -8,7 +8,11 @@ import { DivergenceReports, waitingReportsMax } from './divergence-reports.ts';
 import { MemberReleases } from './member-releases.ts';
 import { urlOf, VersionSetup } from './testing/version-setup.ts';
 
-function start(clusterVersion: string, servers: Readonly<Record<string, string | undefined>>) {
+function start(
+  clusterVersion: string,
+  servers: Readonly<Record<string, string | undefined>>,
+  caughtUp = Promise.resolve(),
+) {
   const setup = new VersionSetup(2n, 3n);
   setup.cluster.setClusterVersion(clusterVersion);
   for (const id of [2n, 3n]) setup.cluster.setAttributes(id, 'm', []);
@@ -18,6 +22,7 @@ function start(clusterVersion: string, servers: Readonly<Record<string, string |
   const reported: string[] = [];
   const reports = new DivergenceReports({
     ...setup,
+    caughtUp,
     releases: new MemberReleases({ ...setup, activeSince: (id) => connections.get(id) }, 1_000),
     logger: {
       ...setup.logger,
@@ -30,11 +35,12 @@ function start(clusterVersion: string, servers: Readonly<Record<string, string |
   });
   /** Returns the reports about entries with these differences, without the names of the members. */
   const report = async (...ids: DifferenceId[]) => {
+    await setup.clock.advanceAsync(0);
     for (const id of ids) reports.entryDiverged(divergenceBy(id, 'k'), 1);
     await setup.clock.advanceAsync(2_000);
     return reported.splice(0).map((line) => line.replace(/ m \(/g, '('));
   };
-  return { setup, report, counted, connections };
+  return { setup, report, counted, connections, reports, reported };
 }
 
 test('an entry is logged and counted only for the members whose patch has the difference', async () => {
@@ -67,12 +73,20 @@ test('a member that has never started is not reported', async () => {
   assert.deepEqual(await report('nested-cost'), []);
 });
 
-test('an entry from before this member was added is reported, because the others may have run an older patch', async () => {
-  const { setup, report } = start('3.5.0', { 2: '3.5.37', 3: '3.5.37' });
-  setup.cluster.apply({ type: 1, nodeId: setup.memberId, context: new Uint8Array(0) });
-  assert.deepEqual(await report('put-permissions', 'auth-replay'), [
-    'put-permissions:(2, etcd 3.5.37),m (3, etcd 3.5.37)',
-  ]);
+test('an entry from before the start is reported, because the members may have run an older patch', async () => {
+  const { report } = start('3.5.0', { 2: '3.5.37', 3: '3.5.37' }, new Promise(() => {}));
+  const lines = await report('put-permissions', 'auth-replay');
+  assert.equal(lines.length, 1);
+  assert.match(lines[0] ?? '', /^put-permissions:.*\(2, version at that time unknown\)/);
+  assert.deepEqual(await start('3.7.0', {}, new Promise(() => {})).report('put-permissions'), []);
+});
+
+test('a member that stops reports the entries that wait for the releases', async () => {
+  const { report, reports, reported } = start('3.5.0', { 2: '3.5.21', 3: '3.5.37' });
+  await report('permission-order');
+  reports.entryDiverged(divergenceBy('nested-permissions', 'k'), 1);
+  reports.stop();
+  assert.deepEqual(reported, ['nested-permissions: m (2, etcd 3.5.21)']);
 });
 
 test('a flood of one difference is cut off, and hides no other difference', async () => {

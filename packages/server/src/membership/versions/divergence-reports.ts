@@ -1,6 +1,6 @@
 import { type DifferenceId, encodeByteText, hasDifference, knownDifferences } from '@quorate/api';
 import { type Counter, type Logger, latin1FromBytes, type Metrics } from '@quorate/base';
-import { type Cluster, compareVersions, type Divergence } from '@quorate/state-machine';
+import { type Cluster, compareVersions, type Divergence, memberIdText } from '@quorate/state-machine';
 import type { MemberPart } from '../../member/member-part.ts';
 import { isOldVersion } from './cluster-version.ts';
 import type { MemberRelease, MemberReleases } from './member-releases.ts';
@@ -8,21 +8,20 @@ import type { MemberRelease, MemberReleases } from './member-releases.ts';
 export interface DivergenceReportsDeps {
   readonly logger: Logger;
   readonly metrics: Metrics;
-  readonly releases: Pick<MemberReleases, 'read'>;
-  readonly cluster: Pick<Cluster, 'member' | 'version'>;
-  readonly memberId: bigint;
+  readonly releases: Pick<MemberReleases, 'read' | 'lastKnown'>;
+  readonly cluster: Pick<Cluster, 'members' | 'version'>;
+  /** Resolves when this member has applied all entries that were committed before its start. */
+  readonly caughtUp: Promise<void>;
 }
 
 interface Report extends Divergence {
   readonly keys: readonly string[];
   readonly index: number;
-  /** Is set for an entry from before this member was added. Any patch from this release on may have applied it. */
-  readonly formerRelease: string | undefined;
 }
 
 /** At most this many entries with the same causes wait for the releases of the members. Further ones are dropped. */
 export const waitingReportsMax = 100;
-/** Earlier patches of 3.4 differ on ordinary entries, so they would cause false alarms in every new member. */
+/** Earlier patches of 3.4 differ on ordinary entries, so they would cause false alarms after every start. */
 const formerReleaseMin = '3.4.8';
 const shownKeysMax = 16;
 const shownKeyBytesMax = 256;
@@ -32,10 +31,13 @@ export class DivergenceReports implements MemberPart {
   private readonly deps: DivergenceReportsDeps;
   private readonly counters = new Map<string, Counter>();
   private readonly waiting = new Map<string, Report[]>();
-  private isStopped = false;
+  private hasCaughtUp = false;
 
   constructor(deps: DivergenceReportsDeps) {
     this.deps = deps;
+    void deps.caughtUp.then(() => {
+      this.hasCaughtUp = true;
+    });
     // An alert on an increase needs the series before its first entry.
     for (const [difference, { handling }] of Object.entries(knownDifferences)) {
       if (handling === 'report' || difference === 'nested-cost') {
@@ -47,44 +49,48 @@ export class DivergenceReports implements MemberPart {
 
   entryDiverged(divergence: Divergence, index: number): void {
     const { causes, keys } = divergence;
+    const report = { ...divergence, index, keys: keys.slice(0, shownKeysMax).map(shown) };
+    if (!this.hasCaughtUp && this.report(report, this.formerMembers())) return;
     if (this.waiting.size === 0) void this.deps.releases.read().then((members) => this.reportWaiting(members));
     const kind = causes.join(' ');
     const reports = this.waiting.get(kind) ?? [];
     this.waiting.set(kind, reports);
-    if (reports.length < waitingReportsMax)
-      reports.push({
-        ...divergence,
-        index,
-        formerRelease: this.formerRelease(),
-        keys: keys.slice(0, shownKeysMax).map(shown),
-      });
+    if (reports.length < waitingReportsMax) reports.push(report);
   }
 
+  /** The member does not apply the entries again, so their reports cannot wait for a member that hangs. */
   stop(): void {
-    this.isStopped = true;
+    this.reportWaiting(this.deps.releases.lastKnown());
   }
 
   private reportWaiting(members: readonly MemberRelease[]): void {
     const reports = [...this.waiting.values()].flat();
     this.waiting.clear();
-    if (!this.isStopped) for (const report of reports) this.report(report, members);
+    for (const report of reports) this.report(report, members);
   }
 
-  private formerRelease(): string | undefined {
-    const { cluster, memberId } = this.deps;
-    const { version = '' } = cluster;
-    if (cluster.member(memberId) !== undefined || !isOldVersion(version)) return undefined;
-    return compareVersions(version, formerReleaseMin) < 0 ? formerReleaseMin : version;
+  /**
+   * Describes the members for an entry from before this member's start. They may have been upgraded or replaced since,
+   * so each of them counts as the oldest patch of the cluster version.
+   */
+  private formerMembers(): MemberRelease[] {
+    const { members, version = '' } = this.deps.cluster;
+    if (!isOldVersion(version)) return [];
+    const release = compareVersions(version, formerReleaseMin) < 0 ? formerReleaseMin : version;
+    return members.map(({ id, name }) => ({
+      id,
+      description: `${name} (${memberIdText(id)}, version at that time unknown)`.trimStart(),
+      has: (difference) => hasDifference(release, difference),
+    }));
   }
 
-  private report({ causes, keys, index, memberId, formerRelease }: Report, members: readonly MemberRelease[]): void {
-    const has = (member: MemberRelease, id: DifferenceId) =>
-      member.has(id) || (formerRelease !== undefined && hasDifference(formerRelease, id));
+  /** Returns false if none of the members is affected. */
+  private report({ causes, keys, index, memberId }: Report, members: readonly MemberRelease[]): boolean {
     const affected = members.filter(
-      (member) => member.id === (memberId ?? member.id) && causes.every((cause) => cause.some((id) => has(member, id))),
+      ({ id, has }) => id === (memberId ?? id) && causes.every((cause) => cause.some(has)),
     );
-    const difference = causes[0]?.find((id) => affected.some((member) => has(member, id)));
-    if (difference === undefined) return;
+    const difference: DifferenceId | undefined = causes[0]?.find((id) => affected.some((member) => member.has(id)));
+    if (difference === undefined) return false;
     this.counters.get(difference)?.add(1);
     this.deps.logger.error('applied an entry that another member applies differently', {
       difference,
@@ -94,6 +100,7 @@ export class DivergenceReports implements MemberPart {
       members: affected.map(({ description }) => description),
       hint: 'run `quorate ctl doctor` to compare the members',
     });
+    return true;
   }
 }
 

@@ -53,6 +53,10 @@ export class MemberReleases {
       this.polling ??= this.poll(stale);
       await this.polling;
     }
+    return this.lastKnown();
+  }
+
+  lastKnown(): MemberRelease[] {
     return this.others().map((member) => this.releaseOf(member));
   }
 
