@@ -109,7 +109,7 @@ class RandomHistory {
     const index = this.log.length + 1;
     this.replay.add(index, request);
     if (applied.events.length > 0) this.createdAtMs.push(this.nowMs);
-    this.log.push({ index, term: 1, data: encodeEntry(request, index) });
+    this.log.push({ index, term: 1, data: encodeEntry(asProposed(request), index) });
     return applied;
   }
 
@@ -172,7 +172,7 @@ export function encodeEntry(request: ModelRequest, id: number): Uint8Array {
   const entry = InternalRaftRequest.create({ header: RequestHeader.create({ id: BigInt(id) }) });
   if (request.method === 'put') entry.put = request.message;
   else if (request.method === 'delete') entry.deleteRange = request.message;
-  else if (request.method === 'txn') entry.txn = proposedTxn(request.message);
+  else if (request.method === 'txn') entry.txn = request.message;
   else if (request.method === 'compact') entry.compaction = request.message;
   else if (request.method === 'lease-grant') entry.leaseGrant = request.message;
   else if (request.method === 'lease-revoke') entry.leaseRevoke = request.message;
@@ -181,8 +181,10 @@ export function encodeEntry(request: ModelRequest, id: number): Uint8Array {
 }
 
 /** Encloses a transaction that looks like an enclosing transaction, as a member does. */
-function proposedTxn(txn: etcdserverpb.TxnRequest): etcdserverpb.TxnRequest {
-  return txnOfClient(txn) === txn ? txn : { ...txn, success: [etcdserverpb.RequestOp.create({ requestTxn: txn })] };
+function asProposed(request: ModelRequest): ModelRequest {
+  if (request.method !== 'txn' || txnOfClient(request.message) === request.message) return request;
+  const success = [etcdserverpb.RequestOp.create({ requestTxn: request.message })];
+  return { method: 'txn', message: { ...request.message, success } };
 }
 
 class WatchResponses {
