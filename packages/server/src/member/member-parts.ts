@@ -149,7 +149,7 @@ export function makeParts(context: PartContext): MemberParts {
   });
   const data = [watches, { stop: () => state.close() }, oldEntries, snapshotter, context.instance];
   const optional = [autopilot, limits].filter((part) => part !== undefined);
-  const tasks = [instanceParts.monitor, speed, load.counter, maintenance, noSpace, reports, ...optional];
+  const tasks = [instanceParts.monitor, speed, load.counter, maintenance, noSpace, releases, reports, ...optional];
   return {
     all: [monitor, access, peers, guard, leadership, handover, versions, ...tasks, replica, replica.network, ...data],
     node,

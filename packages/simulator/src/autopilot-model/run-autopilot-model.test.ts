@@ -6,7 +6,7 @@ import { runAutopilotModel } from './run-autopilot-model.ts';
 test('a cluster with the autopilot keeps every write and becomes whole again', async () => {
   for (const [seed, operation] of [
     [14, 'missing volumes'],
-    [11, 'rolling restore'],
+    [15, 'rolling restore'],
   ] as const) {
     const { violations, checks } = await runAutopilotModel(seed, makeSimulationDeps());
     assert.deepEqual(violations, [], `npm run sim -- --autopilot --seed ${seed} --trace`);

@@ -20,10 +20,11 @@ function start(
   const connections = new Map<bigint, number>();
   const counted: string[] = [];
   const reported: string[] = [];
+  const releases = new MemberReleases({ ...setup, activeSince: (id) => connections.get(id) }, 1_000);
   const reports = new DivergenceReports({
     ...setup,
     caughtUp,
-    releases: new MemberReleases({ ...setup, activeSince: (id) => connections.get(id) }, 1_000),
+    releases,
     logger: {
       ...setup.logger,
       error: (_message, fields) => reported.push(`${fields?.difference}: ${fields?.members}`),
@@ -40,7 +41,7 @@ function start(
     await setup.clock.advanceAsync(2_000);
     return reported.splice(0).map((line) => line.replace(/ m \(/g, '('));
   };
-  return { setup, report, counted, connections, reports, reported };
+  return { setup, report, counted, connections, releases, reports, reported };
 }
 
 test('an entry is logged and counted only for the members whose patch has the difference', async () => {
@@ -61,6 +62,15 @@ test('a member that is down keeps its last release, and a member that has become
 test('a member that has never responded is reported only in a cluster with an old version', async () => {
   assert.deepEqual(await start('3.6.0', { 2: '3.6.18' }).report('nested-cost'), ['nested-cost:(3, version unknown)']);
   assert.deepEqual(await start('3.7.0', { 2: '3.7.4' }).report('nested-cost'), []);
+});
+
+test('the release of a member is read when the member starts, and is known when it is down', async () => {
+  const { setup, report, releases, connections } = start('3.7.0', { 2: '3.7.0' });
+  connections.set(2n, setup.clock.nowMs());
+  releases.attributesChanged();
+  await setup.clock.advanceAsync(2_000);
+  setup.setPeerVersions({ 2: undefined });
+  assert.deepEqual(await report('nested-cost'), ['nested-cost:(2, etcd 3.7.0)']);
 });
 
 test('a member that has never started is not reported', async () => {

@@ -2,6 +2,7 @@ import { type DifferenceId, etcdVersion, hasDifference, mayHaveDifference } from
 import type { Clock } from '@quorate/base';
 import type { PeerVersion } from '@quorate/rafthttp';
 import { type Cluster, compareVersions, isStarted, type MemberInfo, memberIdText } from '@quorate/state-machine';
+import type { MemberPart } from '../../member/member-part.ts';
 import { withoutPatch } from './cluster-version.ts';
 import { pollVersions, type VersionPollDeps } from './member-versions.ts';
 
@@ -33,10 +34,10 @@ interface Poll {
 const retryMs = 10_000;
 
 /**
- * Reads the releases of the other members on demand. A member can change its release only by a restart, so a result is
- * valid until the member connects again.
+ * Reads the releases of the other members. A member can change its release only by a restart, so a result is valid
+ * until the member connects again.
  */
-export class MemberReleases {
+export class MemberReleases implements MemberPart {
   private readonly deps: MemberReleasesDeps;
   private readonly pollTimeoutMs: number;
   private readonly polls = new Map<bigint, Poll>();
@@ -47,17 +48,28 @@ export class MemberReleases {
     this.pollTimeoutMs = pollTimeoutMs;
   }
 
+  /** A member has started. Its release must still be known when it is down. */
+  attributesChanged(): void {
+    void this.refresh((id) => this.deps.activeSince(id) !== undefined);
+  }
+
   async read(): Promise<MemberRelease[]> {
-    const stale = this.others().filter(({ id }) => this.isStale(id));
-    if (stale.length > 0) {
-      this.polling ??= this.poll(stale);
-      await this.polling;
-    }
+    await this.refresh(() => true);
     return this.lastKnown();
   }
 
   lastKnown(): MemberRelease[] {
     return this.others().map((member) => this.releaseOf(member));
+  }
+
+  private async refresh(isWanted: (id: bigint) => boolean): Promise<void> {
+    const stale = () => this.others().filter(({ id }) => isWanted(id) && this.isStale(id));
+    // A running poll may have begun before a member has connected.
+    if (stale().length > 0 && this.polling !== undefined) await this.polling;
+    const members = stale();
+    if (members.length === 0) return;
+    this.polling ??= this.poll(members);
+    await this.polling;
   }
 
   private others(): MemberInfo[] {
