@@ -16,7 +16,7 @@ const stateTags = tagsOf('leaseGrant', 'alarm');
 const writeTags = [...stateTags, ...tagsOf('put', 'deleteRange', 'txn', 'leaseRevoke')];
 
 /**
- * Returns the alarms and the leases of a database of etcd 3.4 to their state at the database's index.
+ * Resets the alarms and the leases of a database of etcd 3.4 to their state at the database's index.
  *
  * etcd 3.4 stores the index only when keys or users change. Its database can therefore have the effects of later
  * entries, which a member applies again. A put that has failed for an alarm or a missing lease would then succeed. The
@@ -58,7 +58,7 @@ export function rewindToIndex(
       else if (isActive.get(name) === true) alarms.activate(alarm.memberId, alarm.alarm);
       else if (isWholeLog || isActive.has(name)) alarms.deactivate(alarm.memberId, alarm.alarm);
       else if (activates === alarms.list(alarm.alarm).some(({ memberId }) => memberId === alarm.memberId)) {
-        // With an alarm too many, a revoked lease is not granted again. With one too few, any write can succeed.
+        // An alarm that begins too early forbids a new grant of a revoked lease. One that ends too early allows any write.
         doubt((earlier) => !activates || earlier.leaseRevoke !== undefined);
       }
     }
