@@ -58,7 +58,8 @@ export function rewindToIndex(
       else if (isActive.get(name) === true) alarms.activate(alarm.memberId, alarm.alarm);
       else if (isWholeLog || isActive.has(name)) alarms.deactivate(alarm.memberId, alarm.alarm);
       else if (activates === alarms.list(alarm.alarm).some(({ memberId }) => memberId === alarm.memberId)) {
-        // An alarm that begins too early forbids a new grant of a revoked lease. One that ends too early allows any write.
+        // An alarm that begins too early forbids a new grant of a revoked lease. One that ends too early allows any
+        // write.
         doubt((earlier) => !activates || earlier.leaseRevoke !== undefined);
       }
     }
