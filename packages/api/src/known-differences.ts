@@ -81,6 +81,12 @@ const table = {
     handling: 'report',
     needsAuth: true,
   },
+  'refused-replay': {
+    behaviour:
+      'may apply a write after a restart or a swap that it has refused for an alarm or a missing lease, unless a key was written since',
+    fixedIn: ['3.5.0'],
+    handling: 'report',
+  },
   'snapshot-permissions': {
     behaviour: 'keeps its old permissions, and may refuse all tokens, from the receipt of a snapshot until it restarts',
     fixedIn: ['3.4.22', '3.5.6'],

@@ -48,6 +48,7 @@ export const findingCodes = [
   'invalid-grant',
   'name-not-utf8',
   'v2-api',
+  'stricter-permissions',
   'version-skew',
 ] as const;
 

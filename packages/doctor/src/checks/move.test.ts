@@ -204,3 +204,10 @@ test('different auth revisions do not change the exit code of a plain run withou
     'warning auth-revision-mismatch 3',
   ]);
 });
+
+test('a cluster with users is told which requests need more permissions than in its old release', () => {
+  const notes = (version: string, users: string[]) =>
+    codes(move({ version }, { users })).filter((code) => code.includes('stricter-permissions'));
+  assert.deepEqual(notes('3.6.18', ['root', 'app']), ['note stricter-permissions 1,2,3']);
+  assert.deepEqual([notes('3.6.18', ['root']), notes('3.7.5', ['root', 'app'])], [[], []]);
+});

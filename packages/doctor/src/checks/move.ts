@@ -1,6 +1,7 @@
+import { compareVersions } from '@quorate/api';
 import { idsOf } from '../cluster-view.ts';
 import { type Finding, type Result, step } from '../finding.ts';
-import { metricsOf, statusOf } from '../observations.ts';
+import { isFailure, metricsOf, statusOf } from '../observations.ts';
 import { checkAccess } from './access.ts';
 import type { Context } from './context.ts';
 import { checkReleases } from './releases.ts';
@@ -10,8 +11,8 @@ import { checkV2Keys } from './v2-keys.ts';
 /** Checks a move from etcd to Quorate. A cluster of one program gets these checks only on request. */
 export function checkMove(context: Context): Result[] {
   if (context.observations.isMoveRequested !== true && !context.view.isMixed) return [];
-  return [checkReleases, checkAlarms, checkLearners, checkV2Keys, checkAccess].flatMap((check): Result[] =>
-    check(context),
+  return [checkReleases, checkAlarms, checkLearners, checkV2Keys, checkAccess, checkPermissions].flatMap(
+    (check): Result[] => check(context),
   );
 }
 
@@ -54,4 +55,27 @@ function checkLearners(context: Context): Finding[] {
     members: [id],
     steps: [replaceStep(context, `The cluster refuses to promote ${view.nameOf(id)}, so replace it with`, id)],
   }));
+}
+
+/** Only the clients know which requests they send, so the finding is a note. */
+function checkPermissions({ view, observations: { stored } }: Context): Finding[] {
+  const old = view.etcdResponders.filter(({ now }) => compareVersions(now.version, '3.7.0') < 0);
+  if (old.length === 0 || stored === undefined || isFailure(stored.access)) return [];
+  if (!stored.access.users.some((user) => user !== 'root')) return [];
+  const details = [
+    'compact, and raising or ending an alarm: the role root',
+    'granting a lease, member list, endpoint status and alarm list: a user',
+    'renewing or revoking a lease, and a put with a lease: write permission for all keys of the lease',
+    'listing leases, or the keys of a lease: read permission for these keys',
+    'a nested transaction: the permissions for all its operations',
+  ];
+  return [
+    {
+      code: 'stricter-permissions',
+      severity: 'note',
+      summary: `With authentication, Quorate checks permissions as etcd 3.7 does. The release of ${view.namesOf(idsOf(old))} may allow more.`,
+      members: idsOf(old),
+      steps: [{ ...step('Make sure that your clients have what these requests need:'), details }],
+    },
+  ];
 }

@@ -98,6 +98,7 @@ export function makeParts(context: PartContext): MemberParts {
     cluster,
     caughtUp: versions.published,
   });
+  for (const [index, divergence] of context.storage.doubtfulEntries ?? []) reports.entryDiverged(divergence, index);
   const instanceParts = makeInstanceParts(context, { replica, versions, appliedIndex });
   const autopilot = makeAutopilot(context, { replica, changes, quota, history, appliedIndex });
   const streams = new OpenStreams();

@@ -175,7 +175,7 @@ const noPassword: PasswordFields = { password: '', hashedPassword: '' };
 function preparePassword(
   call: UnaryCall,
   password: string,
-  { access }: MemberContext,
+  { access, gate }: MemberContext,
   source: AuthSource,
   proposeWith: (password: PasswordFields) => void,
 ): void {
@@ -196,7 +196,11 @@ function preparePassword(
     if (typeof hashed === 'string') failCall(call, hashed);
     else proposeWith({ password: '', hashedPassword: encodeBase64(utf8ToBytes(hashed.hash)) });
   };
-  access.admit(call, access.checkUser, () => passwords.hash(password).then(proposeHash, failUnexpectedly(call)));
+  const hash = () => void passwords.hash(password).then(proposeHash, failUnexpectedly(call));
+  // The gate sees only the hash. The user could not authenticate at a member that rejects the password's bytes.
+  access.admit(call, access.checkUser, () =>
+    gate.unlessAffected(call, isUtf8Text(password) ? [] : ['invalid-text'], hash),
+  );
 }
 
 function failUnexpectedly(call: UnaryCall): (error: unknown) => void {

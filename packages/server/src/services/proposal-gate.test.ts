@@ -10,7 +10,7 @@ import { LocalCluster, until } from '../testing/local-cluster.ts';
 
 const { RequestOp, PutRequest, RangeRequest, TxnRequest, AlarmAction, AlarmType } = etcdserverpb;
 const { Put, DeleteRange, Txn, Compact } = services.KV.methods;
-const { UserAdd, UserGet, UserGrantRole, RoleAdd, RoleGrantPermission, AuthEnable, Authenticate } =
+const { UserAdd, UserChangePassword, UserGet, UserGrantRole, RoleAdd, RoleGrantPermission, AuthEnable, Authenticate } =
   services.Auth.methods;
 const { Alarm } = services.Maintenance.methods;
 const key = latin1ToBytes;
@@ -177,6 +177,15 @@ test('a name that is not UTF-8 works only if it is stored and no member runs etc
       assert.match(await refusalOf(() => call(UserGet, { name })), /not safe for another member/);
     }
   }
+});
+
+test('a new password that is not UTF-8 is refused only beside etcd 3.7', limited, async (t) => {
+  const user = { name: 'u', password: 'j\udcfcrgen' };
+  const beside = await start(t, '3.7.0');
+  assert.match(await beside.refusalOf(() => beside.call(UserAdd, user)), /not safe for another member/);
+  await beside.call(UserAdd, { name: 'u', password: 'jürgen' });
+  assert.match(await beside.refusalOf(() => beside.call(UserChangePassword, user)), /not safe for another member/);
+  await (await start(t)).call(UserAdd, user);
 });
 
 test('alarms that etcd 3.4 or 3.5 cannot handle do not reach the log', limited, async (t) => {

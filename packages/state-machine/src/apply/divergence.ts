@@ -143,7 +143,8 @@ function plainWritesOf(operations: readonly RequestOp[]): RequestOp[] {
   });
 }
 
-function keyOf(request: InternalRaftRequest): Uint8Array | string {
+/** Returns the key, or the name of the user, role, lease or member, that a request is about. */
+export function keyOf(request: InternalRaftRequest): Uint8Array | string {
   const lease = request.leaseGrant ?? request.leaseRevoke;
   if (lease !== undefined) return `lease ${lease.id.toString(16)}`;
   if (request.alarm !== undefined) return `member ${request.alarm.memberId.toString(16)}`;

@@ -5,7 +5,7 @@ export { type Divergence, divergenceBy } from './divergence.ts';
 export { EntryChecks } from './entry-checks.ts';
 export { applyMembershipEntry } from './membership-entry.ts';
 export { defaultQuotaBytes, leaseCost, putCost, Quota, txnCost } from './quota.ts';
-export { rewindToIndex } from './rewind.ts';
+export { entriesAfter, entriesInDoubt, rewindToIndex } from './rewind.ts';
 export { readShortLength } from './short-length.ts';
 export * from './types.ts';
 export { readV2Request } from './v2-request.ts';

@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { etcdserverpb } from '@quorate/api';
 import { latin1ToBytes } from '@quorate/base';
 import { NodeClock } from '@quorate/base/node';
-import { rewindToIndex } from './rewind.ts';
+import { entriesAfter, entriesInDoubt, rewindToIndex } from './rewind.ts';
 import { TestMachine } from './testing/test-machine.ts';
 
 const { InternalRaftRequest, PutRequest, AlarmAction, AlarmType } = etcdserverpb;
@@ -33,7 +33,9 @@ async function restart(before: readonly Request[], after: readonly Request[], fi
   const { backend } = first;
   await backend.commit();
   Object.assign(backend, { consistentIndex: before.length });
-  const doubtful = rewindToIndex(backend, entries.slice(firstKeptIndex - 1), firstKeptIndex === 1);
+  const later = entriesAfter(before.length, entries.slice(firstKeptIndex - 1), firstKeptIndex === 1);
+  rewindToIndex(backend, later);
+  const doubtful = [...entriesInDoubt(backend, later).keys()];
   const second = await TestMachine.open(clock, { backend });
   for (const entry of entries.slice(before.length)) second.applier.apply(entry);
   return [stateOf(first), stateOf(second), doubtful] as const;

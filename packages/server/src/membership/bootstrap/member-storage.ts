@@ -1,6 +1,6 @@
 import type { ConfState } from '@quorate/raft';
 import type { LogStatus, LogStatusFile, PackedStorage } from '@quorate/replica/core';
-import type { Bootstrap, Cluster, MemberInfo } from '@quorate/state-machine';
+import type { Bootstrap, Cluster, Divergence, MemberInfo } from '@quorate/state-machine';
 import type { Backend, DataDirectory, SnapshotStore, Wal } from '@quorate/storage';
 
 /** The open files of a member, and the state that raft starts from. */
@@ -27,4 +27,6 @@ export interface MemberStorage {
   readonly bootstrap: Bootstrap | undefined;
   /** The other members at a first start. The transport needs them because the log does not list them yet. */
   readonly firstPeers: readonly MemberInfo[];
+  /** The entries, by their indexes, that may get another result than they got before this start. */
+  readonly doubtfulEntries?: ReadonlyMap<number, Divergence> | undefined;
 }

@@ -8,7 +8,14 @@ import {
   type RaftLog,
   raftStorageOf,
 } from '@quorate/replica/core';
-import { Cluster, memberIdText, rewindToIndex } from '@quorate/state-machine';
+import {
+  Cluster,
+  type Divergence,
+  entriesAfter,
+  entriesInDoubt,
+  memberIdText,
+  rewindToIndex,
+} from '@quorate/state-machine';
 import {
   type Backend,
   checkLogPair,
@@ -125,14 +132,12 @@ async function createStorage(
   };
 }
 
-function rewind({ logger }: MemberDeps, backend: Backend, entries: readonly Entry[], isWholeLog: boolean): void {
+/** Prepares a database of etcd 3.4 for the entries after its index, and returns the entries in doubt. */
+function rewind(backend: Backend, entries: readonly Entry[], isWholeLog: boolean): Map<number, Divergence> {
   const normal = entries.filter(({ type }) => type === EntryType.Normal);
-  const indexes = rewindToIndex(backend, normal, isWholeLog);
-  if (indexes.length === 0) return;
-  logger.error('applies entries again that etcd 3.4 may have refused for an alarm or a lease', {
-    indexes: indexes.slice(0, 16),
-    hint: 'run `quorate ctl doctor` to compare the members',
-  });
+  const later = entriesAfter(backend.consistentIndex, normal, isWholeLog);
+  rewindToIndex(backend, later);
+  return entriesInDoubt(backend, later);
 }
 
 async function reopenStorage(deps: MemberDeps, config: MemberConfig, files: Files): Promise<MemberStorage> {
@@ -162,7 +167,7 @@ async function reopenStorage(deps: MemberDeps, config: MemberConfig, files: File
   const isOfEtcd34 = cluster.version?.startsWith('3.4.') === true;
   const confState = restoreMembership(start, content.entries, { backend, cluster, learnersMax: config.learnersMax });
   checkMembership(cluster, memberId);
-  if (isOfEtcd34) rewind(deps, backend, content.entries, start.index === 0);
+  const doubtfulEntries = isOfEtcd34 ? rewind(backend, content.entries, start.index === 0) : undefined;
   const logStatus = await files.logStatusFile.load();
   if (logStatus.kind === 'stale' && !config.forceNewCluster) {
     throw staleLogError(
@@ -183,6 +188,7 @@ async function reopenStorage(deps: MemberDeps, config: MemberConfig, files: File
     confState,
     logStatus,
     isFirstStart: false,
+    doubtfulEntries,
   };
   if (start.index === 0 && isEmptyHardState(content.hardState)) {
     const first = await repeatFirstStart(deps, config, memberId, clusterId);
