@@ -128,6 +128,16 @@ const otherErrors = {
   ElectionNotLeader: row(GrpcStatus.Unknown, 'election: not leader'),
   MutexSessionExpired: row(GrpcStatus.Unknown, 'mutex: session is expired'),
   NotSafeForMember: row(GrpcStatus.FailedPrecondition, 'etcdserver: the request is not safe for another member'),
+  ResponseTooLarge: row(
+    GrpcStatus.ResourceExhausted,
+    'etcdserver: the response would be too large for this member; request fewer keys',
+  ),
+  AppliedResponseTooLarge: row(
+    GrpcStatus.ResourceExhausted,
+    'etcdserver: the request was applied, but its response is too large for this member',
+  ),
+  TxnReadsTooMuch: row(GrpcStatus.ResourceExhausted, 'etcdserver: the transaction reads the same keys too often'),
+  MemoryFull: row(GrpcStatus.ResourceExhausted, 'etcdserver: the member has no memory for more keys or leases'),
   HealthUnknownService: row(GrpcStatus.NotFound, 'unknown service'),
   HealthStreamEnded: row(GrpcStatus.Canceled, 'Stream has ended.'),
 } as const;

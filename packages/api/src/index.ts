@@ -8,6 +8,7 @@ export * from './decode-error.ts';
 export { decodeRequest } from './decode-request.ts';
 export { decodeStored } from './decode-stored.ts';
 export * from './errors.ts';
+export * from './field-limit.ts';
 export * as authpb from './generated/authpb.ts';
 export * as etcdserverpb from './generated/etcdserverpb.ts';
 export * as healthpb from './generated/healthpb.ts';

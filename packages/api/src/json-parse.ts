@@ -44,24 +44,23 @@ const numberPattern = /-?(?:0|[1-9]\d*)(?:\.\d+)?(?:[eE][+-]?\d+)?/y;
 const numberRest = /-|\.|[eE][+-]?/y;
 // biome-ignore lint/suspicious/noControlCharactersInRegex: these are just what a string must not hold
 const plainCharacters = /[^"\\\u0000-\u001f]*/y;
-const escapes: Readonly<Record<string, string>> = {
-  '"': '"',
-  '\\': '\\',
-  '/': '/',
-  b: '\b',
-  f: '\f',
-  n: '\n',
-  r: '\r',
-  t: '\t',
-};
+// The limit of the repetitions bounds the stack of the regular expression.
+// biome-ignore lint/suspicious/noControlCharactersInRegex: as above
+const escapedCharacters = /(?:\\(?:["\\/bfnrt]|u[0-9a-fA-F]{4})[^"\\\u0000-\u001f]*){1,1000}/y;
+const cutEscape = /\\(?:u[0-9a-fA-F]{0,3})?$/y;
 
 /**
  * Reads the first value at or after `start`.
+ * @param valuesMax limits the number of values, including those inside objects and arrays
  * @returns the value and the position after it; undefined when only white space is left.
  * @throws JsonError
  */
-export function parseJson(text: string, start = 0): { readonly value: JsonValue; readonly end: number } | undefined {
-  const parser = new Parser(text, start, { depthMax: requestDepthMax, allowsLoneSurrogates: false });
+export function parseJson(
+  text: string,
+  start = 0,
+  valuesMax = Number.POSITIVE_INFINITY,
+): { readonly value: JsonValue; readonly end: number } | undefined {
+  const parser = new Parser(text, start, { depthMax: requestDepthMax, valuesMax, allowsLoneSurrogates: false });
   parser.skipSpace();
   if (parser.position === text.length) return undefined;
   const value = parser.readValue(0);
@@ -74,7 +73,7 @@ export function parseJson(text: string, start = 0): { readonly value: JsonValue;
  * @throws JsonError
  */
 export function parseJsonDocument(text: string, depthMax: number): JsonValue {
-  const parser = new Parser(text, 0, { depthMax, allowsLoneSurrogates: true });
+  const parser = new Parser(text, 0, { depthMax, valuesMax: Number.POSITIVE_INFINITY, allowsLoneSurrogates: true });
   parser.skipSpace();
   const value = parser.readValue(0);
   parser.skipSpace();
@@ -84,6 +83,7 @@ export function parseJsonDocument(text: string, depthMax: number): JsonValue {
 
 interface ParserOptions {
   readonly depthMax: number;
+  readonly valuesMax: number;
   readonly allowsLoneSurrogates: boolean;
 }
 
@@ -91,6 +91,7 @@ class Parser {
   private readonly text: string;
   private readonly options: ParserOptions;
   position: number;
+  private values = 0;
 
   constructor(text: string, position: number, options: ParserOptions) {
     this.text = text;
@@ -103,7 +104,8 @@ class Parser {
   }
 
   readValue(depth: number): JsonValue {
-    const { depthMax } = this.options;
+    const { depthMax, valuesMax } = this.options;
+    if (++this.values > valuesMax) throw new JsonError(`more than ${valuesMax} values in the JSON input`);
     if (depth > depthMax) throw new JsonError(`nested deeper than ${depthMax}`);
     const first = this.text[this.position];
     switch (first) {
@@ -142,8 +144,9 @@ class Parser {
 
   unexpected(): JsonError {
     if (this.position >= this.text.length) return new JsonError('unexpected end of JSON input', true);
-    const before = this.text.slice(0, this.position).split('\n');
-    const place = `line ${before.length}, column ${(before.at(-1)?.length ?? 0) + 1}`;
+    let line = 1;
+    for (let i = 0; i < this.position; i++) if (this.text.charCodeAt(i) === 0x0a) line++;
+    const place = `line ${line}, column ${this.position - this.text.slice(0, this.position).lastIndexOf('\n')}`;
     const character = String.fromCodePoint(this.text.codePointAt(this.position) as number);
     return new JsonError(`unexpected ${JSON.stringify(character)} at ${place} of the JSON input`);
   }
@@ -202,37 +205,19 @@ class Parser {
   }
 
   private readString(): string {
-    this.position++;
+    const start = this.position++;
     let result = this.match(plainCharacters);
+    const hasEscapes = this.text[this.position] === '\\';
     while (this.text[this.position] === '\\') {
-      result += this.readEscape();
-      result += this.match(plainCharacters);
+      if (this.match(escapedCharacters) !== '') continue;
+      this.match(cutEscape);
+      throw this.unexpected();
     }
     if (this.text[this.position] !== '"') throw this.unexpected();
     this.position++;
+    if (hasEscapes) result = JSON.parse(this.text.slice(start, this.position)) as string;
     if (!this.options.allowsLoneSurrogates && /\p{Surrogate}/u.test(result))
       throw new JsonError('a lone surrogate in a JSON string');
     return result;
-  }
-
-  private readEscape(): string {
-    const letter = this.text[this.position + 1];
-    if (letter === undefined) this.position = this.text.length;
-    else if (letter === 'u') return this.readUnicodeEscape();
-    const character = letter === undefined ? undefined : escapes[letter];
-    if (character === undefined) throw this.unexpected();
-    this.position += 2;
-    return character;
-  }
-
-  private readUnicodeEscape(): string {
-    const digits = this.text.slice(this.position + 2, this.position + 6);
-    if (!/^[0-9a-fA-F]*$/.test(digits)) throw this.unexpected();
-    if (digits.length < 4) {
-      this.position = this.text.length;
-      throw this.unexpected();
-    }
-    this.position += 6;
-    return String.fromCharCode(Number.parseInt(digits, 16));
   }
 }

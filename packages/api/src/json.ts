@@ -71,8 +71,8 @@ function enumNumber(field: Field, name: string): number | undefined {
  * Reads a message from the first JSON value of `text` and ignores everything after it.
  * @throws JsonError
  */
-export function fromJsonText<M extends object>(type: MessageCodec<M>, text: string): M {
-  const parsed = parseJson(text);
+export function fromJsonText<M extends object>(type: MessageCodec<M>, text: string, valuesMax?: number): M {
+  const parsed = parseJson(text, 0, valuesMax);
   if (parsed === undefined) throw new JsonError('unexpected end of JSON input', true);
   return fromJson(type, parsed.value);
 }

@@ -52,11 +52,15 @@ export async function serve(args: readonly string[], program: Program): Promise<
   process.on('unhandledRejection', onFatal);
   try {
     // A wrong flag or `--version` does not need the code of a member.
-    const { startMember } = await import('./member.ts');
+    const { startMember, memoryBudgetOf, withContainerLimit } = await import('./member.ts');
+    const { limitBytes, semiSpaceBytes } = memoryBudgetOf(withContainerLimit(config));
+    // Without a limit, the start is faster with a young generation that grows freely.
+    if (Number.isFinite(limitBytes)) limitYoungGeneration(semiSpaceBytes);
     const status = new StartStatus(logger, program.env);
     const member = await startMember(config, {
       logger,
       onFatal,
+      ownsProcess: true,
       onOpen: (opened) => {
         if (ignoresInitialCluster) warnOfOtherMembers(program, config, opened);
         if (logger instanceof StartLog) logger.opened(opened);
@@ -79,7 +83,7 @@ export async function serve(args: readonly string[], program: Program): Promise<
     if (logger instanceof StartLog) logger.ready(program, member.clientUrls, config);
     saveCompileCache();
     optimizeEarly();
-    limitYoungGeneration();
+    if (!Number.isFinite(limitBytes)) limitYoungGeneration();
     return 0;
   } catch (error) {
     if (!(logger instanceof StartLog)) logStartFailure(outcome, error);

@@ -1,5 +1,5 @@
 import { PerformanceObserver } from 'node:perf_hooks';
-import { setFlagsFromString } from 'node:v8';
+import { getHeapSpaceStatistics, setFlagsFromString } from 'node:v8';
 import { maySetFlag } from './v8-flags.ts';
 
 const growthFlag = '--semi-space-growth-factor';
@@ -14,8 +14,9 @@ const v8WithGrowthFactor = /^1[1-4]\./;
  * Lets the young generation grow only while collections are frequent. V8 doubles it whenever as many bytes have
  * survived as it holds, however long that took, so that even a light load ends with 64 MiB. V8 itself shrinks it when
  * the member is idle.
+ * @param semiSpaceBytesMax each half of the young generation stops growing at this size
  */
-export function limitYoungGeneration(): void {
+export function limitYoungGeneration(semiSpaceBytesMax = Number.POSITIVE_INFINITY): void {
   if (!maySetFlag(process, v8WithGrowthFactor, growthFlag)) return;
   let lastMs = Number.NEGATIVE_INFINITY;
   let frequentCollections = 0;
@@ -26,8 +27,15 @@ export function limitYoungGeneration(): void {
       frequentCollections = startTime - lastMs < frequentMs ? frequentCollections + 1 : 0;
       lastMs = startTime;
     }
-    const next = frequentCollections >= frequentCollectionsMin ? 2 : 1;
+    const next = frequentCollections >= frequentCollectionsMin && mayDouble(semiSpaceBytesMax) ? 2 : 1;
     if (next !== factor) setFlagsFromString(`${growthFlag}=${next}`);
     factor = next;
   }).observe({ entryTypes: ['gc'] });
+}
+
+/** The observer runs only between turns, so the young generation may double twice before it is asked again. */
+function mayDouble(semiSpaceBytesMax: number): boolean {
+  if (!Number.isFinite(semiSpaceBytesMax)) return true;
+  const young = getHeapSpaceStatistics().find(({ space_name: name }) => name === 'new_space');
+  return (young?.space_size ?? 0) <= semiSpaceBytesMax / 2;
 }

@@ -39,7 +39,7 @@ export interface HttpRequest {
 
 /** Sends the response to a request. After its end, or after the client has disconnected, the methods do nothing. */
 export interface HttpResponse {
-  /** It is undefined if the connection has only one request at a time. */
+  /** Limits the memory of the request and of its response. It is undefined if nothing limits them. */
   readonly budget: CallBudget | undefined;
   /** Sends a complete response. */
   send(status: number, headers: HeaderList, body: string | Uint8Array): void;

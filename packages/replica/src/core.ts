@@ -6,7 +6,7 @@ export { GuardedDisk } from './log/guarded-disk.ts';
 export { PackedStorage } from './log/packed-storage.ts';
 export { findSnapshots, type RaftLog, raftStorageOf, type Snapshots } from './log/recovery.ts';
 export { SizeMarks } from './log/size-marks.ts';
-export { type SnapshotPolicy, Snapshotter } from './log/snapshotter.ts';
+export { compactEveryBytesDefault, type SnapshotPolicy, Snapshotter } from './log/snapshotter.ts';
 export type {
   AppliedConfChange,
   AppliedEntries,
@@ -15,6 +15,7 @@ export type {
   RoleStatus,
   StateMachine,
 } from './loop/contract.ts';
+export { defaultLimits } from './loop/contract.ts';
 export { leaderLeaseShare } from './loop/failover.ts';
 export type { Connection } from './loop/fair-queue.ts';
 export {

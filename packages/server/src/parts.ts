@@ -19,6 +19,7 @@ export { MetricsRegistry } from '@quorate/telemetry';
 export { type PasswordHashing, Passwords } from './auth/passwords.ts';
 export { SimpleTokens } from './auth/simple-tokens.ts';
 export { type MemberConfig, makeConfig, parseInitialCluster } from './config/config.ts';
+export { memoryBudgetOf } from './config/memory-budget.ts';
 export { parseArguments } from './config/parse.ts';
 export type { HostResolver } from './config/url-match.ts';
 export { Member } from './member/member.ts';
@@ -34,6 +35,7 @@ export {
   type RestoreOptions,
   restoreSnapshot,
 } from './restore/restore-snapshot.ts';
+export { withContainerLimit } from './start/container-limit.ts';
 export { loadDashboard } from './start/dashboard-files.ts';
 export { type PageFiles, readPageFiles, staticFilesOf } from './start/page-files.ts';
 export { etcdVersion } from './version.ts';

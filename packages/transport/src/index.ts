@@ -26,9 +26,11 @@ export {
 export type { ByteStream, ByteStreamHandler, Peer, PeerCertificate } from './http2/byte-stream.ts';
 export { clientPrefaceText, Http2Code } from './http2/constants.ts';
 export { defaultHttp2Limits, type Http2Limits } from './http2/limits.ts';
+export { sentMessageBytesMax } from './http2/stream-sender.ts';
 export { Cancellation } from './local/cancellation.ts';
 export { localPeer } from './local/local-call.ts';
 export type { LocalCallOptions, LocalClient, LocalUnaryOptions } from './local/local-client.ts';
+export { metadataOf } from './local/local-client.ts';
 export type { LocalStream } from './local/local-stream-call.ts';
 export { type CallBudget, whenAvailable } from './server/call-budget.ts';
 export type {
@@ -55,3 +57,4 @@ export {
   type SlowUnary,
   type UnaryStats,
 } from './server/server-options.ts';
+export type { MemoryAccount, SharedMemory, SharedMemoryLimits } from './server/shared-memory.ts';

@@ -1,6 +1,6 @@
 import type { AnyMethod } from '@quorate/api';
 import type { SliceScheduler } from '@quorate/base';
-import type { LocalClient } from '@quorate/transport';
+import type { GrpcStatusError, LocalClient } from '@quorate/transport';
 
 /** The gateway makes this gRPC call for a request. */
 export interface GatewayCall {
@@ -12,4 +12,7 @@ export interface GatewayCall {
   readonly timeoutMs: number;
   /** The JSON text of one request message may have this size. */
   readonly jsonBytesMax: number;
+  readonly jsonValuesMax: number;
+  /** Resolves with an error unless the caller may send long requests. */
+  checkCaller(): Promise<GrpcStatusError | undefined>;
 }

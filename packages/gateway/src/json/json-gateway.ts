@@ -1,7 +1,8 @@
 import { AnyIdWatchRequest, AnyIdWatchResponse, type AnyMethod, allMethods, loadMethods, services } from '@quorate/api';
 import type { SliceScheduler } from '@quorate/base';
-import { GrpcStatus, type LocalClient } from '@quorate/transport';
+import { GrpcStatus, type GrpcStatusError, type LocalClient } from '@quorate/transport';
 import { type HttpRequest, type HttpResponse, splitTarget } from '../http-types.ts';
+import type { GatewayCall } from './gateway-call.ts';
 import { sendStatus } from './json-responses.ts';
 import { metadataOf, timeoutOf } from './request-metadata.ts';
 import { serveStream } from './stream-exchange.ts';
@@ -10,12 +11,19 @@ import { serveUnary } from './unary-exchange.ts';
 export interface JsonGatewayOptions {
   /** The member accepts messages up to this size. */
   readonly messageBytesMax: number;
+  /** The member accepts messages with up to this number of fields. */
+  readonly fieldsMax?: number;
+  /** Resolves with an error if the member has users, and the metadata identifies none of them. */
+  readonly checkCaller?: (metadata: GatewayCall['metadata']) => Promise<GrpcStatusError | undefined>;
 }
 
 /** JSON text may write each character of a message as `\u0041`. */
 const jsonPerMessageByte = 6;
 /** Leaves space for names, numbers and braces around small values. */
 const jsonOverheadBytes = 64 * 1024;
+
+/** JSON may have the default values that protobuf omits. */
+const valuesPerField = 1.5;
 
 /** JSON can have watch ids that the generated codecs reject. */
 function withAnyWatchId(method: AnyMethod): AnyMethod {
@@ -28,11 +36,13 @@ export class JsonGateway {
   private readonly client: LocalClient;
   private readonly slices: SliceScheduler;
   private readonly jsonBytesMax: number;
+  private readonly options: JsonGatewayOptions;
   private readonly methods = new Map<string, AnyMethod>();
 
   constructor(client: LocalClient, slices: SliceScheduler, options: JsonGatewayOptions) {
     this.client = client;
     this.slices = slices;
+    this.options = options;
     this.jsonBytesMax = options.messageBytesMax * jsonPerMessageByte + jsonOverheadBytes;
     for (const method of [...allMethods, ...Object.values(loadMethods)]) {
       for (const { path } of method.http) this.methods.set(path, withAnyWatchId(method));
@@ -53,7 +63,10 @@ export class JsonGateway {
         return;
       }
       const { client, slices, jsonBytesMax } = this;
-      const call = { method, client, slices, metadata: metadataOf(request), timeoutMs, jsonBytesMax };
+      const metadata = metadataOf(request);
+      const jsonValuesMax = (this.options.fieldsMax ?? Number.POSITIVE_INFINITY) * valuesPerField;
+      const checkCaller = async () => this.options.checkCaller?.(metadata);
+      const call = { method, client, slices, metadata, timeoutMs, jsonBytesMax, jsonValuesMax, checkCaller };
       if (method.serverStreaming) serveStream(call, request, response);
       else serveUnary(call, request, response);
     }

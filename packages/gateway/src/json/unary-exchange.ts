@@ -1,39 +1,55 @@
-import { JsonError, toJson } from '@quorate/api';
+import { toJson } from '@quorate/api';
 import { concatBytes } from '@quorate/base';
 import { type CallBudget, Cancellation, GrpcStatus, GrpcStatusError, whenAvailable } from '@quorate/transport';
 import type { HttpRequest, HttpResponse, RequestBody } from '../http-types.ts';
 import type { GatewayCall } from './gateway-call.ts';
-import { requestFromJson } from './json-requests.ts';
+import { type ParsedRequest, parseRequest } from './json-requests.ts';
 import { messageHeaders, sendStatus } from './json-responses.ts';
 import { jsonPieces, unslicedBytesMax } from './sliced-json.ts';
 
-/** Reads a whole body, and pauses it while the budget of the connection is used up. */
-export function readBody(
+/** A response is in memory as the chunks of its handler, as one message, and as JSON. */
+export const sizeFactor = 3;
+
+/** Reads the request message in a body. If the body is invalid, it sends an error instead. */
+export function readRequest(
+  call: GatewayCall,
   body: RequestBody,
-  budget: HttpResponse['budget'],
-  bytesMax: number,
-  onBody: (content: Uint8Array | undefined) => void,
+  response: HttpResponse,
+  onRequest: (message: Uint8Array) => void,
 ): void {
+  const { jsonBytesMax } = call;
   const chunks: Uint8Array[] = [];
   let bytes = 0;
   body.onData((chunk) => {
-    const isTooLarge = bytes > bytesMax;
+    if (bytes > jsonBytesMax) return;
     bytes += chunk.length;
-    if (isTooLarge) return;
-    if (bytes > bytesMax) {
-      onBody(undefined);
+    if (bytes <= jsonBytesMax) {
+      chunks.push(chunk);
+      addToBudget(response.budget, bytes, body);
       return;
     }
-    chunks.push(chunk);
-    if (budget !== undefined) addToBudget(budget, bytes, body);
+    chunks.length = 0;
+    sendStatus(response, GrpcStatus.resourceExhausted, `the request is larger than ${jsonBytesMax} bytes`);
   });
+  const onParsed = (parsed: ParsedRequest) => {
+    if (parsed instanceof GrpcStatusError) sendStatus(response, parsed.code, parsed.details);
+    else onRequest(parsed);
+  };
   body.onEnd(() => {
-    if (bytes <= bytesMax) onBody(concatBytes(chunks));
+    if (bytes > jsonBytesMax) return;
+    const parsed = parseRequest(call, concatBytes(chunks.splice(0)));
+    if (parsed instanceof Promise) void parsed.then(onParsed);
+    else onParsed(parsed);
   });
 }
 
 /** Counts the received bytes against the budget of the connection. If it is used up, the rest of the body waits. */
-function addToBudget(budget: CallBudget, bytes: number, body: RequestBody): void {
+export function addToBudget(
+  budget: CallBudget | undefined,
+  bytes: number,
+  body: Pick<RequestBody, 'pause' | 'resume'>,
+): void {
+  if (budget === undefined) return;
   budget.reserve(bytes);
   let isResumed = false;
   budget.whenAvailable(() => {
@@ -43,36 +59,21 @@ function addToBudget(budget: CallBudget, bytes: number, body: RequestBody): void
   if (!isResumed) body.pause();
 }
 
-/** Encodes the request message in a body. If the body is invalid, it sends an error and returns undefined. */
-export function parseRequest(
-  call: GatewayCall,
-  body: Uint8Array | undefined,
-  response: HttpResponse,
-): Uint8Array | undefined {
-  if (body === undefined) {
-    sendStatus(response, GrpcStatus.resourceExhausted, `the request is larger than ${call.jsonBytesMax} bytes`);
-    return undefined;
-  }
-  if (call.method.isJson) return body;
-  try {
-    return requestFromJson(call.method.request, body);
-  } catch (error) {
-    if (!(error instanceof JsonError)) throw error;
-    sendStatus(response, GrpcStatus.invalidArgument, error.message);
-    return undefined;
-  }
-}
-
 /** Serves a method with one request and one response. */
 export function serveUnary(call: GatewayCall, request: HttpRequest, response: HttpResponse): void {
   const cancellation = new Cancellation();
   response.onClose(() => cancellation.cancel());
-  readBody(request.body, response.budget, call.jsonBytesMax, (body) => {
-    const message = parseRequest(call, body, response);
-    if (message === undefined) return;
-    const begin = () => void callMethod(call, message, cancellation, response);
-    whenAvailable(response.budget, begin);
+  readRequest(call, request.body, response, (message) => {
+    whenAvailable(response.budget, () => void callMethod(call, message, cancellation, response));
   });
+}
+
+function scaled(budget: CallBudget | undefined): CallBudget {
+  return {
+    sizeFactor,
+    reserve: (bytes) => budget?.reserve(bytes * sizeFactor),
+    whenAvailable: (callback) => whenAvailable(budget, callback),
+  };
 }
 
 async function callMethod(
@@ -87,11 +88,12 @@ async function callMethod(
       metadata,
       timeoutMs,
       cancellation,
-      budget: response.budget,
+      budget: scaled(response.budget),
     });
     const responseType = method.response;
     if (method.isJson) response.send(200, messageHeaders, reply);
     else if (reply.length > unslicedBytesMax) {
+      response.budget?.reserve(reply.length * sizeFactor);
       const pieces = await jsonPieces(responseType, reply, call.slices);
       response.budget?.reserve(pieces.reduce((sum, piece) => sum + piece.length, 0));
       response.sendPieces(200, messageHeaders, pieces);

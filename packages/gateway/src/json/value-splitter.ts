@@ -30,7 +30,8 @@ export interface SplitValues {
 export class ValueSplitter {
   private readonly valueBytesMax: number;
   private readonly pieces: Uint8Array[] = [];
-  private bytes = 0;
+  /** The size of the incomplete object. */
+  bytes = 0;
   private depth = 0;
   private inString = false;
   private escaped = false;
@@ -58,7 +59,9 @@ export class ValueSplitter {
       this.pieces.push(chunk.subarray(start));
       this.bytes += chunk.length - start;
     }
-    return { values, isInvalid: this.bytes > this.valueBytesMax };
+    const isInvalid = this.bytes > this.valueBytesMax;
+    if (isInvalid) this.pieces.length = 0;
+    return { values, isInvalid };
   }
 
   /** Reads one byte inside an object. Returns true if it is the last byte of the object. */

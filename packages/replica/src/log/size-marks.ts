@@ -13,6 +13,12 @@ export class SizeMarks {
     return this.marks.findLast(({ bytes }) => end - bytes >= sizeBytes)?.index ?? 0;
   }
 
+  /** Returns the first marked index after which the log has at most this size, or 0 if the whole log has. */
+  indexWithin(sizeBytes: number): number {
+    const end = this.marks.at(-1)?.bytes ?? 0;
+    return end <= sizeBytes ? 0 : (this.marks.find(({ bytes }) => end - bytes <= sizeBytes)?.index ?? 0);
+  }
+
   dropBefore(index: number): void {
     this.marks = this.marks.filter((mark) => mark.index >= index);
   }

@@ -43,7 +43,7 @@ export interface SnapshotterOptions {
 
 const packEveryEntries = 16;
 const compactEveryEntriesDefault = 1000;
-const compactEveryBytesDefault = 64 * 1024 * 1024;
+export const compactEveryBytesDefault = 64 * 1024 * 1024;
 
 /** Limits the size of the log: makes snapshots on disk, compacts the log in memory and removes old files. */
 export class Snapshotter {

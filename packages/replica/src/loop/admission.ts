@@ -36,6 +36,7 @@ export interface AdmissionStatus {
 interface DelayedRequest<Result, Failure, Author> {
   readonly kind: number;
   readonly request: Uint8Array;
+  /** The length of the request and its extra bytes. */
   readonly bytes: number;
   readonly call: ProposalOutcome<Result, Failure>;
   readonly author: Author | undefined;
@@ -61,6 +62,8 @@ export class Admission<Result, Failure, Author> {
   private readonly turnTime: TurnTime;
   private readonly window: ProposalWindow;
   private readonly delayed = new FairQueue<DelayedRequest<Result, Failure, Author>>();
+  /** The size of the delayed requests, without their extra bytes. */
+  private delayedBytes = 0;
   /** The used part of the spare bytes for small requests. */
   private passedBytes = 0;
   /** True while proposals wait for the disk to catch up. */
@@ -76,8 +79,8 @@ export class Admission<Result, Failure, Author> {
   }
 
   get status(): AdmissionStatus {
-    const { delayed, window } = this;
-    return { delayedRequests: delayed.length, delayedBytes: delayed.bytes, windowBytes: Math.round(window.sizeBytes) };
+    const { delayed, delayedBytes, window } = this;
+    return { delayedRequests: delayed.length, delayedBytes, windowBytes: Math.round(window.sizeBytes) };
   }
 
   /** Proposes a request at once. With `term`, raft receives it only while this member is the leader in that term. */
@@ -93,16 +96,25 @@ export class Admission<Result, Failure, Author> {
     request: Uint8Array,
     call: ProposalOutcome<Result, Failure>,
     author?: Author,
+    extraBytes = 0,
   ): void {
     if (!this.accepts(call, kind)) return;
     const { delayed, options } = this;
     const nowMs = this.turnTime.nowMs();
-    const bytes = request.length;
-    if ((delayed.length === 0 && !this.window.isFull) || this.passes(connection, bytes))
-      this.admit(kind, request, call, author, nowMs, nowMs);
-    else if (delayed.length >= options.delayedRequestsMax || delayed.bytes + bytes > options.delayedBytesMax)
+    const bytes = request.length + extraBytes;
+    if ((delayed.length === 0 && !this.window.isFull) || this.passes(connection, bytes)) {
+      this.admit(kind, request, bytes, call, author, nowMs, nowMs);
+      return;
+    }
+    const isFull =
+      delayed.length >= options.delayedRequestsMax || this.delayedBytes + request.length > options.delayedBytesMax;
+    // The connections that have filled the queue must not shut out the others.
+    if (isFull && (delayed.has(connection) || request.length > options.windowBytesMin * smallShare)) {
       call.failed(this.proposer.failures.overloaded);
-    else delayed.push(connection, { kind, request: copyBytes(request), bytes, call, author, sinceMs: nowMs });
+      return;
+    }
+    this.delayedBytes += request.length;
+    delayed.push(connection, { kind, request: copyBytes(request), bytes, call, author, sinceMs: nowMs });
   }
 
   addEntry(encode: (requestId: bigint) => Uint8Array, call: ProposalOutcome<Result, Failure>): void {
@@ -191,13 +203,14 @@ export class Admission<Result, Failure, Author> {
   private admit(
     kind: number,
     request: Uint8Array,
+    bytes: number,
     call: ProposalOutcome<Result, Failure>,
     author: Author | undefined,
     sinceMs: number,
     nowMs: number,
   ): void {
     if (!this.proposer.add(kind, request, call, sinceMs, author)) return;
-    this.window.add(this.proposer.endSequence, request.length, nowMs);
+    this.window.add(this.proposer.endSequence, request.length, nowMs, bytes - request.length);
     this.deps.onWork();
   }
 
@@ -205,9 +218,10 @@ export class Admission<Result, Failure, Author> {
     const { delayed, window } = this;
     while (delayed.length > 0 && !window.isFull) {
       const { kind, request, bytes, call, author, sinceMs } = delayed.shift();
+      this.delayedBytes -= request.length;
       this.passedBytes = Math.max(0, this.passedBytes - bytes * spareShare);
       this.deps.metrics.requestDelayed?.(nowMs - sinceMs);
-      this.admit(kind, request, call, author, sinceMs, nowMs);
+      this.admit(kind, request, bytes, call, author, sinceMs, nowMs);
     }
     if (!window.isFull) this.passedBytes = 0;
   }
@@ -215,7 +229,8 @@ export class Admission<Result, Failure, Author> {
   /** Fails the delayed requests that arrived until this time. */
   private failDelayed(untilMs: number, failure: Failure): void {
     const { clock, metrics } = this.deps;
-    for (const { kind, call, sinceMs } of this.delayed.removeWhile((one) => one.sinceMs <= untilMs)) {
+    for (const { kind, request, call, sinceMs } of this.delayed.removeWhile((one) => one.sinceMs <= untilMs)) {
+      this.delayedBytes -= request.length;
       metrics.requestEnded(kind, clock.nowMs() - sinceMs, false);
       call.failed(failure);
     }

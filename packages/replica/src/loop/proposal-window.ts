@@ -4,6 +4,7 @@ import { Fifo } from '@quorate/base';
 interface Group {
   readonly admittedMs: number;
   bytes: number;
+  extraBytes: number;
   /** All proposals of the group have lower sequences. */
   endSequence: number;
   /** The bytes that were in flight after the last proposal of the group was admitted. */
@@ -32,6 +33,7 @@ const measuringShare = 1 / 4;
 export class ProposalWindow {
   sizeBytes: number;
   private inFlightBytes = 0;
+  private extraBytes = 0;
   private readonly bytesMin: number;
   private readonly groups = new Fifo<Group>();
   private newest: Group | undefined;
@@ -49,19 +51,24 @@ export class ProposalWindow {
 
   /** A window that is not full takes a proposal of any size. */
   get isFull(): boolean {
-    return this.inFlightBytes >= this.sizeBytes;
+    return this.inFlightBytes + this.extraBytes >= this.sizeBytes;
   }
 
-  /** Counts a proposal. `endSequence` is the sequence after its own. */
-  add(endSequence: number, bytes: number, nowMs: number): void {
+  /**
+   * Counts a proposal. `endSequence` is the sequence after its own.
+   * @param extraBytes stand for the time to apply it. They fill the window, but do not enlarge it.
+   */
+  add(endSequence: number, bytes: number, nowMs: number, extraBytes = 0): void {
     let group = this.newest;
     if (group === undefined || group.admittedMs !== nowMs || group.bytes * groupsMin >= this.bytesMin) {
-      group = { admittedMs: nowMs, bytes: 0, endSequence, inFlightBytes: 0 };
+      group = { admittedMs: nowMs, bytes: 0, extraBytes: 0, endSequence, inFlightBytes: 0 };
       this.newest = group;
       this.groups.push(group);
     }
     this.inFlightBytes += bytes;
+    this.extraBytes += extraBytes;
     group.bytes += bytes;
+    group.extraBytes += extraBytes;
     group.endSequence = endSequence;
     group.inFlightBytes = this.inFlightBytes;
   }
@@ -87,6 +94,7 @@ export class ProposalWindow {
     const group = this.groups.shift() as Group;
     if (group === this.newest) this.newest = undefined;
     this.inFlightBytes -= group.bytes;
+    this.extraBytes -= group.extraBytes;
     return group;
   }
 

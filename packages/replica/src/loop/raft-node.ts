@@ -34,6 +34,8 @@ export interface RaftNodeOptions {
    * The state machine may store an entry as soon as it has applied the entry, so the log must store the entry first.
    */
   readonly appliesAfterSync?: boolean;
+  /** Lowers the size of the entries that are sent to a member and not acknowledged. */
+  readonly inflightBytesMax?: number;
 }
 
 /** Creates the raft node that a replica drives. */
@@ -52,7 +54,7 @@ export function raftConfigOf(deps: RaftNodeDeps, options: RaftNodeOptions): Raft
     maxCommittedSizePerReady: applyBytesMax,
     maxUncommittedEntriesSize: uncommittedBytesMax,
     maxInflightMsgs: inflightMessagesMax,
-    maxInflightBytes: inflightBytesMax,
+    maxInflightBytes: Math.min(inflightBytesMax, options.inflightBytesMax ?? inflightBytesMax),
     asyncStorageWrites: true,
     applyUnstable: options.appliesAfterSync !== true,
     checkQuorum: true,

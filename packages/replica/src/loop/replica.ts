@@ -289,6 +289,7 @@ export class Replica<Result, Failure, Author = never> {
   /**
    * Proposes a request. `request` is copied before this returns. The requests of each `connection` keep their order,
    * and take turns with those of other connections.
+   * @param extraBytes the request takes as long to apply as a request that is this much larger
    */
   propose(
     kind: number,
@@ -296,9 +297,10 @@ export class Replica<Result, Failure, Author = never> {
     call: ProposalOutcome<Result, Failure>,
     author?: Author,
     connection?: Connection,
+    extraBytes = 0,
   ): void {
     if (connection === undefined) this.admission.add(kind, request, call, author);
-    else this.admission.addFairly(connection, kind, request, call, author);
+    else this.admission.addFairly(connection, kind, request, call, author, extraBytes);
   }
 
   /**

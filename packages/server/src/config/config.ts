@@ -4,6 +4,8 @@ import { type AutopilotConfig, problemWithAutopilot, readAutopilot } from './aut
 import { type CompactionPolicy, parseCompactionPolicy } from './compaction-policy.ts';
 import { type DiscoveryConfig, readDiscovery } from './discovery-config.ts';
 import { readFeatureGates } from './feature-gates.ts';
+import { readSize } from './file-values.ts';
+import { memoryLimitBytesMin } from './memory-budget.ts';
 import { type RawSettings, UsageError } from './parse.ts';
 import { readClientTls, readPeerTls } from './read-tls.ts';
 import { defaults, SettingReader } from './setting-reader.ts';
@@ -112,6 +114,8 @@ export interface MemberConfig extends HttpSettings {
    * log.
    */
   readonly auditLog: string;
+  /** It is undefined without a limit. */
+  readonly memoryLimitBytes?: number | undefined;
   /** The settings of tracing, or undefined if it is off. */
   readonly tracing: TracingConfig | undefined;
   /** The member defragments its database at start if that frees at least this number of bytes. 0 means never. */
@@ -204,6 +208,14 @@ function readWriteLimits(read: SettingReader): MemberConfig['writeLimits'] {
   const limits = parseWriteLimits(read.list('write-limits'));
   if (typeof limits === 'string') refuse(limits);
   return limits.length === 0 ? undefined : limits;
+}
+
+function readMemoryLimit(read: SettingReader): number | undefined {
+  const text = read.text('memory-limit').trim();
+  const bytes = text === '' ? 0 : readSize(text);
+  if (bytes === undefined || (bytes > 0 && bytes < memoryLimitBytesMin))
+    refuse(`--memory-limit must be a size of at least 128MiB, such as 512MiB or 2GiB, but is ${JSON.stringify(text)}`);
+  return bytes === 0 ? undefined : bytes;
 }
 
 function readCompaction(read: SettingReader): Pick<MemberConfig, 'autoCompaction' | 'autoCompactionProblem'> {
@@ -309,6 +321,7 @@ export function makeConfig(settings: RawSettings, extra: ConfigExtra = {}): Memb
     snapshotsMax: read.number('max-snapshots'),
     quotaBytes: read.number('quota-backend-bytes'),
     writeLimits: readWriteLimits(read),
+    memoryLimitBytes: readMemoryLimit(read),
     backendBatchIntervalMs: read.durationMs('backend-batch-interval', 100),
     backendBatchLimit: read.number('backend-batch-limit', 10_000),
     txnOpsMax: read.number('max-txn-ops'),

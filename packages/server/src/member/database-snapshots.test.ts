@@ -9,7 +9,8 @@ import { openBackend, SnapshotStore, Wal } from '@quorate/storage';
 import { DatabaseSnapshots, type DatabaseSnapshotsDeps, type DatabaseSnapshotsOptions } from './database-snapshots.ts';
 
 const mebibyte = 1024 * 1024;
-const options = { snapshotCount: 10_000, snapshotCatchUpEntries: 5_000, walsMax: 5, snapshotsMax: 5 };
+const memory = { logBytes: Number.POSITIVE_INFINITY, snapshotEveryBytes: 256 * mebibyte };
+const options = { memory, snapshotCount: 10_000, snapshotCatchUpEntries: 5_000, walsMax: 5, snapshotsMax: 5 };
 const single = createConfState({ voters: [1n] });
 const three = createConfState({ voters: [1n, 2n, 3n] });
 

@@ -4,6 +4,7 @@ import { type AppliedEntries, SizeMarks, type SnapshotPolicy } from '@quorate/re
 import { type Cluster, encodeV2Store } from '@quorate/state-machine';
 import type { Backend } from '@quorate/storage';
 import type { MemberConfig } from '../config/config.ts';
+import type { MemoryBudget } from '../config/memory-budget.ts';
 
 export interface DatabaseSnapshotsDeps {
   readonly clock: Clock;
@@ -13,13 +14,8 @@ export interface DatabaseSnapshotsDeps {
 }
 
 export type DatabaseSnapshotsOptions = Pick<MemberConfig, 'snapshotCount' | 'snapshotCatchUpEntries'> &
-  Partial<Pick<MemberConfig, 'autopilot'>>;
+  Partial<Pick<MemberConfig, 'autopilot'>> & { readonly memory: Pick<MemoryBudget, 'logBytes' | 'snapshotEveryBytes'> };
 
-/**
- * A snapshot is also made after this size of entries, because a restart reads all entries after the last snapshot into
- * memory.
- */
-const snapshotEveryBytes = 256 * 1024 * 1024;
 /** The number of applied entries that a single member keeps in memory. No follower needs them. */
 const soleMemberCatchUpEntries = 100;
 /** With the autopilot a member keeps no more entries than its database is large, but at least this size. */
@@ -64,7 +60,7 @@ export class DatabaseSnapshots implements SnapshotPolicy {
   }
 
   isDue(entries: number, bytes: number): boolean {
-    return entries > this.options.snapshotCount || bytes >= snapshotEveryBytes;
+    return entries > this.options.snapshotCount || bytes >= this.options.memory.snapshotEveryBytes;
   }
 
   async save(): Promise<Uint8Array> {
@@ -76,10 +72,11 @@ export class DatabaseSnapshots implements SnapshotPolicy {
 
   keepAfter({ appliedIndex, appliedBytes }: AppliedEntries, { voters, learners, votersOutgoing }: ConfState): number {
     const { marks } = this;
+    const { logBytes } = this.options.memory;
     marks.add(appliedIndex, appliedBytes);
     if (this.activeTransfers > 0 || this.deps.clock.nowMs() < this.retainedUntilMs) {
       this.deps.logger.info('skip compaction since there is an inflight snapshot');
-      return 0;
+      return marks.indexWithin(2 * logBytes);
     }
     const count = this.options.snapshotCatchUpEntries;
     const isSoleMember = voters.length + learners.length + votersOutgoing.length === 1;
@@ -87,8 +84,11 @@ export class DatabaseSnapshots implements SnapshotPolicy {
     // A new member gets a snapshot faster than a longer log, whose history would also swell its file.
     if (this.options.autopilot !== undefined)
       index = Math.max(index, marks.indexBefore(Math.max(catchUpBytesMin, this.deps.state.backend.size())));
+    index = Math.max(index, marks.indexWithin(logBytes));
+    if (this.receivers.size > 0)
+      index = Math.max(this.keepForReceivers(index, appliedIndex), marks.indexWithin(2 * logBytes));
     marks.dropBefore(index);
-    return this.receivers.size === 0 ? index : this.keepForReceivers(index, appliedIndex);
+    return index;
   }
 
   /**

@@ -1,7 +1,16 @@
 import { ConfChangeType, type ConfState, createConfChange, type RawNode } from '@quorate/raft';
 import { entryBytesMax } from '@quorate/rafthttp';
-import { makeRaftNode, Proposer, Replica, RequestIds, Snapshotter } from '@quorate/replica/core';
+import {
+  compactEveryBytesDefault,
+  defaultLimits,
+  makeRaftNode,
+  Proposer,
+  Replica,
+  RequestIds,
+  Snapshotter,
+} from '@quorate/replica/core';
 import { Applier, hasServed, type Quota } from '@quorate/state-machine';
+import { memoryBudgetOf } from '../config/memory-budget.ts';
 import type { SlowRequests } from '../maintenance/slow-requests.ts';
 import { checkClusterVersion } from '../membership/bootstrap/cluster-version-check.ts';
 import { RequestMetrics } from '../metrics/request-metrics.ts';
@@ -29,12 +38,18 @@ export function makeReplica(context: PartContext, quota: Quota, slow: SlowReques
   const { clock, logger, slices, onFatal, compactEveryEntries, windowBytesMin } = deps;
   const { wal, snapshots, raftStorage } = storage;
   const metrics = new RequestMetrics(deps.metrics);
-  const node = makeNode(context);
+  const memory = memoryBudgetOf(config);
+  const node = makeNode(context, memory.entriesInFlightBytes);
   const ids = new RequestIds(storage.memberId, deps.clock.wallMs());
   const proposer: MemberProposer = new Proposer(
     { clock, logger, metrics, ids, failures, encoder: new EntryBuilder() },
     // Other members could not receive a larger entry, so it would stay in the leader's log for ever.
-    { requestTimeoutMs, requestBytesMax: Math.min(config.requestBytesMax, entryBytesMax) },
+    {
+      requestTimeoutMs,
+      requestBytesMax: Math.min(config.requestBytesMax, entryBytesMax),
+      waitingCallsMax: memory.waitingCalls,
+      queuedBytesMax: Math.min(memory.waitingWritesBytes, 256 * 1024 * 1024),
+    },
   );
   const machine = new MemberStateMachine({
     clock,
@@ -42,16 +57,22 @@ export function makeReplica(context: PartContext, quota: Quota, slow: SlowReques
     node,
     state,
     notify,
-    applier: makeApplier(context, quota, proposer),
+    applier: makeApplier(context, quota, proposer, memory.responseBytes),
     onApplied: (data, tookMs, isSuccess) => {
       slow.applied(data, tookMs);
       metrics.applied(data, tookMs, isSuccess);
     },
   });
-  const policy = new DatabaseSnapshots({ clock, logger, node, state }, config);
+  const policy = new DatabaseSnapshots({ clock, logger, node, state }, { ...config, memory });
   const snapshotter = new Snapshotter(
     { clock, logger, wal, snapshots, raftStorage, policy, onFatal, raftApplied: () => node.basicStatus().applied },
-    { walsMax: config.walsMax, snapshotsMax: config.snapshotsMax, compactEveryEntries, purgeEveryMs },
+    {
+      walsMax: config.walsMax,
+      snapshotsMax: config.snapshotsMax,
+      compactEveryEntries,
+      compactEveryBytes: Math.min(compactEveryBytesDefault, memory.logBytes / 4),
+      purgeEveryMs,
+    },
     storage.snapshot.index,
   );
   const replica = new Replica(
@@ -76,7 +97,14 @@ export function makeReplica(context: PartContext, quota: Quota, slow: SlowReques
       preVote: config.preVote,
       sharesProcess: config.sharesProcess,
       readTimeoutMs: requestTimeoutMs,
-      limits: windowBytesMin === undefined ? {} : { windowBytesMin },
+      limits: {
+        ...(windowBytesMin !== undefined && { windowBytesMin }),
+        waitingReadsMax: memory.waitingCalls,
+        delayedRequestsMax: memory.waitingCalls,
+        delayedBytesMax: Math.min(defaultLimits.delayedBytesMax, memory.waitingWritesBytes),
+        installBacklogBytesMax: Math.min(defaultLimits.installBacklogBytesMax, memory.entriesInFlightBytes),
+        unsyncedBytesMax: Math.min(defaultLimits.unsyncedBytesMax, 2 * memory.entriesInFlightBytes),
+      },
       priorityKinds: new Set(config.featureGates.get('PriorityRequest') ? [RequestField.leaseRevoke] : []),
     },
   );
@@ -84,11 +112,14 @@ export function makeReplica(context: PartContext, quota: Quota, slow: SlowReques
 }
 
 /** Creates the raft node of a member, from the bootstrap entries of a new cluster or from the member's own log. */
-function makeNode({ deps: { random, logger }, config, storage }: PartContext): RawNode {
+function makeNode({ deps: { random, logger }, config, storage }: PartContext, inflightBytesMax: number): RawNode {
   const { memberId, raftStorage, bootstrap } = storage;
   const { electionMs, heartbeatMs, preVote } = config;
   const logsDebug = config.logLevel === 'debug';
-  const node = makeRaftNode({ random, logger, raftStorage }, { memberId, electionMs, heartbeatMs, preVote, logsDebug });
+  const node = makeRaftNode(
+    { random, logger, raftStorage },
+    { memberId, electionMs, heartbeatMs, preVote, logsDebug, inflightBytesMax },
+  );
   if (bootstrap !== undefined)
     node.bootstrap(bootstrap.changes.map(({ nodeId, context }) => ({ id: nodeId, context })));
   // Raft reads its configuration from the snapshot at the start of the log. A log that starts with its first entry has
@@ -107,6 +138,7 @@ function makeApplier(
   { deps, storage, state, instance, notify }: PartContext,
   quota: Quota,
   proposer: MemberProposer,
+  responseBytesMax: number,
 ): Applier {
   const { cluster } = state;
   const membership = {
@@ -133,6 +165,7 @@ function makeApplier(
       auth: state.auth,
       membership,
       quota,
+      responseBytesMax,
       logger: deps.logger,
       clusterVersion: () => cluster.version,
       onDivergence: (divergence, index) => notify((part) => part.entryDiverged?.(divergence, index)),

@@ -2,11 +2,9 @@ import { hexFromBytes, utf8ToBytes } from '@quorate/base';
 import { AuthStore, type Cluster, type Lessor } from '@quorate/state-machine';
 import type { Backend } from '@quorate/storage';
 import type { MemberConfig } from '../config/config.ts';
-import type { WriteLimits } from '../limits/write-limits.ts';
 import { passwordFormOf } from '../membership/versions/password-form.ts';
 import type { MemberReplica } from '../replica/member-replica.ts';
-import { Access } from '../services/access.ts';
-import type { ProposalGate } from '../services/proposal-gate.ts';
+import { Access, type AccessDeps } from '../services/access.ts';
 import type { MemberDeps } from './member-deps.ts';
 
 /** Opens the store of users and roles that the log's entries change. */
@@ -29,9 +27,7 @@ export function openAccess(
   config: MemberConfig,
   auth: AuthStore,
   replica: MemberReplica,
-  gate: ProposalGate,
-  appliedIndex: () => number,
-  limits: WriteLimits | undefined,
+  parts: Pick<AccessDeps, 'gate' | 'indexMemory' | 'limits' | 'appliedIndex'>,
 ): Access {
   const committedIndex = () => replica.committedIndex;
   const fingerprint = (token: string) => {
@@ -41,7 +37,7 @@ export function openAccess(
   };
   const { tokens, logger } = deps;
   return new Access(
-    { auth, tokens, logger, limits, gate, proposals: replica, appliedIndex, committedIndex, fingerprint },
+    { ...parts, auth, tokens, logger, proposals: replica, committedIndex, fingerprint },
     { clientCertAuth: config.clientTls.clientCertAuth },
   );
 }

@@ -2,7 +2,9 @@ import { type Autopilot, HistorySize } from '@quorate/autopilot';
 import type { RawNode } from '@quorate/raft';
 import { DirectoryMonitor } from '@quorate/replica/core';
 import { type LeaseCheckpoint, LeaseExpiry, WatchHub } from '@quorate/state-machine';
+import { memoryBudgetOf } from '../config/memory-budget.ts';
 import { WriteLimits } from '../limits/write-limits.ts';
+import { IndexMemory } from '../maintenance/index-memory.ts';
 import { Maintenance } from '../maintenance/maintenance.ts';
 import { makeQuotas } from '../maintenance/make-quota.ts';
 import { NoSpaceAlarm } from '../maintenance/no-space-alarm.ts';
@@ -84,7 +86,8 @@ export function makeParts(context: PartContext): MemberParts {
   const clusterVersion = () => cluster.version;
   const gate = new ProposalGate({ logger, auth: state.auth, alarms, clusterVersion, reads: replica, releases });
   const expiry = makeExpiry(context, replica, gate);
-  const access = openAccess(deps, config, state.auth, replica, gate, appliedIndex, limits);
+  const indexMemory = new IndexMemory({ ...deps, store, lessor }, memoryBudgetOf(config));
+  const access = openAccess(deps, config, state.auth, replica, { gate, indexMemory, limits, appliedIndex });
   const noSpace = new NoSpaceAlarm({ logger, memberId, alarms, quota, proposals: replica });
   const maintenance = new Maintenance(
     { clock, logger, spans, peerClient, memberId, clusterId, cluster, replica, alarms, quota, store },
@@ -150,7 +153,17 @@ export function makeParts(context: PartContext): MemberParts {
   });
   const data = [watches, { stop: () => state.close() }, oldEntries, snapshotter, context.instance];
   const optional = [autopilot, limits].filter((part) => part !== undefined);
-  const tasks = [instanceParts.monitor, speed, load.counter, maintenance, noSpace, releases, reports, ...optional];
+  const tasks = [
+    instanceParts.monitor,
+    speed,
+    load.counter,
+    maintenance,
+    noSpace,
+    releases,
+    reports,
+    indexMemory,
+    ...optional,
+  ];
   return {
     all: [monitor, access, peers, guard, leadership, handover, versions, ...tasks, replica, replica.network, ...data],
     node,
@@ -248,9 +261,16 @@ function makeMembership(context: PartContext, { machine, snapshotter, replica }:
 
 function makeHub({ deps, config, state }: PartContext, header: HeaderBytes): WatchHub {
   const { clock, slices, random, metrics } = deps;
+  const { messageBytes, responseBytes, watchBytes } = memoryBudgetOf(config);
   const hub = new WatchHub(
     { clock, slices, random, metrics, history: state.store, writeHeader: header.writer },
-    { fragmentBytes: config.requestBytesMax + 512 * 1024, progressIntervalMs: config.watchProgressIntervalMs },
+    {
+      fragmentBytes: messageBytes,
+      progressIntervalMs: config.watchProgressIntervalMs,
+      // The events are encoded in parts, which are then joined.
+      revisionBytesMax: responseBytes / 2,
+      watcherBytesMax: watchBytes,
+    },
   );
   state.store.setObserver(hub);
   return hub;

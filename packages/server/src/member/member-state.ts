@@ -11,6 +11,7 @@ import {
 } from '@quorate/state-machine';
 import type { Backend } from '@quorate/storage';
 import type { MemberConfig } from '../config/config.ts';
+import { memoryBudgetOf } from '../config/memory-budget.ts';
 import type { MemberStorage } from '../membership/bootstrap/member-storage.ts';
 import { replaceDatabase } from '../membership/bootstrap/open-database.ts';
 import { restoreReceivedMembership } from '../membership/bootstrap/start-point.ts';
@@ -144,9 +145,15 @@ async function loadStoreOver(
   leases: Lessor,
 ): Promise<() => MvccStore> {
   const { clock, slices, random, logger, metrics, onStartStep } = deps;
+  const { recordCacheSlots, copiesKeptBytes } = memoryBudgetOf(config);
   const finish = await loadStore(
     { backend, clock, slices, random, logger, metrics, leases },
-    { compactionBatch: config.compactionBatchLimit, compactionPauseMs: config.compactionSleepMs },
+    {
+      compactionBatch: config.compactionBatchLimit,
+      compactionPauseMs: config.compactionSleepMs,
+      recordCacheSlots,
+      copiesKeptBytes,
+    },
     (step, share) => onStartStep?.(step === 'read' ? 'reading the keys' : 'sorting the keys', share),
   );
   onStartStep?.('waiting for the cluster');

@@ -6,6 +6,7 @@ import type { Cluster, MvccStore } from '@quorate/state-machine';
 import type { Backend } from '@quorate/storage';
 import { type CallObserver, type GrpcServer, GrpcStatus, type GrpcType, type MeterFactory } from '@quorate/transport';
 import type { MemberConfig } from '../config/config.ts';
+import { type MemoryBudget, memoryBudgetOf } from '../config/memory-budget.ts';
 import { requestTimeoutMs } from '../config/request-timeout.ts';
 import type { SlowRequests } from '../maintenance/slow-requests.ts';
 import type { FirstStart } from '../membership/bootstrap/first-start-contract.ts';
@@ -46,6 +47,7 @@ export class Member implements MemberContext, HealthSource, VersionSource {
   readonly serving: ServingState;
   readonly access: Access;
   readonly gate: ProposalGate;
+  readonly memory: MemoryBudget;
   readonly spans: RequestSpans | undefined;
   readonly cluster: Cluster;
   readonly config: MemberConfig;
@@ -67,6 +69,7 @@ export class Member implements MemberContext, HealthSource, VersionSource {
     instance: ClusterInstance,
   ) {
     this.config = config;
+    this.memory = memoryBudgetOf(config);
     this.clock = deps.clock;
     this.slices = deps.slices;
     this.logger = deps.logger;

@@ -9,7 +9,7 @@ export interface Proposals {
   /**
    * Proposes a request. `field` is its field number in InternalRaftRequest. `request` is copied before this returns.
    * `identity` is the user who sent it; a request of a client needs it only while authentication is enabled. A request
-   * with a `connection` may have to wait for its turn.
+   * with a `connection` may have to wait for its turn. `extraBytes` stand for the time that it takes to apply.
    */
   propose(
     field: number,
@@ -17,6 +17,7 @@ export interface Proposals {
     outcome: ProposalOutcome,
     identity?: Identity,
     connection?: core.Connection,
+    extraBytes?: number,
   ): void;
 }
 

@@ -4,16 +4,18 @@ import { type AuthStore, anonymous, type Identity } from '@quorate/state-machine
 import type { Call } from '@quorate/transport';
 import type { TokenProvider } from '../auth/token-provider.ts';
 import type { WriteLimits } from '../limits/write-limits.ts';
+import type { IndexMemory } from '../maintenance/index-memory.ts';
 import { type ProposalOutcome, type Proposals, RequestField } from '../replica/proposals.ts';
 import { connectionOf } from './call-address.ts';
 import type { ProposalGate } from './proposal-gate.ts';
-import { failCall } from './responses.ts';
+import { failCall, shortRequestBytes } from './responses.ts';
 
 export interface AccessDeps {
   readonly auth: AuthStore;
   readonly tokens: TokenProvider;
   readonly proposals: Proposals;
   readonly gate: Pick<ProposalGate, 'inspects' | 'pass' | 'revokerOf'>;
+  readonly indexMemory: Pick<IndexMemory, 'refuses'>;
   /** It is undefined unless limits are configured. */
   readonly limits?: WriteLimits | undefined;
   readonly appliedIndex: () => number;
@@ -32,11 +34,17 @@ export interface AccessOptions {
 /** Returns an error if users or roles have changed since the call was authorized. */
 export type Recheck = () => ErrorSymbol | undefined;
 
+/** The part of a call that identifies its user. */
+export type Caller = Pick<Call, 'metadata' | 'peer' | 'cancelled' | 'fail'>;
+
+/** `extraBytes` stand for the time that it takes to apply the request. */
+type Outcome = ProposalOutcome & { readonly extraBytes?: number };
+
 type Check = (identity: Identity) => ErrorSymbol | undefined;
 
 interface WaitingCall {
   readonly index: number;
-  readonly call: Call;
+  readonly call: Caller;
   readonly resume: () => void;
 }
 
@@ -66,7 +74,7 @@ export class Access {
    * Proposes a request with the caller's identity, if `check` returns no error and the gate lets it pass. `request`
    * must have its canonical encoding, and is copied before this returns.
    */
-  propose(call: Call, field: number, request: Uint8Array, outcome: ProposalOutcome, check: Check = allowAny): void {
+  propose(call: Call, field: number, request: Uint8Array, outcome: Outcome, check: Check = allowAny): void {
     const { gate } = this.deps;
     if (!this.isAuthEnabled && !gate.inspects(field, undefined)) {
       this.proposeAs(undefined, call, field, request, outcome);
@@ -82,7 +90,8 @@ export class Access {
       if (!this.isAuthEnabled) passGate(undefined, isUpToDate);
       else {
         this.identify(call, (identity) => {
-          const error = check(identity);
+          // Short requests without a user fail when they are applied, as in etcd. Long ones must not fill the log.
+          const error = (bytes.length > shortRequestBytes ? this.checkUser(identity) : undefined) ?? check(identity);
           if (error === undefined) passGate(identity, isUpToDate);
           else failCall(call, error);
         });
@@ -96,19 +105,30 @@ export class Access {
     call: Call,
     field: number,
     request: Uint8Array,
-    outcome: ProposalOutcome,
+    outcome: Outcome,
   ): void {
-    const { limits, proposals, gate } = this.deps;
+    const { limits, proposals, gate, indexMemory } = this.deps;
+    if (indexMemory.refuses(field, request)) {
+      failCall(call, 'MemoryFull');
+      return;
+    }
     const admitted = limits === undefined ? outcome : limits.admit(call, field, request, outcome, identity);
     if (admitted === undefined) return;
     // A revocation never waits for its turn. Neither does a grant, so that no revocation overtakes its grant.
     const isOfLease = field === RequestField.leaseRevoke || field === RequestField.leaseGrant;
     const proposer = field === RequestField.leaseRevoke ? gate.revokerOf(identity) : identity;
-    proposals.propose(field, request, admitted, proposer, isOfLease ? undefined : connectionOf(call));
+    proposals.propose(
+      field,
+      request,
+      admitted,
+      proposer,
+      isOfLease ? undefined : connectionOf(call),
+      outcome.extraBytes,
+    );
   }
 
   /** Serves the call if the caller is an authenticated user. */
-  asUser(call: Call, serve: () => void): void {
+  asUser(call: Caller, serve: () => void): void {
     this.admit(call, this.checkUser, serve);
   }
 
@@ -121,7 +141,7 @@ export class Access {
    * Serves the call if `check` returns no error, and fails it otherwise. This happens at once, or after the entry of
    * the call's token is applied. A handler that continues in later turns must call `recheck` before it responds.
    */
-  admit(call: Call, check: Check, serve: (recheck?: Recheck) => void): void {
+  admit(call: Caller, check: Check, serve: (recheck?: Recheck) => void): void {
     if (!this.isAuthEnabled) {
       serve();
       return;
@@ -173,7 +193,7 @@ export class Access {
     return identity?.username ?? '';
   }
 
-  private identityOfCall(call: Call): Identity | 'ErrGRPCInvalidAuthToken' {
+  private identityOfCall(call: Caller): Identity | 'ErrGRPCInvalidAuthToken' {
     const token = tokenOf(call);
     if (token === undefined) return this.identityOfCertificate(call);
     return this.identityOf(token) ?? 'ErrGRPCInvalidAuthToken';
@@ -183,7 +203,7 @@ export class Access {
    * Calls `resume` once the entry that created the call's token is applied on this member. Returns false when the call
    * need not wait.
    */
-  waitForToken(call: Call, resume: () => void): boolean {
+  waitForToken(call: Caller, resume: () => void): boolean {
     const token = this.isAuthEnabled ? tokenOf(call) : undefined;
     if (token === undefined) return false;
     const { tokens, appliedIndex, committedIndex } = this.deps;
@@ -211,7 +231,7 @@ export class Access {
     }
   }
 
-  private identify(call: Call, then: (identity: Identity) => void): void {
+  private identify(call: Caller, then: (identity: Identity) => void): void {
     if (this.waitForToken(call, () => this.identify(call, then))) return;
     const identity = this.identityOfCall(call);
     if (typeof identity === 'string') failCall(call, identity);
@@ -229,7 +249,7 @@ export class Access {
    * Returns the user that the client's certificate identifies. The gateway's own certificate is ignored, because it
    * would identify all clients of the gateway.
    */
-  private identityOfCertificate(call: Call): Identity {
+  private identityOfCertificate(call: Caller): Identity {
     const { certificate } = call.peer;
     if (!this.options.clientCertAuth || certificate === null || !certificate.verified) return anonymous;
     if (call.metadata.get('grpcgateway-accept') !== undefined) {
@@ -246,7 +266,7 @@ export class Access {
 const allowAny: Check = () => undefined;
 
 /** Returns the token in the call's metadata; it may be empty. */
-export function tokenOf(call: Call): string | undefined {
+export function tokenOf(call: Caller): string | undefined {
   const token = call.metadata.get('token') ?? call.metadata.get('authorization');
   return token === undefined ? undefined : withoutBearer(token);
 }

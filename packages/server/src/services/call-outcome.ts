@@ -10,6 +10,8 @@ import { failCall } from './responses.ts';
  * build the response.
  */
 export abstract class CallOutcome<C extends Call, Context> implements ProposalOutcome {
+  /** Stands for the time that it takes to apply the request. */
+  extraBytes = 0;
   protected readonly call: C;
   protected readonly context: Context;
 

@@ -1,8 +1,8 @@
 import { etcdserverpb } from '@quorate/api';
 import { emptyBytes } from '@quorate/base';
-import { isNestedTxn, type TxnResult, withNestedTxns } from '@quorate/state-machine';
+import { chunksOf, isNestedTxn, type TxnResult, withNestedTxns } from '@quorate/state-machine';
 
-const { TxnRequestRaw, RequestOp, RequestOpRaw, PutRequest, ResponseOpRaw, TxnResponseRaw } = etcdserverpb;
+const { TxnRequestRaw, RequestOp, RequestOpRaw, PutRequest } = etcdserverpb;
 
 /**
  * Returns a transaction that encloses the request, if the releases of etcd could judge the request itself differently.
@@ -40,7 +40,16 @@ function oneWriteOf(request: etcdserverpb.TxnRequest): etcdserverpb.RequestOp | 
   return operations.find(({ requestDeleteRange }) => requestDeleteRange !== undefined);
 }
 
-/** Returns the result of the request from the result of its {@link enclosingTxn}. */
-export function enclosedResult({ responses: [response = emptyBytes] }: TxnResult): TxnResult {
-  return TxnResponseRaw.decode(ResponseOpRaw.decode(response).responseTxn ?? emptyBytes);
+/** Returns the fields of the request's response, except the header, from the result of its {@link enclosingTxn}. */
+export function enclosedResponse({ responses: [response = emptyBytes] }: TxnResult): Uint8Array[] {
+  const chunks = chunksOf(response);
+  // The response begins with its tag, its length, and the two bytes of an empty header.
+  let skipped = (chunks[0] as Uint8Array).findIndex((byte, at) => at > 0 && byte < 0x80) + 3;
+  return chunks
+    .map((chunk) => {
+      const start = Math.min(skipped, chunk.length);
+      skipped -= start;
+      return start === 0 ? chunk : chunk.subarray(start);
+    })
+    .filter((chunk) => chunk.length > 0);
 }

@@ -1,49 +1,17 @@
-import {
-  canonicalEncoding,
-  type ErrorSymbol,
-  etcdserverpb,
-  GrpcStatus,
-  services,
-  varintLength,
-  writeField,
-  writeVarint,
-} from '@quorate/api';
-import { copyBytes, emptyBytes } from '@quorate/base';
-import {
-  type ApplyResult,
-  checkDeleteRangeRequest,
-  checkPutRequest,
-  checkTxnRequest,
-  isReadOnlyTxn,
-  isSerializableTxn,
-  putCost,
-  putsDeletedKey,
-  type Quota,
-  readTxn,
-  type TxnResult,
-  txnCost,
-} from '@quorate/state-machine';
-import { type GrpcServer, meteredSteps, type UnaryCall } from '@quorate/transport';
+import { canonicalEncoding, etcdserverpb, GrpcStatus, services, varintLength, writeField } from '@quorate/api';
+import { type ApplyResult, checkDeleteRangeRequest, checkPutRequest, putCost } from '@quorate/state-machine';
+import type { GrpcServer, UnaryCall } from '@quorate/transport';
 import { RequestField } from '../replica/proposals.ts';
+import { admitWrite, txnOf, waitsForToken } from './admit-write.ts';
 import { CallOutcome } from './call-outcome.ts';
-import { enclosedResult, enclosingTxn } from './enclosing-txn.ts';
-import { fieldLength, type HeaderBytes } from './header-bytes.ts';
+import type { HeaderBytes } from './header-bytes.ts';
 import type { MemberContext } from './member-context.ts';
 import { costOfPlainPut } from './plain-put.ts';
 import { refuseCall } from './preconditions.ts';
-import { type RangeSource, registerRange } from './range.ts';
-import { compactAttributes, deleteAttributes, putAttributes, txnAttributes } from './request-spans.ts';
-import { holdForResponse, rangeBytes, txnBytes } from './response-estimate.ts';
-import { decodeRequest, failCall, replyBuffer, replyMessage, responseBuffer } from './responses.ts';
-import { serveLinearizableRead } from './serve-linearizable-read.ts';
-
-/** The dependencies of the key-value service, besides the member. */
-export interface KeyValueSource extends RangeSource {
-  readonly quota: Quota;
-  readonly txnOpsMax: number;
-  /** Raises the NOSPACE alarm, unless it is raised already, and then fails the call. */
-  refuseForSpace(call: UnaryCall): void;
-}
+import { registerRange } from './range.ts';
+import { compactAttributes, deleteAttributes, putAttributes } from './request-spans.ts';
+import { decodeRequest, failCall, replyBuffer, replyChunks, replyMessage, responseBuffer } from './responses.ts';
+import { type KeyValueSource, serveTxn } from './txn.ts';
 
 const methods = services.KV.methods;
 
@@ -60,6 +28,7 @@ function servePut(call: UnaryCall, bytes: Uint8Array, member: MemberContext, sou
   if (refuseCall(call, member, false)) return;
   let cost = costOfPlainPut(bytes);
   let proposal = bytes;
+  const outcome = new PutOutcome(call, source.header);
   if (cost < 0) {
     const request = decodeRequest(call, etcdserverpb.PutRequest, bytes);
     if (request === undefined) return;
@@ -71,7 +40,10 @@ function servePut(call: UnaryCall, bytes: Uint8Array, member: MemberContext, sou
       failCall(call, symbol);
       return;
     }
-    if (request.prevKv) holdForResponse(call, rangeBytes(source.store, request.key, emptyBytes));
+    if (request.prevKv || request.ignoreValue) {
+      if (waitsForToken(call, bytes, member, source, servePut)) return;
+      if (!admitWrite(call, txnOf({ requestPut: request }), outcome, member, source.store)) return;
+    }
     proposal = canonicalEncoding(etcdserverpb.PutRequest, request, bytes);
   }
   if (!source.quota.allows(cost)) {
@@ -79,7 +51,7 @@ function servePut(call: UnaryCall, bytes: Uint8Array, member: MemberContext, sou
     return;
   }
   member.spans?.begin(call, 'put', bytes, putAttributes);
-  member.access.propose(call, RequestField.put, proposal, new PutOutcome(call, source.header));
+  member.access.propose(call, RequestField.put, proposal, outcome);
 }
 
 class PutOutcome extends CallOutcome<UnaryCall, HeaderBytes> {
@@ -104,144 +76,22 @@ function serveDeleteRange(call: UnaryCall, bytes: Uint8Array, member: MemberCont
     failCall(call, symbol);
     return;
   }
+  if (waitsForToken(call, bytes, member, source, serveDeleteRange)) return;
   member.spans?.begin(call, 'delete_range', request, deleteAttributes);
-  if (request.prevKv) holdForResponse(call, rangeBytes(source.store, request.key, request.rangeEnd));
+  const outcome = new DeleteOutcome(call, source.header);
+  const isPlain = request.rangeEnd.length === 0 && !request.prevKv;
+  if (!isPlain && !admitWrite(call, txnOf({ requestDeleteRange: request }), outcome, member, source.store)) return;
   const proposal = canonicalEncoding(etcdserverpb.DeleteRangeRequest, request, bytes);
-  member.access.propose(call, RequestField.deleteRange, proposal, new DeleteOutcome(call, source.header));
+  member.access.propose(call, RequestField.deleteRange, proposal, outcome);
 }
 
 class DeleteOutcome extends CallOutcome<UnaryCall, HeaderBytes> {
   protected respond(result: ApplyResult): void {
     if (result.kind !== 'delete') return;
     const { deleted, prevKvs, revision } = result;
-    const response = etcdserverpb.DeleteRangeResponseRaw.create({
-      header: this.context.encode(revision),
-      deleted,
-      prevKvs,
-    });
-    replyMessage(this.call, etcdserverpb.DeleteRangeResponseRaw, response);
+    const head = { header: this.context.encode(revision), deleted, prevKvs: [] };
+    replyChunks(this.call, [etcdserverpb.DeleteRangeResponseRaw.encode(head), ...prevKvs]);
   }
-}
-
-function serveTxn(call: UnaryCall, bytes: Uint8Array, member: MemberContext, source: KeyValueSource): void {
-  if (refuseCall(call, member, false)) return;
-  const request = decodeRequest(call, etcdserverpb.TxnRequest, bytes);
-  if (request === undefined) return;
-  if (!source.quota.allows(txnCost(request))) {
-    source.refuseForSpace(call);
-    return;
-  }
-  const symbol = checkTxnRequest(request, source.txnOpsMax);
-  if (symbol !== undefined) {
-    failCall(call, symbol);
-    return;
-  }
-  member.spans?.begin(call, 'txn', request, txnAttributes);
-  if (!isReadOnlyTxn(request)) {
-    holdForResponse(call, txnBytes(source.store, request));
-    const proposal = canonicalEncoding(etcdserverpb.TxnRequest, request, bytes);
-    const enclosing = enclosingTxn(request, proposal, member.gate.admitsOldReleases);
-    const outcome = new (enclosing === undefined ? TxnOutcome : EnclosedTxnOutcome)(call, source.header);
-    if (putsDeletedKey(request)) proposeDeleteAndPut(call, copyBytes(enclosing ?? proposal), outcome, member);
-    else member.access.propose(call, RequestField.txn, enclosing ?? proposal, outcome);
-    return;
-  }
-  const { access } = member;
-  const mayReadNow = isSerializableTxn(request) || source.reads.isReadable();
-  if (mayReadNow && !access.isAuthEnabled && isShort(request)) {
-    runReadOnlyTxn(call, request, member, source);
-    return;
-  }
-  const owned = etcdserverpb.TxnRequest.decode(copyBytes(bytes));
-  const readAndReply = () => {
-    access.admit(
-      call,
-      (identity) => access.permissions.checkTxn(identity, owned),
-      () => runReadOnlyTxn(call, owned, member, source),
-    );
-  };
-  if (mayReadNow) readAndReply();
-  else serveLinearizableRead(source.reads, call, readAndReply);
-}
-
-function proposeDeleteAndPut(
-  call: UnaryCall,
-  txn: Uint8Array,
-  outcome: TxnOutcome,
-  { access, gate }: MemberContext,
-): void {
-  const propose = () => access.propose(call, RequestField.txn, txn, outcome);
-  access.asUser(call, () => gate.unlessAffected(call, ['delete-and-put'], propose));
-}
-
-/** Returns whether a read-only transaction completes in one step. Then its bytes need not be copied. */
-function isShort({ compare, success, failure }: etcdserverpb.TxnRequest): boolean {
-  return (
-    compare.length + success.length + failure.length <= 32 &&
-    compare.every(({ rangeEnd }) => rangeEnd.length === 0) &&
-    [...success, ...failure].every(({ requestRange }) => requestRange?.rangeEnd.length === 0)
-  );
-}
-
-/** Runs the transaction in slices, unless its first step completes it. */
-function runReadOnlyTxn(
-  call: UnaryCall,
-  request: etcdserverpb.TxnRequest,
-  { slices, logger }: MemberContext,
-  { store, header }: KeyValueSource,
-): void {
-  const revision = store.currentRevision;
-  const reply = (result: TxnResult | ErrorSymbol) => {
-    if (typeof result === 'string') failCall(call, result);
-    else replyTxn(call, header, revision, result.succeeded, result.responses);
-  };
-  const steps = readTxn(store, request);
-  const first = steps.next();
-  if (first.done) {
-    reply(first.value);
-    return;
-  }
-  slices.finishSteps(meteredSteps(call, steps)).then(reply, (error: unknown) => {
-    logger.error('transaction failed', { error: String(error) });
-    call.fail(GrpcStatus.Unknown, String(error));
-  });
-}
-
-class TxnOutcome extends CallOutcome<UnaryCall, HeaderBytes> {
-  protected respond(result: ApplyResult): void {
-    if (result.kind === 'txn') replyTxn(this.call, this.context, result.revision, result.succeeded, result.responses);
-  }
-}
-
-class EnclosedTxnOutcome extends TxnOutcome {
-  protected override respond(result: ApplyResult): void {
-    if (result.kind === 'txn') super.respond({ ...result, ...enclosedResult(result) });
-  }
-}
-
-/** Responds with `TxnResponse { 1: header, 2: succeeded, 3: responses }`. */
-function replyTxn(
-  call: UnaryCall,
-  header: HeaderBytes,
-  revision: number,
-  succeeded: boolean,
-  responses: readonly Uint8Array[],
-): void {
-  let size = 0;
-  for (const response of responses) size += fieldLength(response.length);
-  const target = responseBuffer(size);
-  let position = header.writeField(revision, target, 0);
-  if (succeeded) {
-    target[position++] = 0x10;
-    target[position++] = 1;
-  }
-  for (const response of responses) {
-    target[position++] = 0x1a;
-    position = writeVarint(response.length, target, position);
-    target.set(response, position);
-    position += response.length;
-  }
-  replyBuffer(call, target, position);
 }
 
 function serveCompact(call: UnaryCall, bytes: Uint8Array, member: MemberContext, source: KeyValueSource): void {

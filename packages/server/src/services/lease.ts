@@ -98,11 +98,15 @@ class RevokeOutcome extends CallOutcome<UnaryCall, MemberContext> {
 /** A list of leases reveals which keys exist, so the caller needs the permission to read those keys. */
 function serveLeases(call: UnaryCall, member: MemberContext, source: LeaseSource): void {
   const { access } = member;
-  const ids = source.expiry.list();
-  const check = (identity: Identity) =>
-    access.checkUser(identity) ?? access.permissions.checkKeysOfLeases(identity, ids);
+  let ids: readonly bigint[] | undefined;
+  const check = (identity: Identity) => {
+    const error = access.checkUser(identity);
+    if (error !== undefined) return error;
+    ids = source.expiry.list();
+    return access.permissions.checkKeysOfLeases(identity, ids);
+  };
   access.admit(call, check, () => {
-    const leases = ids.map((id) => etcdserverpb.LeaseStatus.create({ id }));
+    const leases = (ids ?? source.expiry.list()).map((id) => etcdserverpb.LeaseStatus.create({ id }));
     const response = etcdserverpb.LeaseLeasesResponse.create({ header: makeHeader(member), leases });
     replyMessage(call, etcdserverpb.LeaseLeasesResponse, response);
   });

@@ -1,5 +1,6 @@
 import type { ErrorSymbol } from '@quorate/api';
 import type { Clock, Logger, SliceScheduler } from '@quorate/base';
+import type { MemoryBudget } from '../config/memory-budget.ts';
 import type { Access } from './access.ts';
 import type { ProposalGate } from './proposal-gate.ts';
 import type { RequestSpans } from './request-spans.ts';
@@ -66,6 +67,7 @@ export interface MemberContext {
   readonly streams: OpenStreams;
   readonly access: Access;
   readonly gate: ProposalGate;
+  readonly memory: MemoryBudget;
   /** The recorder of tracing spans. The value is undefined unless tracing is enabled. */
   readonly spans: RequestSpans | undefined;
   /** Returns the id of the leader; 0 when none is known. */

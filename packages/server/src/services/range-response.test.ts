@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { etcdserverpb } from '@quorate/api';
-import { concatBytes, equalBytes, nextBelow, SeededRandom, Slice } from '@quorate/base';
+import { concatBytes, equalBytes, nextBelow, SeededRandom } from '@quorate/base';
 import { EncodedKeyValues } from './range-response.ts';
 
 /** Creates key-values of random sizes. Their content does not matter. */
@@ -20,11 +20,8 @@ const cases: { name: string; kvs: Uint8Array[]; chunkBytesMax: number }[] = [
 for (const { name, kvs, chunkBytesMax } of cases) {
   test(`a long response with key-values (${name}) has the bytes of the codec, in chunks that are mostly full`, () => {
     const encoded = new EncodedKeyValues();
-    const clock = { nowMs: () => 1 };
     for (let start = 0; start < kvs.length; start += 256) {
       encoded.add(kvs.slice(start, start + 256));
-      // The slices have different lengths, including zero.
-      while (!encoded.encode(new Slice(clock, start % 512))) {}
     }
     const expected = etcdserverpb.RangeResponseRaw.encode({ header: undefined, kvs, more: false, count: 0 });
     assert.ok(equalBytes(concatBytes(encoded.chunks), expected));
@@ -39,7 +36,6 @@ test('a response uses the memory of one that was sent', () => {
   const encode = (): EncodedKeyValues => {
     const encoded = new EncodedKeyValues();
     encoded.add(keyValues(200, 1000));
-    assert.ok(encoded.encode(new Slice({ nowMs: () => 0 }, 1)));
     return encoded;
   };
   const memoryOf = (encoded: EncodedKeyValues) => new Set(encoded.chunks.map(({ buffer }) => buffer));
@@ -54,7 +50,6 @@ test('long key-values are sent from their own memory', () => {
   const kvs = [10, 20_000, 300, 16_384, 16_383].map((size) => new Uint8Array(size).fill(1));
   const encoded = new EncodedKeyValues();
   encoded.add(kvs);
-  assert.equal(encoded.encode(new Slice({ nowMs: () => 0 }, 1)), true);
   assert.deepEqual(
     kvs.filter((kv) => encoded.chunks.includes(kv)).map((kv) => kv.length),
     [20_000, 16_384],

@@ -1,13 +1,11 @@
 import { varintLength, writeVarint } from '@quorate/api';
-import { allocateUnsafe, type Slice, type SliceScheduler } from '@quorate/base';
-import type { RangeReader, RangeResult } from '@quorate/state-machine';
-import { type Call, metered, type UnaryCall, whenAvailable } from '@quorate/transport';
+import { allocateUnsafe } from '@quorate/base';
+import type { RangeResult } from '@quorate/state-machine';
+import type { UnaryCall } from '@quorate/transport';
 import { ChunkPool, chunkBytes } from './chunk-pool.ts';
 import type { HeaderBytes } from './header-bytes.ts';
 import { copiedBytesMax, replyBuffer, responseBuffer } from './responses.ts';
 
-/** The number of keys that are read between two checks of the time. */
-const keysPerStep = 256;
 /** The smallest key-value that is cheaper to send from its own memory than to copy. */
 const sharedBytesMin = 16 * 1024;
 /** All members of a process share it. */
@@ -80,34 +78,15 @@ export function replyGet(
   replyBuffer(call, target, position);
 }
 
-/** Responds with a range result. A long one is encoded in slices. */
-export function replyRange(
-  call: UnaryCall,
-  slices: SliceScheduler,
-  header: HeaderBytes,
-  result: RangeResult,
-): Promise<void> | undefined {
+/** Responds with a range result if it is short. Returns false otherwise. */
+export function replyShortRange(call: UnaryCall, header: HeaderBytes, result: RangeResult): boolean {
   const size = bodyLength(result);
-  if (size > copiedBytesMax) return replyLongRange(call, slices, header, result);
+  if (size > copiedBytesMax) return false;
   const target = responseBuffer(size);
   let position = header.writeField(result.revision, target, 0);
   position = writeKeyValues(result.kvs, 0, result.kvs.length, target, position);
   replyBuffer(call, target, writeTail(result, target, position));
-  return undefined;
-}
-
-async function replyLongRange(
-  call: UnaryCall,
-  slices: SliceScheduler,
-  header: HeaderBytes,
-  result: RangeResult,
-): Promise<void> {
-  // The result stays in memory until it is sent, so it counts against the connection's limit.
-  call.budget?.reserve(bodyLength(result));
-  const encoded = new EncodedKeyValues();
-  encoded.add(result.kvs);
-  while (!(await slices.run((slice) => metered(call, () => encoded.encode(slice))))) if (call.cancelled) return;
-  replyEncoded(call, header, encoded, result);
+  return true;
 }
 
 /**
@@ -119,49 +98,37 @@ export class EncodedKeyValues {
   /** The chunks of the pool that hold some of them. */
   private readonly pooled: Uint8Array[] = [];
   bytes = 0;
-  /** The key-values that are not encoded yet, from position `next`. */
-  private pending: readonly Uint8Array[] = [];
-  private next = 0;
-
-  /** Adds key-values. All earlier ones must be encoded already. */
-  add(kvs: readonly Uint8Array[]): void {
-    this.pending = kvs;
-    this.next = 0;
-  }
 
   /**
-   * Encodes until the slice ends. Long key-values are not copied.
-   * @returns whether everything is encoded.
+   * Encodes key-values. Long ones are not copied.
+   * @param keepable returns the bytes of a long key-value that the response keeps
    */
-  encode(slice: Slice): boolean {
-    const { pending: kvs } = this;
-    while (this.next < kvs.length) {
-      const start = this.next;
+  add(kvs: readonly Uint8Array[], keepable = (keyValue: Uint8Array) => keyValue): void {
+    for (let next = 0; next < kvs.length; ) {
+      const start = next;
       let size = 0;
       let shared: Uint8Array | undefined;
-      while (this.next < kvs.length && shared === undefined) {
-        const keyValue = kvs[this.next] as Uint8Array;
+      while (next < kvs.length && shared === undefined) {
+        const keyValue = kvs[next] as Uint8Array;
         const { length } = keyValue;
         const isShared = length >= sharedBytesMin;
         const nextSize = size + 1 + varintLength(length) + (isShared ? 0 : length);
         if (nextSize > chunkBytes) break;
         if (isShared) shared = keyValue;
         size = nextSize;
-        this.next += 1;
+        next += 1;
       }
       const chunk = this.allocate(size);
-      const end = shared === undefined ? this.next : this.next - 1;
+      const end = shared === undefined ? next : next - 1;
       const position = writeKeyValues(kvs, start, end, chunk, 0);
       this.chunks.push(chunk);
       this.bytes += size;
       if (shared !== undefined) {
         writeKeyValueHead(shared.length, chunk, position);
-        this.chunks.push(shared);
+        this.chunks.push(keepable(shared));
         this.bytes += shared.length;
       }
-      if (slice.isOver()) break;
     }
-    return this.next === kvs.length;
   }
 
   /** Returns memory of exactly this size. Only what fills a chunk of the pool well is put there. */
@@ -190,48 +157,4 @@ export function replyEncoded(
   const start = head.subarray(0, header.writeField(result.revision, head, 0));
   const chunks = [start, ...encoded.chunks, tail.subarray(0, writeTail(result, tail, 0))];
   call.replyChunks(chunks, () => encoded.release());
-}
-
-/**
- * Reads a range in slices, as far as the call's connection accepts its response. With `encoded`, for a range in key
- * order without filters, the key-values are encoded at the same time.
- * @returns false when the call was cancelled.
- */
-export async function readInSlices(
-  reader: RangeReader,
-  slices: SliceScheduler,
-  call: UnaryCall,
-  encoded?: EncodedKeyValues,
-): Promise<boolean> {
-  encoded?.add(reader.drainKeyValues());
-  while (!(await slices.run((slice) => metered(call, () => readSlice(reader, slice, encoded))))) {
-    call.budget?.reserve(reader.bufferedBytes + (encoded?.bytes ?? 0));
-    await waitForCapacity(call);
-    if (call.cancelled) {
-      reader.close();
-      return false;
-    }
-  }
-  return true;
-}
-
-/** Reads and encodes during one slice. @returns whether everything is read and encoded. */
-function readSlice(reader: RangeReader, slice: Slice, encoded: EncodedKeyValues | undefined): boolean {
-  for (;;) {
-    if (encoded?.encode(slice) === false) return false;
-    if (reader.isDone) return true;
-    reader.step(keysPerStep);
-    encoded?.add(reader.drainKeyValues());
-    if (slice.isOver()) return reader.isDone && encoded === undefined;
-  }
-}
-
-/** Resolves when the call's connection accepts more of its response, or when the call is cancelled. */
-export function waitForCapacity(call: Call): Promise<void> {
-  return new Promise((resolve) => whenAvailable(call.budget, resolve));
-}
-
-/** Reads the first keys at once. @returns whether the range is complete. */
-export function readFirstSlice(reader: RangeReader): boolean {
-  return reader.step(keysPerStep);
 }

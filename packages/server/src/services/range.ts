@@ -1,28 +1,20 @@
 import { etcdserverpb, GrpcStatus, services } from '@quorate/api';
-import { copyBytes, messageOf } from '@quorate/base';
+import { copyBytes, messageOf, type Steps } from '@quorate/base';
 import {
   checkRangeRequest,
   checkRangeStreamRequest,
-  hasRevisionFilter,
   isPlainGet,
   type MvccStore,
-  type RangeReader,
+  ResponseSize,
 } from '@quorate/state-machine';
 import { type Call, type GrpcServer, metered, type StreamCall, type UnaryCall } from '@quorate/transport';
 import type { LinearizableReads } from '../replica/member-replica.ts';
 import type { Recheck } from './access.ts';
 import type { HeaderBytes } from './header-bytes.ts';
+import { finishResponse, responseBytesMax, whenCapacity } from './long-response.ts';
 import type { MemberContext } from './member-context.ts';
 import { refuseCall } from './preconditions.ts';
-import {
-  EncodedKeyValues,
-  readFirstSlice,
-  readInSlices,
-  replyEncoded,
-  replyGet,
-  replyRange,
-  waitForCapacity,
-} from './range-response.ts';
+import { EncodedKeyValues, replyEncoded, replyGet, replyShortRange } from './range-response.ts';
 import { rangeAttributes, streamedRangeAttributes } from './request-spans.ts';
 import { decodeRequest, failCall, writeMessage } from './responses.ts';
 import { serveLinearizableRead } from './serve-linearizable-read.ts';
@@ -35,7 +27,8 @@ export interface RangeSource {
   readonly requestBytesMax: number;
 }
 
-const { SortOrder, SortTarget } = etcdserverpb;
+/** The number of keys that are read between two checks of the time and of the memory. */
+const keysPerStep = 256;
 const methods = services.KV.methods;
 
 /** Serves KV.Range and KV.RangeStream. */
@@ -106,42 +99,34 @@ function readRange(
     failCall(call, reader);
     return;
   }
-  const running = readFirstSlice(reader)
-    ? replyRead(call, reader, member, header)
-    : finishLongRange(call, request, reader, member, header, recheck);
-  running?.catch((error: unknown) => failRange(call, member, error));
-}
-
-function replyRead(
-  call: UnaryCall,
-  reader: RangeReader,
-  member: MemberContext,
-  header: HeaderBytes,
-): Promise<void> | undefined {
-  if (reader.error === undefined) return replyRange(call, member.slices, header, reader.result);
-  failCall(call, reader.error);
-  return undefined;
-}
-
-async function finishLongRange(
-  call: UnaryCall,
-  request: etcdserverpb.RangeRequest,
-  reader: RangeReader,
-  member: MemberContext,
-  header: HeaderBytes,
-  recheck: Recheck | undefined,
-): Promise<void> {
-  const isInOrder =
-    request.sortTarget === SortTarget.KEY && request.sortOrder !== SortOrder.DESCEND && !hasRevisionFilter(request);
-  const encoded = isInOrder ? new EncodedKeyValues() : undefined;
-  if (!(await readInSlices(reader, member.slices, call, encoded))) return;
-  const error = recheck?.();
-  if (error !== undefined) {
-    failCall(call, error);
-    return;
+  const isDone = reader.step(keysPerStep);
+  if (isDone && replyShortRange(call, header, reader.result)) return;
+  const encoded = new EncodedKeyValues();
+  const size = new ResponseSize(responseBytesMax(call, member));
+  const encodeNext = () => {
+    encoded.add(reader.drainKeyValues(), (keyValue) => store.keepable(keyValue));
+    size.bytes = encoded.bytes + reader.sortedBytes;
+  };
+  const reply = () => {
+    reader.close();
+    const error = recheck?.() ?? reader.error ?? (size.isDiscarded ? 'ResponseTooLarge' : undefined);
+    if (error !== undefined) failCall(call, error);
+    else if (!call.cancelled) replyEncoded(call, header, encoded, reader.result);
+  };
+  const readRest = function* (): Steps<void> {
+    for (; !reader.isDone && !size.isDiscarded; yield) {
+      reader.step(keysPerStep);
+      encodeNext();
+    }
+  };
+  encodeNext();
+  if (isDone) reply();
+  else {
+    finishResponse(call, member.slices, readRest(), size).then(reply, (error: unknown) => {
+      reader.close();
+      failRange(call, member, error);
+    });
   }
-  if (encoded !== undefined && reader.error === undefined) replyEncoded(call, header, encoded, reader.result);
-  else await replyRead(call, reader, member, header);
 }
 
 function failRange(call: UnaryCall | StreamCall, member: MemberContext, error: unknown): void {
@@ -191,12 +176,24 @@ async function streamRange(
   }
   let chunkKeys = firstChunkKeys;
   let pending: Uint8Array[] = [];
+  let pendingBytes = 0;
+  // After many short values, the number of keys alone would allow a chunk of any size.
+  const chunkBytesMax = Math.min(16 * source.requestBytesMax, member.memory.responseBytes / 8);
   for (let done = false; ; ) {
-    await waitForCapacity(call);
-    while (!done && pending.length <= chunkKeys) {
+    while (!done && pending.length <= chunkKeys && (pending.length < 2 || pendingBytes < chunkBytesMax)) {
+      call.budget?.reserve(call.queuedBytes + pendingBytes + reader.sortedBytes);
+      await whenCapacity(call);
       const keys = reader.isPreparing ? keysPerSlice : Math.min(keysPerSlice, chunkKeys + 1 - pending.length);
       done = await member.slices.run(() => metered(call, () => reader.step(keys)));
-      pending.push(...reader.drainKeyValues());
+      for (const keyValue of reader.drainKeyValues()) {
+        pending.push(source.store.keepable(keyValue));
+        pendingBytes += keyValue.length;
+      }
+      if (reader.sortedBytes > responseBytesMax(call, member)) {
+        reader.close();
+        failCall(call, 'ResponseTooLarge');
+        return;
+      }
       if (call.cancelled) {
         reader.close();
         return;
@@ -206,10 +203,12 @@ async function streamRange(
       failCall(call, reader.error);
       return;
     }
-    if (pending.length <= chunkKeys) break;
+    if (done && pending.length <= chunkKeys) break;
+    chunkKeys = Math.min(chunkKeys, pending.length - 1);
     const kvs = pending.slice(0, chunkKeys);
     pending = pending.slice(chunkKeys);
     const size = kvs.reduce((sum, kv) => sum + kv.length, 0);
+    pendingBytes -= size;
     if (size < source.requestBytesMax / 2) chunkKeys *= 2;
     else if (size > source.requestBytesMax * 2) chunkKeys = Math.max(1, chunkKeys >> 1);
     const isOpen = await sendChunk(call, { header: undefined, kvs, more: false, count: 0 }, member);

@@ -1,8 +1,32 @@
-import { type ErrorSymbol, errors, type MessageCodec } from '@quorate/api';
+import {
+  decodeRequest as decode,
+  type ErrorSymbol,
+  errors,
+  etcdserverpb,
+  hasTooManyFields,
+  type MessageCodec,
+} from '@quorate/api';
 import { allocateUnsafe } from '@quorate/base';
 import type { StreamCall, UnaryCall } from '@quorate/transport';
 
-export { decodeRequest } from '@quorate/api';
+/** A request up to this size is cheap to decode and to check, whatever it contains. */
+export const shortRequestBytes = 4096;
+
+/** Returns the number of fields that a request may have, including those of nested messages. */
+export const requestFieldsMax = (txnOpsMax = 0): number => Math.max(65_536, 32 * txnOpsMax);
+
+/** Decodes a request. If it is malformed or has too many fields, the function fails the call and returns undefined. */
+export function decodeRequest<M>(
+  call: { fail(code: number, message: string): void },
+  codec: Pick<MessageCodec<M>, 'decode' | 'fields' | 'name'>,
+  bytes: Uint8Array,
+  txnOpsMax?: number,
+): M | undefined {
+  if (bytes.length <= shortRequestBytes || !hasTooManyFields(codec, bytes, requestFieldsMax(txnOpsMax)))
+    return decode(call, codec, bytes);
+  failCall(call, codec.name === etcdserverpb.TxnRequest.name ? 'ErrGRPCTooManyOps' : 'ErrGRPCRequestTooLarge');
+  return undefined;
+}
 
 /** Fails a call with an entry of the error table. */
 export function failCall(call: { fail(code: number, message: string): void }, symbol: ErrorSymbol): void {
@@ -27,6 +51,20 @@ export function responseBuffer(size: number): Uint8Array {
 export function replyBuffer(call: UnaryCall, buffer: Uint8Array, length: number): void {
   if (buffer === sharedBuffer) call.reply(buffer, 0, length);
   else call.replyChunks([buffer.subarray(0, length)]);
+}
+
+/** Sends a response that consists of these chunks. Nobody may change them afterwards. */
+export function replyChunks(call: UnaryCall, chunks: readonly Uint8Array[]): void {
+  let position = 0;
+  for (const chunk of chunks) {
+    if (position + chunk.length > copiedBytesMax) {
+      call.replyChunks(chunks);
+      return;
+    }
+    sharedBuffer.set(chunk, position);
+    position += chunk.length;
+  }
+  call.reply(sharedBuffer, 0, position);
 }
 
 /** Encodes a message and sends it as the response of a unary call. */

@@ -22,6 +22,8 @@ const readers: Readonly<Record<keyof QuorateOptions | 'worker', Reader>> = {
   dataDir: readPath,
   inMemory: ofType('boolean', 'true or false'),
   sharesProcess: ofType('boolean', 'true or false'),
+  memoryLimit: (name, value) =>
+    typeof value === 'number' ? value : ofType('string', 'a number or a size')(name, value),
   autopilot: ofType('boolean', 'true or false'),
   disk: ofType('object', 'a disk, for example a MemoryDisk'),
   clientUrls: readUrls,

@@ -5,7 +5,7 @@ import { type Clock, CodedError, type Logger } from '@quorate/base';
 import type { HttpHandler } from '@quorate/gateway';
 import { isSecure, type MemberUrl } from '@quorate/text-formats';
 import { guardServer, type TlsMaterial } from '@quorate/tls/node';
-import { createGrpcServer, type GrpcServer } from '@quorate/transport';
+import { createGrpcServer, defaultHttp2Limits, type GrpcServer, type SharedMemory } from '@quorate/transport';
 import {
   feedingServer,
   type ListenAddress,
@@ -25,6 +25,8 @@ export interface ClientListenerDeps {
   readonly tls: TlsMaterial | undefined;
   /** Each listener accepts up to this number of connections, and closes further ones immediately. */
   readonly connectionsMax: number;
+  /** Lowers the limit for the head of an HTTP/1 request. */
+  readonly headerBytesMax?: number;
 }
 
 type Traffic = 'grpc+http' | 'grpc' | 'http' | 'metrics';
@@ -59,7 +61,10 @@ export class ClientListeners {
 
   private constructor(deps: ClientListenerDeps) {
     this.deps = deps;
-    this.emptyGrpcServer = createGrpcServer(deps, {});
+    const headBytes = deps.headerBytesMax ?? defaultHttp2Limits.headerListBytesMax;
+    this.emptyGrpcServer = createGrpcServer(deps, {
+      limits: { headerListBytesMax: headBytes, headerBlockBytesMax: headBytes },
+    });
   }
 
   /** Binds all addresses for clients. If one cannot be bound, it closes the others. @throws CodedError config/start */
@@ -115,7 +120,12 @@ export class ClientListeners {
   /** Starts to serve clients, first those that are waiting. */
   serve(grpc: GrpcServer, handler: HttpHandler): void {
     const { logger } = this.deps;
-    const http = this.makeHttpServer(handler);
+    // Without a limit, counting would only take time.
+    const { responseMemory } = grpc;
+    const http = this.makeHttpServer(
+      handler,
+      Number.isFinite(responseMemory.limits.fullBytes) ? responseMemory : undefined,
+    );
     for (const address of this.bound) {
       const { urls, traffic, listener } = address;
       if (traffic === 'metrics') continue;
@@ -134,10 +144,14 @@ export class ClientListeners {
     }
   }
 
-  private makeHttpServer(handler: HttpHandler): Http1Server {
+  private makeHttpServer(handler: HttpHandler, memory?: SharedMemory): Http1Server {
     // The other connections are free for gRPC.
     const idleMax = Math.min(idleHttpConnectionsMax, Math.ceil(this.deps.connectionsMax / 2));
-    const http = createHttp1Server(handler, idleMax);
+    const http = createHttp1Server(handler, {
+      idleConnectionsMax: idleMax,
+      headBytesMax: this.deps.headerBytesMax,
+      memory,
+    });
     this.http.push(http);
     return http;
   }

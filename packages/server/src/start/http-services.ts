@@ -13,9 +13,10 @@ import {
   type RecentCalls,
 } from '@quorate/gateway';
 import { encodeFamilies, type MetricsRegistry } from '@quorate/telemetry';
-import type { GrpcServer } from '@quorate/transport';
+import { type GrpcServer, GrpcStatusError, localPeer, metadataOf, type RequestMetadata } from '@quorate/transport';
 import type { MemberConfig } from '../config/config.ts';
 import type { Member } from '../member/member.ts';
+import { requestFieldsMax } from '../services/responses.ts';
 import { loadDashboard } from './dashboard-files.ts';
 import { commandLine, processVariables, profileCpu, profileHeap } from './process-debug.ts';
 
@@ -47,7 +48,11 @@ export function makeHttpServices(deps: HttpServicesDeps, config: MemberConfig): 
     }),
   };
   const gateway = config.grpcGateway
-    ? new JsonGateway(grpc.local, member.slices, { messageBytesMax: grpc.options.limits.messageBytesMax })
+    ? new JsonGateway(grpc.local, member.slices, {
+        messageBytesMax: grpc.options.limits.messageBytesMax,
+        fieldsMax: requestFieldsMax(config.txnOpsMax),
+        checkCaller: (metadata) => checkCaller(member, metadata),
+      })
     : undefined;
   const debug = new DebugPages(
     {
@@ -71,6 +76,15 @@ export function makeHttpServices(deps: HttpServicesDeps, config: MemberConfig): 
     { corsOrigins: config.corsOrigins, hosts: config.hostWhitelist },
   );
   return { handler: router.serve, metricsHandler: makeMetricsHandler(shared) };
+}
+
+function checkCaller({ access }: Member, metadata: RequestMetadata): Promise<GrpcStatusError | undefined> {
+  return new Promise((resolve) => {
+    const fail = (code: number, message: string) => resolve(new GrpcStatusError(code, message));
+    access.asUser({ metadata: metadataOf({ metadata }), peer: localPeer, cancelled: false, fail }, () =>
+      resolve(undefined),
+    );
+  });
 }
 
 /** Reads the files with the first request, and keeps them. */

@@ -37,6 +37,11 @@ export interface QuorateOptions {
   readonly peerTls?: Partial<TlsSettings>;
   /** Forms, joins and repairs the cluster, and keeps the database within its quota, as the flag `--autopilot` does. */
   readonly autopilot?: boolean;
+  /**
+   * The memory that the member may use, in bytes or as a size such as `512MiB`. The member sizes its caches and queues
+   * by it. The heap of the process remains the program's concern.
+   */
+  readonly memoryLimit?: number | string;
   /** Sets any flag of the server by its name without the leading dashes, for example `{ 'snapshot-count': '5000' }`. */
   readonly flags?: Readonly<Record<string, string | number | boolean>>;
   /** By default the member logs nothing. Warnings about these options then go to `process.emitWarning`. */

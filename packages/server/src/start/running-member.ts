@@ -3,6 +3,8 @@ import type { Member } from '../member/member.ts';
 
 /** The options of `startMember`. */
 export interface StartOptions {
+  /** The process runs nothing but this member. With a memory limit, the member then starts garbage collections. */
+  readonly ownsProcess?: boolean;
   readonly logger: Logger;
   /**
    * The member calls this function when the member has failed and no longer takes part in the cluster. The program

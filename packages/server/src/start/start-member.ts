@@ -10,6 +10,7 @@ import { makeBcryptHashing } from '../auth/node/bcrypt-hashing.ts';
 import { makeTokenProvider } from '../auth/node/make-token-provider.ts';
 import { Passwords } from '../auth/passwords.ts';
 import type { MemberConfig } from '../config/config.ts';
+import { memoryBudgetOf } from '../config/memory-budget.ts';
 import { requestTimeoutMs } from '../config/request-timeout.ts';
 import type { TracingConfig } from '../config/tracing-config.ts';
 import type { Member } from '../member/member.ts';
@@ -20,7 +21,9 @@ import { AuditLog } from '../services/audit/audit-log.ts';
 import { type AuditFile, openAuditFile } from './audit-file.ts';
 import { combineWrappers } from './call-wrappers.ts';
 import { ClientListeners } from './client-listeners.ts';
+import { withContainerLimit } from './container-limit.ts';
 import { findByRegistry, findBySrvRecords, isMemberInitialized } from './find-cluster.ts';
+import { HeapGuard } from './heap-guard.ts';
 import { hostResolver } from './host-resolver.ts';
 import { makeHttpServices } from './http-services.ts';
 import { readJoinToken } from './join-token.ts';
@@ -36,10 +39,9 @@ import type { Tracing } from './tracing/open-tracing.ts';
 
 export type { RunningMember, StartOptions, StopOptions };
 
-const grpcExtraBytes = 512 * 1024;
-
 /** Starts a member in this process. Resolves when the member serves clients. @throws CodedError, UsageError */
-export async function startMember(config: MemberConfig, options: StartOptions): Promise<RunningMember> {
+export async function startMember(given: MemberConfig, options: StartOptions): Promise<RunningMember> {
+  const config = withContainerLimit(given);
   const disk =
     options.disk ?? (config.inMemory ? new MemoryDisk() : new NodeDisk({ unsafeNoSync: config.unsafeNoFsync }));
   const start = startOnce.bind(undefined, disk);
@@ -70,8 +72,13 @@ async function openAndServe(
   platform: Platform,
   cleanup: CleanupStack,
   given: MemberConfig,
-  { logger, onFatal, onOpen, onReady, onProgress, signal, connectionsMax = Number.POSITIVE_INFINITY }: StartOptions,
+  { logger, onFatal, onOpen, onReady, onProgress, signal, ...options }: StartOptions,
 ): Promise<RunningMember> {
+  const memory = memoryBudgetOf(given);
+  const isLimited = Number.isFinite(memory.limitBytes);
+  if (isLimited) logger.info('keeping to a memory limit', { 'memory-limit-bytes': memory.limitBytes });
+  const heap = isLimited && options.ownsProcess === true ? cleanup.add(new HeapGuard(memory.heapBytes)) : undefined;
+  const connectionsMax = Math.min(memory.connections, options.connectionsMax ?? Number.POSITIVE_INFINITY);
   const resolvedConfig = await findBySrvRecords(platform, given);
   // Calls that end late still write to these, so they close after all connections.
   const recorders = cleanup.add(new CleanupStack());
@@ -83,7 +90,12 @@ async function openAndServe(
     clientUrlsOf(resolvedConfig),
     resolvedConfig.listenMetricsUrls,
   );
-  const clients = cleanup.add(await ClientListeners.open({ ...platform, tls, connectionsMax }, resolvedConfig));
+  const clients = cleanup.add(
+    await ClientListeners.open(
+      { ...platform, tls, connectionsMax, headerBytesMax: memory.headerBytes },
+      resolvedConfig,
+    ),
+  );
   if (resolvedConfig.autoCompactionProblem !== '') {
     throw new CodedError('config/start', `error parsing CompactionRetention: ${resolvedConfig.autoCompactionProblem}`);
   }
@@ -117,6 +129,7 @@ async function openAndServe(
   const wrapper = combineWrappers([recentCalls, auditLog, tracing?.spans]);
   const grpc = cleanup.add(makeGrpcServer(platform, member, config, wrapper));
   member.serveOn(grpc);
+  if (heap !== undefined) heap.onFull = () => grpc.disconnectSlowestReader(memory.streamBytes / 4);
   const httpServices = makeHttpServices({ ...platform, member, grpc, recentCalls }, config);
   onStartStep('comparing the data with other members');
   await fatal.race(member.checkInitially(), signal);
@@ -249,7 +262,9 @@ function makeGrpcServer(
   config: MemberConfig,
   wrapper: HandlerWrapper | undefined,
 ): GrpcServer {
-  const messageBytesMax = config.requestBytesMax + grpcExtraBytes;
+  const { memory } = member;
+  const { messageBytes: messageBytesMax, requests, responses } = memory;
+  const defaults = defaultHttp2Limits;
   return createGrpcServer(platform, {
     ...(wrapper === undefined ? {} : { wrapper }),
     observe: callObserver(platform.metrics, config.extensiveMetrics),
@@ -259,8 +274,18 @@ function makeGrpcServer(
       streamsMax: config.concurrentStreamsMax,
       messageBytesMax,
       // Two of the largest requests must fit into the limit of a connection, however large they may be.
-      unfinishedBytesMax: Math.max(defaultHttp2Limits.unfinishedBytesMax, 2 * messageBytesMax),
+      unfinishedBytesMax: Math.max(defaults.unfinishedBytesMax, 2 * messageBytesMax),
+      receivedBytesMax: Math.min(defaults.receivedBytesMax, requests.waitBytes),
+      answerBytesMax: Math.min(defaults.answerBytesMax, responses.waitBytes / 2),
+      streamBytesMax: Math.min(defaults.streamBytesMax, memory.streamBytes / 2),
+      headerListBytesMax: memory.headerBytes,
+      // A block that is a little too large gets a response that says so.
+      headerBlockBytesMax: Math.min(defaults.headerBlockBytesMax, 2 * memory.headerBytes),
     },
+    requestMemory: requests,
+    responseMemory: responses,
+    allStreamBytesMax: memory.streamBytes,
+    allCallBytesMax: memory.callBytes,
     keepalive: {
       minTimeMs: config.keepaliveMinTimeMs,
       intervalMs: config.keepaliveIntervalMs || Number.POSITIVE_INFINITY,

@@ -69,6 +69,7 @@ function settingsOf(options: CheckedOptions): RawSettings {
   }
   if (options.dataDir !== undefined) set('data-dir', options.dataDir);
   else if (options.inMemory || options.disk !== undefined) set('data-dir', '/data');
+  if (options.memoryLimit !== undefined) set('memory-limit', String(options.memoryLimit));
   if (options.autopilot !== undefined) set('autopilot', String(options.autopilot));
   for (const [name, value] of Object.entries(options.flags)) set(name, checkFlag(name, value));
   const isFound = ['initial-cluster', 'discovery-srv', 'discovery-endpoints', 'join'].some((name) =>

@@ -1,9 +1,18 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { etcdserverpb, mvccpb } from '@quorate/api';
-import { SeededRandom, silentLogger } from '@quorate/base';
+import { concatBytes, SeededRandom, silentLogger } from '@quorate/base';
 import { NodeClock } from '@quorate/base/node';
-import { AlarmStore, Applier, type ApplyResult, AuthStore, Lessor, openStore, Quota } from '@quorate/state-machine';
+import {
+  AlarmStore,
+  Applier,
+  type ApplyResult,
+  AuthStore,
+  chunksOf,
+  Lessor,
+  openStore,
+  Quota,
+} from '@quorate/state-machine';
 import { createMemoryBackend } from '@quorate/storage';
 import { findDifference } from '../checkers/difference.ts';
 import { encodeEntry } from '../checkers/testing/random-history.ts';
@@ -54,11 +63,15 @@ function responseOf(result: ApplyResult): unknown {
   }
   if (result.kind === 'delete') {
     const { deleted, prevKvs } = result;
-    return { header, deleted, prevKvs: prevKvs.map((keyValue) => mvccpb.KeyValue.decode(keyValue)) };
+    return { header, deleted, prevKvs: etcdserverpb.DeleteRangeResponse.decode(concatBytes(prevKvs)).prevKvs };
   }
   if (result.kind !== 'txn') return { header };
   const { succeeded, responses } = result;
-  return { header, succeeded, responses: responses.map((response) => etcdserverpb.ResponseOp.decode(response)) };
+  return {
+    header,
+    succeeded,
+    responses: responses.map((response) => etcdserverpb.ResponseOp.decode(concatBytes(chunksOf(response)))),
+  };
 }
 
 test('the model and the state machine return the same results for random requests', async () => {

@@ -2,6 +2,7 @@ import { decodeStored, type ErrorSymbol, etcdserverpb } from '@quorate/api';
 import { assert, type Logger, type Slice, type Steps } from '@quorate/base';
 import { type AuthStore, anonymous, type Identity } from '../auth/index.ts';
 import type { PutCall } from '../mvcc/put-call.ts';
+import { KeyValueList, ResponseSize } from '../mvcc/response-size.ts';
 import type { MvccStore } from '../mvcc/store.ts';
 import { writeTxn } from '../mvcc/txn.ts';
 import { isAutopilot } from './autopilot-identity.ts';
@@ -28,6 +29,8 @@ export interface ApplierDeps extends EntryChecksDeps {
   readonly membership: MembershipStateMachine;
   readonly quota: Quota;
   readonly logger: Logger;
+  /** A write whose response is larger is applied, and its result is an error. */
+  readonly responseBytesMax?: number;
   /** The applier calls it with each entry that a release of etcd in this cluster may apply differently. */
   readonly onDivergence?: (divergence: Divergence, index: number) => void;
   /**
@@ -231,20 +234,27 @@ export class Applier {
   private *deleteRange(request: etcdserverpb.DeleteRangeRequest, isAwaited: boolean): Steps<ApplyResult> {
     const { store } = this;
     store.begin();
-    const wantsPrevKvs = request.prevKv && isAwaited;
-    const { deleted, prevKvs } = yield* store.deleteRangeInSteps(request.key, request.rangeEnd, wantsPrevKvs);
+    const previous = request.prevKv && isAwaited ? new KeyValueList(3, this.responseSize(true)) : undefined;
+    const deleted = yield* store.deleteRangeInSteps(request.key, request.rangeEnd, previous);
     const remainingSteps = store.end();
     if (remainingSteps !== undefined) yield* remainingSteps;
-    return { kind: 'delete', revision: store.currentRevision, deleted, prevKvs };
+    if (previous?.isDiscarded === true) return this.error('AppliedResponseTooLarge');
+    return { kind: 'delete', revision: store.currentRevision, deleted, prevKvs: previous?.finish() ?? [] };
+  }
+
+  private responseSize(isAwaited: boolean): ResponseSize {
+    return isAwaited ? new ResponseSize(this.deps.responseBytesMax) : ResponseSize.none();
   }
 
   /** Returns only the error if the transaction has changed nothing. */
   private *txn(request: etcdserverpb.TxnRequest, cost: number, isAwaited: boolean): Steps<ApplyResult | ErrorSymbol> {
     const { store, deps } = this;
     const isWithinQuota = deps.quota.allows(cost);
-    const result = yield* writeTxn(store, request, isAwaited);
+    const size = this.responseSize(isAwaited);
+    const result = yield* writeTxn(store, request, size);
     if (typeof result === 'string') return result;
     if (!isWithinQuota) return this.overQuota();
+    if (isAwaited && size.isDiscarded) return this.error('AppliedResponseTooLarge');
     return { kind: 'txn', revision: store.currentRevision, succeeded: result.succeeded, responses: result.responses };
   }
 

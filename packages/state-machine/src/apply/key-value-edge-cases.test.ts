@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { etcdserverpb, mvccpb } from '@quorate/api';
-import { latin1FromBytes, latin1ToBytes } from '@quorate/base';
+import { concatBytes, latin1FromBytes, latin1ToBytes } from '@quorate/base';
 import { NodeClock } from '@quorate/base/node';
 import { compare, deleteOp, putOp, rangeOp, TestMachine, txnOp } from './testing/test-machine.ts';
 
@@ -117,7 +117,7 @@ test('a delete of a missing key keeps the revision, and one of a range returns t
   assert.ok(typeof result !== 'string' && result.kind === 'delete');
   assert.deepEqual([result.deleted, result.revision], [2, 5]);
   assert.deepEqual(
-    result.prevKvs.map((kv) => latin1FromBytes(mvccpb.KeyValue.decode(kv).key)),
+    etcdserverpb.DeleteRangeResponse.decode(concatBytes(result.prevKvs)).prevKvs.map((kv) => latin1FromBytes(kv.key)),
     ['a', 'b'],
   );
   const none = machine.txn({ success: [deleteOp('x')] });

@@ -3,6 +3,7 @@ import type { Steps } from '@quorate/base';
 import type { AuthResult } from '../auth/index.ts';
 import type { GrantResult } from '../lease/index.ts';
 import type { ChangeOutcome } from '../membership/cluster.ts';
+import type { Encoded } from '../mvcc/response-size.ts';
 
 /** Describes a committed normal entry. */
 export interface CommittedEntry {
@@ -21,6 +22,7 @@ export type ApplyResult =
       readonly kind: 'delete';
       readonly revision: number;
       readonly deleted: number;
+      /** The encoded field `prev_kvs` of the response, in chunks. */
       readonly prevKvs: Uint8Array[];
     }
   | {
@@ -28,7 +30,7 @@ export type ApplyResult =
       readonly revision: number;
       readonly succeeded: boolean;
       /** Each element is an encoded ResponseOp. */
-      readonly responses: Uint8Array[];
+      readonly responses: Encoded[];
     }
   /** `physical` resolves when the compaction is on disk. */
   | { readonly kind: 'compaction'; readonly revision: number; readonly physical: Promise<void> }

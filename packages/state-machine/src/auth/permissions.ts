@@ -73,36 +73,42 @@ export class Permissions {
 
   /** Checks all compares and both branches, including nested transactions, no matter which branch will be executed. */
   checkTxn(identity: Identity, request: etcdserverpb.TxnRequest): ErrorSymbol | undefined {
+    // A lease may have many keys, and many puts may have the same lease.
+    const checkedLeases = new Set<bigint>();
     for (const { compare, success, failure } of withNestedTxns(request)) {
       for (const { key, rangeEnd } of compare) {
         const error = this.checkRange(identity, key, rangeEnd);
         if (error !== undefined) return error;
       }
-      const error = this.checkOperations(identity, success) ?? this.checkOperations(identity, failure);
-      if (error !== undefined) return error;
+      for (const operation of [...success, ...failure]) {
+        const error = this.checkOperation(identity, operation, checkedLeases);
+        if (error !== undefined) return error;
+      }
     }
     return undefined;
   }
 
-  private checkOperations(identity: Identity, operations: readonly etcdserverpb.RequestOp[]): ErrorSymbol | undefined {
-    for (const operation of operations) {
-      const error = this.checkOperation(identity, operation);
-      if (error !== undefined) return error;
-    }
-    return undefined;
-  }
-
-  private checkOperation(identity: Identity, operation: etcdserverpb.RequestOp): ErrorSymbol | undefined {
+  private checkOperation(
+    identity: Identity,
+    operation: etcdserverpb.RequestOp,
+    checkedLeases: Set<bigint>,
+  ): ErrorSymbol | undefined {
     const { requestRange, requestPut, requestDeleteRange } = operation;
     if (requestRange !== undefined) return this.checkRange(identity, requestRange.key, requestRange.rangeEnd);
-    if (requestPut !== undefined) return this.checkPut(identity, requestPut);
-    return requestDeleteRange === undefined ? undefined : this.checkDeleteRange(identity, requestDeleteRange);
+    if (requestDeleteRange !== undefined) return this.checkDeleteRange(identity, requestDeleteRange);
+    if (requestPut === undefined) return undefined;
+    if (checkedLeases.has(requestPut.lease)) return this.checkPut(identity, { ...requestPut, lease: 0n });
+    if (requestPut.lease !== 0n) checkedLeases.add(requestPut.lease);
+    return this.checkPut(identity, requestPut);
   }
 
   /** Checks the permission for all keys of a lease. Administrators have it with any auth revision. */
   checkLeaseKeys(identity: Identity, lease: bigint, access: Access): ErrorSymbol | undefined {
     if (lease === 0n || this.checkAdmin(identity) === undefined) return undefined;
-    for (const key of this.leases.keysOf(lease)) {
+    const keys = this.leases.keysOf(lease);
+    // Usually one permission covers all keys.
+    if (keys.length > 1 && this.check(identity, access, ...spanOf(keys)) === undefined) return undefined;
+    for (const key of keys) {
       const error = this.check(identity, access, latin1ToBytes(key), emptyBytes);
       if (error !== undefined) return error;
     }
@@ -166,6 +172,13 @@ export class Permissions {
     }
     return found;
   }
+}
+
+/** Returns the key and the range end of the smallest range that has all these latin1 keys. */
+function spanOf(keys: readonly string[]): [Uint8Array, Uint8Array] {
+  const first = keys.reduce((a, b) => (a < b ? a : b));
+  const last = keys.reduce((a, b) => (a > b ? a : b));
+  return [latin1ToBytes(first), latin1ToBytes(`${last}\0`)];
 }
 
 function grantsAccess(granted: number, wanted: number): boolean {

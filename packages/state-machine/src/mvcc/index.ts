@@ -18,7 +18,9 @@ export {
   isReadOnlyTxn,
   isSerializableTxn,
 } from './request-checks.ts';
+export { chunksOf, encodeField, ResponseSize } from './response-size.ts';
 export { loadStore, openStore } from './restore.ts';
 export { type DeleteResult, MvccStore, type StoreDeps, type StoreOptions } from './store.ts';
 export { readTxn, runTxn, type TxnResult } from './txn.ts';
 export { putsDeletedKey } from './txn-overlap.ts';
+export { estimateWrite, type WriteEstimate } from './write-estimate.ts';

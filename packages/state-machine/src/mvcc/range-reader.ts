@@ -6,6 +6,7 @@ import type { KeyEnd } from './key-index/index.ts';
 import type { KeyValueFields } from './key-value.ts';
 import { MergeSort } from './merge-sort.ts';
 import type { Pin, Pins } from './pins.ts';
+import { viewBytes } from './response-size.ts';
 import type { StoreState } from './store-state.ts';
 
 const { SortOrder, SortTarget } = etcdserverpb;
@@ -22,6 +23,9 @@ export interface RangeResult {
 
 /** The reader processes this many keys between two checks of the clock. */
 const keysPerClockCheck = 128;
+
+/** A step counts this many bytes that it reads as one more key. */
+export const bytesPerKey = 1024;
 
 type Phase = 'scan' | 'sort' | 'fetch' | 'done';
 
@@ -65,8 +69,10 @@ export class RangeReader {
   private flattenedCount = 0;
   private sorter: MergeSort | undefined;
   private fetched = 0;
-  /** Counts the bytes of the key-values that the reader holds. */
-  bufferedBytes = 0;
+  /** Counts the bytes of the values that the reader holds in order to sort them. */
+  sortedBytes = 0;
+  /** The work of the current step, in keys. */
+  private work = 0;
   private fetchEnd = 0;
   // These fields describe the current match.
   private create = 0;
@@ -104,7 +110,7 @@ export class RangeReader {
   }
 
   /**
-   * Processes about `items` keys.
+   * Processes about `items` keys, or fewer if they are long.
    * @returns true when the reader is done
    */
   step(items: number): boolean {
@@ -112,10 +118,10 @@ export class RangeReader {
       this.error = 'ErrGRPCCompacted';
       this.phase = 'done';
     }
-    let budget = items;
-    if (this.phase === 'scan') budget -= this.scan(budget);
-    if (this.phase === 'sort' && budget > 0) budget -= this.sort(budget);
-    if (this.phase === 'fetch' && budget > 0) this.fetch(budget);
+    this.work = 0;
+    if (this.phase === 'scan') this.scan(items);
+    if (this.phase === 'sort' && this.work < items) this.work += this.sort(Math.ceil(items - this.work));
+    if (this.phase === 'fetch') this.fetch(items);
     if (this.phase === 'done') this.close();
     else this.pin ??= this.pins.add(this.atRevision);
     return this.phase === 'done';
@@ -146,7 +152,6 @@ export class RangeReader {
     const { kvs } = this.result;
     this.drainedCount += kvs.length;
     this.result.kvs = [];
-    this.bufferedBytes = 0;
     return kvs;
   }
   private drainedCount = 0;
@@ -158,54 +163,49 @@ export class RangeReader {
     this.pin = undefined;
   }
 
-  private scan(budget: number): number {
+  private scan(budget: number): void {
     const { index } = this.store;
     const { request, result, atRevision } = this;
     if (this.end === undefined) {
       const id = index.find(request.key);
       if (id !== 0 && index.findAt(id, atRevision)) this.addMatch(id);
       this.endScan();
-      return 1;
+      return;
     }
     // The response needs nothing but the count, which is known already.
     if (this.isCountKnown && (request.countOnly || result.count === 0)) {
       this.endScan();
-      return 0;
-    }
-    return this.isBackward ? this.scanBackward(budget) : this.scanForward(budget);
+    } else if (this.isBackward) this.scanBackward(budget);
+    else this.scanForward(budget);
   }
 
-  private scanForward(budget: number): number {
+  private scanForward(budget: number): void {
     const { index } = this.store;
-    let visited = 0;
     let isComplete = true;
     index.scan(this.cursor, this.end as KeyEnd, (id) => {
-      if (visited >= budget) {
+      if (this.work >= budget) {
         this.cursor = index.keyBytes(id);
         isComplete = false;
         return false;
       }
-      visited += 1;
+      this.work += 1;
       return index.findAt(id, this.atRevision) ? this.addMatch(id) : true;
     });
     if (isComplete) this.endScan();
-    return visited;
   }
 
-  private scanBackward(budget: number): number {
+  private scanBackward(budget: number): void {
     const { index } = this.store;
-    let visited = 0;
     let isComplete = true;
     index.scanBackward(this.request.key, this.endCursor as KeyEnd, (id) => {
-      visited += 1;
+      this.work += 1;
       if (index.findAt(id, this.atRevision) && !this.addMatch(id)) return false;
-      if (visited < budget) return true;
+      if (this.work < budget) return true;
       this.endCursor = index.keyBytes(id);
       isComplete = false;
       return false;
     });
     if (isComplete) this.endScan();
-    return visited;
   }
 
   /** Adds a key that exists at the revision. Returns false when the reader needs no more keys. */
@@ -233,6 +233,7 @@ export class RangeReader {
     let record: Uint8Array | undefined;
     if (isValueSort) {
       record = this.store.record(foundMain, foundSub);
+      this.work += record.length / bytesPerKey;
       this.fields.read(record);
       this.create = this.fields.create;
       this.version = this.fields.version;
@@ -240,8 +241,8 @@ export class RangeReader {
     if (!passesFilter(request, this.create, foundMain)) return;
     this.ids.push(id);
     if (record !== undefined) {
-      this.sortValues.push(record.subarray(this.fields.valueStart, this.fields.valueEnd));
-      this.bufferedBytes += record.length;
+      this.sortValues.push(this.store.keepable(record.subarray(this.fields.valueStart, this.fields.valueEnd)));
+      this.sortedBytes += record.length + viewBytes;
     } else if (request.sortTarget === SortTarget.VERSION) this.sortNumbers.push(this.version);
     else if (request.sortTarget === SortTarget.CREATE) this.sortNumbers.push(this.create);
     else if (request.sortTarget === SortTarget.MOD) this.sortNumbers.push(foundMain);
@@ -296,8 +297,8 @@ export class RangeReader {
   private fetch(budget: number): void {
     const { index } = this.store;
     const order = this.sorter?.order;
-    const end = Math.min(this.fetchEnd, this.fetched + budget);
-    for (; this.fetched < end; this.fetched++) {
+    for (; this.fetched < this.fetchEnd && this.work < budget; this.fetched++) {
+      this.work += 1;
       const id = this.ids.at(order === undefined ? this.fetched : (order[this.fetched] as number));
       // The pinned revision protects the key from compaction, so the id is still valid.
       index.findAt(id, this.atRevision);
@@ -308,7 +309,7 @@ export class RangeReader {
 
   private appendKeyValue(keyValue: Uint8Array): void {
     this.result.kvs.push(keyValue);
-    this.bufferedBytes += keyValue.length;
+    this.work += keyValue.length / bytesPerKey;
   }
 
   /** Returns the encoded key-value for the response. */
@@ -318,6 +319,7 @@ export class RangeReader {
     if (request.sortTarget === SortTarget.VALUE) {
       // etcd reads the stored record in this case, so the key-value keeps its lease. In the other case it has no lease.
       const record = store.record(main, sub);
+      this.work += record.length / bytesPerKey;
       const { keyStart, keyEnd, create, mod, version, lease } = fields.read(record);
       return store.encoder.put(record, keyStart, keyEnd, create, mod, version, record, 0, 0, lease);
     }

@@ -1,4 +1,4 @@
-import type { ErrorSymbol, etcdserverpb } from '@quorate/api';
+import { allocate, type ErrorSymbol, type etcdserverpb } from '@quorate/api';
 import {
   assert,
   type Clock,
@@ -30,7 +30,7 @@ import { KeyIndex } from './key-index/index.ts';
 import { KeyValueEncoder, KeyValueFields } from './key-value.ts';
 import type { Pins } from './pins.ts';
 import { PutCall } from './put-call.ts';
-import { isPlainGet, RangeReader, type RangeResult } from './range-reader.ts';
+import { bytesPerKey, isPlainGet, RangeReader, type RangeResult } from './range-reader.ts';
 import { RecordCache } from './record-cache.ts';
 import { RecordInterner } from './record-interner.ts';
 import { StoreMetrics } from './store-metrics.ts';
@@ -61,6 +61,8 @@ export interface StoreOptions {
    * is 16384.
    */
   readonly recordCacheSlots?: number;
+  /** Makes {@link MvccStore.keepable} copy, which takes time and saves memory. */
+  readonly copiesKeptBytes?: boolean;
 }
 
 /** Describes the result of a range delete. */
@@ -69,11 +71,20 @@ export interface DeleteResult {
   readonly prevKvs: Uint8Array[];
 }
 
+/** Receives the key-values that a delete removes. */
+export interface PreviousKeyValues {
+  /** The receiver needs no further key-values. */
+  readonly isDiscarded?: boolean;
+  push(keyValue: Uint8Array): void;
+}
+
 /**
  * A long transaction can pause after it has visited or changed this many keys, which takes a few tenths of a
  * millisecond.
  */
 const keysPerStep = 128;
+/** If a transaction replaces more bytes, watchers read its events from the history, with the previous values. */
+const eventBytesMax = 4 * 1024 * 1024;
 
 /**
  * Implements the multi-version key-value store. Bucket `key` holds the records, and an index in memory finds them.
@@ -98,6 +109,7 @@ export class MvccStore implements History, StoreState {
   readonly compactionHashes = new CompactionHashes();
   readonly superseded = new SupersededRecords();
   private readonly recordCache: RecordCache;
+  private readonly copiesKeptBytes: boolean;
   private readonly recordInterner = new RecordInterner();
   /** Holds the leases of live keys, by key id. Keys without a lease are not in the map. */
   private readonly leaseOfKey = new Map<number, bigint>();
@@ -110,6 +122,7 @@ export class MvccStore implements History, StoreState {
   private inTransaction = false;
   /** Counts the changes in the open transaction. */
   private changeCount = 0;
+  private supersededAtBegin = 0;
   /**
    * Holds the events of the open transaction. It is undefined when there are no watchers or when the transaction has
    * been suspended.
@@ -136,6 +149,7 @@ export class MvccStore implements History, StoreState {
     this.metrics = new StoreMetrics(deps.metrics ?? noMetrics);
     this.index = new KeyIndex(deps.random.nextUint32());
     this.recordCache = new RecordCache(options.recordCacheSlots ?? 16_384);
+    this.copiesKeptBytes = options.copiesKeptBytes === true;
     this.compactor = new Compactor(this, {
       batch: options.compactionBatch ?? 1000,
       pauseMs: options.compactionPauseMs ?? 10,
@@ -171,10 +185,17 @@ export class MvccStore implements History, StoreState {
     return this.index.liveCount;
   }
 
+  /** Estimates the memory of the index. A key with a lease is also a string in two tables. */
+  get indexBytes(): number {
+    const { bytes, keyCount } = this.index;
+    return bytes + Math.round(this.leaseOfKey.size * (64 + bytes / Math.max(keyCount, 1)));
+  }
+
   begin(): void {
     assert(!this.inTransaction, 'a write transaction is open already');
     this.inTransaction = true;
     this.changeCount = 0;
+    this.supersededAtBegin = this.superseded.totalBytes;
     if (this.observer !== undefined && this.observer.hasWatchers !== false) this.events = [];
   }
 
@@ -185,7 +206,9 @@ export class MvccStore implements History, StoreState {
   end(): Steps<void> | undefined {
     assert(this.inTransaction, 'no write transaction is open');
     this.inTransaction = false;
-    const { events, isLong } = this;
+    const { events } = this;
+    const isLong =
+      this.isLong || (this.changeCount > 1 && this.superseded.totalBytes - this.supersededAtBegin > eventBytesMax);
     this.events = undefined;
     this.isLong = false;
     if (this.changeCount === 0) return undefined;
@@ -271,35 +294,50 @@ export class MvccStore implements History, StoreState {
    * API.
    */
   deleteRange(key: Uint8Array, rangeEnd: Uint8Array, wantPrevKvs: boolean): DeleteResult {
-    return finishSteps(this.deleteRangeInSteps(key, rangeEnd, wantPrevKvs));
+    const prevKvs: Uint8Array[] = [];
+    const deleted = finishSteps(this.deleteRangeInSteps(key, rangeEnd, wantPrevKvs ? prevKvs : undefined));
+    return { deleted, prevKvs };
   }
 
-  /** Does the same as {@link deleteRange}, in steps for a transaction that can take long. */
-  *deleteRangeInSteps(key: Uint8Array, rangeEnd: Uint8Array, wantPrevKvs: boolean): Steps<DeleteResult> {
+  /**
+   * Does the same as {@link deleteRange}, in steps for a transaction that can take long.
+   * @returns the number of deleted keys
+   */
+  *deleteRangeInSteps(key: Uint8Array, rangeEnd: Uint8Array, previous: PreviousKeyValues | undefined): Steps<number> {
     const { index } = this;
     this.metrics.deletes.add(1);
     const end = intervalEnd(rangeEnd);
-    const prevKvs: Uint8Array[] = [];
     let deleted = 0;
+    let bytes = 0;
     const remove = (id: number) => {
-      if (wantPrevKvs) prevKvs.push(this.record(index.main(id), index.sub(id)));
+      bytes += index.keyLength(id);
+      if (previous !== undefined && previous.isDiscarded !== true) {
+        const record = this.record(index.main(id), index.sub(id));
+        bytes += record.length;
+        previous.push(record);
+      }
       this.deleteId(id);
       deleted += 1;
     };
     if (end === undefined) {
       const id = this.liveId(key, 0, key.length);
       if (id !== 0) remove(id);
-      return { deleted, prevKvs };
+      return deleted;
     }
     for (let from: Uint8Array | undefined = key; from !== undefined; ) {
       const ids: number[] = [];
       from = index.scanBatch(from, end, keysPerStep, (id) => {
         if (index.isLive(id)) ids.push(id);
       });
-      ids.forEach(remove);
+      for (const id of ids) {
+        remove(id);
+        if (bytes < keysPerStep * bytesPerKey) continue;
+        bytes = 0;
+        yield;
+      }
       if (from !== undefined) yield;
     }
-    return { deleted, prevKvs };
+    return deleted;
   }
 
   /** Deletes those of the latin1 keys that exist, in the given order, in a transaction of its own. */
@@ -349,15 +387,6 @@ export class MvccStore implements History, StoreState {
     if (typeof reader === 'string') return reader;
     reader.step(Number.POSITIVE_INFINITY);
     return reader.result;
-  }
-
-  /** Does the same as {@link range}, in steps for a transaction. */
-  *rangeInSteps(request: etcdserverpb.RangeRequest): Steps<RangeResult | ErrorSymbol> {
-    if (isPlainGet(request)) return this.range(request);
-    const reader = this.openRange(request);
-    if (typeof reader === 'string') return reader;
-    while (!reader.step(keysPerStep)) yield;
-    return reader.error ?? reader.result;
   }
 
   /**
@@ -436,6 +465,14 @@ export class MvccStore implements History, StoreState {
     const record = this.backend.getRevision(main, sub);
     if (record === undefined) assert(false, `record of revision ${main}_${sub} is missing`);
     return record;
+  }
+
+  /** Returns bytes of a record for a caller that keeps them. The record itself keeps its whole page in memory. */
+  keepable(bytes: Uint8Array): Uint8Array {
+    if (!this.copiesKeptBytes || bytes.buffer.byteLength <= bytes.length * 1.25) return bytes;
+    const copy = allocate(bytes.length);
+    copy.set(bytes);
+    return copy;
   }
 
   /**

@@ -1,5 +1,5 @@
 import type { etcdserverpb } from '@quorate/api';
-import { latin1FromBytes } from '@quorate/base';
+import { latin1FromBytes, openEnd } from '@quorate/base';
 
 /**
  * Describes an interval [start, end) of latin1 keys. As in etcd, a delete without an upper bound does not count as an
@@ -13,9 +13,10 @@ interface Interval {
 /** Lists the keys that one branch changes, including its nested transactions. */
 interface Changes {
   readonly puts: Set<string>;
+  /** The deleted keys, as intervals in ascending order that do not overlap. */
   readonly deletes: Interval[];
-  /** The starts of the deletes without an upper bound. */
-  readonly openDeletes: string[];
+  /** The lowest start of a delete without an upper bound. */
+  openDelete: string;
   /** The keys of the puts that keep the old value or the old lease. */
   readonly keptKeys: string[];
 }
@@ -44,13 +45,13 @@ function mayHaveOpenDelete({ requestDeleteRange, requestTxn }: etcdserverpb.Requ
 }
 
 function collectChanges(operations: readonly etcdserverpb.RequestOp[]): Changes | undefined {
-  const changes: Changes = { puts: new Set(), deletes: [], openDeletes: [], keptKeys: [] };
+  const changes: Changes = { puts: new Set(), deletes: [], openDelete: openEnd, keptKeys: [] };
   for (const { requestDeleteRange: request } of operations) {
     if (request === undefined) continue;
     const start = latin1FromBytes(request.key);
     const { rangeEnd } = request;
-    if (rangeEnd.length === 1 && rangeEnd[0] === 0) changes.openDeletes.push(start);
-    else changes.deletes.push({ start, end: rangeEnd.length === 0 ? `${start}\0` : latin1FromBytes(rangeEnd) });
+    if (rangeEnd.length === 1 && rangeEnd[0] === 0) changes.openDelete = lower(changes.openDelete, start);
+    else addInterval(changes.deletes, { start, end: rangeEnd.length === 0 ? `${start}\0` : latin1FromBytes(rangeEnd) });
   }
   for (const { requestTxn: request } of operations) {
     if (request !== undefined && !addNested(request, changes)) return undefined;
@@ -77,10 +78,10 @@ function addNested(request: etcdserverpb.TxnRequest, earlier: Changes): boolean 
     if (changes.keptKeys.some((key) => mayBeDeleted(earlier, key))) return false;
     branches.push(changes);
   }
-  for (const { puts, deletes, openDeletes, keptKeys } of branches) {
+  for (const { puts, deletes, openDelete, keptKeys } of branches) {
     for (const key of puts) earlier.puts.add(key);
-    for (const interval of deletes) earlier.deletes.push(interval);
-    for (const start of openDeletes) earlier.openDeletes.push(start);
+    for (const interval of deletes) addInterval(earlier.deletes, interval);
+    earlier.openDelete = lower(earlier.openDelete, openDelete);
     for (const key of keptKeys) earlier.keptKeys.push(key);
   }
   return true;
@@ -94,11 +95,32 @@ function conflicts({ puts, deletes }: Changes, key: string): boolean {
  * A put may be inside a delete without an upper bound, unless it needs the old value or lease. etcd stops if the delete
  * has removed them.
  */
-function mayBeDeleted({ openDeletes }: Changes, key: string): boolean {
-  return openDeletes.some((start) => key >= start);
+function mayBeDeleted({ openDelete }: Changes, key: string): boolean {
+  return key >= openDelete;
 }
 
+const lower = (a: string, b: string): string => (a < b ? a : b);
+
 function covers(intervals: readonly Interval[], key: string): boolean {
-  for (const { start, end } of intervals) if (key >= start && key < end) return true;
-  return false;
+  return (intervals[firstEndingAfter(intervals, key)]?.start ?? openEnd) <= key;
+}
+
+function addInterval(intervals: Interval[], { start, end }: Interval): void {
+  if (start >= end) return;
+  const first = firstEndingAfter(intervals, start);
+  let next = first;
+  while ((intervals[next]?.start ?? openEnd) < end) next++;
+  const lastEnd = next === first ? end : (intervals[next - 1] as Interval).end;
+  const merged = { start: lower(start, intervals[first]?.start ?? start), end: lastEnd > end ? lastEnd : end };
+  intervals.splice(first, next - first, merged);
+}
+
+function firstEndingAfter(intervals: readonly Interval[], key: string): number {
+  let low = 0;
+  for (let high = intervals.length; low < high; ) {
+    const middle = (low + high) >>> 1;
+    if ((intervals[middle] as Interval).end > key) high = middle;
+    else low = middle + 1;
+  }
+  return low;
 }

@@ -3,6 +3,8 @@ import { assert, compareBytes, emptyBytes, finishSteps, type Steps } from '@quor
 import { intervalEnd } from './interval.ts';
 import type { KeyEnd } from './key-index/index.ts';
 import { isNestedTxn } from './nested-txns.ts';
+import { bytesPerKey, isPlainGet, type RangeResult } from './range-reader.ts';
+import { type Encoded, encodeField, KeyValueList, ResponseSize } from './response-size.ts';
 import type { MvccStore } from './store.ts';
 import type { KeyMetadata } from './store-state.ts';
 
@@ -15,15 +17,15 @@ const { CompareResult, CompareTarget } = etcdserverpb;
 export interface TxnResult {
   readonly succeeded: boolean;
   /**
-   * Holds one encoded etcdserverpb.ResponseOp per operation of the executed branch. It is empty when the caller does
-   * not want responses.
+   * Holds one encoded etcdserverpb.ResponseOp per operation of the executed branch. It is incomplete if the response is
+   * discarded.
    */
-  readonly responses: Uint8Array[];
+  readonly responses: Encoded[];
 }
 
-/** A long transaction can pause after this many operations or compared keys. */
-const operationsPerStep = 64;
+/** A long transaction can pause after it has visited this many keys. An operation counts as several keys. */
 const keysPerStep = 256;
+const keysPerOperation = 4;
 
 /** Holds the state of one running transaction, which all its nested transactions share. */
 interface TxnRun {
@@ -31,9 +33,10 @@ interface TxnRun {
   /** The compares read at this revision, and so do the ranges of a read-only transaction. */
   readonly revision: number;
   readonly isReadOnly: boolean;
-  /** It is false on a member where no client waits for the response. Such a member skips the ranges. */
-  readonly wantsResponses: boolean;
-  operations: number;
+  /** If the response is discarded, the transaction skips the ranges. */
+  readonly size: ResponseSize;
+  /** The work of the current step, in keys. */
+  work: number;
   /** It is set when a range of a read-only transaction fails because its revision has been compacted meanwhile. */
   error: ErrorSymbol | undefined;
 }
@@ -66,9 +69,9 @@ interface OpenBranch extends TxnResult {
 export function* writeTxn(
   store: MvccStore,
   request: etcdserverpb.TxnRequest,
-  wantsResponses: boolean,
+  size: ResponseSize,
 ): Steps<TxnResult | ErrorSymbol> {
-  const run = startRun(store, false, wantsResponses);
+  const run = startRun(store, false, size);
   const path = yield* choosePath(run, request);
   const error = yield* precheck(run, path.operations);
   if (error !== undefined) return error;
@@ -85,8 +88,12 @@ export function* writeTxn(
  * Executes a read-only transaction. All of it reads the revision at which it began, even if entries are applied between
  * its steps.
  */
-export function* readTxn(store: MvccStore, request: etcdserverpb.TxnRequest): Steps<TxnResult | ErrorSymbol> {
-  const run = startRun(store, true, true);
+export function* readTxn(
+  store: MvccStore,
+  request: etcdserverpb.TxnRequest,
+  size = new ResponseSize(),
+): Steps<TxnResult | ErrorSymbol> {
+  const run = startRun(store, true, size);
   const pin = store.pins.add(run.revision);
   try {
     const path = yield* choosePath(run, request);
@@ -95,6 +102,7 @@ export function* readTxn(store: MvccStore, request: etcdserverpb.TxnRequest): St
     const result = yield* execute(run, path);
     if (pin.isBroken) return 'ErrGRPCCompacted';
     if (run.error !== undefined) return run.error;
+    if (size.isDiscarded) return 'ResponseTooLarge';
     countTxn(store, request, result);
     return result;
   } finally {
@@ -110,16 +118,16 @@ export function runTxn(
   request: etcdserverpb.TxnRequest,
   wantsResponses = true,
 ): TxnResult | ErrorSymbol {
-  return finishSteps(writeTxn(store, request, wantsResponses));
+  return finishSteps(writeTxn(store, request, wantsResponses ? new ResponseSize() : ResponseSize.none()));
 }
 
-function startRun(store: MvccStore, isReadOnly: boolean, wantsResponses: boolean): TxnRun {
+function startRun(store: MvccStore, isReadOnly: boolean, size: ResponseSize): TxnRun {
   return {
     store,
     revision: store.currentRevision,
     isReadOnly,
-    wantsResponses,
-    operations: 0,
+    size,
+    work: 0,
     error: undefined,
   };
 }
@@ -130,8 +138,10 @@ function countTxn(store: MvccStore, request: etcdserverpb.TxnRequest, { succeede
 
 /** Counts an operation and returns whether the step is over. */
 function isStepDone(run: TxnRun): boolean {
-  run.operations += 1;
-  return run.operations % operationsPerStep === 0;
+  run.work += keysPerOperation;
+  if (run.work < keysPerStep) return false;
+  run.work = 0;
+  return true;
 }
 
 /**
@@ -142,7 +152,7 @@ export function* writesIgnoringReads(
   store: MvccStore,
   request: etcdserverpb.TxnRequest,
 ): Steps<{ readonly keys: Uint8Array[]; readonly hasFailedRead: boolean }> {
-  const run = startRun(store, false, false);
+  const run = startRun(store, false, ResponseSize.none());
   const { branches, operations } = yield* choosePath(run, request);
   const reads = new Set(branches[0]?.operations.filter(({ requestRange }) => requestRange !== undefined));
   const others = operations.filter((operation) => !reads.has(operation));
@@ -207,12 +217,12 @@ function* execute(run: TxnRun, { branches, operations }: Path): Steps<TxnResult>
   let current = openBranch(branches[0] as Branch);
   const outer: OpenBranch[] = [];
   for (const { requestRange, requestPut, requestDeleteRange, requestTxn } of operations) {
-    let response: Uint8Array | undefined;
+    let response: Encoded | undefined;
     if (isStepDone(run)) yield;
     current.operationsLeft -= 1;
     if (requestPut !== undefined) response = executePut(run, requestPut);
     else if (requestRange !== undefined)
-      response = run.wantsResponses ? yield* executeRange(run, requestRange) : undefined;
+      response = run.size.isDiscarded ? undefined : yield* executeRange(run, requestRange);
     else if (requestDeleteRange !== undefined) response = yield* executeDeleteRange(run, requestDeleteRange);
     else if (requestTxn !== undefined) {
       outer.push(current);
@@ -222,7 +232,7 @@ function* execute(run: TxnRun, { branches, operations }: Path): Steps<TxnResult>
     while (current.operationsLeft === 0 && outer.length > 0) {
       const nested = current;
       current = outer.pop() as OpenBranch;
-      if (run.wantsResponses) current.responses.push(encodeNested(nested));
+      if (!run.size.isDiscarded) current.responses.push(encodeNested(nested));
     }
   }
   return { succeeded: current.succeeded, responses: current.responses };
@@ -232,37 +242,68 @@ function openBranch({ succeeded, operations }: Branch): OpenBranch {
   return { succeeded, responses: [], operationsLeft: operations.length };
 }
 
-function* executeRange(run: TxnRun, request: etcdserverpb.RangeRequest): Steps<Uint8Array> {
-  const { store, isReadOnly, revision } = run;
+function* executeRange(run: TxnRun, request: etcdserverpb.RangeRequest): Steps<Encoded | undefined> {
+  const { store, isReadOnly, revision, size } = run;
   // A read-only transaction must not see what was written after it began.
   const needsPastRevision = isReadOnly && request.revision <= 0 && store.currentRevision !== revision;
-  const result = yield* store.rangeInSteps(needsPastRevision ? { ...request, revision } : request);
-  if (typeof result === 'string') {
-    run.error = result;
-    return emptyBytes;
+  const header = encodeHeader(isReadOnly ? revision : store.readRevision);
+  if (!needsPastRevision && isPlainGet(request)) {
+    const result = store.range(request) as RangeResult;
+    countRecord(run, result.kvs[0]);
+    return encodeField(1, [etcdserverpb.RangeResponseRaw.encode({ ...result, header })]);
   }
-  const headerRevision = isReadOnly ? revision : store.readRevision;
-  return encodeResponseOp(1, etcdserverpb.RangeResponseRaw.encode({ ...result, header: encodeHeader(headerRevision) }));
+  const reader = store.openRange(needsPastRevision ? { ...request, revision } : request);
+  if (typeof reader === 'string') {
+    run.error = reader;
+    return undefined;
+  }
+  const keyValues = new KeyValueList(2, size);
+  try {
+    for (let sortedBytes = 0; !size.isDiscarded; yield) {
+      const isDone = reader.step(keysPerStep);
+      for (const keyValue of reader.drainKeyValues()) keyValues.push(keyValue);
+      size.add(reader.sortedBytes - sortedBytes);
+      sortedBytes = reader.sortedBytes;
+      if (isDone) break;
+    }
+  } finally {
+    reader.close();
+  }
+  run.error ??= reader.error;
+  run.work += reader.result.count + keyValues.bytes / bytesPerKey;
+  const { more, count } = reader.result;
+  const tail = etcdserverpb.RangeResponseRaw.encode({ header: undefined, kvs: [], more, count });
+  return encodeField(1, [encodeField(1, [header]), ...keyValues.finish(), tail]);
 }
 
-function executePut({ store, wantsResponses }: TxnRun, request: etcdserverpb.PutRequest): Uint8Array | undefined {
+function countRecord(run: TxnRun, record: Uint8Array | undefined): void {
+  if (record === undefined) return;
+  run.size.add(record.length);
+  run.work += record.length / bytesPerKey;
+}
+
+function executePut(run: TxnRun, request: etcdserverpb.PutRequest): Encoded | undefined {
+  const { store, size } = run;
   const prevKv = store.putRequest(request);
-  if (!wantsResponses) return undefined;
-  return encodeResponseOp(2, etcdserverpb.PutResponseRaw.encode({ header: encodeHeader(store.readRevision), prevKv }));
+  if (size.isDiscarded) return undefined;
+  countRecord(run, prevKv);
+  return encodeField(2, [etcdserverpb.PutResponseRaw.encode({ header: encodeHeader(store.readRevision), prevKv })]);
 }
 
-function* executeDeleteRange(run: TxnRun, request: etcdserverpb.DeleteRangeRequest): Steps<Uint8Array | undefined> {
-  const { store, wantsResponses } = run;
-  const { key, rangeEnd, prevKv } = request;
-  const { deleted, prevKvs } = yield* store.deleteRangeInSteps(key, rangeEnd, prevKv && wantsResponses);
-  if (!wantsResponses) return undefined;
-  const raw = { header: encodeHeader(store.readRevision), deleted, prevKvs };
-  return encodeResponseOp(3, etcdserverpb.DeleteRangeResponseRaw.encode(raw));
+function* executeDeleteRange(run: TxnRun, request: etcdserverpb.DeleteRangeRequest): Steps<Encoded | undefined> {
+  const { store, size } = run;
+  const previous = request.prevKv ? new KeyValueList(3, size) : undefined;
+  const deleted = yield* store.deleteRangeInSteps(request.key, request.rangeEnd, previous);
+  run.work += deleted + (previous?.bytes ?? 0) / bytesPerKey;
+  if (size.isDiscarded) return undefined;
+  const raw = { header: encodeHeader(store.readRevision), deleted, prevKvs: [] };
+  return encodeField(3, [etcdserverpb.DeleteRangeResponseRaw.encode(raw), ...(previous?.finish() ?? [])]);
 }
 
-function encodeNested({ succeeded, responses }: TxnResult): Uint8Array {
+function encodeNested({ succeeded, responses }: TxnResult): Encoded {
   // As in etcd, a nested transaction has an empty header.
-  return encodeResponseOp(4, etcdserverpb.TxnResponseRaw.encode({ header: emptyBytes, succeeded, responses }));
+  const head = etcdserverpb.TxnResponseRaw.encode({ header: emptyBytes, succeeded, responses: [] });
+  return encodeField(4, [head, ...responses.map((response) => encodeField(3, [response]))]);
 }
 
 /** Encodes a ResponseHeader that has only the revision. */
@@ -273,29 +314,29 @@ function encodeHeader(revision: number): Uint8Array {
   return bytes;
 }
 
-/** Encodes a ResponseOp with the message in the given field. */
-function encodeResponseOp(field: number, message: Uint8Array): Uint8Array {
-  const bytes = new Uint8Array(1 + varintLength(message.length) + message.length);
-  bytes[0] = (field << 3) | 2;
-  bytes.set(message, writeVarint(message.length, bytes, 1));
-  return bytes;
-}
-
 /** Returns whether the compare holds for every key of its interval. */
 function* holdsForAll(run: TxnRun, compare: etcdserverpb.Compare): Steps<boolean> {
   const { index } = run.store;
   const end = intervalEnd(compare.rangeEnd) as KeyEnd;
   let found = false;
   let all = true;
-  for (let from: Uint8Array | undefined = compare.key; from !== undefined; ) {
-    from = index.scanBatch(from, end, keysPerStep, (id) => {
-      if (!all || !index.findAt(id, run.revision)) return;
-      found = true;
-      all = holdsFor(run, compare, id);
+  for (let from: Uint8Array | undefined = compare.key; from !== undefined && all; ) {
+    const start = from;
+    from = undefined;
+    index.scan(start, end, (id) => {
+      if (run.work >= keysPerStep) from = index.keyBytes(id);
+      else if (index.findAt(id, run.revision)) {
+        found = true;
+        all = holdsFor(run, compare, id);
+      }
+      run.work += 1;
+      return all && from === undefined;
     });
-    if (!all) return false;
-    if (from !== undefined) yield;
+    if (from === undefined) break;
+    run.work = 0;
+    yield;
   }
+  if (!all) return false;
   return found || holdsFor(run, compare, 0);
 }
 
@@ -309,12 +350,14 @@ function holdsForKey(run: TxnRun, compare: etcdserverpb.Compare): boolean {
  * Evaluates a compare for the key that the index found last, or for a missing key when `id` is 0. Create revision, mod
  * revision, version and lease of a missing key are 0. A compare of its value always fails.
  */
-function holdsFor({ store }: TxnRun, compare: etcdserverpb.Compare, id: number): boolean {
+function holdsFor(run: TxnRun, compare: etcdserverpb.Compare, id: number): boolean {
+  const { store } = run;
   const { index } = store;
   const { result, target } = compare;
   if (target === CompareTarget.VALUE) {
     if (id === 0) return false;
     const record = store.record(index.foundMain, index.foundSub);
+    run.work += record.length / bytesPerKey;
     const { valueStart, valueEnd } = store.fields.read(record);
     return isSatisfied(result, compareBytes(record.subarray(valueStart, valueEnd), compare.value ?? emptyBytes));
   }

@@ -47,6 +47,7 @@ export class CatchUpGroup implements ListItem {
   /** These fields hold the encoded events of a long revision that have not been sent, and their number. */
   private longBodies: Uint8Array[] = [];
   private longCount = 0;
+  longBytes = 0;
 
   constructor(scan: GroupScan, name: string, first: Watcher) {
     this.scan = scan;
@@ -145,7 +146,9 @@ export class CatchUpGroup implements ListItem {
       (this.flags & WatchFlags.previous) === 0
         ? undefined
         : events.map((event) => previousKeyValue(history, event, before));
-    this.longBodies.push(encodeEvents(events, previous, encoder));
+    const body = encodeEvents(events, previous, encoder);
+    this.longBodies.push(body);
+    this.longBytes += body.length;
     this.longCount += events.length;
     this.clearBatch();
   }
@@ -159,6 +162,7 @@ export class CatchUpGroup implements ListItem {
     const encoded = { body: concatBytes(this.longBodies), count: this.longCount };
     this.longBodies = [];
     this.longCount = 0;
+    this.longBytes = 0;
     return encoded;
   }
 

@@ -1,7 +1,7 @@
 import type { Slice, SliceScheduler } from '@quorate/base';
 import type { History, StoreEvent } from '../mvcc/contract.ts';
 import type { BatchPart, CatchUpGroup } from './catch-up-group.ts';
-import { EventBatch } from './event-batch.ts';
+import { EventBatch, WatchFlags } from './event-batch.ts';
 import type { ResponseEncoder } from './response-encoder.ts';
 import type { SendTimes } from './send-times.ts';
 import { SharedScan } from './shared-scan.ts';
@@ -17,12 +17,15 @@ export interface CatchUpHost {
   becomeBlocked(watcher: Watcher, nextRevision: number): void;
   /** The next revision of the watcher is compacted. */
   becomeCompacted(watcher: Watcher): void;
+  /** The events of the next revision are too large. The host cancels the watcher, and so removes it from catch-up. */
+  becomeTooLarge(watcher: Watcher): void;
 }
 
 export interface CatchUpOptions {
   readonly revisionsPerBatchMax: number;
   readonly batchBytesMax: number;
   readonly changesPerSliceMax: number;
+  readonly revisionBytesMax: number;
 }
 
 /** Limits the number of concurrent scans of the history. */
@@ -39,6 +42,8 @@ const visitsPerClockCheck = 64;
  * whole revision in one response.
  */
 const changesPerStep = 1024;
+/** A step also ends after this size of key-values, including the previous ones. */
+const bytesPerStep = 4 * 1024 * 1024;
 /** Limits the size of all batches of a scan. When they exceed it, the scan sends them early. */
 const scanBytesMax = 16 * 1024 * 1024;
 
@@ -114,6 +119,7 @@ export class CatchUp {
       if (scan.cursor < revision) {
         scan.cursorSub = 0;
         scan.longRevision = 'none';
+        scan.hasPostponed = false;
       }
       scan.cursor = Math.max(scan.cursor, revision);
       if (scan.groups.size === 0) this.removeScan(scan);
@@ -161,7 +167,7 @@ export class CatchUp {
    * that they can share it. All watchers that find no scan share the last one.
    */
   private assignWaiting(): void {
-    if (this.scans.length >= scansMax) return;
+    if (this.scans.length >= scansMax || this.scans.some((scan) => scan.hasPostponed)) return;
     let unassigned: Watcher[] | undefined;
     for (const watcher of this.waiting) {
       if (this.isSliceOver) break;
@@ -220,6 +226,7 @@ export class CatchUp {
   private read(scan: SharedScan, to: number): void {
     let reading = scan.cursor - 1;
     let changes = 0;
+    let bytes = 0;
     let stoppedAt = 0;
     this.host.history.readChanges(scan.cursor, to, (revision, event) => {
       if (revision !== reading) {
@@ -229,21 +236,26 @@ export class CatchUp {
         }
         reading = revision;
         changes = 0;
+        bytes = 0;
       }
-      if (++changes > changesPerStep) {
+      if (++changes > changesPerStep || bytes > bytesPerStep) {
         stoppedAt = revision;
         scan.longRevision = 'reading';
         return false;
       }
-      this.dispatch(scan, revision, event);
+      bytes += this.dispatch(scan, revision, event);
       return true;
     });
     scan.cursor = stoppedAt === 0 ? to + 1 : stoppedAt;
     if (scan.longRevision === 'reading') for (const group of scan.groups) group.removeFrom(stoppedAt);
   }
 
-  /** Adds the change to the groups that watch its key. */
-  private dispatch(scan: SharedScan, revision: number, event: StoreEvent): void {
+  /**
+   * Adds the change to the groups that watch its key.
+   * @returns the size of the change, with the previous key-value if a group needs it
+   */
+  private dispatch(scan: SharedScan, revision: number, event: StoreEvent): number {
+    let needsPrevious = false;
     this.countVisit();
     this.matches.length = 0;
     scan.index.collect(event.key, this.matches);
@@ -251,33 +263,56 @@ export class CatchUp {
       for (const group of subscription.items) {
         this.countVisit();
         group.append(revision, event);
+        needsPrevious ||= (group.flags & WatchFlags.previous) !== 0;
         if (group.distinctRevisions >= this.options.revisionsPerBatchMax || group.bytes >= this.options.batchBytesMax)
           this.fullGroups.add(group);
       }
     }
+    const previous =
+      needsPrevious && !event.isCreate ? this.host.history.keyValueAt(event.key, revision - 1) : undefined;
+    return event.keyValue.length + (previous?.length ?? 0);
   }
 
   /** Reads and encodes the next part of a long revision. */
   private readLongRevision(scan: SharedScan): void {
     const { history } = this.host;
     let changes = 0;
+    let bytes = 0;
     let next = 0;
     const visit = (revision: number, event: StoreEvent, sub: number) => {
-      if (changes++ === changesPerStep) {
+      if (changes++ === changesPerStep || bytes > bytesPerStep) {
         next = sub;
         return false;
       }
-      this.dispatch(scan, revision, event);
+      bytes += this.dispatch(scan, revision, event);
       return true;
     };
     history.readChanges(scan.cursor, scan.cursor, visit, scan.cursorSub);
     this.fullGroups.clear();
-    for (const group of scan.groups) group.encodeLongRevision(history, this.encoder);
+    let scanBytes = 0;
+    for (const group of scan.groups) {
+      group.encodeLongRevision(history, this.encoder);
+      // Each group has a copy of its own, so the limit is for all groups together.
+      if (scanBytes + group.longBytes <= this.options.revisionBytesMax) scanBytes += group.longBytes;
+      else if (group.longBytes > this.options.revisionBytesMax) {
+        for (const watcher of [...group.watchers]) this.host.becomeTooLarge(watcher);
+      } else this.postpone(scan, group);
+    }
     this.checkClock();
     scan.cursorSub = next;
     if (next > 0) return;
     scan.longRevision = 'sending';
     scan.cursor += 1;
+  }
+
+  /** Lets the watchers of a group read the current revision of their scan again, in a later scan. */
+  private postpone(scan: SharedScan, group: CatchUpGroup): void {
+    scan.hasPostponed = true;
+    for (const watcher of [...group.watchers]) {
+      scan.remove(watcher, group);
+      watcher.nextRevision = Math.max(watcher.nextRevision, scan.cursor);
+      this.add(watcher);
+    }
   }
 
   /** Sends a long revision to at least one group and to as many as the slice allows. */
@@ -299,6 +334,7 @@ export class CatchUp {
       if (this.isSliceOver) return;
     }
     scan.longRevision = 'none';
+    scan.hasPostponed = false;
   }
 
   private countVisit(): void {

@@ -13,6 +13,8 @@ export class SharedScan {
   longRevision: 'none' | 'reading' | 'sending' = 'none';
   /** Holds the position of the first change of the long revision that has not been read. */
   cursorSub = 0;
+  /** Some groups have left the long revision for lack of memory. No scan begins until the others have sent it. */
+  hasPostponed = false;
   /** Counts the bytes in the batches of all groups. */
   bytes = 0;
   readonly index = new SubscriptionIndex<CatchUpGroup>();

@@ -17,8 +17,8 @@ import { SendTimes } from './send-times.ts';
 import { type Subscription, SubscriptionIndex } from './subscription-index.ts';
 import type { WatchHubOptions } from './watch-hub-options.ts';
 import type { WatchOutput } from './watch-output.ts';
-import { type StreamOptions, WatchStream } from './watch-stream.ts';
-import type { Watcher } from './watcher.ts';
+import { type StreamOptions, WatchStream, watchCancelReason } from './watch-stream.ts';
+import { bytesOfWatcher, type Watcher } from './watcher.ts';
 
 export interface WatchHubDeps {
   readonly history: History;
@@ -40,6 +40,8 @@ const defaults: Required<WatchHubOptions> = {
   changesPerSliceMax: 8192,
   revisionsPerBatchMax: 1000,
   batchBytesMax: 64 * 1024,
+  revisionBytesMax: Number.POSITIVE_INFINITY,
+  watcherBytesMax: Number.POSITIVE_INFINITY,
 };
 
 /**
@@ -74,6 +76,8 @@ export class WatchHub implements ChangeObserver, CatchUpHost {
    * its revision.
    */
   isMarkingUnsynced = false;
+  /** The estimated memory of all watchers. */
+  watcherBytes = 0;
   private watcherCount = 0;
   private syncedCount = 0;
   private unsyncedCount = 0;
@@ -199,6 +203,7 @@ export class WatchHub implements ChangeObserver, CatchUpHost {
    */
   register(watcher: Watcher): void {
     this.watcherCount++;
+    this.watcherBytes += bytesOfWatcher(watcher);
     this.watcherGauge.set(this.watcherCount);
     if (watcher.nextRevision > this.currentHistory.currentRevision) {
       this.enterSynced(watcher);
@@ -217,6 +222,7 @@ export class WatchHub implements ChangeObserver, CatchUpHost {
     if (watcher.state !== 'compacted') this.unsyncedCount--;
     watcher.state = 'closed';
     this.watcherCount--;
+    this.watcherBytes -= bytesOfWatcher(watcher);
     this.watcherGauge.set(this.watcherCount);
     this.slowGauge.set(this.unsyncedCount);
   }
@@ -249,6 +255,10 @@ export class WatchHub implements ChangeObserver, CatchUpHost {
     this.slowGauge.set(this.unsyncedCount);
     watcher.state = 'compacted';
     watcher.stream.sendCompacted(watcher, this.currentHistory.compactRevision);
+  }
+
+  becomeTooLarge(watcher: Watcher): void {
+    watcher.stream.cancel(watcher.id, watchCancelReason.tooLarge);
   }
 
   private startCatchUp(watcher: Watcher): void {

@@ -6,7 +6,7 @@ import { type ControlFields, type ResponseEncoder, splitBody } from './response-
 import type { SendTimes } from './send-times.ts';
 import type { WatchHubOptions } from './watch-hub-options.ts';
 import type { WatchOutput } from './watch-output.ts';
-import { Watcher } from './watcher.ts';
+import { bytesOfWatcher, Watcher } from './watcher.ts';
 
 /** Describes the part of the hub that its streams use. */
 export interface StreamHost {
@@ -17,6 +17,7 @@ export interface StreamHost {
   readonly options: Required<WatchHubOptions>;
   readonly sendTimes: SendTimes;
   readonly isMarkingUnsynced: boolean;
+  readonly watcherBytes: number;
   register(watcher: Watcher): void;
   unregister(watcher: Watcher): void;
   unblock(watcher: Watcher): void;
@@ -51,6 +52,8 @@ export const watchCancelReason = {
   compacted: 'etcdserver: mvcc: required revision has been compacted',
   emptyRange: 'mvcc: watcher range is empty',
   duplicateId: 'mvcc: duplicate watch ID provided on the WatchStream',
+  noMemory: 'etcdserver: the member has no memory for more watches',
+  tooLarge: 'etcdserver: the events of one revision are too large for this member',
 } as const;
 
 /**
@@ -62,15 +65,18 @@ export const noWatchId = -1;
 /** When this many responses without events are queued, the server stops reading requests of the stream. */
 const queuedControlMax = 128;
 
+/** A stream can always have watchers of this estimated memory, whatever the other streams use. */
+const ownWatcherBytes = 4096;
+
 interface KeyInterval {
   readonly key: string;
   readonly end: string;
 }
 
-/** Returns `undefined` when the interval is empty. A range end of `\0` means that there is no end. */
 /** An empty key in a request stands for this one. */
 const smallestKey = new Uint8Array(1);
 
+/** Returns `undefined` when the interval is empty. A range end of `\0` means that there is no end. */
 function intervalOf(key: Uint8Array, rangeEnd: Uint8Array): KeyInterval | undefined {
   const from = latin1FromBytes(key);
   if (rangeEnd.length === 0) return { key: from, end: '' };
@@ -155,6 +161,9 @@ export class WatchStream {
     if (interval === undefined) return this.rejectCreate(watchCancelReason.emptyRange);
     if (request.watchId !== 0 && this.watchers.has(request.watchId))
       return this.rejectCreate(watchCancelReason.duplicateId);
+    const isOwnShare = (this.watchers.size + 1) * bytesOfWatcher(interval) <= ownWatcherBytes;
+    if (!isOwnShare && this.hub.watcherBytes > this.hub.options.watcherBytesMax)
+      return this.rejectCreate(watchCancelReason.noMemory);
     const id = request.watchId === 0 ? this.nextWatchId() : request.watchId;
     const watcher = new Watcher(this, id, interval, {
       flags: watchFlagsOf(request),
@@ -171,12 +180,13 @@ export class WatchStream {
     return !this.isBacklogged;
   }
 
-  cancel(watchId: WatchId): boolean {
+  /** @param cancelReason is empty if the client has asked for the cancellation */
+  cancel(watchId: WatchId, cancelReason = ''): boolean {
     const watcher = this.watchers.get(watchId);
     if (watcher === undefined) return !this.isBacklogged;
     this.watchers.delete(watchId);
     this.hub.unregister(watcher);
-    this.control(this.hub.history.currentRevision, watchId, { canceled: true });
+    this.control(this.hub.history.currentRevision, watchId, { canceled: true, cancelReason });
     return !this.isBacklogged;
   }
 

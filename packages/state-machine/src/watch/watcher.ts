@@ -9,6 +9,7 @@ export interface WatcherStream {
   syncedCount: number;
   hasCapacity(): boolean;
   sendEvents(watcher: Watcher, batch: EventBatch): void;
+  cancel(watchId: WatchId, cancelReason: string): boolean;
   sendCompacted(watcher: Watcher, compactRevision: number): void;
 }
 
@@ -79,3 +80,7 @@ export class Watcher implements ListItem {
     this.nextRevision = options.nextRevision;
   }
 }
+
+/** Estimates the memory of a watcher, with its place in the index of the hub. */
+export const bytesOfWatcher = ({ key, end }: { key: string; end: string }): number =>
+  500 + 2 * (key.length + end.length);

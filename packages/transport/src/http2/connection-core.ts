@@ -41,7 +41,10 @@ export abstract class ConnectionCore implements ByteStreamHandler, Flushable {
   private readonly stream: ByteStream;
   private readonly flusher: FlushScheduler;
   private isFlushScheduled = false;
+  /** True while the peer leaves too much of the output unread. */
   private readingPaused = false;
+  /** True while there is no memory for more data of the peer. */
+  isReadingHeld = false;
   private writeStartedMs = 0;
   private endedMs = Number.POSITIVE_INFINITY;
   private lingerMs: number;
@@ -76,6 +79,17 @@ export abstract class ConnectionCore implements ByteStreamHandler, Flushable {
     this.stream.pauseReading();
   }
 
+  protected holdReading(isHeld: boolean): void {
+    if (isHeld === this.isReadingHeld || !this.isOpen) return;
+    this.isReadingHeld = isHeld;
+    if (isHeld) this.stream.pauseReading();
+    else {
+      // The peer was not silent by its own fault.
+      this.lastReadMs = this.clock.nowMs();
+      if (!this.readingPaused) this.stream.resumeReading();
+    }
+  }
+
   onWritten(): void {
     this.output.onWritten();
     if (this.streamClosed) return;
@@ -89,7 +103,7 @@ export abstract class ConnectionCore implements ByteStreamHandler, Flushable {
     }
     if (this.readingPaused && this.output.bufferedBytes <= this.limits.outputBytesMax / 2) {
       this.readingPaused = false;
-      this.stream.resumeReading();
+      if (!this.isReadingHeld) this.stream.resumeReading();
     }
   }
 
@@ -134,7 +148,8 @@ export abstract class ConnectionCore implements ByteStreamHandler, Flushable {
     if (!this.output.writing) this.stream.end();
     // The connection still reads, and drops the data. Otherwise the close could cause a TCP reset, and the peer would
     // not receive the GOAWAY.
-    if (this.readingPaused) this.stream.resumeReading();
+    if (this.readingPaused || this.isReadingHeld) this.stream.resumeReading();
+    this.isReadingHeld = false;
   }
 
   /** Ends the connection gracefully: the last responses have as much time to be sent as any others. */

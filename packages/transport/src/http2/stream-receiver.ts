@@ -4,6 +4,7 @@ import { FloodKind } from './flood-guard.ts';
 import type { FrameReader } from './frame-reader.ts';
 import { sendWindowUpdate } from './frame-writer.ts';
 import type { Http2Stream } from './http2-stream.ts';
+import type { ByteAccount } from './stream-bytes.ts';
 import type { StreamConnection } from './stream-connection.ts';
 import { StreamWindows } from './stream-windows.ts';
 
@@ -14,6 +15,8 @@ export class StreamReceiver<S extends Http2Stream> {
    * got the window.
    */
   unfinishedBytes = 0;
+  /** Follows {@link unfinishedBytes}. */
+  account: ByteAccount | undefined = undefined;
   /** The time on the clock at which a part of a message last arrived. */
   progressMs = 0;
   readonly windows: StreamWindows<S>;
@@ -121,6 +124,18 @@ export class StreamReceiver<S extends Http2Stream> {
     return true;
   }
 
+  addUnfinished(bytes: number): void {
+    this.unfinishedBytes += bytes;
+    this.account?.add(bytes);
+  }
+
+  /** Returns since when the peer has sent nothing although one of its messages is incomplete, or Infinity. */
+  stalledSinceMs(): number {
+    const { isReadingHeld, streams, lastReadMs } = this.connection;
+    const isAwaited = (stream: S) => stream.missingBytes > 0 && !stream.awaitsWindow && !stream.readingPaused;
+    return !isReadingHeld && [...streams.values()].some(isAwaited) ? lastReadMs : Number.POSITIVE_INFINITY;
+  }
+
   /** Extends the window of a stream whose data was processed. */
   creditStream(stream: S): void {
     if (stream.remoteClosed || stream.uncreditedBytes <= 0 || !this.connection.isOpen) return;
@@ -139,7 +154,7 @@ export class StreamReceiver<S extends Http2Stream> {
     const bytes = bufferedBytes + (stream.isGranted ? missingBytes : 0);
     const more = bytes - stream.unfinishedBytes;
     if (more === 0) return;
-    this.unfinishedBytes += more;
+    this.addUnfinished(more);
     stream.unfinishedBytes = bytes;
     if (more < 0) this.windows.grantNext();
     else if (this.unfinishedBytes > this.windows.capacityBytes / 2) this.windows.shrink();

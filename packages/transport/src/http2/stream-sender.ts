@@ -5,11 +5,14 @@ import type { Http2Stream } from './http2-stream.ts';
 import { copyBytesMax, copyInto } from './output.ts';
 import { QueueEnd, SendQueue } from './send-queue.ts';
 import { slabBytes } from './slab-pool.ts';
-import type { StreamBytes } from './stream-bytes.ts';
+import type { ByteAccount, StreamBytes } from './stream-bytes.ts';
 import type { StreamConnection } from './stream-connection.ts';
 
 /** The length of the prefix of a gRPC message, which consists of the compressed flag and the length. */
 export const messagePrefixBytes = 5;
+
+/** A longer message is not sent. This is the limit of grpc-go; the prefix could hold twice as much. */
+export const sentMessageBytesMax = 2 ** 31 - 1;
 
 /** The number of bytes that a stream sends before the next stream gets its turn. */
 const turnBytesMax = 64 * 1024;
@@ -40,6 +43,8 @@ export class StreamSender<S extends Http2Stream> {
   window: number = defaultWindowBytes;
   /** The queued bytes of all streams whose writers do not respect backpressure. */
   queuedBytes = 0;
+  /** Follows {@link queuedBytes}. */
+  account: ByteAccount | undefined = undefined;
   /** The time on the clock at which some of these bytes were last sent, or the first of them was queued. */
   progressMs = 0;
   /** The queued bytes of all other streams. */
@@ -232,6 +237,7 @@ export class StreamSender<S extends Http2Stream> {
   private countQueued(stream: S, bytes: number): void {
     if (!stream.hasBackpressure) {
       this.queuedBytes += bytes;
+      this.account?.add(bytes);
       return;
     }
     this.streamBytes += bytes;

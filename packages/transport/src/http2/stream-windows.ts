@@ -6,7 +6,8 @@ import type { StreamConnection } from './stream-connection.ts';
 
 /** Describes the part of the receiver that flow control uses. */
 export interface WindowReceiver<S> {
-  unfinishedBytes: number;
+  readonly unfinishedBytes: number;
+  addUnfinished(bytes: number): void;
   progressMs: number;
   creditStream(stream: S): void;
 }
@@ -177,7 +178,7 @@ export class StreamWindows<S extends Http2Stream> {
   private grant(stream: S): void {
     stream.isGranted = true;
     this.granted++;
-    this.receiver.unfinishedBytes += stream.missingBytes;
+    this.receiver.addUnfinished(stream.missingBytes);
     stream.unfinishedBytes += stream.missingBytes;
     this.extendForMessage(stream);
   }

@@ -108,7 +108,7 @@ export class LocalClient {
   }
 }
 
-function metadataOf(options: LocalCallOptions): Metadata {
+export function metadataOf(options: LocalCallOptions): Metadata {
   const { metadata } = options;
   if (metadata === undefined || metadata.length === 0) return emptyMetadata;
   return new Metadata(metadata.map(([name, value]) => new HeaderField(name, value)));

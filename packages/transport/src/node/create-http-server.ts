@@ -18,6 +18,8 @@ export interface HttpServerSettings {
   readonly idleConnectionsMax?: number;
   /** A connection is not closed for that reason before it has been idle for this time. The default is ten seconds. */
   readonly idleKeptMs?: number;
+  /** Lowers the limit for the head of a request. */
+  readonly headBytesMax?: number | undefined;
   /** Serves TLS with these options. */
   readonly tls?: TlsOptions;
   readonly onRequest: (message: IncomingMessage, response: ServerResponse) => void;
@@ -114,7 +116,7 @@ function createNodeServer(settings: HttpServerSettings, onRequest: HttpServerSet
     insecureHTTPParser: true,
     // `headProblem` checks the Host header, and returns etcd's error text.
     requireHostHeader: false,
-    maxHeaderSize: headBytesMax,
+    maxHeaderSize: Math.min(headBytesMax, settings.headBytesMax ?? headBytesMax),
     headersTimeout: headersTimeoutMs,
     connectionsCheckingInterval: Math.min(30_000, headersTimeoutMs),
     // Bodies have no time limit: the body of a watch may last as long as the watch, and the transfer of a snapshot may

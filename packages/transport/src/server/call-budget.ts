@@ -1,5 +1,7 @@
 /** Limits the response bytes that a connection buffers for its calls. */
 export interface CallBudget {
+  /** The caller needs this multiple of the response's size, because it converts the response. The default is 1. */
+  readonly sizeFactor?: number;
   /**
    * Calls `callback` when the connection has capacity for another large response, or for more of one. This happens at
    * once, unless the connection buffers too much. It also happens if the call is cancelled meanwhile, so that the

@@ -1,4 +1,4 @@
-import { type Clock, type Logger, type Metrics, noMetrics, type Timer } from '@quorate/base';
+import { type Clock, type Counter, type Logger, type Metrics, noMetrics, type Timer } from '@quorate/base';
 import { DeadlineWheel } from '../grpc/deadline-wheel.ts';
 import { MessageBuffers } from '../grpc/message-buffers.ts';
 import { GrpcStatus } from '../grpc/status.ts';
@@ -14,6 +14,7 @@ import type { HttpFallback } from './http-fallback.ts';
 import { Route, RouteTable } from './route.ts';
 import { ServerConnection, type ServerShared } from './server-connection.ts';
 import { completeServerOptions, type GrpcServerOptions, type GrpcServerSettings } from './server-options.ts';
+import { SharedMemory } from './shared-memory.ts';
 
 export interface GrpcServerDeps {
   readonly clock: Clock;
@@ -29,6 +30,10 @@ export class GrpcServer {
   readonly options: GrpcServerOptions;
   /** Calls the registered methods without a connection. */
   readonly local: LocalClient;
+  /** Code that serves clients by local calls counts its memory here too. */
+  readonly requestMemory: SharedMemory;
+  readonly responseMemory: SharedMemory;
+  private readonly disconnects: Counter;
   private readonly deps: GrpcServerDeps;
   private readonly metrics: Metrics;
   private readonly routes = new RouteTable();
@@ -47,7 +52,16 @@ export class GrpcServer {
     this.options = completeServerOptions(settings);
     this.flusher = new FlushScheduler(deps.clock);
     this.deadlines = new DeadlineWheel(deps.clock);
+    this.disconnects = this.metrics.counter(
+      'quorate_memory_disconnects_total',
+      'The number of clients that were disconnected because the memory for clients was used up.',
+    );
+    this.requestMemory = new SharedMemory(deps.clock, this.disconnects, this.options.requestMemory);
+    this.responseMemory = new SharedMemory(deps.clock, this.disconnects, this.options.responseMemory);
     this.shared = {
+      requestMemory: this.requestMemory,
+      responseMemory: this.responseMemory,
+      openCalls: { bytes: 0 },
       clock: deps.clock,
       logger: deps.logger,
       slabs: new SlabPool(),
@@ -112,6 +126,20 @@ export class GrpcServer {
 
   get connectionCount(): number {
     return this.connections.size;
+  }
+
+  /**
+   * Disconnects the client with the most unread messages of streams, if they have at least this size. Streams often
+   * share their messages, so only the caller can know that they fill the memory.
+   */
+  disconnectSlowestReader(bytesMin: number): void {
+    let slowest: ServerConnection | undefined;
+    for (const connection of this.connections) {
+      if (connection.sender.streamBytes >= (slowest?.sender.streamBytes ?? bytesMin)) slowest = connection;
+    }
+    if (slowest === undefined) return;
+    this.disconnects.add(1);
+    slowest.disconnectForMemory();
   }
 
   /** Sends the buffered output of all connections now instead of at the end of the turn. */

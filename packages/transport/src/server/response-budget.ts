@@ -1,4 +1,5 @@
 import { type Clock, Fifo } from '@quorate/base';
+import type { MemoryAccount } from './shared-memory.ts';
 
 /** Holds what the budget records in each call. */
 export interface BudgetedCall {
@@ -32,6 +33,8 @@ export class ResponseBudget {
   private readonly clock: Clock;
   private readonly unsent: UnsentResponses;
   private readonly bytesMax: number;
+  /** The share of the connection in the memory for the responses of all connections. */
+  private readonly account: MemoryAccount;
   /** The bytes of the responses that handlers are creating. */
   private reservedBytes = 0;
   /** The waiting calls that have not created anything yet, in the order of their arrival. Some may no longer wait. */
@@ -42,7 +45,8 @@ export class ResponseBudget {
   private largest: BudgetedCall | null = null;
   private isScheduled = false;
 
-  constructor(clock: Clock, unsent: UnsentResponses, bytesMax: number) {
+  constructor(clock: Clock, unsent: UnsentResponses, bytesMax: number, account: MemoryAccount) {
+    this.account = account;
     this.clock = clock;
     this.unsent = unsent;
     this.bytesMax = bytesMax;
@@ -51,11 +55,21 @@ export class ResponseBudget {
   /** Returns true if the call may start or continue its response. */
   isAvailableFor(call: BudgetedCall): boolean {
     const othersBytes = call === this.largest ? 0 : this.reservedBytes - call.reservedBytes;
-    return this.unsent.queuedBytes + othersBytes <= this.bytesMax;
+    return this.unsent.queuedBytes + othersBytes <= this.bytesMax && this.account.mayGrow(call.reservedBytes > 0);
   }
 
   /** Calls `callback` in a later turn, when there is capacity for the call or the call has ended. */
   wait(call: BudgetedCall, callback: () => void): void {
+    const earlier = call.waitingForBudget;
+    if (earlier !== null) {
+      // A stream can wait for its input and for its output.
+      const first = earlier.callback as () => void;
+      earlier.callback = () => {
+        first();
+        callback();
+      };
+      return;
+    }
     const waiting = { call, callback };
     call.waitingForBudget = waiting;
     this.waitingCount++;
@@ -67,6 +81,7 @@ export class ResponseBudget {
   reserve(call: BudgetedCall, bytes: number): void {
     const more = bytes - call.reservedBytes;
     this.reservedBytes += more;
+    this.account.add(more);
     call.reservedBytes = bytes;
     if (bytes > 0) this.compareWithLargest(call);
     else if (call === this.largest) this.largest = null;

@@ -7,6 +7,7 @@ import type { Peer } from '../http2/byte-stream.ts';
 import { Http2Code } from '../http2/constants.ts';
 import type { Http2Connection } from '../http2/http2-connection.ts';
 import { Http2Stream } from '../http2/http2-stream.ts';
+import { sentMessageBytesMax } from '../http2/stream-sender.ts';
 import type { ByteCounters } from './byte-counters.ts';
 import type { CallBudget, ReleasedBudget } from './call-budget.ts';
 import type { CallMeter } from './calls.ts';
@@ -153,6 +154,17 @@ export abstract class ServerCall extends Http2Stream implements DeadlineEntry, C
     this.cancelled = true;
     this.finishWith(code, message);
     callback?.();
+  }
+
+  /** Returns true if a message is too long to be sent, and ends the call. The handler learns that in a later turn. */
+  protected refusesLength(length: number): boolean {
+    if (length <= sentMessageBytesMax) return false;
+    const callback = this.cancelCallback;
+    const text = `grpc: trying to send message larger than max (${length} vs. ${sentMessageBytesMax})`;
+    this.cancelled = true;
+    this.finishWith(GrpcStatus.resourceExhausted, text);
+    if (callback !== null) this.connection.clock.defer(callback);
+    return true;
   }
 
   /** Ends the call with this status, after the queued data. */

@@ -29,6 +29,7 @@ import {
 import type { RouteTable } from './route.ts';
 import type { ServerCall } from './server-call.ts';
 import type { GrpcServerOptions } from './server-options.ts';
+import type { MemoryAccount, SharedMemory } from './shared-memory.ts';
 import { StreamServerCall } from './stream-server-call.ts';
 import { UnaryServerCall } from './unary-server-call.ts';
 
@@ -40,6 +41,10 @@ export interface ServerShared extends Http2Deps {
   readonly counters: ByteCounters;
   readonly endedCalls: EndedCalls;
   readonly messageBuffers: MessageBuffers;
+  readonly requestMemory: SharedMemory;
+  readonly responseMemory: SharedMemory;
+  /** The estimated memory of the open calls. */
+  readonly openCalls: { bytes: number };
   readonly onConnectionEnd: (connection: ServerConnection) => void;
 }
 
@@ -61,6 +66,12 @@ const rapidResetMs = 100;
 /** Header blocks of at least this size count towards the memory limit of the connection. */
 const largeHeadBytes = 4096;
 
+/** A connection can always open calls up to this estimated memory, whatever the other connections use. */
+const ownCallBytes = 64 * 1024;
+
+/** Estimates the memory of an open call. One byte of a header block can stand for a field, which takes eight. */
+const callBytesOf = ({ blockBytes }: RequestHead): number => 2048 + 8 * blockBytes;
+
 /** The phases of a graceful close. */
 type DrainPhase = 'none' | 'announced' | 'final';
 
@@ -73,6 +84,10 @@ export class ServerConnection extends Http2Connection<ServerCall> {
   /** Limits the responses that the connection buffers, and queues requests above the limit. */
   readonly budget: ResponseBudget;
   private readonly allStreamBytes: StreamBytes;
+  private readonly requestAccount: MemoryAccount;
+  private readonly responseAccount: MemoryAccount;
+  private readonly allCalls: { bytes: number };
+  private callBytes = 0;
   private readonly routes: RouteTable;
   private readonly fallback: HttpFallback | null;
   private readonly heads = new HeadCache();
@@ -102,7 +117,21 @@ export class ServerConnection extends Http2Connection<ServerCall> {
     this.endedCalls = shared.endedCalls;
     this.messageBuffers = shared.messageBuffers;
     this.allStreamBytes = shared.streamBytes;
-    this.budget = new ResponseBudget(shared.clock, this.sender, this.limits.answerBytesMax);
+    this.allCalls = shared.openCalls;
+    const disconnect = () => this.disconnectForMemory();
+    this.requestAccount = shared.requestMemory.open({
+      disconnect,
+      resume: () => this.holdReading(!this.requestAccount.mayGrow(true)),
+      stalledSinceMs: () => this.receiver.stalledSinceMs(),
+    });
+    this.responseAccount = shared.responseMemory.open({
+      disconnect,
+      resume: () => this.budget.onBytesReleased(),
+      stalledSinceMs: () => (this.sender.queuedBytes > 0 ? this.sender.progressMs : Number.POSITIVE_INFINITY),
+    });
+    this.sender.account = this.responseAccount;
+    this.receiver.account = this.requestAccount;
+    this.budget = new ResponseBudget(shared.clock, this.sender, this.limits.answerBytesMax, this.responseAccount);
     this.onEnded = shared.onConnectionEnd;
     this.pings = new PingPolicy(shared.clock, shared.options.keepalive);
     this.lastStreamMs = this.startedMs;
@@ -113,7 +142,10 @@ export class ServerConnection extends Http2Connection<ServerCall> {
 
   override onData(chunk: Uint8Array): void {
     if (this.prefaceBytes === clientPreface.length) {
+      const { bytes } = this.requestAccount;
       this.receive(chunk, 0);
+      // A connection whose requests have not grown may only be reading responses, which releases memory.
+      if (this.requestAccount.bytes > bytes && !this.requestAccount.mayGrow(true)) this.holdReading(true);
       return;
     }
     let position = 0;
@@ -183,6 +215,7 @@ export class ServerConnection extends Http2Connection<ServerCall> {
   private canAcceptCall(head: RequestHead): boolean {
     const { streamsMax, waitingRequestsMax, unfinishedBytesMax } = this.limits;
     if (this.streams.size >= streamsMax || this.budget.waitingCount >= waitingRequestsMax) return false;
+    if (this.callBytes > ownCallBytes && this.allCalls.bytes > this.options.allCallBytesMax) return false;
     // Metadata takes more memory than its size, so it gets only a third of the limit.
     return head.blockBytes < largeHeadBytes || this.headBytes + head.blockBytes <= unfinishedBytesMax / 3;
   }
@@ -240,6 +273,7 @@ export class ServerConnection extends Http2Connection<ServerCall> {
     else call = new StreamServerCall(this, streamId, head);
     this.streams.set(call);
     if (head.blockBytes >= largeHeadBytes) this.headBytes += head.blockBytes;
+    this.countCalls(callBytesOf(head));
     if (route !== null && head.kind === RequestKind.grpc) {
       route.started.add(1);
       head.counter ??= this.options.counterOf?.(head.metadata, route.stream !== null) ?? null;
@@ -443,11 +477,24 @@ export class ServerConnection extends Http2Connection<ServerCall> {
 
   protected override onStreamRemoved(call: ServerCall): void {
     if (call.head.blockBytes >= largeHeadBytes) this.headBytes -= call.head.blockBytes;
+    if (this.isOpen) this.countCalls(-callBytesOf(call.head));
     this.lastStreamMs = this.lastReadMs;
     if (this.drainPhase === 'final' && this.streams.size === 0) this.endGracefully('drained');
   }
 
+  private countCalls(bytes: number): void {
+    this.callBytes += bytes;
+    this.allCalls.bytes += bytes;
+  }
+
+  disconnectForMemory(): void {
+    this.connectionError(Http2Code.enhanceYourCalm, 'the memory for clients is used up');
+  }
+
   protected override onConnectionEnd(): void {
+    this.countCalls(-this.callBytes);
+    this.requestAccount.close();
+    this.responseAccount.close();
     this.onEnded(this);
   }
 

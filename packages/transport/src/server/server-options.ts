@@ -3,6 +3,7 @@ import type { Compress, Decompress } from '../grpc/compression.ts';
 import type { Metadata } from '../grpc/metadata.ts';
 import { defaultHttp2Limits, type Http2Limits } from '../http2/limits.ts';
 import type { GrpcType, HandlerWrapper, MeterFactory } from './calls.ts';
+import { type SharedMemoryLimits, unlimitedMemory } from './shared-memory.ts';
 
 /**
  * The keepalive options of a server. Times are in milliseconds; `Infinity` means never. The defaults are those of
@@ -57,6 +58,15 @@ export interface GrpcServerOptions {
    * above `limits.streamBytesMax`.
    */
   readonly allStreamBytesMax: number;
+  /** Limits the long requests of all connections that are incomplete or have no response yet. */
+  readonly requestMemory: SharedMemoryLimits;
+  /** Limits the unary responses of all connections that are unfinished or not sent yet. */
+  readonly responseMemory: SharedMemoryLimits;
+  /**
+   * The estimated memory of the open calls of all connections. Above it, a connection that has many calls gets
+   * REFUSED_STREAM.
+   */
+  readonly allCallBytesMax: number;
   /** Decompresses gzip requests. Without it, gzip is an unsupported encoding. */
   readonly gunzip: Decompress | null;
   /** Compresses the responses to gzip requests. Without it they are sent uncompressed. */
@@ -77,6 +87,9 @@ export const defaultGrpcServerOptions: GrpcServerOptions = {
   keepalive: { intervalMs: 7_200_000, timeoutMs: 20_000, minTimeMs: 5000, permitWithoutStream: false },
   streamHighWaterBytes: 256 * 1024,
   allStreamBytesMax: 64 * 1024 * 1024,
+  requestMemory: unlimitedMemory,
+  responseMemory: unlimitedMemory,
+  allCallBytesMax: Number.POSITIVE_INFINITY,
   gunzip: null,
   gzip: null,
   slowUnary: null,
@@ -92,6 +105,9 @@ export interface GrpcServerSettings {
   readonly keepalive?: Partial<ServerKeepalive>;
   readonly streamHighWaterBytes?: number;
   readonly allStreamBytesMax?: number;
+  readonly requestMemory?: SharedMemoryLimits;
+  readonly responseMemory?: SharedMemoryLimits;
+  readonly allCallBytesMax?: number;
   readonly gunzip?: Decompress;
   readonly gzip?: Compress;
   readonly slowUnary?: SlowUnary;
@@ -108,6 +124,9 @@ export function completeServerOptions(settings: GrpcServerSettings): GrpcServerO
     keepalive: { ...defaults.keepalive, ...settings.keepalive },
     streamHighWaterBytes: settings.streamHighWaterBytes ?? defaults.streamHighWaterBytes,
     allStreamBytesMax: settings.allStreamBytesMax ?? defaults.allStreamBytesMax,
+    requestMemory: settings.requestMemory ?? defaults.requestMemory,
+    responseMemory: settings.responseMemory ?? defaults.responseMemory,
+    allCallBytesMax: settings.allCallBytesMax ?? defaults.allCallBytesMax,
     gunzip: settings.gunzip ?? defaults.gunzip,
     gzip: settings.gzip ?? defaults.gzip,
     slowUnary: settings.slowUnary ?? defaults.slowUnary,

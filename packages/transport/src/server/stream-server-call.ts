@@ -62,7 +62,7 @@ export class StreamServerCall extends WritableServerCall implements StreamCall {
   }
 
   write(message: Uint8Array): boolean {
-    if (this.finished || this.isEnding) return true;
+    if (this.finished || this.isEnding || this.refusesLength(message.length)) return true;
     this.beforeMessage(message.length);
     if (this.compressed !== null) this.compressed.write([copyBytes(message)]);
     else this.connection.sender.sendMessage(this, message, 0, message.length, false);
@@ -70,7 +70,7 @@ export class StreamServerCall extends WritableServerCall implements StreamCall {
   }
 
   writeShared(head: Uint8Array, body: Uint8Array): boolean {
-    if (this.finished || this.isEnding) return true;
+    if (this.finished || this.isEnding || this.refusesLength(head.length + body.length)) return true;
     this.beforeMessage(head.length + body.length);
     if (this.compressed !== null) this.compressed.write([copyBytes(head), body]);
     else this.connection.sender.sendSharedMessage(this, head, body);
@@ -81,6 +81,7 @@ export class StreamServerCall extends WritableServerCall implements StreamCall {
     if (this.finished || this.isEnding) return true;
     let length = 0;
     for (const chunk of chunks) length += chunk.length;
+    if (this.refusesLength(length)) return true;
     this.beforeMessage(length);
     if (this.compressed !== null) this.compressed.write(chunks);
     else this.connection.sender.sendOwnedMessage(this, chunks);

@@ -144,6 +144,7 @@ export class UnaryServerCall extends ServerCall implements UnaryCall, EndedCall 
     if (this.finished || this.isCompressing) return;
     let length = 0;
     for (const chunk of chunks) length += chunk.length;
+    if (this.refusesLength(length)) return;
     const { compress } = this;
     if (compress === null || length === 0) {
       this.send(chunks, length, false, onSent);

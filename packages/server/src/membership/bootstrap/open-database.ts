@@ -1,6 +1,7 @@
 import { type Backend, type BackendOptions, openBackend } from '@quorate/storage';
 import { formatDuration } from '@quorate/text-formats';
 import type { MemberConfig } from '../../config/config.ts';
+import { memoryBudgetOf } from '../../config/memory-budget.ts';
 import type { MemberDeps } from '../../member/member-deps.ts';
 
 /**
@@ -30,8 +31,11 @@ export async function openDatabase(
 ): Promise<Backend> {
   const sinceMs = deps.clock.nowMs();
   deps.onStartStep?.('opening the database');
+  const memory = memoryBudgetOf(config);
   const backend = await openBackend(deps, path, {
     ...file,
+    cacheBytesMax: memory.pageCacheBytes,
+    pendingBytesMax: memory.pendingBytes,
     batchIntervalMs: config.backendBatchIntervalMs,
     batchLimit: config.backendBatchLimit,
     shrinkSlackBytes: deps.shrinkSlackBytes,

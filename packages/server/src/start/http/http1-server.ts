@@ -8,8 +8,10 @@ import {
   type RequestHeaders,
   sendWithBackpressure,
 } from '@quorate/gateway';
+import type { SharedMemory } from '@quorate/transport';
 import { createHttpServer, peerOfSocket } from '@quorate/transport/node';
 import { Pipeline } from './pipeline.ts';
+import { SocketBudget } from './socket-budget.ts';
 import { isWebSocketRequest, webSocketUpgrade } from './web-socket.ts';
 
 /** The headers of a request must arrive within this time, as in etcd. */
@@ -24,26 +26,37 @@ export interface Http1Server {
   close(): void;
 }
 
-/** @param idleConnectionsMax the most idle connections. Above it those that have been idle for long are closed. */
-export function createHttp1Server(handler: HttpHandler, idleConnectionsMax?: number): Http1Server {
+export interface Http1Limits {
+  /** Above this number of idle connections, those that have been idle for long are closed. */
+  readonly idleConnectionsMax?: number;
+  readonly headBytesMax?: number | undefined;
+  /** The bodies of requests and the responses count towards this memory. */
+  readonly memory?: SharedMemory | undefined;
+}
+
+export function createHttp1Server(handler: HttpHandler, { memory, ...limits }: Http1Limits = {}): Http1Server {
   const pipeline = new Pipeline();
   const connections = new Set<Socket>();
   let isFinishing = false;
   const { server, closeIdle } = createHttpServer({
     headersTimeoutMs,
-    ...(idleConnectionsMax === undefined ? {} : { idleConnectionsMax }),
+    ...limits,
     onRequest: (message, response) => {
       const { socket } = message;
       response.shouldKeepAlive &&= !isFinishing;
       response.once('close', () => {
         if (isFinishing) socket.destroySoon();
       });
-      pipeline.enqueue(socket, response, () => handler(requestOf(message), responseOf(message, response)));
+      const budget = memory && new SocketBudget(memory, socket, () => !message.complete);
+      response.once('close', () => budget?.close());
+      pipeline.enqueue(socket, response, () =>
+        handler(requestOf(message), { ...responseOf(message, response), budget }),
+      );
     },
     shouldUpgrade: isWebSocketRequest,
     onUpgrade: (message, socket, head) => upgrade(message, socket, head),
   });
-  const upgrade = webSocketUpgrade(server, handler);
+  const upgrade = webSocketUpgrade(server, handler, memory);
   server.on('connection', (socket: Socket) => {
     connections.add(socket);
     socket.once('close', () => connections.delete(socket));

@@ -1,9 +1,10 @@
 import type { IncomingMessage, Server } from 'node:http';
 import type { Socket } from 'node:net';
 import type { HttpHandler, HttpRequest, HttpResponse, RequestHeaders } from '@quorate/gateway';
-import { originTarget } from '@quorate/transport';
+import { type CallBudget, originTarget, type SharedMemory } from '@quorate/transport';
 import { peerOfSocket } from '@quorate/transport/node';
 import { type WebSocket, WebSocketServer } from 'ws';
+import { SocketBudget } from './socket-budget.ts';
 
 /** A writer waits while more bytes than this are buffered for the client. */
 const highWaterBytes = 256 * 1024;
@@ -19,6 +20,7 @@ const lineEnd = 0x0a;
 export function webSocketUpgrade(
   server: Server,
   handler: HttpHandler,
+  memory: SharedMemory | undefined,
 ): (message: IncomingMessage, socket: Socket, head: Buffer) => void {
   const webSocketServer = new WebSocketServer({
     noServer: true,
@@ -29,7 +31,9 @@ export function webSocketUpgrade(
   });
   return (message, socket, head) => {
     if (isWebSocketRequest(message)) {
-      webSocketServer.handleUpgrade(message, socket, head, (webSocket) => serveWebSocket(message, webSocket, handler));
+      webSocketServer.handleUpgrade(message, socket, head, (webSocket) =>
+        serveWebSocket(message, webSocket, handler, memory),
+      );
     } else {
       serveWithoutUpgrade(server, message, socket, head);
     }
@@ -56,7 +60,12 @@ function serveWithoutUpgrade(server: Server, message: IncomingMessage, socket: S
   socket.unshift(Buffer.concat([Buffer.from(`${lines.join('\r\n')}\r\n\r\n`, 'latin1'), head]));
 }
 
-function serveWebSocket(message: IncomingMessage, webSocket: WebSocket, handler: HttpHandler): void {
+function serveWebSocket(
+  message: IncomingMessage,
+  webSocket: WebSocket,
+  handler: HttpHandler,
+  memory: SharedMemory | undefined,
+): void {
   // An error of the client closes its socket. Without a listener for `error` the process would end.
   webSocket.on('error', () => webSocket.terminate());
   const { address, secure, certificate } = peerOfSocket(message.socket);
@@ -76,7 +85,28 @@ function serveWebSocket(message: IncomingMessage, webSocket: WebSocket, handler:
     remoteAddress: address,
     commonName: certificate?.verified === true ? certificate.commonName : '',
   };
-  handler(request, new WebSocketResponse(webSocket));
+  const budget = memory && new SocketBudget(memory, message.socket, () => true);
+  webSocket.once('close', () => budget?.close());
+  if (memory !== undefined) limitFrames(message.socket, webSocket, memory);
+  handler(request, new WebSocketResponse(webSocket, budget));
+}
+
+/** Counts the bytes of an incomplete frame, which the library keeps until the frame is complete. */
+function limitFrames(socket: Socket, webSocket: WebSocket, memory: SharedMemory): void {
+  const budget = new SocketBudget(memory, socket, () => true);
+  let completeBytes = socket.bytesRead;
+  const onFrame = () => {
+    completeBytes = socket.bytesRead;
+  };
+  webSocket.on('message', onFrame).on('ping', onFrame).on('pong', onFrame);
+  webSocket.once('close', () => budget.close());
+  socket.on('data', () => {
+    const bytes = socket.bytesRead - completeBytes;
+    budget.reserve(bytes);
+    if (bytes === 0 || webSocket.isPaused) return;
+    webSocket.pause();
+    budget.whenAvailable(() => webSocket.resume());
+  });
 }
 
 /**
@@ -96,7 +126,7 @@ function headersOf(message: IncomingMessage): RequestHeaders {
 }
 
 class WebSocketResponse implements HttpResponse {
-  readonly budget = undefined;
+  readonly budget: CallBudget | undefined;
   private readonly webSocket: WebSocket;
   /** The operating system does not have these frames yet. */
   private unsentFrames = 0;
@@ -104,7 +134,8 @@ class WebSocketResponse implements HttpResponse {
   private ended = false;
   private drainCallback: () => void = () => {};
 
-  constructor(webSocket: WebSocket) {
+  constructor(webSocket: WebSocket, budget: CallBudget | undefined) {
+    this.budget = budget;
     this.webSocket = webSocket;
   }
 

@@ -15,6 +15,9 @@ export type KeyEnd = Uint8Array | typeof openEnd;
 /** The number of records in a batch of {@link KeyIndex.restoreRecord}. */
 export const restoreBatchMax = 1024;
 
+/** The memory for a key in the records, the hash table and the tree, without its own bytes. */
+const bytesPerKey = 72;
+
 /** Receives ids in key order. It returns false to end the scan, and it must not change the index. */
 export type IdVisitor = (id: number) => boolean | undefined;
 
@@ -54,6 +57,11 @@ export class KeyIndex {
   /** Returns the number of keys that have any revision left. */
   get keyCount(): number {
     return this.hash.count;
+  }
+
+  /** Estimates the memory that is in use. */
+  get bytes(): number {
+    return this.keyCount * bytesPerKey + this.records.keyBytes + this.history.usedBytes;
   }
 
   /** Returns a number that is greater than all ids. See {@link compactIds}. */

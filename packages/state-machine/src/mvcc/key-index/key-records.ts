@@ -25,6 +25,8 @@ export const RecordFloat = { main: 0, create: 1, version: 2 } as const;
 export const RecordInt = { sub: 6, history: 7, hash: 8, keyRef: 9, keyLength: 10, next: 11 } as const;
 
 export class KeyRecords {
+  /** The total length of all keys. */
+  keyBytes = 0;
   readonly floats: Float64Array[] = [];
   readonly ints: Int32Array[] = [];
   readonly slab = new KeySlab();
@@ -45,6 +47,7 @@ export class KeyRecords {
     ints[at + RecordInt.hash] = hash;
     ints[at + RecordInt.keyRef] = this.slab.allocate(key, start, end);
     ints[at + RecordInt.keyLength] = end - start;
+    this.keyBytes += end - start;
     ints[at + RecordInt.next] = 0;
     return id;
   }
@@ -53,6 +56,7 @@ export class KeyRecords {
     const ints = this.ints[id >>> idBits] as Int32Array;
     const at = (id & idMask) * recordInts;
     this.slab.release(ints[at + RecordInt.keyRef] as number, ints[at + RecordInt.keyLength] as number);
+    this.keyBytes -= ints[at + RecordInt.keyLength] as number;
     ints[at + RecordInt.keyLength] = -1;
     ints[at + RecordInt.next] = this.freeHead;
     this.freeHead = id;

@@ -30,6 +30,8 @@ export interface DroppedRevisions {
 }
 
 export class RevisionHistory {
+  /** The size of the blocks that are in use. */
+  usedBytes = 0;
   private readonly floats: Float64Array[] = [];
   private readonly ints: Int32Array[] = [];
   private readonly freeBlocks: number[][] = capacitiesAsLists();
@@ -206,9 +208,9 @@ export class RevisionHistory {
 
   private allocate(classIndex: number, previous: number): number {
     let block = (this.freeBlocks[classIndex] as number[]).pop();
+    const words = wordsOf(classIndex);
+    this.usedBytes += words * 8;
     if (block === undefined) {
-      const capacity = capacityOf(classIndex);
-      const words = 2 + capacity + ((capacity + 1) >> 1);
       if (this.openPosition + words > chunkWords) {
         const floats = new Float64Array(chunkWords);
         this.floats.push(floats);
@@ -231,7 +233,13 @@ export class RevisionHistory {
   private release(block: number): void {
     const classIndex = (this.ints[block >>> chunkWordBits] as Int32Array)[((block & wordMask) << 1) + 1] as number;
     (this.freeBlocks[classIndex] as number[]).push(block);
+    this.usedBytes -= wordsOf(classIndex) * 8;
   }
+}
+
+function wordsOf(classIndex: number): number {
+  const capacity = capacityOf(classIndex);
+  return 2 + capacity + ((capacity + 1) >> 1);
 }
 
 function capacitiesAsLists(): number[][] {

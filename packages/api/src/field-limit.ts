@@ -1,0 +1,41 @@
+import type { AnyMessageCodec } from './codec.ts';
+import { DecodeError } from './decode-error.ts';
+import { wireTypeOf } from './decode-stored.ts';
+import { cursor, readTag, skipField, WireType } from './wire.ts';
+
+/** A field counts once more for each of these levels of nesting, because the checks of each level visit it again. */
+const levelsPerWeight = 32;
+/** The decoders reject such a depth themselves. */
+const depthMax = 1100;
+
+/**
+ * Returns whether an encoded message has more than `fieldsMax` fields, including those of its sub-messages. It
+ * allocates nothing, whereas a decoder needs about a hundred bytes for each field of two bytes. A malformed message
+ * counts up to its first error.
+ */
+export function hasTooManyFields(
+  codec: Pick<AnyMessageCodec, 'fields'>,
+  bytes: Uint8Array,
+  fieldsMax: number,
+): boolean {
+  let left = fieldsMax;
+  const count = ({ fields }: Pick<AnyMessageCodec, 'fields'>, start: number, end: number, depth: number): void => {
+    for (let position = start; position < end && left >= 0; ) {
+      const tag = readTag(bytes, position, end);
+      position = skipField(bytes, cursor.position, end, tag);
+      left -= 1 + Math.floor(depth / levelsPerWeight);
+      if ((tag & 7) !== WireType.bytes) continue;
+      // skipField has stored the start of the content in the cursor.
+      const content = cursor.position;
+      const field = fields.find(({ number }) => number === tag >>> 3);
+      if (field?.message !== undefined && depth < depthMax) count(field.message(), content, position, depth + 1);
+      else if (field?.label === 'repeated' && wireTypeOf(field) === WireType.varint) left -= position - content;
+    }
+  };
+  try {
+    count(codec, 0, bytes.length, 0);
+  } catch (error) {
+    if (!(error instanceof DecodeError)) throw error;
+  }
+  return left < 0;
+}

@@ -1,0 +1,87 @@
+import { etcdserverpb } from '@quorate/api';
+import type { Logger } from '@quorate/base';
+import { type Lessor, type MvccStore, withNestedTxns } from '@quorate/state-machine';
+import type { MetricsRegistry } from '@quorate/telemetry';
+import type { MemoryBudget } from '../config/memory-budget.ts';
+import type { MemberPart } from '../member/member-part.ts';
+import { RequestField } from '../replica/proposals.ts';
+
+export interface IndexMemoryDeps {
+  readonly logger: Logger;
+  readonly metrics: MetricsRegistry;
+  readonly store: () => MvccStore;
+  readonly lessor: Pick<Lessor, 'size'>;
+}
+
+const leaseBytes = 400;
+/** A member that installs a snapshot has two indexes. */
+const warningShare = 0.5;
+/** A level ends only this far below its beginning, so that the log does not alternate. */
+const endShare = 0.95;
+
+type Level = 'normal' | 'high' | 'full';
+
+/**
+ * Watches the memory of the key index and the leases. Unlike a cache they cannot shrink to fit, and a member that has
+ * too little memory for them cannot start again.
+ */
+export class IndexMemory implements MemberPart {
+  private readonly deps: IndexMemoryDeps;
+  private readonly budget: Pick<MemoryBudget, 'indexBytes' | 'limitBytes'>;
+  private level: Level = 'normal';
+
+  constructor(deps: IndexMemoryDeps, budget: Pick<MemoryBudget, 'indexBytes' | 'limitBytes'>) {
+    this.deps = deps;
+    this.budget = budget;
+    const { metrics } = deps;
+    const orZero = (bytes: number) => (Number.isFinite(bytes) ? bytes : 0);
+    metrics
+      .gauge('quorate_memory_limit_bytes', 'The memory that the member may use; 0 without a limit.')
+      .set(orZero(budget.limitBytes));
+    metrics
+      .gauge(
+        'quorate_memory_index_limit_bytes',
+        'The memory that the key index and the leases may use; 0 without a limit.',
+      )
+      .set(orZero(budget.indexBytes));
+    const used = metrics.gauge('quorate_memory_index_bytes', 'The estimated memory of the key index and the leases.');
+    metrics.onScrape(() => used.set(this.bytes));
+  }
+
+  private get bytes(): number {
+    return this.deps.store().indexBytes + this.deps.lessor.size * leaseBytes;
+  }
+
+  start(): void {
+    this.entriesApplied();
+  }
+
+  entriesApplied(): void {
+    const { indexBytes, limitBytes } = this.budget;
+    if (!Number.isFinite(indexBytes)) return;
+    const { bytes } = this;
+    const isAbove = (share: number, wasAbove: boolean) => bytes >= indexBytes * share * (wasAbove ? endShare : 1);
+    const isHigh = isAbove(warningShare, this.level !== 'normal');
+    const level = isAbove(1, this.level === 'full') ? 'full' : isHigh ? 'high' : 'normal';
+    if (level === this.level) return;
+    this.level = level;
+    const { logger } = this.deps;
+    const fields = { 'index-bytes': bytes, 'index-limit-bytes': indexBytes, 'memory-limit-bytes': limitBytes };
+    const hint = 'raise the memory limit, or delete keys and compact';
+    if (level === 'full') logger.error('the key index has used up its memory; refusing new keys', { ...fields, hint });
+    else if (level === 'high') logger.warn('the key index uses more than half of its memory', { ...fields, hint });
+    else logger.info('the key index has enough memory again', fields);
+  }
+
+  /** Returns whether a request would add a key or a lease for which there is no memory. */
+  refuses(field: number, request: Uint8Array): boolean {
+    if (this.level !== 'full') return false;
+    const { index } = this.deps.store();
+    const isNew = (put: etcdserverpb.PutRequest | undefined) => put !== undefined && index.find(put.key) === 0;
+    if (field === RequestField.put) return isNew(etcdserverpb.PutRequest.decode(request));
+    if (field !== RequestField.txn) return field === RequestField.leaseGrant;
+    return withNestedTxns(etcdserverpb.TxnRequest.decode(request)).some(({ success, failure }) =>
+      [...success, ...failure].some(({ requestPut }) => isNew(requestPut)),
+    );
+  }
+}

@@ -1,0 +1,67 @@
+import { etcdserverpb } from '@quorate/api';
+import { copyBytes } from '@quorate/base';
+import { estimateWrite, type MvccStore } from '@quorate/state-machine';
+import type { UnaryCall } from '@quorate/transport';
+import { responseBytesMax } from './long-response.ts';
+import type { MemberContext } from './member-context.ts';
+import { failCall } from './responses.ts';
+
+const { RequestOp, TxnRequest } = etcdserverpb;
+
+/** Smaller responses are not reserved. */
+const smallBytes = 64 * 1024;
+/** Visiting a key takes as long as this many bytes of a request take on their way through the log. */
+const bytesPerVisit = 16;
+/** Reading a byte takes this share of the time of writing it. */
+const readShare = 1 / 16;
+
+export const txnOf = (operation: Partial<etcdserverpb.RequestOp>): etcdserverpb.TxnRequest =>
+  TxnRequest.create({ success: [RequestOp.create(operation)] });
+
+/**
+ * Returns true if the member has not applied the entry of the caller's token yet. It then calls `serve` again, with a
+ * copy of the request.
+ */
+export function waitsForToken<Source>(
+  call: UnaryCall,
+  bytes: Uint8Array,
+  member: MemberContext,
+  source: Source,
+  serve: (call: UnaryCall, bytes: Uint8Array, member: MemberContext, source: Source) => void,
+): boolean {
+  let owned = bytes;
+  if (!member.access.waitForToken(call, () => serve(call, owned, member, source))) return false;
+  owned = copyBytes(bytes);
+  return true;
+}
+
+/**
+ * Prepares a write that reads or deletes keys: refuses it if it is too expensive, lets it count by its cost when the
+ * connections take turns, and reserves memory for its response. Call {@link waitsForToken} first.
+ * @returns false if the call has failed
+ */
+export function admitWrite(
+  call: UnaryCall,
+  request: etcdserverpb.TxnRequest,
+  outcome: { extraBytes: number },
+  member: MemberContext,
+  store: MvccStore,
+): boolean {
+  const { access } = member;
+  const denial = access.authorize(call, (identity) => access.permissions.checkTxn(identity, request));
+  // A denied write fails when it is applied, as in etcd, and reads nothing. Its caller must learn no size.
+  if (denial !== undefined && denial !== 'ErrGRPCInvalidAuthToken') return true;
+  if (denial !== undefined) {
+    failCall(call, denial);
+    return false;
+  }
+  const { keys, readBytes, responseBytes, isExcessive } = estimateWrite(store, request);
+  if (isExcessive || responseBytes > responseBytesMax(call, member)) {
+    failCall(call, isExcessive ? 'TxnReadsTooMuch' : 'ResponseTooLarge');
+    return false;
+  }
+  outcome.extraBytes = Math.floor(keys * bytesPerVisit + readBytes * readShare);
+  // The response is created when the entry is applied, and cannot wait then. So later calls wait as if it existed.
+  if (responseBytes > smallBytes) call.budget?.reserve(responseBytes);
+  return true;
+}

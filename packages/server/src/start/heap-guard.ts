@@ -1,0 +1,66 @@
+import { performance } from 'node:perf_hooks';
+import { clearImmediate, setImmediate } from 'node:timers';
+import { getHeapStatistics, setFlagsFromString } from 'node:v8';
+import { runInNewContext } from 'node:vm';
+
+type Collect = (options?: { type: 'minor' }) => void;
+
+/** Reading the statistics takes about two microseconds. */
+const checkEveryMs = 1;
+/** This share of the budget may always be garbage, so that a full heap does not spend all time in collections. */
+const garbageShareMin = 1 / 8;
+
+/**
+ * Keeps the heap and the buffers of this process within a budget. V8 fixes the limits of its heap when it starts, and
+ * lets 64 MiB of buffers become garbage before it looks at them. So this guard starts the collections that V8 starts
+ * too late. With a large budget it never has to.
+ */
+export class HeapGuard {
+  private readonly budgetBytes: number;
+  private readonly collect: Collect;
+  private thresholdBytes: number;
+  private checkedMs = 0;
+  private immediate: NodeJS.Immediate | undefined;
+  /** It is called after each collection that leaves more than the budget. */
+  onFull: () => void = () => {};
+
+  constructor(budgetBytes: number) {
+    this.budgetBytes = budgetBytes;
+    this.thresholdBytes = budgetBytes / 2;
+    setFlagsFromString('--expose-gc');
+    // Otherwise the buffers are freed, and counted as free, only some time after a collection.
+    setFlagsFromString('--no-concurrent-array-buffer-sweeping');
+    this.collect = runInNewContext('gc') as Collect;
+    this.schedule();
+  }
+
+  /** An immediate without a reference runs in each turn of the event loop, but does not wake an idle process. */
+  private schedule(): void {
+    this.immediate = setImmediate(() => {
+      this.schedule();
+      const nowMs = performance.now();
+      if (nowMs - this.checkedMs < checkEveryMs) return;
+      this.checkedMs = nowMs;
+      if (usedBytes() > this.thresholdBytes) this.release();
+    }).unref();
+  }
+
+  private release(): void {
+    const garbageBytesMin = this.budgetBytes * garbageShareMin;
+    this.collect({ type: 'minor' });
+    if (usedBytes() < this.thresholdBytes - garbageBytesMin / 2) return;
+    this.collect();
+    const liveBytes = usedBytes();
+    this.thresholdBytes = liveBytes + Math.max(garbageBytesMin, (this.budgetBytes - liveBytes) / 2);
+    if (liveBytes > this.budgetBytes) this.onFull();
+  }
+
+  close(): void {
+    clearImmediate(this.immediate);
+  }
+}
+
+function usedBytes(): number {
+  const { used_heap_size: heap, external_memory: buffers } = getHeapStatistics();
+  return heap + buffers;
+}
