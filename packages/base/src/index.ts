@@ -1,5 +1,6 @@
 export * from './assert.ts';
 export { backoffMs } from './backoff.ts';
+export { boundedText } from './bounded-text.ts';
 export { ByteQueue } from './byte-queue.ts';
 export * from './bytes.ts';
 export { CleanupStack } from './cleanup-stack.ts';

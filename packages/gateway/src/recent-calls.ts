@@ -1,5 +1,5 @@
 import { GrpcStatus } from '@quorate/api';
-import type { Clock } from '@quorate/base';
+import { boundedText, type Clock } from '@quorate/base';
 import { formatTime } from '@quorate/text-formats';
 import {
   type Call,
@@ -30,6 +30,8 @@ export const activeList = -1;
 const callsPerListMax = 10;
 /** One page lists up to this number of active calls. */
 const activeCallsShownMax = 200;
+/** The message of an error may repeat the caller's text. */
+const messageLengthMax = 1024;
 
 class ServiceCalls {
   readonly active = new Set<RecordedCall>();
@@ -83,7 +85,7 @@ export class RecentCalls implements HandlerWrapper {
     service.active.add(record);
     return (end) => {
       const tookMs = clock.nowMs() - record.startedMs;
-      record.end = { ...end, tookMs };
+      record.end = { ...end, message: boundedText(end.message, messageLengthMax), tookMs };
       service.finish(record, tookMs, end.code !== GrpcStatus.OK);
     };
   }

@@ -32,3 +32,11 @@ test('the headers of the transport are not forwarded, and equal metadata is the 
   assert.equal(callers.forwardedMetadata(other), callers.forwardedMetadata(one));
   assert.deepEqual(callers.forwardedMetadata(alice), [['token', 'alice']]);
 });
+
+test('long metadata is forwarded, but not cached', async () => {
+  const callers = new CallerMetadata();
+  const long: [string, string][] = [['token', 'x'.repeat(10_000)]];
+  const [first, second] = (await headersOf(long, long)).map((headers) => callers.forwardedMetadata(headers));
+  assert.deepEqual(first, long);
+  assert.notEqual(first, second);
+});

@@ -12,6 +12,8 @@ const transportHeaders = new Set([
 
 /** When the cache has this number of lists, it is cleared. */
 const cachedMax = 1024;
+/** A list with more characters is not cached. */
+const cachedLengthMax = 8192;
 
 /**
  * Selects the metadata that the proxy forwards: the user of the caller and its requirements. Calls with equal metadata
@@ -34,6 +36,7 @@ export class CallerMetadata {
   }
 
   private deduplicate(list: RequestMetadata): RequestMetadata {
+    if (list.reduce((sum, [name, value]) => sum + name.length + value.length + 32, 0) > cachedLengthMax) return list;
     const content = JSON.stringify(list);
     const cached = this.byContent.get(content);
     if (cached !== undefined) return cached;

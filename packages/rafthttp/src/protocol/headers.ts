@@ -109,6 +109,14 @@ export function supportsStreams(header: ReadHeader, serverVersion: string): bool
 /** Returns the sender and its URLs if the request has both headers. */
 export function senderOf(header: ReadHeader): { readonly id: bigint; readonly urls: readonly string[] } | undefined {
   const id = idFromText(header('x-server-from') ?? '');
+  const urls = senderUrlsOf(header);
+  return id === undefined || urls === undefined ? undefined : { id, urls };
+}
+
+/** The member keeps the URLs of senders that it does not know, so it ignores a longer header. */
+const urlsLengthMax = 16 * 1024;
+
+export function senderUrlsOf(header: ReadHeader): string[] | undefined {
   const urls = header('x-peerurls') ?? '';
-  return id === undefined || urls === '' ? undefined : { id, urls: urls.split(',') };
+  return urls === '' || urls.length > urlsLengthMax ? undefined : urls.split(',');
 }

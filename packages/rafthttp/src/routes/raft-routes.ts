@@ -4,7 +4,7 @@ import { decodeMessage } from '../codec/message-codec.ts';
 import { messageBytesMax } from '../codec/message-stream-codec.ts';
 import type { HandlerResponse, IncomingPeerRequest } from '../peer-http.ts';
 import { probeJson } from '../protocol/documents.ts';
-import { checkSender, idFromText, idText, PeerHeader, senderOf } from '../protocol/headers.ts';
+import { checkSender, idFromText, idText, PeerHeader, senderOf, senderUrlsOf } from '../protocol/headers.ts';
 import { type Headers, methodNotAllowed, plainError } from '../protocol/responses.ts';
 import type { PeerContext } from '../transport/peer-context.ts';
 import { isForRaft, type PeerRegistry } from '../transport/peer-registry.ts';
@@ -49,8 +49,8 @@ export class RaftRoutes {
       return plainError(410, 'removed member', headers);
     }
     if (!this.registry.isPeer(from)) {
-      const urls = request.header('x-peerurls') ?? '';
-      if (urls !== '') this.registry.addRemote(from, urls.split(','));
+      const urls = senderUrlsOf((name) => request.header(name));
+      if (urls !== undefined) this.registry.addRemote(from, urls);
       warnings.warn(fromText, 'failed to find remote peer in cluster', {
         'local-member-id': local.memberId,
         'remote-peer-id-stream-handler': local.memberId,

@@ -3,6 +3,8 @@ import { idText } from '../protocol/headers.ts';
 
 const roundTripBounds = exponentialBounds(0.0001, 2, 16);
 const snapshotBounds = exponentialBounds(0.1, 2, 10);
+/** Up to this number of senders that are not members have their own series. The others share a series. */
+export const strangersMax = 64;
 
 /** A gauge that can increase and decrease. */
 export class UpDownGauge {
@@ -32,6 +34,8 @@ export class PeerMetrics {
   private readonly metrics: Metrics;
   private readonly local: string;
   private readonly cells = new Map<string, unknown>();
+  private readonly members = new Set<string>();
+  private readonly strangers = new Set<string>();
 
   constructor(metrics: Metrics, localId: bigint) {
     this.metrics = metrics;
@@ -39,6 +43,7 @@ export class PeerMetrics {
   }
 
   known(id: bigint): Gauge {
+    this.members.add(idText(id));
     return this.gauge('etcd_network_known_peers', 'The current number of known peers.', this.pair(id));
   }
 
@@ -66,7 +71,7 @@ export class PeerMetrics {
     return this.counter(
       'etcd_network_peer_received_bytes_total',
       'The total number of bytes received from peers.',
-      from(id),
+      this.from(id),
     );
   }
 
@@ -81,7 +86,7 @@ export class PeerMetrics {
   /** @param sender an id, or the address of a sender whose message was invalid */
   receivedFailures(sender: bigint | string): Counter {
     const help = 'The total number of receive failures from peers.';
-    return this.counter('etcd_network_peer_received_failures_total', help, from(sender));
+    return this.counter('etcd_network_peer_received_failures_total', help, this.from(sender));
   }
 
   roundTripSeconds(id: bigint): Histogram {
@@ -95,7 +100,7 @@ export class PeerMetrics {
 
   /** @param sender an id, or the label for an unknown sender */
   snapshotReceive(sender: bigint | string): SnapshotMetrics {
-    return this.snapshots('receive', from(sender), 'receives', 'Total number of successful snapshot receives');
+    return this.snapshots('receive', this.from(sender), 'receives', 'Total number of successful snapshot receives');
   }
 
   private snapshots(verb: 'send' | 'receive', labels: Labels, noun: string, successHelp: string): SnapshotMetrics {
@@ -114,6 +119,14 @@ export class PeerMetrics {
           ).observe(seconds),
       },
     };
+  }
+
+  /** A sender chooses its id and its port, and so could create any number of series. */
+  private from(sender: bigint | string): Labels {
+    const name = typeof sender === 'string' ? sender : idText(sender);
+    if (this.members.has(name)) return { From: name };
+    if (this.strangers.size < strangersMax) this.strangers.add(name);
+    return { From: this.strangers.has(name) ? name : 'other' };
   }
 
   private pair(remote: bigint): Labels {
@@ -155,8 +168,4 @@ type Labels = Readonly<Record<string, string>>;
 
 function to(id: bigint): Labels {
   return { To: idText(id) };
-}
-
-function from(sender: bigint | string): Labels {
-  return { From: typeof sender === 'string' ? sender : idText(sender) };
 }

@@ -122,3 +122,10 @@ test('at most two hashes are in progress at a time, and the number of waiting on
   assert.ok((await Promise.all(results)).every((result) => result === true));
   assert.equal(deferred.compared, 1_002);
 });
+
+test('a very long password does not wait for a free worker', async () => {
+  const passwords = new Passwords({ ...hashing, compare: async () => false });
+  const long = 'x'.repeat(100_000);
+  const results = await Promise.all([long, 'a', long, 'b'].map((password) => passwords.verify('u', password, '')));
+  assert.deepEqual(results, [false, false, 'ErrGRPCRequestTooManyRequests', false]);
+});

@@ -16,6 +16,8 @@ export interface PasswordHashing {
 const workersMax = 2;
 /** The limit of tasks that wait. */
 const waitingMax = 1_000;
+/** A longer password does not wait, because the queue would keep it. bcrypt reads only 72 bytes. */
+const waitingLengthMax = 4096;
 /** The limit of cached digests of verified passwords. */
 const verifiedMax = 1_000;
 
@@ -57,6 +59,7 @@ export class Passwords {
       this.verified.add(digest);
       return true;
     }
+    if (password.length > waitingLengthMax && this.running >= workersMax) return 'ErrGRPCRequestTooManyRequests';
     const isMatch = await this.runLimited(() => this.hashing.compare(password, hash));
     if (isMatch === undefined) return 'ErrGRPCRequestTooManyRequests';
     if (isMatch) {

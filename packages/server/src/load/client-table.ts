@@ -1,4 +1,5 @@
 import { type ClientRow, othersName } from '@quorate/api';
+import { boundedText } from '@quorate/base';
 import { hostWithoutPort } from '@quorate/gateway';
 import { type Call, localPeer, type Peer } from '@quorate/transport';
 import { type Access, tokenOf } from '../services/access.ts';
@@ -59,7 +60,8 @@ export class ClientTable {
     const client = this.rowOf(nameOf(call, user, hasOwnRow), call, isLight);
     // This member may not have applied the entry of the token yet.
     const isFinal = hasOwnRow && client !== this.others && (token === undefined || user !== '');
-    connection.token = token;
+    // Only the token of a user is kept, because any other token may be as long as the caller likes.
+    connection.token = isFinal ? token : undefined;
     connection.client = isFinal ? client : undefined;
     return client;
   }
@@ -114,5 +116,5 @@ function nameOf(call: Call, user: string, hasOwnRow: boolean): string {
 }
 
 function shortened(text: string): string {
-  return text.length <= nameLengthMax ? text : `${text.slice(0, nameLengthMax - 1)}…`;
+  return boundedText(text, nameLengthMax);
 }

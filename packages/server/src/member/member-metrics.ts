@@ -128,15 +128,14 @@ function showFeatures(metrics: MetricsRegistry, enabled: ReadonlyMap<string, boo
 
 /** Sets the gauge of each active alarm to 1, and that of each disarmed one to 0. */
 function alarmGauges(metrics: MetricsRegistry): (alarms: readonly etcdserverpb.AlarmMember[]) => void {
-  const seen = new Map<string, Gauge>();
+  const seen = new Set<Gauge>();
   return (alarms) => {
-    for (const gauge of seen.values()) gauge.set(0);
+    for (const gauge of seen) gauge.set(0);
     for (const { memberId, alarm } of alarms) {
       const labels = { server_id: memberId.toString(16), alarm_type: alarmName(alarm) };
-      const key = Object.values(labels).join();
       const help = '1 while this alarm of this member is active, and 0 after it was disarmed.';
-      const gauge = seen.get(key) ?? metrics.gauge('etcd_debugging_server_alarms', help, labels);
-      seen.set(key, gauge);
+      const gauge = metrics.gauge('etcd_debugging_server_alarms', help, labels);
+      seen.add(gauge);
       gauge.set(1);
     }
   };

@@ -1,5 +1,5 @@
 import { GrpcStatus, services } from '@quorate/api';
-import type { Counter, Metrics } from '@quorate/base';
+import { boundedText, type Counter, type Metrics } from '@quorate/base';
 import type { CallObserver, GrpcType, Metadata } from '@quorate/transport';
 import { executionBounds, requestHistogram } from './request-metrics.ts';
 
@@ -7,6 +7,8 @@ const rangePath = services.KV.methods.Range.path;
 const handlingBounds = [0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10];
 /** The limit of client versions with a counter of their own. Clients with other versions count as unknown. */
 const versionsMax = 64;
+/** A longer text is no version, and counts as unknown too. */
+const versionLengthMax = 64;
 
 /**
  * Measures the duration of calls: of all methods if `isExtensive`, otherwise only of ranges, which are never proposed.
@@ -60,17 +62,20 @@ export function rangeObserver(metrics: Metrics): CallObserver {
 
 /** Counts calls by the version that the client reports. */
 export function clientRequests(metrics: Metrics): (metadata: Metadata, isStream: boolean) => Counter {
+  const counters = { unary: new Map<string, Counter>(), stream: new Map<string, Counter>() };
   const versions = new Set<string>(['unknown']);
   return (metadata, isStream) => {
-    const version = metadata.get('client-api-version') ?? 'unknown';
-    if (versions.size < versionsMax) versions.add(version);
-    return metrics.counter(
-      'etcd_server_client_requests_total',
-      'The total number of client requests per client version.',
-      {
-        type: isStream ? 'stream' : 'unary',
-        client_api_version: versions.has(version) ? version : 'unknown',
-      },
-    );
+    const type = isStream ? 'stream' : 'unary';
+    const given = metadata.get('client-api-version') ?? 'unknown';
+    const hasOwnCounter = given.length <= versionLengthMax && (versions.size < versionsMax || versions.has(given));
+    let counter = counters[type].get(hasOwnCounter ? given : 'unknown');
+    if (counter === undefined) {
+      const version = hasOwnCounter ? boundedText(given, versionLengthMax) : 'unknown';
+      const help = 'The total number of client requests per client version.';
+      counter = metrics.counter('etcd_server_client_requests_total', help, { type, client_api_version: version });
+      versions.add(version);
+      counters[type].set(version, counter);
+    }
+    return counter;
   };
 }

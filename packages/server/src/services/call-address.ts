@@ -1,5 +1,9 @@
+import { boundedText } from '@quorate/base';
 import type { Connection } from '@quorate/replica/core';
 import { type Call, localPeer } from '@quorate/transport';
+
+/** On a unix socket the gateway adds no address, so the last one is the caller's text. */
+const addressLengthMax = 128;
 
 /**
  * Returns the client's address. An HTTP request becomes a call within the process; the last address in its last
@@ -7,7 +11,10 @@ import { type Call, localPeer } from '@quorate/transport';
  */
 export function addressOf(call: Call): string {
   if (call.peer !== localPeer) return call.peer.address;
-  return call.metadata.getAll('x-forwarded-for').at(-1)?.split(', ').at(-1) ?? localPeer.address;
+  const list = call.metadata.getAll('x-forwarded-for').at(-1);
+  if (list === undefined) return localPeer.address;
+  const separator = list.lastIndexOf(', ');
+  return boundedText(separator < 0 ? list : list.slice(separator + 2), addressLengthMax);
 }
 
 /**

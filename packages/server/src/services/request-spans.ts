@@ -1,4 +1,5 @@
 import { decodeUtf8Lossy, etcdserverpb } from '@quorate/api';
+import { boundedText } from '@quorate/base';
 import { isReadOnlyTxn, type WatchCreate } from '@quorate/state-machine';
 import type { Call } from '@quorate/transport';
 
@@ -26,7 +27,12 @@ export interface RequestSpans {
   ): RequestSpan | undefined;
 }
 
-const text = (bytes: Uint8Array): string => decodeUtf8Lossy(bytes, 0, bytes.length);
+/** A span waits in a queue after its call has ended, so it keeps only this number of characters of a caller's text. */
+export const spanTextLengthMax = 1024;
+
+/** Decodes only the bytes that the cut text needs. A character has up to four bytes. */
+const text = (bytes: Uint8Array): string =>
+  boundedText(decodeUtf8Lossy(bytes, 0, Math.min(bytes.length, 4 * spanTextLengthMax)), spanTextLengthMax);
 
 export function putAttributes(request: Uint8Array): SpanAttributes {
   return { key: text(etcdserverpb.PutRequest.decode(request).key) };
@@ -48,9 +54,9 @@ export function rangeAttributes(request: etcdserverpb.RangeRequest): SpanAttribu
 export function txnAttributes(request: etcdserverpb.TxnRequest): SpanAttributes {
   const { compare, success, failure } = request;
   return {
-    compare_first_key: firstOf(compare.map(({ key }) => text(key))),
-    success_first_key: firstOf(success.map(keyOf)),
-    success_first_type: firstOf(success.map(typeOf)),
+    compare_first_key: firstOf(compare, ({ key }) => text(key)),
+    success_first_key: firstOf(success, keyOf),
+    success_first_type: firstOf(success, typeOf),
     success_first_lease: success.find(({ requestPut }) => requestPut !== undefined)?.requestPut?.lease ?? -1n,
     compare_len: compare.length,
     success_len: success.length,
@@ -60,8 +66,9 @@ export function txnAttributes(request: etcdserverpb.TxnRequest): SpanAttributes 
 }
 
 /** Returns the first text that is not empty. */
-function firstOf(texts: readonly string[]): string {
-  return texts.find((text) => text !== '') ?? '';
+function firstOf<Item>(items: readonly Item[], textOf: (item: Item) => string): string {
+  const first = items.find((item) => textOf(item) !== '');
+  return first === undefined ? '' : textOf(first);
 }
 
 function keyOf({ requestPut, requestRange, requestDeleteRange }: etcdserverpb.RequestOp): string {

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { exponentialBounds } from '@quorate/base';
-import { formatGoFloat, MetricsRegistry } from './registry.ts';
+import { formatGoFloat, labelLengthMax, MetricsRegistry, seriesMax } from './registry.ts';
 
 test('expose writes counters, gauges and histograms in the text format', () => {
   const registry = new MetricsRegistry();
@@ -49,4 +49,15 @@ test('formatGoFloat formats numbers like Go', () => {
   ] as const) {
     assert.equal(formatGoFloat(value), text);
   }
+});
+
+test('a family has a limited number of series, and long labels are cut', () => {
+  const registry = new MetricsRegistry();
+  for (let i = 0; i < seriesMax + 10; i++) registry.counter('c', 'help', { id: `${i}` }).add(1);
+  registry.counter('c', 'help', { id: '0' }).add(1);
+  registry.gauge('g', 'help', { id: 'x'.repeat(100_000) }).set(1);
+  const lines = registry.expose().split('\n');
+  assert.equal(lines.filter((line) => line.startsWith('c{')).length, seriesMax + 1);
+  for (const line of ['c{id="0"} 2', 'c{id="other"} 10', `g{id="${'x'.repeat(labelLengthMax - 1)}…"} 1`])
+    assert.ok(lines.includes(line), line);
 });

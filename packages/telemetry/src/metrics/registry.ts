@@ -1,7 +1,12 @@
-import type { Counter, Gauge, Histogram, Metrics } from '@quorate/base';
+import { boundedText, type Counter, type Gauge, type Histogram, type Metrics } from '@quorate/base';
 
 type Labels = Readonly<Record<string, string>>;
 type LabelList = readonly (readonly [name: string, value: string])[];
+
+/** A longer value of a label is cut. */
+export const labelLengthMax = 512;
+/** A family has up to this number of series. All further ones share a series whose labels are all `other`. */
+export const seriesMax = 4096;
 
 /** A counter, whose value only increases. */
 export class CounterCell implements Counter {
@@ -77,7 +82,9 @@ const escapeLabel = (text: string): string => text.replace(/[\\"\n]/g, (c) => (c
 
 /** Sorts the labels by name, like Go's client. */
 function labelList(labels: Labels = {}): LabelList {
-  return Object.entries(labels).sort(([a], [b]) => (a < b ? -1 : 1));
+  return Object.entries(labels)
+    .map(([name, value]) => [name, boundedText(value, labelLengthMax)] as const)
+    .sort(([a], [b]) => (a < b ? -1 : 1));
 }
 
 function textOf(labels: LabelList): string {
@@ -120,8 +127,12 @@ export class MetricsRegistry implements Metrics {
       family = { name, help, type, cells: new Map() };
       this.families.set(name, family);
     }
-    const list = labelList(labels);
-    const key = textOf(list);
+    let list = labelList(labels);
+    let key = textOf(list);
+    if (family.cells.size >= seriesMax && !family.cells.has(key)) {
+      list = list.map(([label]) => [label, 'other']);
+      key = textOf(list);
+    }
     let series = family.cells.get(key);
     if (!series) {
       series = { labels: list, labelText: key, cell: make() };

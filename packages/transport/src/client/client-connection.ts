@@ -149,6 +149,8 @@ export class ClientConnection extends Http2Connection<ClientCall> {
     const block = encoder.end();
     // A block that has changed the dynamic table is not valid a second time.
     if (encoder.generation !== generation) return block;
+    // The proxy forwards the metadata of its callers, which the cache must not keep at any size.
+    if (block.length > defaultFrameBytesMax) return block;
     if (this.blocks.size >= cachedBlocksMax) this.blocks.clear();
     const owned = copyBytes(block);
     this.blocks.set(path, { generation, metadata, block: owned });
@@ -173,6 +175,7 @@ export class ClientConnection extends Http2Connection<ClientCall> {
       return;
     }
     this.streams.get(streamId)?.onResponse(this.fields, count, endStream);
+    this.releaseFields();
   }
 
   /** The server has sent END_STREAM. */

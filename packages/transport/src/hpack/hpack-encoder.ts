@@ -49,6 +49,9 @@ export function writeLiteralField(name: string, value: string, target: Uint8Arra
   return writeHpackText(value, target, position);
 }
 
+/** The encoder keeps a larger buffer only until its next block. */
+const keptBytesMax = 64 * 1024;
+
 /**
  * Encodes the header blocks of one direction of a connection. The connection must send them in the order in which they
  * were encoded.
@@ -82,6 +85,7 @@ export class HpackEncoder {
 
   begin(): void {
     this.position = 0;
+    if (this.buffer.length > keptBytesMax) this.buffer = allocateUnsafe(512);
     if (this.pendingTableSize >= 0) {
       this.reserve(12);
       this.position = writeHpackInteger(0, 5, 0x20, this.buffer, this.position);

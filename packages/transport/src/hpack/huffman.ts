@@ -104,11 +104,10 @@ export function huffmanEncode(text: string, target: Uint8Array, start: number): 
   return position;
 }
 
-/**
- * It grows to the longest decoded string, which the size of a header block limits. Its content is used within one call
- * only.
- */
+/** Its content is used within one call only. */
 let scratch = allocateUnsafe(1024);
+/** The decoder keeps a larger buffer only until the next string. */
+const scratchBytesMax = 64 * 1024;
 
 /** Returns the buffer that contains the result of {@link huffmanDecode} until the next call. */
 export function huffmanScratch(): Uint8Array {
@@ -123,7 +122,7 @@ export function huffmanScratch(): Uint8Array {
 export function huffmanDecode(source: Uint8Array, start: number, end: number): number {
   // The shortest code has 5 bits.
   const lengthMax = (((end - start) * 8) / 5 + 1) | 0;
-  if (scratch.length < lengthMax) scratch = allocateUnsafe(lengthMax * 2);
+  if (scratch.length < lengthMax || scratch.length > scratchBytesMax) scratch = allocateUnsafe(lengthMax + 1024);
   const target = scratch;
   let length = 0;
   let node = 0;

@@ -16,6 +16,9 @@ import { StreamReceiver } from './stream-receiver.ts';
 import { StreamSender } from './stream-sender.ts';
 import { StreamTable } from './stream-table.ts';
 
+/** Shorter header lists stay in their array, which then needs no allocation for the next list. */
+const keptListBytesMax = 2048;
+
 const noBytes = utf8ToBytes('');
 
 /**
@@ -453,5 +456,10 @@ export abstract class Http2Connection<S extends Http2Stream> extends ConnectionC
    */
   protected isRapidReset(_stream: S): boolean {
     return false;
+  }
+
+  /** Call this after the use of `fields`, so that an idle connection does not keep a long header list. */
+  protected releaseFields(): void {
+    if (this.decoder.listBytes > keptListBytesMax) this.fields.length = 0;
   }
 }

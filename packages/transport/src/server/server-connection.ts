@@ -145,9 +145,11 @@ export class ServerConnection extends Http2Connection<ServerCall> {
       const open = this.streams.get(streamId);
       if (open !== undefined) {
         this.onTrailers(open, endStream, count);
+        this.releaseFields();
         return;
       }
       head = readRequestHead(this.fields, count, this.routes, this.options.gunzip !== null);
+      this.releaseFields();
       if (this.decoder.listBytes > this.limits.headerListBytesMax) {
         head.kind = RequestKind.rejected;
         head.httpStatus = 431;

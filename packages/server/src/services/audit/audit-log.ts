@@ -1,5 +1,5 @@
 import { etcdserverpb, services } from '@quorate/api';
-import type { Clock } from '@quorate/base';
+import { boundedText, type Clock } from '@quorate/base';
 import { formatTime } from '@quorate/text-formats';
 import {
   type Call,
@@ -12,7 +12,7 @@ import {
   type UnaryHandler,
 } from '@quorate/transport';
 import { addressOf } from '../call-address.ts';
-import { keysOf, type ShownRange, shownRangesMax } from './request-keys.ts';
+import { keysOf, type ShownRange, shownLengthMax, shownRangesMax } from './request-keys.ts';
 
 export interface AuditDeps {
   readonly clock: Clock;
@@ -55,7 +55,7 @@ export class AuditLog implements HandlerWrapper {
       }
       const entry = this.begin(call);
       this.received(entry, message);
-      if (call.path === authenticatePath) entry.user = userNameOf(message);
+      if (call.path === authenticatePath) entry.user = shown(userNameOf(message));
       handler(new ObservedUnaryCall(call, (end) => this.write(entry, end)), message);
     };
   }
@@ -74,12 +74,13 @@ export class AuditLog implements HandlerWrapper {
 
   private begin(call: Call): Entry {
     const { clock, userOf } = this.deps;
-    return { call, startedMs: clock.nowMs(), user: userOf(call), requestBytes: 0, keys: [] };
+    return { call, startedMs: clock.nowMs(), user: shown(userOf(call)), requestBytes: 0, keys: [] };
   }
 
   private received(entry: Entry, message: Uint8Array): void {
     entry.requestBytes += message.length;
-    if (entry.keys.length < shownRangesMax) entry.keys.push(...keysOf(entry.call.path, message));
+    const room = shownRangesMax - entry.keys.length;
+    if (room > 0) entry.keys.push(...keysOf(entry.call.path, message).slice(0, room));
   }
 
   private write({ call, startedMs, user, requestBytes, keys }: Entry, { code, message, bytes }: CallEnd): void {
@@ -87,7 +88,7 @@ export class AuditLog implements HandlerWrapper {
     const line = {
       ts: formatTime(clock.wallMs()),
       // While the call was waiting, the entry of its token may have been applied.
-      user: user === '' ? userOf(call) : user,
+      user: user === '' ? shown(userOf(call)) : user,
       address: addressOf(call),
       method: call.path,
       ...(keys.length === 0 ? {} : { keys }),
@@ -95,10 +96,14 @@ export class AuditLog implements HandlerWrapper {
       response_bytes: bytes,
       took_ms: Math.round((clock.nowMs() - startedMs) * 1000) / 1000,
       code: grpcStatusNames[code] ?? String(code),
-      ...(message === '' ? {} : { error: message }),
+      ...(message === '' ? {} : { error: shown(message) }),
     };
     write(`${JSON.stringify(line)}\n`);
   }
+}
+
+function shown(text: string): string {
+  return text === '' ? text : boundedText(text, shownLengthMax);
 }
 
 /** Returns the user name in an Authenticate request, or an empty string if it is malformed. */

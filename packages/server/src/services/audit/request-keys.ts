@@ -9,6 +9,8 @@ export interface ShownRange {
 
 /** The limit of ranges that are logged for one request. */
 export const shownRangesMax = 32;
+/** A line has up to this number of bytes of a key, and of characters of a name or an error. `…` marks a cut. */
+export const shownLengthMax = 1024;
 
 interface Range {
   readonly key: Uint8Array;
@@ -42,8 +44,8 @@ function collect(path: string, message: Uint8Array, ranges: Range[]): void {
 }
 
 function collectTxn(request: etcdserverpb.TxnRequest, ranges: Range[]): void {
-  ranges.push(...request.compare);
-  for (const op of [...request.success, ...request.failure]) {
+  ranges.push(...request.compare.slice(0, shownRangesMax));
+  for (const op of request.success.concat(request.failure)) {
     if (ranges.length >= shownRangesMax) return;
     if (op.requestRange !== undefined) ranges.push(op.requestRange);
     else if (op.requestPut !== undefined) ranges.push({ key: op.requestPut.key });
@@ -58,5 +60,11 @@ function shown({ key, rangeEnd }: Range): ShownRange {
 }
 
 function textOf(bytes: Uint8Array): string {
+  if (bytes.length > shownLengthMax) {
+    // The cut must not split a character of UTF-8, which has up to three continuation bytes.
+    let end = shownLengthMax;
+    while (end > shownLengthMax - 3 && ((bytes[end] as number) & 0xc0) === 0x80) end--;
+    return `${textOf(bytes.subarray(0, end))}…`;
+  }
   return decodeUtf8(bytes, 0, bytes.length) ?? `base64:${encodeBase64(bytes)}`;
 }

@@ -10,7 +10,7 @@ import {
 } from '@opentelemetry/api';
 import { W3CTraceContextPropagator } from '@opentelemetry/core';
 import { GrpcStatus, grpcStatusName } from '@quorate/api';
-import type { Clock } from '@quorate/base';
+import { boundedText, type Clock } from '@quorate/base';
 import {
   type Call,
   type CallEnd,
@@ -23,12 +23,22 @@ import {
   type UnaryCall,
   type UnaryHandler,
 } from '@quorate/transport';
-import type { RequestSpan, RequestSpans, SpanAttributes } from '../../services/request-spans.ts';
+import {
+  type RequestSpan,
+  type RequestSpans,
+  type SpanAttributes,
+  spanTextLengthMax,
+} from '../../services/request-spans.ts';
 import { toAttributes } from './attributes.ts';
 
 const propagator = new W3CTraceContextPropagator();
+/** A span keeps parts of the headers of its trace. Longer headers are invalid, and are ignored. */
+const headerLengthMax = 2048;
 const metadataGetter = {
-  get: (metadata: Metadata, name: string) => metadata.get(name),
+  get: (metadata: Metadata, name: string) => {
+    const value = metadata.get(name);
+    return value === undefined || value.length > headerLengthMax ? undefined : value;
+  },
   keys: (metadata: Metadata) => metadata.entries().map(([name]) => name),
 };
 
@@ -187,7 +197,10 @@ class SpansOfCall {
     const isDeadlineExceeded = code === GrpcStatus.Canceled && hasTimedOut();
     const status = isDeadlineExceeded ? GrpcStatus.DeadlineExceeded : code;
     if (failures.has(status))
-      span.setStatus({ code: SpanStatusCode.ERROR, message: isDeadlineExceeded ? deadlineExceededText : message });
+      span.setStatus({
+        code: SpanStatusCode.ERROR,
+        message: isDeadlineExceeded ? deadlineExceededText : boundedText(message, spanTextLengthMax),
+      });
     span.setAttribute('rpc.response.status_code', conventionalName(status));
     span.end(nowMs);
   }

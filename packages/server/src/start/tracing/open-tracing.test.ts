@@ -3,7 +3,7 @@ import { execFile } from 'node:child_process';
 import { type TestContext, test } from 'node:test';
 import { promisify } from 'node:util';
 import { GrpcStatus } from '@quorate/api';
-import { type Clock, nextTurn, type Random, silentLogger } from '@quorate/base';
+import { type Clock, nextTurn, noMetrics, type Random, silentLogger } from '@quorate/base';
 import { NodeClock, NodeRandom } from '@quorate/base/node';
 import { ManualClock } from '@quorate/base/testing';
 import { createGrpcServer, type UnaryCall } from '@quorate/transport';
@@ -31,7 +31,7 @@ async function recordSpan(
   const lines: string[] = [];
   const warn = (message: string, fields?: object) => lines.push(`${message} ${JSON.stringify(fields)}`);
   const config = { address: listener.address, serviceName: 's', instanceId: 'i', samplesPerMillion: 1_000_000 };
-  const tracing = openTracing({ ...deps, ...ownDeps, logger: { ...silentLogger, warn } }, config);
+  const tracing = openTracing({ ...deps, ...ownDeps, metrics: noMetrics, logger: { ...silentLogger, warn } }, config);
   tracing.spans.begin(undefined, 'the span', 0, () => ({}))?.end();
   return { tracing, lines };
 }

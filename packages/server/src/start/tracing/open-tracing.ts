@@ -2,22 +2,23 @@ import { getNumberFromEnv, getStringFromEnv, parseKeyPairsIntoRecord } from '@op
 import { detectResources, envDetector, type Resource, resourceFromAttributes } from '@opentelemetry/resources';
 import {
   AlwaysOffSampler,
-  BatchSpanProcessor,
   ParentBasedSampler,
   TraceIdRatioBasedSampler,
   TracerProvider,
 } from '@opentelemetry/sdk-trace';
-import type { Clock, Logger, Random } from '@quorate/base';
+import type { Clock, Logger, Metrics, Random } from '@quorate/base';
 import type { RequestMetadata } from '@quorate/transport';
 import type { TracingConfig } from '../../config/tracing-config.ts';
 import { quorateVersion } from '../../version.ts';
 import { CallSpans } from './call-spans.ts';
 import { OtlpExporter } from './otlp-exporter.ts';
+import { spanQueue } from './span-queue.ts';
 
 export interface TracingDeps {
   readonly clock: Clock;
   readonly random: Random;
   readonly logger: Logger;
+  readonly metrics: Metrics;
 }
 
 export interface Tracing {
@@ -46,7 +47,7 @@ export function openTracing(deps: TracingDeps, config: TracingConfig): Tracing {
     sampler: new ParentBasedSampler({
       root: ratio === 0 ? new AlwaysOffSampler() : new TraceIdRatioBasedSampler(ratio),
     }),
-    spanProcessors: [new BatchSpanProcessor({ exporter, ...batchingFromEnv() })],
+    spanProcessors: [spanQueue(deps.metrics, exporter, batchingFromEnv())],
   });
   const { clock, logger } = deps;
   logger.info('distributed tracing setup enabled');
