@@ -22,6 +22,7 @@ export function metricsPage() {
   const all = findMetrics(productSources(root));
   const sections = [/^autopilot\//, /^backup\//, /^replica\/src\/library\//, /\/absent-parts\.ts$/].map(isIn);
   const [autopilot, backup, replica, absent] = sections.map((belongs) => all.filter(belongs));
+  const log = all.filter(isIn(/^telemetry\//));
   const member = all.filter((metric) => !sections.some((belongs) => belongs(metric)));
   // The replica library has the metrics of the transport, the log and the speed under names of its own.
   const shared = all
@@ -44,11 +45,11 @@ export function metricsPage() {
     absent.map(({ name }) => `- ${code(name)}`).join('\n'),
     '## gRPC proxy',
     wrap(`\`quorate grpc-proxy\` forwards \`/metrics\` to a member. At \`/proxy/metrics\` the proxy serves its own
-      metrics, which count the traffic of its clients. They have the same names as on a member:
-      ${codeList(all.filter(isIn(/^transport\//)).map(({ name }) => name))}.`),
+      metrics, which count the traffic of its clients and its dropped log lines. They have the same names as on a member:
+      ${codeList([...all.filter(isIn(/^transport\//)), ...log].map(({ name }) => name))}.`),
     '## Backup',
     'A [backup job](../backup.md) serves these metrics at the address of `--listen-metrics`.',
-    metricTable(backup),
+    metricTable([...backup, ...log]),
     '## Replica library',
     'A node of [quorate/replica](../../packages/replica/README.md) has these metrics.',
     metricTable([...replica, ...shared].sort((a, b) => compare(a.name, b.name))),

@@ -9,6 +9,8 @@ export interface Logger {
   info(message: string, fields?: LogFields): void;
   warn(message: string, fields?: LogFields): void;
   error(message: string, fields?: LogFields): void;
+  /** Returns the number of lines that the logger could not write. The metrics show this number. */
+  droppedLines?(): number;
 }
 
 /** Drops all log lines. */

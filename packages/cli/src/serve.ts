@@ -176,7 +176,8 @@ function isOutsideBootstrap(error: unknown): boolean {
   return isListenError(error) || outsideBootstrap.some((code) => hasCode(error, code));
 }
 
+/** A member that has failed must not serve on while a slow reader takes its log. The rest is written at the exit. */
 async function exit(logger: ProgramLogger, code: number): Promise<never> {
-  await logger.flush();
+  await Promise.race([logger.flush(), new Promise((resolve) => setImmediate(resolve))]);
   process.exit(code);
 }

@@ -1,4 +1,4 @@
-import type { Logger } from '@quorate/base';
+import type { ProgramLogger } from '@quorate/telemetry/node';
 import { describeError } from './describe-error.ts';
 import { endingSignals } from './end-on-signals.ts';
 
@@ -10,7 +10,7 @@ interface Stoppable {
  * Stops the member at the first SIGTERM or SIGINT. Then the same signal ends the process, as it does without a handler.
  * @param exitsWithZero ends the process with exit code 0 instead
  */
-export function stopOnSignals(member: Stoppable, logger: Logger, exitsWithZero = false): void {
+export function stopOnSignals(member: Stoppable, logger: ProgramLogger, exitsWithZero = false): void {
   const stop = (signal: NodeJS.Signals) => {
     for (const one of endingSignals) process.removeAllListeners(one);
     logger.info('received signal; shutting down', { signal: signal === 'SIGTERM' ? 'terminated' : 'interrupt' });
@@ -18,7 +18,11 @@ export function stopOnSignals(member: Stoppable, logger: Logger, exitsWithZero =
     const exitsOrderly =
       exitsWithZero || process.pid === 1 || process.execArgv.some((option) => option.startsWith('--cpu-prof'));
     member.stop().then(
-      () => (exitsOrderly ? process.exit(0) : process.kill(process.pid, signal)),
+      async () => {
+        await logger.flush();
+        if (exitsOrderly) process.exit(0);
+        process.kill(process.pid, signal);
+      },
       (error: unknown) => {
         logger.info('stopping failed', { error: describeError(error) });
         process.exit(1);

@@ -46,6 +46,7 @@ export class StartLog implements ProgramLogger {
   readonly error: ProgramLogger['error'] = (message, fields) => this.inner.error(message, fields);
   readonly fatal: ProgramLogger['fatal'] = (message, fields) => this.inner.fatal(message, fields);
   readonly flush: ProgramLogger['flush'] = () => this.inner.flush();
+  readonly droppedLines = (): number => this.inner.droppedLines?.() ?? 0;
 
   readonly warn: ProgramLogger['warn'] = (message, fields) => {
     if (this.peers?.absorbs(message, fields)) return;

@@ -2,7 +2,7 @@
 import { type Clock, type Logger, silentLogger } from '@quorate/base';
 import { NodeClock, NodeRandom } from '@quorate/base/node';
 import type { Client } from '@quorate/client';
-import { MetricsRegistry } from '@quorate/telemetry';
+import { exportDroppedLines, MetricsRegistry } from '@quorate/telemetry';
 import type { BackupStore } from '../backup-store.ts';
 import { BackupJob } from '../job/backup-job.ts';
 import { type JobTiming, jobTiming } from '../job/contract.ts';
@@ -114,6 +114,7 @@ export async function openBackup(options: BackupOptions, setup: Setup) {
     { ...durations, timing, waitsAtStart, allowsPlainText: options.unencrypted === true },
   );
   metrics.onScrape(() => job.refreshMetrics());
+  exportDroppedLines(metrics, 'main', logger);
   let stopped: Promise<string | undefined> | undefined;
   /** @returns why changes may not be saved */
   const stop = () => {

@@ -2,7 +2,7 @@ import { once } from 'node:events';
 import { createServer, type Server } from 'node:http';
 import type { Backup } from '@quorate/backup';
 import { openBackup } from '@quorate/backup/parts';
-import { humanBytes, type Logger, messageOf } from '@quorate/base';
+import { humanBytes, type Logger, type LogLevel, messageOf } from '@quorate/base';
 import { type Client, connect, EtcdError } from '@quorate/client';
 import { createLogger } from '@quorate/telemetry/node';
 import { ExitError, exitCodes, type Invocation, type Program } from '../command-line/command.ts';
@@ -85,12 +85,18 @@ async function clientOf(invocation: Invocation, logger: Logger): Promise<Client>
 /** Removes the line of the progress before each line of the log. */
 function above(progress: Progress, logger: Logger): Logger {
   const writer =
-    (level: keyof Logger): Logger['info'] =>
+    (level: LogLevel): Logger['info'] =>
     (message, fields) => {
       progress.end();
       logger[level](message, fields);
     };
-  return { debug: writer('debug'), info: writer('info'), warn: writer('warn'), error: writer('error') };
+  return {
+    debug: writer('debug'),
+    info: writer('info'),
+    warn: writer('warn'),
+    error: writer('error'),
+    droppedLines: () => logger.droppedLines?.() ?? 0,
+  };
 }
 
 function statusText(
@@ -111,8 +117,7 @@ function nextSignal({ hasTerminal, stderr }: Program, logger: Logger): Promise<v
   // Node.js undoes what `nohup` has set, so the job tells by its output that it is meant to outlive the terminal.
   const endsAtHangUp = hasTerminal || stderr.isTTY === true;
   const signals = [...endingSignals, ...(endsAtHangUp ? (['SIGHUP'] as const) : [])];
-  if (endsAtHangUp) process.stderr.on('error', () => {});
-  else process.on('SIGHUP', () => logger.info('ignoring SIGHUP; SIGTERM stops the job'));
+  if (!endsAtHangUp) process.on('SIGHUP', () => logger.info('ignoring SIGHUP; SIGTERM stops the job'));
   return new Promise((resolve) => {
     const onSignal = (received: NodeJS.Signals) => {
       // A terminal that closes sends SIGHUP twice.

@@ -8,6 +8,8 @@ const brokenPipeCode = 141;
 export function ownProgram(): Program {
   const { stderr, env } = process;
   keepTerminalForPerson(stderr);
+  // A message that nobody can read must not end the process.
+  stderr.on('error', () => {});
   let output: ReturnType<typeof openOutput> | undefined;
   const opened = () => (output ??= openOutput());
   return {

@@ -9,7 +9,7 @@ import { type Logger, utf8ToBytes } from '@quorate/base';
 import { NodeClock, NodeRandom } from '@quorate/base/node';
 import { Client } from '@quorate/client';
 import { EndpointPool, OrderedUpstream, registerProxy } from '@quorate/proxy';
-import { MetricsRegistry } from '@quorate/telemetry';
+import { exportDroppedLines, MetricsRegistry } from '@quorate/telemetry';
 import {
   guardServer,
   problemOfPair,
@@ -46,6 +46,7 @@ export async function startProxy(config: ProxyConfig, logger: Logger): Promise<R
   const endpoints = await findEndpoints(config, logger);
   const upstream = new EndpointPool((address) => openClient(address, config, dialTls, logger), endpoints);
   const metrics = new MetricsRegistry();
+  exportDroppedLines(metrics, 'main', logger);
   const grpc = createGrpcServer({ clock, logger, metrics }, { ...serverSettings(config), gunzip, gzip });
   const registry = registryOf(config, endpoints, dialTls, logger);
   const ordered = config.isOrdered ? new OrderedUpstream(upstream, () => upstream.endpoints.length) : undefined;

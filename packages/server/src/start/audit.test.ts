@@ -8,7 +8,7 @@ import { scratchDir } from '@quorate/harness';
 import { call, startWithClient } from '../testing/member-client.ts';
 import { openAuditFile } from './audit-file.ts';
 
-test('while authentication is enabled, the audit log has each call with the name of its user', async (t) => {
+test('while authentication is enabled, the audit log has each call with the name of its user, and cuts long texts', async (t) => {
   const path = join(scratchDir('audit'), 'audit.jsonl');
   const { member, client } = await startWithClient(t, { flags: { 'bcrypt-cost': '4', 'audit-log': path } });
   const { Auth, KV } = services;
@@ -18,32 +18,29 @@ test('while authentication is enabled, the audit log has each call with the name
   const { token } = await call(client, Auth.methods.Authenticate, { name: 'root', password: 'secret' });
   await call(client, KV.methods.Put, { key: utf8ToBytes('k'), value: utf8ToBytes('hidden') }, [['token', token]]);
   await assert.rejects(call(client, KV.methods.Put, { key: utf8ToBytes('k') }), /user name is empty/);
+  const long = 'é'.repeat(100_000);
+  await assert.rejects(call(client, Auth.methods.Authenticate, { name: long }));
+  await assert.rejects(call(client, KV.methods.Put, { key: utf8ToBytes(`k${long}`) }));
   await member.stop();
   const text = readFileSync(path, 'utf8');
   const lines = text
     .trimEnd()
     .split('\n')
+    .slice(0, 3)
     .map((line) => JSON.parse(line))
     .map(({ user, method, code }) => `${user} ${method.split('/')[2]} ${code}`);
   assert.deepEqual(lines, ['root Authenticate OK', 'root Put OK', ' Put InvalidArgument']);
+  assert.ok(text.includes(`"user":"${'é'.repeat(1023)}…"`) && text.includes(`"key":"k${'é'.repeat(511)}…"`));
   assert.ok(!text.includes('secret') && !text.includes('hidden'));
 });
 
-test('the audit log drops lines when too many wait for the disk, and an error reports their number', async (t) => {
+test('the audit log drops lines when too many wait for the disk, and an error reports their number', async () => {
   const path = join(scratchDir('audit'), 'audit.jsonl');
   const missing: unknown[] = [];
-  const logged = new Promise<void>((resolve) => {
-    const error = (_message: string, fields?: object) => {
-      missing.push(fields);
-      resolve();
-    };
-    void openAuditFile(path, { ...silentLogger, error }).then((file) => {
-      // All lines come in one turn of the event loop, so none is written in between.
-      for (let i = 0; i < 20_000; i++) file.write(`${'x'.repeat(999)}\n`);
-      t.after(() => file.close());
-    });
-  });
-  await logged;
+  const file = openAuditFile(path, { ...silentLogger, error: (_message, fields) => missing.push(fields) });
+  // All lines come in one turn of the event loop, so none is written in between.
+  for (let i = 0; i < 20_000; i++) file.write(`${'x'.repeat(999)}\n`);
+  await file.close();
   const lines = readFileSync(path, 'utf8').length / 1000;
   assert.ok(lines > 16_000 && lines < 17_000, `${lines} lines`);
   assert.deepEqual(missing, [{ lines: 20_000 - lines }]);

@@ -2,7 +2,8 @@ import { createHash } from 'node:crypto';
 import { CleanupStack, type Clock, CodedError, type Disk, type Logger, MemoryDisk } from '@quorate/base';
 import { NodeClock, NodeDisk, NodeRandom } from '@quorate/base/node';
 import { RecentCalls } from '@quorate/gateway';
-import { MetricsRegistry } from '@quorate/telemetry';
+import { exportDroppedLines, MetricsRegistry } from '@quorate/telemetry';
+import type { LineQueue } from '@quorate/telemetry/node';
 import type { MemberUrl } from '@quorate/text-formats';
 import { createGrpcServer, defaultHttp2Limits, type GrpcServer, type HandlerWrapper } from '@quorate/transport';
 import { gunzip, gzip } from '@quorate/transport/node';
@@ -17,7 +18,7 @@ import { openPilotedMember, type PilotedMemberDeps } from '../member/open-pilote
 import { registerAbsentParts } from '../metrics/absent-parts.ts';
 import { callObserver, clientRequests } from '../metrics/call-metrics.ts';
 import { AuditLog } from '../services/audit/audit-log.ts';
-import { type AuditFile, openAuditFile } from './audit-file.ts';
+import { openAuditFile } from './audit-file.ts';
 import { combineWrappers } from './call-wrappers.ts';
 import { ClientListeners } from './client-listeners.ts';
 import { findByRegistry, findBySrvRecords, isMemberInitialized } from './find-cluster.ts';
@@ -87,7 +88,7 @@ async function openAndServe(
   if (resolvedConfig.autoCompactionProblem !== '') {
     throw new CodedError('config/start', `error parsing CompactionRetention: ${resolvedConfig.autoCompactionProblem}`);
   }
-  const audit = resolvedConfig.auditLog === '' ? undefined : await openAuditFile(resolvedConfig.auditLog, logger);
+  const audit = resolvedConfig.auditLog === '' ? undefined : openAuditFile(resolvedConfig.auditLog, logger);
   if (audit !== undefined) recorders.add(audit);
   const tracing = await openTracing(platform, resolvedConfig.tracing);
   if (tracing !== undefined) recorders.add(tracing);
@@ -150,10 +151,11 @@ async function openAndServe(
   return running;
 }
 
-function startProcessMetrics({ metrics }: Platform, cleanup: CleanupStack): void {
+function startProcessMetrics({ logger, metrics }: Platform, cleanup: CleanupStack): void {
   cleanup.add(monitorLoopDelay(metrics), (stop) => stop());
   registerProcessMetrics(metrics);
   registerAbsentParts(metrics);
+  exportDroppedLines(metrics, 'main', logger);
 }
 
 /**
@@ -272,12 +274,13 @@ function makeGrpcServer(
   });
 }
 
-function makeAuditLog({ clock }: Platform, member: Member, { write }: AuditFile): AuditLog {
+function makeAuditLog({ clock, metrics }: Platform, member: Member, file: LineQueue): AuditLog {
+  exportDroppedLines(metrics, 'audit', { droppedLines: () => file.droppedLines });
   return new AuditLog({
     clock,
     isAuthEnabled: () => member.access.isAuthEnabled,
     userOf: (call) => member.access.userOf(call),
-    write,
+    write: (line) => file.write(line),
   });
 }
 

@@ -1,13 +1,13 @@
 import { existsSync } from 'node:fs';
-import { connect } from 'node:net';
-import type { LineLevel, LogOutput } from './log-output.ts';
+import { connect, type Socket } from 'node:net';
+import { tryWrite, usesSocketInternals } from '@quorate/base/node';
+import { LineQueue, type LineTarget, stallMs } from './line-queue.ts';
+import { type LineLevel, type LogOutput, queuedBytesMax } from './log-output.ts';
 
 const journalSocket = '/run/systemd/journal/stdout';
 /** The datagram socket that etcd uses. It appears in etcd's error text. */
 const etcdJournalSocket = '/run/systemd/journal/socket';
 const identifier = 'quorate';
-/** The number of bytes that may wait for the journal. Above it, lines are dropped. */
-const queuedBytesMax = 1024 * 1024;
 
 /** The numbers of syslog for the levels. */
 const priorities: Readonly<Record<LineLevel, number>> = { debug: 7, info: 6, warn: 4, error: 3, fatal: 2 };
@@ -29,25 +29,63 @@ export function openJournal(path = journalSocket): LogOutput {
   if (!existsSync(path)) {
     throw new Error(`can't find journal (dial unixgram ${etcdJournalSocket}: connect: no such file or directory)`);
   }
-  const socket = connect(path);
-  // The stream survives a restart of the journal. If the journal is gone for good, the member must not fail.
-  socket.on('error', () => {});
-  socket.unref();
-  socket.write(header);
-  let dropped = 0;
+  const queue = new LineQueue(new JournalStream(path), {
+    queuedBytesMax,
+    gapLine: (lines) => `<${priorities.warn}>${lines} lines are missing: the journal did not take them\n`,
+  });
   return {
+    get droppedLines() {
+      return queue.droppedLines;
+    },
     write: (line, level) => {
-      if (socket.writableLength > queuedBytesMax) {
-        dropped++;
-        return;
-      }
-      if (dropped > 0)
-        socket.write(`<${priorities.warn}>${dropped} lines are missing: the journal did not take them\n`);
-      dropped = 0;
       const prefix = `<${priorities[level]}>`;
       // The journal stores each line as its own entry, so each line needs the prefix.
-      socket.write(`${prefix}${line.trimEnd().replaceAll('\n', `\n${prefix}`)}\n`);
+      queue.write(`${prefix}${line.trimEnd().replaceAll('\n', `\n${prefix}`)}\n`);
     },
-    flush: () => new Promise((resolve) => void socket.write('', () => resolve())),
+    flush: () => queue.flush(),
   };
+}
+
+/** Connects again when the journal has closed the stream. Until then the stream counts as busy, so the lines wait. */
+class JournalStream implements LineTarget {
+  private readonly path: string;
+  private socket: Socket;
+
+  constructor(path: string) {
+    this.path = path;
+    this.socket = this.connect();
+  }
+
+  write(bytes: Uint8Array): number {
+    if (this.socket.destroyed) this.socket = this.connect();
+    const { socket } = this;
+    if (socket.connecting || socket.writableLength > 0 || !socket.writable) return 0;
+    if (usesSocketInternals) {
+      // Without the buffer of the socket, the queue can also write its lines at the exit.
+      const written = tryWrite(socket, bytes);
+      // An empty write finds out whether the journal is only slow, or has closed the stream.
+      if (written === 0) socket.write('');
+      return written;
+    }
+    socket.write(bytes);
+    return socket.errored === null ? bytes.length : 0;
+  }
+
+  /** Waits for the last write, which the socket may still have in its buffer. */
+  async flush(): Promise<void> {
+    if (this.socket.writableLength === 0) return;
+    await new Promise((resolve) => {
+      const timer = setTimeout(resolve, stallMs);
+      this.socket.write('', () => resolve(clearTimeout(timer)));
+    });
+  }
+
+  private connect(): Socket {
+    // The journal never sends anything, and may close its direction of the stream at once.
+    const socket = connect({ path: this.path, allowHalfOpen: true });
+    // An error destroys the socket, and the next write connects again.
+    socket.on('error', () => {}).unref();
+    socket.write(header);
+    return socket;
+  }
 }

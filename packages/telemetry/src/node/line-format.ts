@@ -1,4 +1,4 @@
-import type { LogFields } from '@quorate/base';
+import { boundedText, type LogFields } from '@quorate/base';
 import type { LineLevel } from './log-output.ts';
 
 export interface LogLine {
@@ -22,10 +22,17 @@ export function formatLogTime(now: Date): string {
   return `${local}000${zone}`;
 }
 
-/** Replaces values for JSON: a bigint (an id) becomes a hexadecimal string, and an error becomes its message. */
+/** A text in a log line may come from a client, so the logger cuts it to this length. */
+export const textLengthMax = 16 * 1024;
+
+/**
+ * Replaces values for JSON: a bigint (an id) becomes a hexadecimal string, an error becomes its message, and a long
+ * text is cut.
+ */
 export function jsonValue(_name: string, value: unknown): unknown {
   if (typeof value === 'bigint') return value.toString(16);
-  return value instanceof Error ? value.message : value;
+  const plain = value instanceof Error ? value.message : value;
+  return typeof plain === 'string' && plain.length > textLengthMax ? boundedText(plain, textLengthMax) : plain;
 }
 
 export function jsonLine(line: LogLine): string {

@@ -2,10 +2,14 @@ import type { LogLevel } from '@quorate/base';
 
 export type LineLevel = LogLevel | 'fatal';
 
+/** Up to this number of bytes waits for the reader of an output. */
+export const queuedBytesMax = 1024 * 1024;
+
 export interface LogOutput {
+  readonly droppedLines: number;
   /** Writes a line, which includes its line break. */
   write(line: string, level: LineLevel): void;
-  /** Resolves when all lines have left this process. */
+  /** Resolves when all lines have left this process, or when the reader takes too long. */
   flush(): Promise<void>;
 }
 

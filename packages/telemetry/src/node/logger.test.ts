@@ -59,7 +59,7 @@ test('a full log file is rotated and compressed, and only a limited number of th
   const file = new RotatingFile(join(directory, 'etcd.log'), limits, () => new Date(now));
   const line = (letter: string) => `${letter.repeat(1024 * 1024 - 1)}\n`;
   for (const letter of ['a', 'b', 'c', 'd']) {
-    file.write(line(letter));
+    file.write(Buffer.from(line(letter)));
     await file.flush();
     now += 1_000;
   }
@@ -76,10 +76,10 @@ test('rotated files that are too old are removed, and other files stay', async (
   const limits = { sizeMegabytesMax: 1, ageDaysMax: 1, backupsMax: 0, inLocalTime: false, compresses: false };
   const file = new RotatingFile(join(directory, 'e.log'), limits, () => new Date(now));
   const other = new RotatingFile(join(directory, 'e-mail.log'), limits);
-  file.write('x'.repeat(1024 * 1024));
-  file.write('y'.repeat(1024 * 1024));
+  file.write(Buffer.from('x'.repeat(1024 * 1024)));
+  file.write(Buffer.from('y'.repeat(1024 * 1024)));
   now += 2 * 24 * 3_600_000;
-  file.write('z');
+  file.write(Buffer.from('z'));
   await file.flush();
   assert.deepEqual(readdirSync(directory).sort(), ['e-2026-01-03T00-00-00.000.log', 'e-mail.log', 'e.log']);
   file.close();
@@ -93,7 +93,7 @@ async function openTestJournal(t: TestContext) {
   await once(server.listen(path), 'listening');
   t.after(() => server.close());
   const socket = once(server, 'connection').then(([accepted]) => accepted as Socket);
-  return { path, socket, journal: openJournal(path) };
+  return { path, server, socket, journal: openJournal(path) };
 }
 
 /** Reads until the text ends with `end`, and closes the socket. */
@@ -128,4 +128,16 @@ test('lines for a journal that does not read are limited in memory, and the jour
   const written = received.split('x\n').length - 1;
   assert.equal(written + missing, 1000);
   assert.ok(written < 150, `${written} lines of 10 kB`);
+});
+
+test('the logger connects again when the journal has closed the stream, and loses no line', async (t) => {
+  const { server, socket, journal } = await openTestJournal(t);
+  const first = await socket;
+  journal.write('first\n', 'info');
+  await journal.flush();
+  await once(first.destroy(), 'close');
+  const second = once(server, 'connection');
+  journal.write('second\n', 'info');
+  const [accepted] = await second;
+  assert.equal(await readUntil(accepted, 'second\n'), 'quorate\n\n6\n1\n0\n0\n0\n<6>second\n');
 });

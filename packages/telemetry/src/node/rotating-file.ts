@@ -1,19 +1,10 @@
-import {
-  closeSync,
-  createReadStream,
-  createWriteStream,
-  fstatSync,
-  mkdirSync,
-  openSync,
-  readdirSync,
-  renameSync,
-  unlinkSync,
-  writeSync,
-} from 'node:fs';
+import { createReadStream, createWriteStream, readdirSync, renameSync, rmSync, unlinkSync } from 'node:fs';
 import { basename, dirname, extname, join } from 'node:path';
 import { pipeline } from 'node:stream/promises';
 import { createGzip } from 'node:zlib';
-import type { LogOutput, LogRotation } from './log-output.ts';
+import type { LineTarget } from './line-queue.ts';
+import { LogFile } from './log-file.ts';
+import type { LogRotation } from './log-output.ts';
 
 const megabyte = 1024 * 1024;
 const dayMs = 24 * 3_600_000;
@@ -25,26 +16,25 @@ const dayMs = 24 * 3_600_000;
  *     etcd-2006-01-02T15-04-05.000.log      a file that was rotated at this time
  *     etcd-2006-01-02T15-04-05.000.log.gz   the same file after its compression
  */
-export class RotatingFile implements LogOutput {
+export class RotatingFile implements LineTarget {
   private readonly path: string;
   private readonly rotation: LogRotation;
   private readonly now: () => Date;
-  private descriptor = -1;
-  private sizeBytes = 0;
+  private readonly file: LogFile;
   private cleaning: Promise<void> = Promise.resolve();
 
   constructor(path: string, rotation: LogRotation, now = () => new Date()) {
-    this.path = path;
+    this.file = new LogFile(path, 0o600, true);
+    this.path = this.file.path;
     this.rotation = rotation;
     this.now = now;
-    mkdirSync(dirname(path), { recursive: true, mode: 0o755 });
-    this.open();
   }
 
-  write(line: string): void {
-    const bytes = Buffer.from(line);
-    if (this.sizeBytes > 0 && this.sizeBytes + bytes.length > this.rotation.sizeMegabytesMax * megabyte) this.rotate();
-    this.sizeBytes += writeSync(this.descriptor, bytes);
+  /** If the rotation fails, the write fails too, so that the file never exceeds its limit. */
+  write(bytes: Uint8Array): number {
+    const sizeBytes = this.file.sizeBytes();
+    if (sizeBytes > 0 && sizeBytes + bytes.length > this.rotation.sizeMegabytesMax * megabyte) this.rotate();
+    return this.file.write(bytes);
   }
 
   /** Lines are written at once, so this waits only for the compression and removal of rotated files. */
@@ -53,18 +43,17 @@ export class RotatingFile implements LogOutput {
   }
 
   close(): void {
-    closeSync(this.descriptor);
-  }
-
-  private open(): void {
-    this.descriptor = openSync(this.path, 'a', 0o600);
-    this.sizeBytes = fstatSync(this.descriptor).size;
+    this.file.close();
   }
 
   private rotate(): void {
-    this.close();
-    renameSync(this.path, this.backupName());
-    this.open();
+    this.file.release();
+    try {
+      renameSync(this.path, this.backupName());
+    } catch (error) {
+      // Someone has moved the file or its folder away, which has the same effect.
+      if ((error as NodeJS.ErrnoException).code !== 'ENOENT') throw error;
+    }
     // If a rotated file cannot be compressed or removed, it stays, and logging continues.
     this.cleaning = this.cleaning.then(() => this.clean()).catch(() => {});
   }
@@ -85,10 +74,9 @@ export class RotatingFile implements LogOutput {
     const oldestMs = ageDaysMax === 0 ? Number.NEGATIVE_INFINITY : this.now().getTime() - ageDaysMax * dayMs;
     const isKept = ({ timeMs }: { timeMs: number }, i: number) =>
       (backupsMax === 0 || i < backupsMax) && timeMs >= oldestMs;
-    for (const [i, backup] of backups.entries()) {
-      if (!isKept(backup, i)) unlinkSync(backup.path);
-      else if (compresses && !backup.path.endsWith('.gz')) await compress(backup.path);
-    }
+    // The removal comes first, because it frees the space that the compression needs.
+    for (const [i, backup] of backups.entries()) if (!isKept(backup, i)) unlinkSync(backup.path);
+    for (const { path } of backups.filter(isKept)) if (compresses && !path.endsWith('.gz')) await compress(path);
   }
 
   /** Returns the rotated files, the newest first. */
@@ -112,6 +100,12 @@ export class RotatingFile implements LogOutput {
 }
 
 async function compress(path: string): Promise<void> {
-  await pipeline(createReadStream(path), createGzip(), createWriteStream(`${path}.gz`, { mode: 0o600 }));
+  try {
+    await pipeline(createReadStream(path), createGzip(), createWriteStream(`${path}.gz`, { mode: 0o600 }));
+  } catch (error) {
+    // A full disk leaves a part of the file, which would count as a rotated file.
+    rmSync(`${path}.gz`, { force: true });
+    throw error;
+  }
   unlinkSync(path);
 }

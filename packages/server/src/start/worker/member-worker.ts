@@ -4,22 +4,32 @@ import { type MessagePort, parentPort, workerData } from 'node:worker_threads';
 import { type LogFields, type LogLevel, silentLogger } from '@quorate/base';
 import { makeConfig } from '../../config/config.ts';
 import { startMember } from '../start-member.ts';
+import { LogCounts } from './log-counts.ts';
 import { cloneFields, encodeError, type WorkerData, type WorkerMessage } from './messages.ts';
 
 const port = parentPort as MessagePort;
-const { configArguments, hasLogger } = workerData as WorkerData;
+const { configArguments, hasLogger, logCounts } = workerData as WorkerData;
+const counts = new LogCounts(logCounts);
 const send = (message: WorkerMessage) => port.postMessage(message);
 const log =
   (level: LogLevel) =>
-  (text: string, fields: LogFields = {}) =>
-    send({ kind: 'log', level, text, fields: cloneFields(fields) });
+  (text: string, fields: LogFields = {}) => {
+    const missingBefore = counts.admit();
+    if (missingBefore !== undefined) send({ kind: 'log', level, text, fields: cloneFields(fields), missingBefore });
+  };
 
 const starting = new AbortController();
 const stopRequested = once(port, 'message').finally(() => starting.abort());
 try {
   const { memberId, clusterId, clientUrls, stop } = await startMember(makeConfig(...configArguments), {
     logger: hasLogger
-      ? { debug: log('debug'), info: log('info'), warn: log('warn'), error: log('error') }
+      ? {
+          debug: log('debug'),
+          info: log('info'),
+          warn: log('warn'),
+          error: log('error'),
+          droppedLines: () => counts.droppedLines,
+        }
       : silentLogger,
     onFatal: (error) => send({ kind: 'fatal', error: encodeError(error) }),
     signal: starting.signal,

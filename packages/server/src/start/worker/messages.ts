@@ -7,6 +7,8 @@ import type { RunningMember } from '../start-member.ts';
 export interface WorkerData {
   readonly configArguments: Parameters<typeof makeConfig>;
   readonly hasLogger: boolean;
+  /** The memory of `LogCounts`. */
+  readonly logCounts: SharedArrayBuffer;
 }
 
 export type MemberIdentity = Pick<RunningMember, 'memberId' | 'clusterId' | 'clientUrls'>;
@@ -15,7 +17,13 @@ export type MemberIdentity = Pick<RunningMember, 'memberId' | 'clusterId' | 'cli
  * The worker thread sends these messages. `failed` means that the start or the stop has failed, and is the last one.
  */
 export type WorkerMessage =
-  | { readonly kind: 'log'; readonly level: LogLevel; readonly text: string; readonly fields: LogFields }
+  | {
+      readonly kind: 'log';
+      readonly level: LogLevel;
+      readonly text: string;
+      readonly fields: LogFields;
+      readonly missingBefore: number;
+    }
   | { readonly kind: 'ready'; readonly identity: MemberIdentity }
   | { readonly kind: 'fatal' | 'failed'; readonly error: EncodedError };
 

@@ -2,6 +2,7 @@ import { existsSync } from 'node:fs';
 import { Worker } from 'node:worker_threads';
 import { CodedError, silentLogger } from '@quorate/base';
 import type { RunningMember, StartOptions, StopOptions } from '../start-member.ts';
+import { LogCounts } from './log-counts.ts';
 import { decodeError, type MemberIdentity, type WorkerData, type WorkerMessage } from './messages.ts';
 
 /** Starts a member in a thread of its own. The logger and `onFatal` run in the calling thread. */
@@ -10,7 +11,8 @@ export async function startInWorker(
   { logger, onFatal, signal }: StartOptions,
 ): Promise<Omit<RunningMember, 'member'>> {
   signal?.throwIfAborted();
-  const workerData: WorkerData = { configArguments, hasLogger: logger !== silentLogger };
+  const counts = new LogCounts();
+  const workerData: WorkerData = { configArguments, hasLogger: logger !== silentLogger, logCounts: counts.memory };
   // Node.js refuses to start a thread from a file under `--input-type`.
   const worker = new Worker(`import(${JSON.stringify(workerModule())})`, { eval: true, workerData });
   let failure: unknown;
@@ -19,7 +21,13 @@ export async function startInWorker(
     worker.on('message', (message: WorkerMessage) => {
       switch (message.kind) {
         case 'log':
-          return logger[message.level](message.text, message.fields);
+          if (message.missingBefore > 0)
+            logger.warn('log lines are missing', {
+              lines: message.missingBefore,
+              error: 'the thread of the logger was busy',
+            });
+          logger[message.level](message.text, message.fields);
+          return counts.logged(typeof logger.droppedLines === 'function' ? logger.droppedLines() : 0);
         case 'ready':
           isReady = true;
           return resolve(message.identity);

@@ -1,0 +1,57 @@
+import { constants, fstatSync, openSync, write, writeSync } from 'node:fs';
+import { setImmediate } from 'node:timers/promises';
+import { promisify } from 'node:util';
+import type { BackgroundTarget } from './line-queue.ts';
+
+/** With these flags, neither the opening of a pipe nor a write waits for the reader. */
+export const nonBlockingFlags = constants.O_WRONLY | constants.O_NONBLOCK | constants.O_NOCTTY;
+
+/** @returns the number of written bytes, or 0 if the pipe is full */
+export function writeSome(descriptor: number, bytes: Uint8Array): number {
+  try {
+    return writeSync(descriptor, bytes);
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code === 'EAGAIN') return 0;
+    throw error;
+  }
+}
+
+const writeAsync = promisify(write);
+
+/** Writes to a regular file in another thread. */
+export async function writeFileInBackground(descriptor: number, bytes: Uint8Array): Promise<number> {
+  return (await writeAsync(descriptor, bytes)).bytesWritten;
+}
+
+/** The standard streams belong to the process, so all its logs share these targets. */
+const standardStreams = new Map<string, BackgroundTarget>();
+
+export function openStandardStream(name: 'stdout' | 'stderr'): BackgroundTarget {
+  let target = standardStreams.get(name);
+  if (target === undefined) {
+    const { descriptor, isFile } = openNonBlocking(name);
+    target = {
+      isFile,
+      write: (bytes) => writeSome(descriptor, bytes),
+      prepare: () => setImmediate(),
+      writeInBackground: (bytes) => writeFileInBackground(descriptor, bytes),
+      close: () => {},
+    };
+    standardStreams.set(name, target);
+  }
+  return target;
+}
+
+function openNonBlocking(name: 'stdout' | 'stderr'): { readonly descriptor: number; readonly isFile: boolean } {
+  const descriptor = name === 'stdout' ? 1 : 2;
+  try {
+    if (fstatSync(descriptor).isFile()) return { descriptor, isFile: true };
+    // Other processes share the mode of an inherited descriptor, and may change it. Linux can open a private one.
+    return { descriptor: openSync(`/proc/self/fd/${descriptor}`, nonBlockingFlags), isFile: false };
+  } catch {
+    // This is a socket, a pipe of another user, or another system. Node.js makes a socket or a pipe non-blocking when
+    // it opens the stream.
+    void process[name];
+    return { descriptor, isFile: false };
+  }
+}
