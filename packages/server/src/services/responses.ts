@@ -1,4 +1,5 @@
 import {
+  type AnyMessageCodec,
   decodeRequest as decode,
   type ErrorSymbol,
   errors,
@@ -15,6 +16,11 @@ export const shortRequestBytes = 4096;
 /** Returns the number of fields that a request may have, including those of nested messages. */
 export const requestFieldsMax = (txnOpsMax = 0): number => Math.max(65_536, 32 * txnOpsMax);
 
+/** Returns false if a request has too many fields. */
+function mayDecode(codec: Pick<AnyMessageCodec, 'fields'>, bytes: Uint8Array, txnOpsMax?: number): boolean {
+  return bytes.length <= shortRequestBytes || !hasTooManyFields(codec, bytes, requestFieldsMax(txnOpsMax));
+}
+
 /** Decodes a request. If it is malformed or has too many fields, the function fails the call and returns undefined. */
 export function decodeRequest<M>(
   call: { fail(code: number, message: string): void },
@@ -22,8 +28,7 @@ export function decodeRequest<M>(
   bytes: Uint8Array,
   txnOpsMax?: number,
 ): M | undefined {
-  if (bytes.length <= shortRequestBytes || !hasTooManyFields(codec, bytes, requestFieldsMax(txnOpsMax)))
-    return decode(call, codec, bytes);
+  if (mayDecode(codec, bytes, txnOpsMax)) return decode(call, codec, bytes);
   failCall(call, codec.name === etcdserverpb.TxnRequest.name ? 'ErrGRPCTooManyOps' : 'ErrGRPCRequestTooLarge');
   return undefined;
 }

@@ -23,7 +23,7 @@ const readers: Readonly<Record<keyof QuorateOptions | 'worker', Reader>> = {
   inMemory: ofType('boolean', 'true or false'),
   sharesProcess: ofType('boolean', 'true or false'),
   memoryLimit: (name, value) =>
-    typeof value === 'number' ? value : ofType('string', 'a number or a size')(name, value),
+    typeof value === 'number' || typeof value === 'string' ? value : refuse(name, 'a number or a size', value),
   autopilot: ofType('boolean', 'true or false'),
   disk: ofType('object', 'a disk, for example a MemoryDisk'),
   clientUrls: readUrls,

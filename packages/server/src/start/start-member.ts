@@ -303,6 +303,7 @@ function makeAuditLog({ clock, metrics }: Platform, member: Member, file: LineQu
   exportDroppedLines(metrics, 'audit', { droppedLines: () => file.droppedLines });
   return new AuditLog({
     clock,
+    txnOpsMax: member.config.txnOpsMax,
     isAuthEnabled: () => member.access.isAuthEnabled,
     userOf: (call) => member.access.userOf(call),
     write: (line) => file.write(line),

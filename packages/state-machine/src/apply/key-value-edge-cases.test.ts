@@ -1,7 +1,7 @@
 // These are the edge cases of KV, leases and alarms on which etcd's tests and clients rely.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { etcdserverpb, mvccpb } from '@quorate/api';
+import { etcdserverpb } from '@quorate/api';
 import { concatBytes, latin1FromBytes, latin1ToBytes } from '@quorate/base';
 import { NodeClock } from '@quorate/base/node';
 import { compare, deleteOp, putOp, rangeOp, TestMachine, txnOp } from './testing/test-machine.ts';

@@ -12,9 +12,10 @@ import {
   type UnaryHandler,
 } from '@quorate/transport';
 import { addressOf } from '../call-address.ts';
-import { keysOf, type ShownRange, shownLengthMax, shownRangesMax } from './request-keys.ts';
+import { keysOf, type ShownRange, shownLengthMax, shownRangesMax, tryDecode } from './request-keys.ts';
 
 export interface AuditDeps {
+  readonly txnOpsMax?: number;
   readonly clock: Clock;
   /** Returns whether authentication is enabled. While it is disabled, nothing is logged. */
   readonly isAuthEnabled: () => boolean;
@@ -55,7 +56,7 @@ export class AuditLog implements HandlerWrapper {
       }
       const entry = this.begin(call);
       this.received(entry, message);
-      if (call.path === authenticatePath) entry.user = shown(userNameOf(message));
+      if (call.path === authenticatePath) entry.user = shown(tryDecode(etcdserverpb.AuthenticateRequest, message)?.name ?? '');
       handler(new ObservedUnaryCall(call, (end) => this.write(entry, end)), message);
     };
   }
@@ -80,7 +81,7 @@ export class AuditLog implements HandlerWrapper {
   private received(entry: Entry, message: Uint8Array): void {
     entry.requestBytes += message.length;
     const room = shownRangesMax - entry.keys.length;
-    if (room > 0) entry.keys.push(...keysOf(entry.call.path, message).slice(0, room));
+    if (room > 0) entry.keys.push(...keysOf(entry.call.path, message, this.deps.txnOpsMax).slice(0, room));
   }
 
   private write({ call, startedMs, user, requestBytes, keys }: Entry, { code, message, bytes }: CallEnd): void {
@@ -106,12 +107,3 @@ function shown(text: string): string {
   return text === '' ? text : boundedText(text, shownLengthMax);
 }
 
-/** Returns the user name in an Authenticate request, or an empty string if it is malformed. */
-function userNameOf(message: Uint8Array): string {
-  try {
-    return etcdserverpb.AuthenticateRequest.decode(message).name;
-  } catch {
-    // The handler rejects the request.
-    return '';
-  }
-}

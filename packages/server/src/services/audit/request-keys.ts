@@ -1,4 +1,5 @@
-import { AnyIdWatchRequest, DecodeError, decodeUtf8, encodeBase64, etcdserverpb, services } from '@quorate/api';
+import { AnyIdWatchRequest, decodeUtf8, encodeBase64, etcdserverpb, type MessageCodec, services } from '@quorate/api';
+import { decodeRequest } from '../responses.ts';
 
 /** A range of keys as text: UTF-8, or base64 with the prefix `base64:`. */
 export interface ShownRange {
@@ -19,28 +20,29 @@ interface Range {
 
 const { KV, Watch } = services;
 
-/** Returns the key ranges in a request, in their order. A request without keys, or a malformed one, has none. */
-export function keysOf(path: string, message: Uint8Array): ShownRange[] {
+/**
+ * Returns the key ranges in a request, in their order. A request without keys has none, and neither has a request that
+ * its handler does not decode.
+ */
+export function keysOf(path: string, message: Uint8Array, txnOpsMax?: number): ShownRange[] {
   const ranges: Range[] = [];
-  try {
-    collect(path, message, ranges);
-  } catch (error) {
-    // The handler rejects the request with its own error.
-    if (!(error instanceof DecodeError)) throw error;
+  if (path === KV.methods.Txn.path) {
+    const request = tryDecode(etcdserverpb.TxnRequest, message, txnOpsMax);
+    if (request !== undefined) collectTxn(request, ranges);
+    return ranges.slice(0, shownRangesMax).map(shown);
   }
-  return ranges.slice(0, shownRangesMax).map(shown);
+  const codec = keyedRequests.get(path);
+  const range = path === Watch.methods.Watch.path ? tryDecode(AnyIdWatchRequest, message)?.createRequest : codec && tryDecode(codec, message);
+  return range === undefined ? [] : [shown(range)];
 }
 
-function collect(path: string, message: Uint8Array, ranges: Range[]): void {
-  if (path === KV.methods.Put.path) ranges.push({ key: etcdserverpb.PutRequest.decode(message).key });
-  else if (path === KV.methods.Range.path || path === KV.methods.RangeStream.path) {
-    ranges.push(etcdserverpb.RangeRequest.decode(message));
-  } else if (path === KV.methods.DeleteRange.path) ranges.push(etcdserverpb.DeleteRangeRequest.decode(message));
-  else if (path === KV.methods.Txn.path) collectTxn(etcdserverpb.TxnRequest.decode(message), ranges);
-  else if (path === Watch.methods.Watch.path) {
-    const { createRequest } = AnyIdWatchRequest.decode(message);
-    if (createRequest !== undefined) ranges.push(createRequest);
-  }
+const keyedRequests = new Map<string, Pick<MessageCodec<Range>, 'decode' | 'fields' | 'name'>>(
+  [KV.methods.Put, KV.methods.Range, KV.methods.RangeStream, KV.methods.DeleteRange].map(({ path, request }) => [path, request]),
+);
+
+/** The handler rejects a malformed request with its own error. */
+export function tryDecode<M>(codec: Pick<MessageCodec<M>, 'decode' | 'fields' | 'name'>, message: Uint8Array, txnOpsMax?: number): M | undefined {
+  return decodeRequest({ fail() {} }, codec, message, txnOpsMax);
 }
 
 function collectTxn(request: etcdserverpb.TxnRequest, ranges: Range[]): void {
