@@ -9,12 +9,16 @@ import { extensionIds, isTrue, nameTags, type ParsedCertificate, type Role } fro
 /** A chain from the certificate of a client or server upwards. Each certificate is signed by the next one. */
 type Path = readonly [ParsedCertificate, ...ParsedCertificate[]];
 
+/** Returns the reason why a trusted certificate must not end a chain. */
+export type AnchorProblem = (anchor: ParsedCertificate) => string | undefined;
+
 export interface ChainCheck {
   readonly role: Role;
   /** The certificate of the client or server, and then the other certificates that it has sent, in any order. */
   readonly sent: Path;
   /** The trusted certificates. If they are not known, only the first certificate is checked. */
   readonly anchors: readonly ParsedCertificate[] | undefined;
+  readonly anchorProblem?: AnchorProblem | undefined;
   /** Node.js shows a client only those certificates of the server that it can put in order. */
   readonly mayLackIssuers: boolean;
   readonly nowMs: number;
@@ -26,7 +30,8 @@ export const signatureChecksMax = 100;
 const unknownAuthority = 'x509: certificate signed by unknown authority';
 
 /** Returns the reason why etcd rejects certificates that OpenSSL has accepted. */
-export function chainProblem({ role, sent, anchors, mayLackIssuers, nowMs }: ChainCheck): string | undefined {
+export function chainProblem(check: ChainCheck): string | undefined {
+  const { role, sent, anchors, anchorProblem, mayLackIssuers, nowMs } = check;
   const [leaf, ...others] = sent;
   const problem = ownProblem(leaf, role) ?? keyProblem(leaf, 'handshake');
   if (problem !== undefined) return problem;
@@ -49,7 +54,7 @@ export function chainProblem({ role, sent, anchors, mayLackIssuers, nowMs }: Cha
         signatureProblem(child) ??
         ownProblem(issuer, role) ??
         issuerProblem(issuer, path) ??
-        (anchors.includes(issuer) ? policyProblem(path) : problemAbove([...path, issuer]));
+        (anchors.includes(issuer) ? (anchorProblem?.(issuer) ?? policyProblem(path)) : problemAbove([...path, issuer]));
       if (found === undefined) return undefined;
       firstProblem ??= found;
     }

@@ -3,7 +3,6 @@ import { isIP } from 'node:net';
 import type { TLSSocket } from 'node:tls';
 import { canonicalAddress } from '@quorate/text-formats';
 import type { TlsSettings } from '../tls-settings.ts';
-import { serialText } from './revocation-list.ts';
 
 /** Resolves names and addresses. In production this is `systemResolver`. */
 export interface Resolver {
@@ -62,16 +61,6 @@ export function peerCertificateChain(socket: TLSSocket): X509Certificate[] {
     certificate = certificate.issuerCertificate;
   }
   return chain;
-}
-
-/** Returns the error text if a certificate of the chain is revoked. */
-export function revocationProblem(chain: readonly X509Certificate[], revoked: ReadonlySet<string>): string | undefined {
-  // A client on Node.js also sends the root, whose serial number may equal that of a certificate that it has signed.
-  const signed = chain.filter(({ subject, issuer }, i) => i === 0 || subject !== issuer);
-  const serial = signed.map(({ serialNumber }) => serialText(serialNumber)).find((number) => revoked.has(number));
-  if (serial === undefined) return undefined;
-  const bytes = serial.padStart(serial.length + (serial.length % 2), '0');
-  return `transport: certificate serial ${bytes.toLowerCase()} revoked`;
 }
 
 /** The DNS names and the addresses for which a certificate is valid. */

@@ -9,6 +9,7 @@ import { type LogFields, type Logger, silentLogger } from '@quorate/base';
 import { Authority, CertificateFolder, type PairFiles } from '../testing/authority.ts';
 import { tlsSettings } from '../testing/tls-settings.ts';
 import type { TlsSettings } from '../tls-settings.ts';
+import { pem } from './certificate-writer.ts';
 import { guardServer } from './guard-server.ts';
 import { TlsMaterial } from './tls-material.ts';
 
@@ -250,16 +251,26 @@ describe('a TLS server whose files change', () => {
     assert.equal(await isServed(served, client), true);
     const text = 'transport: certificate serial 0fa0 revoked';
     assert.deepEqual(served.logger.rejections, [text, text]);
-    // An invalid list does not replace the previous one.
-    files.write('no list', basename(crlFile));
-    assert.equal(await isServed(served, revoked), false);
-    assert.equal(await isServed(served, client), true);
   });
 
-  test('rejects all clients if the revocation list cannot be read', async () => {
-    const served = await serve({ trustedCaFile: ca, crlFile: `${files.path}/none.crl` });
+  test('rejects new clients while the revocation list is unreadable, and keeps the open connections', async () => {
+    const crlFile = `${files.path}/changing.crl`;
+    const writeList = () => files.write(pem('X509 CRL', authority.revoke()), 'changing.crl');
+    const served = await serve({ trustedCaFile: ca, crlFile });
     assert.equal(await isServed(served, client), false);
-    assert.deepEqual(served.logger.rejections, [`open ${files.path}/none.crl: no such file or directory`]);
+    writeList();
+    const session = await (await connectTo(served, client)).session;
+    for (const damage of [() => files.write('no list', 'changing.crl'), () => rmSync(crlFile)]) {
+      damage();
+      assert.equal(await isServed(served, client), false);
+      assert.equal(await isServed(served, client, { session }), false);
+      writeList();
+      assert.equal(await isServed(served, client), true);
+    }
+    assert.equal(served.accepted[0]?.destroyed, false);
+    const [missing, malformed] = [`open ${crlFile}: no such file or directory`, 'x509: malformed crl'];
+    assert.deepEqual(served.logger.rejections, [missing, malformed, malformed, missing, missing]);
+    assert.equal(served.logger.lines.filter((line) => 'crl-file' in line).length, 3);
   });
 });
 

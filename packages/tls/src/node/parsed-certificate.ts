@@ -41,6 +41,7 @@ export class ParsedCertificate {
   readonly raw: Buffer;
   /** Certificates of version 1 have no extensions. */
   readonly isVersion1: boolean;
+  readonly serial: Buffer;
   readonly hasNegativeSerial: boolean;
   readonly signatureAlgorithm: Buffer;
   readonly issuer: Buffer;
@@ -62,6 +63,7 @@ export class ParsedCertificate {
     const [serial, algorithm, issuer, validity, subject, , ...rest] = fields.slice(this.isVersion1 ? 0 : 1);
     const notAfter = readElements(validity?.content)[1];
     if (!serial || !algorithm || !issuer || !subject || !notAfter) throw new Error('x509: malformed certificate');
+    this.serial = serial.content;
     this.hasNegativeSerial = (serial.content[0] ?? 0) >= 0x80;
     this.signatureAlgorithm = algorithm.content;
     this.issuer = issuer.content;

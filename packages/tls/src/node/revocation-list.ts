@@ -1,20 +1,90 @@
 import { CodedError } from '@quorate/base';
 import { type DerValue, readValue, tags } from './der.ts';
+import type { ParsedCertificate } from './parsed-certificate.ts';
+
+interface RevocationList {
+  readonly issuer: Buffer;
+  /** The serial numbers in the form of {@link serialText}. */
+  readonly serials: ReadonlySet<string>;
+}
+
+const pemBegin = '-----BEGIN X509 CRL-----';
+const pemEnd = '-----END X509 CRL-----';
+
+/** The certificate revocation lists of one file. As in etcd, their signatures and their dates are not verified. */
+export class RevocationLists {
+  private readonly lists: readonly RevocationList[];
+
+  /**
+   * @param file one or more lists, in PEM or in DER
+   * @throws CodedError tls/crl if the file has no list, or if one of its lists is damaged
+   */
+  constructor(file: Buffer) {
+    const [, ...blocks] = file.toString('latin1').split(pemBegin);
+    this.lists = (blocks.length === 0 ? [file] : blocks.map(decodePem)).flatMap(readLists);
+  }
+
+  /**
+   * Returns the error text if a certificate that a client has sent is revoked. Two issuers can use the same serial
+   * number, so the lists of the certificate's own issuer decide. If there is none, all lists count, as in etcd.
+   */
+  problemOfSent(chain: readonly ParsedCertificate[]): string | undefined {
+    for (const [i, certificate] of chain.entries()) {
+      // A client on Node.js also sends the root, whose serial number may equal that of a certificate that it has
+      // signed.
+      if (i > 0 && certificate.isSelfIssued) continue;
+      const own = this.listsFor(certificate);
+      const problem = problemOf(certificate, own.length > 0 ? own : this.lists);
+      if (problem !== undefined) return problem;
+    }
+    return undefined;
+  }
+
+  /** Returns the error text if an intermediate of the CA file is revoked by its issuer. Clients need not send it. */
+  problemOfAnchor(anchor: ParsedCertificate): string | undefined {
+    return anchor.isSelfIssued ? undefined : problemOf(anchor, this.listsFor(anchor));
+  }
+
+  private listsFor({ issuer }: ParsedCertificate): RevocationList[] {
+    return this.lists.filter((list) => list.issuer.equals(issuer));
+  }
+}
+
+function problemOf(certificate: ParsedCertificate, lists: readonly RevocationList[]): string | undefined {
+  const serial = serialText(certificate.serial);
+  return lists.some(({ serials }) => serials.has(serial))
+    ? `transport: certificate serial ${serial} revoked`
+    : undefined;
+}
+
+/** @param block the text after the line that begins a list */
+function decodePem(block: string): Buffer {
+  const end = block.indexOf(pemEnd);
+  // Node.js skips characters that are not base64, and a half-written file must not pass for a shorter one.
+  if (end < 0 || /[^\s\w+/=]/.test(block.slice(0, end))) throw malformed();
+  return Buffer.from(block.slice(0, end), 'base64');
+}
+
+/** Reads the lists that follow each other in DER. Other bytes after a list, such as a line break, are ignored. */
+function readLists(bytes: Buffer): RevocationList[] {
+  const lists: RevocationList[] = [];
+  let offset = 0;
+  do {
+    const list = expect(readValue(bytes, offset, bytes.length), tags.sequence);
+    lists.push(readList(bytes, list));
+    offset = list.end;
+  } while (bytes[offset] === tags.sequence);
+  return lists;
+}
 
 /**
- * Returns the serial numbers in a certificate revocation list (RFC 5280 section 5.1), in upper-case hexadecimal without
- * leading zeros.
+ * Reads the issuer and the serial numbers of a list (RFC 5280 section 5.1).
  *
  *     CertificateList { TBSCertList { [version], signature, issuer, thisUpdate, [nextUpdate],
  *                                     [revokedCertificates { { serial, date, … } … }], … }, algorithm, signature }
- *
- * Other fields are not read. As in etcd, the signature of the list is not verified.
- * @throws CodedError tls/crl
  */
-export function revokedSerials(bytes: Uint8Array): ReadonlySet<string> {
-  const list = expect(readValue(bytes, 0, bytes.length), tags.sequence);
+function readList(bytes: Buffer, list: DerValue): RevocationList {
   const body = expect(readValue(bytes, list.start, list.end), tags.sequence);
-  const serials = new Set<string>();
   let next = readValue(bytes, body.start, body.end);
   if (next?.tag === tags.integer) next = after(bytes, next, body.end);
   const signature = expect(next, tags.sequence);
@@ -22,19 +92,24 @@ export function revokedSerials(bytes: Uint8Array): ReadonlySet<string> {
   const thisUpdate = expectTime(after(bytes, issuer, body.end));
   next = after(bytes, thisUpdate, body.end);
   if (next !== undefined && isTime(next)) next = after(bytes, next, body.end);
-  if (next?.tag !== tags.sequence) return serials;
-  for (let offset = next.start; offset < next.end; ) {
-    const entry = expect(readValue(bytes, offset, next.end), tags.sequence);
+  const serials = next?.tag === tags.sequence ? readSerials(bytes, next) : new Set<string>();
+  return { issuer: Buffer.from(bytes.subarray(issuer.start, issuer.end)), serials };
+}
+
+function readSerials(bytes: Buffer, entries: DerValue): Set<string> {
+  const serials = new Set<string>();
+  for (let offset = entries.start; offset < entries.end; ) {
+    const entry = expect(readValue(bytes, offset, entries.end), tags.sequence);
     const serial = expect(readValue(bytes, entry.start, entry.end), tags.integer);
-    serials.add(serialText(Buffer.from(bytes.subarray(serial.start, serial.end)).toString('hex')));
+    serials.add(serialText(bytes.subarray(serial.start, serial.end)));
     offset = entry.end;
   }
   return serials;
 }
 
-/** Returns a hexadecimal serial number in the form that is used for comparison. */
-export function serialText(hex: string): string {
-  return hex.replace(/^0+(?=.)/, '').toUpperCase();
+/** Returns a serial number as etcd prints it: in hexadecimal, without leading zero bytes. */
+function serialText(serial: Buffer): string {
+  return serial.toString('hex').replace(/^(?:00)+(?=.)/, '');
 }
 
 function after(bytes: Uint8Array, value: DerValue, end: number): DerValue | undefined {

@@ -1,10 +1,9 @@
 import { X509Certificate } from 'node:crypto';
-import { readFile, stat } from 'node:fs/promises';
+import { stat } from 'node:fs/promises';
 import { createSecureContext, type SecureContext, type SecureContextOptions } from 'node:tls';
 import type { TlsSettings } from '../tls-settings.ts';
 import { type PemFile, problemOfPair, readPemFile } from './pem-problems.ts';
 import { problemText, tlsConfigError } from './problems.ts';
-import { revokedSerials } from './revocation-list.ts';
 import { allowWeakOwnCertificate } from './security-level.ts';
 import { readSystemAuthorities } from './system-authorities.ts';
 import { Trust } from './trust.ts';
@@ -76,11 +75,6 @@ function secureContext(options: SecureContextOptions): SecureContext {
   } catch (error) {
     throw tlsConfigError(problemText(error));
   }
-}
-
-/** @throws CodedError tls/crl; the file system's errors */
-export async function readRevokedSerials(path: string): Promise<ReadonlySet<string>> {
-  return revokedSerials(await readFile(path));
 }
 
 async function readPair(cert: string, key: string): Promise<KeyPair | undefined> {

@@ -10,11 +10,12 @@ import type {
 import type { Logger } from '@quorate/base';
 import type { TlsSettings, TlsVersion } from '../tls-settings.ts';
 import { chooseCiphers, unknownSuite } from './cipher-suites.ts';
-import { isAllowed, isValidFor, notAllowedText, revocationProblem } from './client-certificate.ts';
+import { isAllowed, isValidFor, notAllowedText } from './client-certificate.ts';
 import { expiryProblem } from './pem-problems.ts';
 import { problemText, tlsConfigError } from './problems.ts';
+import { RevocationFile } from './revocation-file.ts';
 import { securityLevelOptions } from './security-level.ts';
-import { readRevokedSerials, readTlsContents, type TlsContents, type TlsPaths, versionOfFiles } from './tls-files.ts';
+import { readTlsContents, type TlsContents, type TlsPaths, versionOfFiles } from './tls-files.ts';
 
 /** etcd's time limit for handshakes. */
 export const handshakeTimeoutMs = 10_000;
@@ -99,17 +100,20 @@ export class TlsMaterial {
     };
   }
 
-  /** Returns the reason why etcd rejects the certificates of a client, although the handshake has accepted them. */
+  /**
+   * Returns the reason to reject the certificates of a client, although the handshake has accepted them: etcd's rules
+   * reject them, or they depend on a revoked intermediate of the CA file.
+   */
   chainProblem(chain: readonly X509Certificate[]): string | undefined {
-    return this.contents.trust.problemOfClient(chain);
+    return this.contents.trust.problemOfClient(chain, (anchor) => this.crl?.problemOfAnchor(anchor));
   }
 
   /**
-   * Returns the reason to reject a chain of certificates: a certificate in the chain is revoked, or no attempt to read
-   * the revocation list has succeeded.
+   * Returns the reason to reject a chain that `chainProblem` accepts: a certificate in the chain is revoked, or the
+   * revocation list is unreadable.
    */
   revocationProblem(chain: readonly X509Certificate[]): string | undefined {
-    return this.crl?.problemOf(chain);
+    return this.crl?.problemOfSent(chain);
   }
 
   /**
@@ -174,37 +178,6 @@ interface InitialState {
   readonly verifies: boolean;
   readonly contents: TlsContents;
   readonly filesVersion: string;
-}
-
-/** A revocation list that is read again when its file changes. */
-class RevocationFile {
-  private readonly logger: Logger;
-  private readonly path: string;
-  private fileVersion = '';
-  private state: { readonly serials: ReadonlySet<string> } | { readonly problem: string } = { problem: 'not read' };
-
-  constructor(logger: Logger, path: string) {
-    this.logger = logger;
-    this.path = path;
-  }
-
-  problemOf(chain: readonly X509Certificate[]): string | undefined {
-    return 'problem' in this.state ? this.state.problem : revocationProblem(chain, this.state.serials);
-  }
-
-  async refresh(): Promise<void> {
-    const fileVersion = await versionOfFiles([this.path]);
-    if (fileVersion === this.fileVersion) return;
-    this.fileVersion = fileVersion;
-    try {
-      this.state = { serials: await readRevokedSerials(this.path) };
-    } catch (error) {
-      const problem = problemText(error);
-      this.logger.warn('failed to read the revocation list', { 'crl-file': this.path, error: problem });
-      // An earlier list stays in use. Without any list, all clients are rejected.
-      if ('problem' in this.state) this.state = { problem };
-    }
-  }
 }
 
 function demandsCertificate({ clientCertAuth, trustedCaFile }: TlsSettings): boolean {

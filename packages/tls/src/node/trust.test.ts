@@ -160,3 +160,23 @@ test('a server forgets the chains at its limit, and invalidates the sessions tha
   assert.deepEqual([invalidations, chains.chainOf(numbered(1)).length], [1, 1]);
   assert.equal(chains.chainOf(numbered(verifiedChainsMax)).length, 2);
 });
+
+test('an intermediate of the CA file that its issuer has revoked admits no client, also in a resumed session', async (t) => {
+  const root = authority(undefined, { name: 'root' });
+  const [revoked, other] = [authority(root), authority(root)];
+  const [owner, otherOwner] = [leaf(revoked), leaf(other)].map(({ pem, privateKey }) => ({
+    cert: pem,
+    key: privateKey.export({ type: 'pkcs8', format: 'pem' }),
+  })) as [ConnectionOptions, ConnectionOptions];
+  const revoke = (commonName: string) =>
+    files.write(writeRevocationList([revoked.serial], { ...root, name: { commonName } }, new Date()), 'anchors.crl');
+  const trustedCaFile = files.write(root.pem + revoked.pem + other.pem);
+  const port = await serve(t, { trustedCaFile, crlFile: revoke('another issuer') });
+  const { isServed, session } = await visit(port, owner);
+  assert.equal(isServed, true);
+  revoke('root');
+  assert.equal((await visit(port, owner)).isServed, false);
+  const resumed = await visit(port, { ...owner, session });
+  assert.deepEqual([resumed.isResumed, resumed.isServed], [true, false]);
+  assert.equal((await visit(port, otherOwner)).isServed, true);
+});

@@ -7,7 +7,7 @@ import {
   type SecureContextOptions,
 } from 'node:tls';
 import { pem } from './certificate-writer.ts';
-import { chainProblem } from './chain-rules.ts';
+import { type AnchorProblem, chainProblem } from './chain-rules.ts';
 import { isValidFor } from './client-certificate.ts';
 import { objectId, sequence } from './der.ts';
 import { ParsedCertificate, type Role, usageIds } from './parsed-certificate.ts';
@@ -46,8 +46,8 @@ export class Trust {
   }
 
   /** Returns the reason to reject a client whose handshake has succeeded. `sent` begins with its own certificate. */
-  problemOfClient(sent: readonly X509Certificate[]): string | undefined {
-    return this.problemOf('client', sent);
+  problemOfClient(sent: readonly X509Certificate[], anchorProblem?: AnchorProblem): string | undefined {
+    return this.problemOf('client', sent, anchorProblem);
   }
 
   /** Returns the reason to reject the chain of a server, which Node.js has passed to `checkServerIdentity`. */
@@ -56,7 +56,11 @@ export class Trust {
     return problem === undefined ? undefined : Object.assign(new Error(problem), { code: 'CERT_REJECTED' });
   }
 
-  private problemOf(role: Role, certificates: readonly (Buffer | X509Certificate)[]): string | undefined {
+  private problemOf(
+    role: Role,
+    certificates: readonly (Buffer | X509Certificate)[],
+    anchorProblem?: AnchorProblem,
+  ): string | undefined {
     try {
       const [leaf, ...others] = certificates.map((each) => new ParsedCertificate(each));
       if (leaf === undefined) return 'x509: no certificate';
@@ -65,6 +69,7 @@ export class Trust {
         role,
         sent: [leaf, ...others],
         anchors,
+        anchorProblem,
         mayLackIssuers: role === 'server',
         nowMs: Date.now(),
       });
