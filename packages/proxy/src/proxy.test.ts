@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { AnyIdWatchRequest, AnyIdWatchResponse, etcdserverpb, services } from '@quorate/api';
+import { AnyIdWatchRequest, AnyIdWatchResponse, etcdserverpb, GrpcStatus, services } from '@quorate/api';
 import { copyBytes, silentLogger, utf8FromBytes, utf8ToBytes } from '@quorate/base';
 import { waitUntil } from '@quorate/harness';
 import { createGrpcServer, type GrpcServer, type LocalStream } from '@quorate/transport';
@@ -76,6 +76,18 @@ test('a user never gets a response that was cached for another user', async () =
   await get(one, 'a', true, 'of-alice');
   await get(one, 'a', true, 'of-bob');
   assert.equal(one.etcd.ranges, 2);
+});
+
+test('a change of users through the proxy removes the cached responses, also those that are on their way', async () => {
+  const one = setUp();
+  await get(one, 'a');
+  one.etcd.delayedReplies = [];
+  const earlier = get(one, 'b');
+  await waitUntil('the delayed reply', 5000, () => one.etcd.delayedReplies?.length === 1, 1);
+  await one.proxy.local.unary(services.Auth.methods.UserDelete.path, bytes(''));
+  one.etcd.delayedReplies[0]?.();
+  await earlier;
+  for (const key of ['a', 'b']) await assert.rejects(get(one, key), { code: GrpcStatus.PermissionDenied });
 });
 
 test('a response is not cached if a write overtakes it', async () => {
@@ -157,7 +169,7 @@ function describeResponse(response: AnyIdWatchResponse): string[] {
 test('watchers with the same parameters share one watch', async () => {
   const one = setUp();
   const clients = [await watchKey(one, 'a'), await watchKey(one, 'a'), await watchKey(one, 'a')];
-  assert.equal(one.etcd.watches, 1);
+  await waitUntil('the number of watches', 5000, () => one.etcd.watches === 1, 1);
   one.etcd.put(bytes('a'), bytes('1'));
   for (const client of clients) assert.deepEqual(await client.next(1), ['0 a=1@2']);
   for (const client of clients) client.stream.cancel();
@@ -182,6 +194,35 @@ test('a watcher gets events from its start revision on, and joins the shared wat
   one.etcd.put(bytes('a'), bytes('3'));
   for (const client of [first, later, fromStart]) assert.deepEqual(await client.next(1), ['0 a=3@4']);
   for (const client of [first, later, fromStart]) client.stream.cancel();
+});
+
+test('a user that the servers reject cannot join a shared watch, with any start revision', async () => {
+  const one = setUp();
+  const first = await watchKey(one, 'a');
+  one.etcd.isUserDeleted = true;
+  const late = new Watcher(one.proxy);
+  for (const startRevision of [0, 1, 2, 100]) {
+    late.create({ key: bytes('a'), startRevision });
+    assert.deepEqual(await late.next(1), ['-1 cancelled permission denied']);
+  }
+  one.etcd.put(bytes('a'), bytes('1'));
+  assert.deepEqual(await first.next(1), ['0 a=1@2']);
+  assert.deepEqual([late.received, one.state.watches()], [[], 1]);
+  for (const client of [first, late]) client.stream.cancel();
+});
+
+test('a watcher misses no event because the shared watch begins at a later revision', async () => {
+  const one = setUp();
+  one.etcd.put(bytes('a'), bytes('1'));
+  const [future, past, present] = [new Watcher(one.proxy), new Watcher(one.proxy), new Watcher(one.proxy)];
+  future.create({ key: bytes('a'), startRevision: 100 });
+  past.create({ key: bytes('a'), startRevision: 1 });
+  assert.deepEqual(await past.next(2), ['0 created 2', '0 a=1@2']);
+  present.create({ key: bytes('a') });
+  assert.deepEqual(await present.next(1), ['0 created 2']);
+  one.etcd.put(bytes('a'), bytes('2'));
+  for (const client of [past, present]) assert.deepEqual(await client.next(1), ['0 a=2@3']);
+  for (const client of [future, past, present]) client.stream.cancel();
 });
 
 test('a watch continues after the last delivered revision when its stream fails', async () => {

@@ -1,6 +1,7 @@
 import { services } from '@quorate/api';
 import type { Clock } from '@quorate/base';
 import type { GrpcServer } from '@quorate/transport';
+import { registerAuth } from './auth-service.ts';
 import { CallerMetadata } from './caller-metadata.ts';
 import { type ProxyAddress, registerCluster } from './cluster-service.ts';
 import { forwardStream, forwardUnary, type ProxyContext } from './forwarding.ts';
@@ -43,7 +44,8 @@ export function registerProxy(server: GrpcServer, deps: ProxyDeps, options: Prox
   const keyValues = { ...context, namespace, cache, isOrdered: false };
   const pool = new WatchPool({ upstream, clock, namespace });
   registerKeyValue(server, ordered === undefined ? keyValues : { ...keyValues, upstream: ordered, isOrdered: true });
-  registerWatch(server, keyValues, pool);
+  registerWatch(server, pool);
+  registerAuth(server, keyValues);
   registerLease(server, keyValues);
   registerCluster(server, context, options.proxies);
   forwardRest(server, context);
@@ -52,7 +54,7 @@ export function registerProxy(server: GrpcServer, deps: ProxyDeps, options: Prox
 
 /** Forwards the services that need no changes. */
 function forwardRest(server: GrpcServer, context: ProxyContext): void {
-  for (const service of [services.Maintenance, services.Auth, services.Lock, services.Election]) {
+  for (const service of [services.Maintenance, services.Lock, services.Election]) {
     for (const method of Object.values(service.methods)) {
       if (method.serverStreaming || method.clientStreaming) forwardStream(server, context, method);
       else forwardUnary(server, context, method.path);

@@ -29,6 +29,8 @@ export class FakeEtcd {
   private readonly watchers = new Set<FakeWatcher>();
   revision = 1;
   ranges = 0;
+  /** If this is set, the server rejects new ranges and new watches. A call of UserDelete sets it. */
+  isUserDeleted = false;
   /** If this is set, responses to ranges wait here until the test sends them. */
   delayedReplies: (() => void)[] | undefined;
 
@@ -41,6 +43,10 @@ export class FakeEtcd {
       call.replyChunks([response]);
     });
     this.server.registerUnary(services.KV.methods.Range.path, (call, bytes) => {
+      if (this.isUserDeleted) {
+        call.fail(GrpcStatus.PermissionDenied, 'permission denied');
+        return;
+      }
       this.ranges++;
       const request = RangeRequest.decode(copyBytes(bytes));
       const kvs = this.latest().filter((kv) => covers(request, kv.key));
@@ -48,6 +54,10 @@ export class FakeEtcd {
       const reply = () => call.replyChunks([RangeResponse.encode(response)]);
       if (this.delayedReplies === undefined) reply();
       else this.delayedReplies.push(reply);
+    });
+    this.server.registerUnary(services.Auth.methods.UserDelete.path, (call) => {
+      this.isUserDeleted = true;
+      call.replyChunks([]);
     });
     this.server.registerStream(services.Watch.methods.Watch.path, (call) => this.serveWatch(call));
   }
@@ -88,6 +98,11 @@ export class FakeEtcd {
       if (progressRequest !== undefined)
         call.write(WatchResponse.encode(WatchResponse.create({ header, watchId: -1 })));
       if (createRequest === undefined) return;
+      if (this.isUserDeleted) {
+        const rejection = { header, watchId: -1, created: true, canceled: true, cancelReason: 'permission denied' };
+        call.write(WatchResponse.encode(WatchResponse.create(rejection)));
+        return;
+      }
       const { key, rangeEnd, startRevision } = createRequest;
       watcher = { call, key, rangeEnd };
       this.watchers.add(watcher);

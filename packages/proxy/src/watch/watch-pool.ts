@@ -27,7 +27,7 @@ export class WatchPool {
     return watch;
   }
 
-  /** Opens a watch for a single watcher that needs earlier events than the shared watch delivers. */
+  /** Opens a watch for a single watcher that is new, or that needs earlier events than the shared watch delivers. */
   openPrivate(parameters: WatchParameters, startRevision: number): SharedWatch {
     this.privateCount++;
     return new SharedWatch(this.deps, parameters, startRevision);

@@ -8,13 +8,6 @@ import type { WatchPool } from './watch-pool.ts';
 type WatchCreateRequest = NonNullable<AnyIdWatchRequest['createRequest']>;
 type ResponseHeader = etcdserverpb.ResponseHeader;
 
-/** A session uses the shared watches, and reads the current revision. */
-export interface WatchSessionDeps {
-  readonly pool: WatchPool;
-  /** Reads the response header of a server with the caller's permissions. It is undefined if the read fails. */
-  readonly readHeader: (parameters: WatchParameters, onHeader: (header: ResponseHeader | undefined) => void) => void;
-}
-
 /** When this number of requests waits on a stream, the client is paused. */
 const queuedMax = 64;
 
@@ -26,7 +19,7 @@ const queuedMax = 64;
 export class WatchSession {
   readonly call: StreamCall;
   readonly metadata: RequestMetadata;
-  private readonly deps: WatchSessionDeps;
+  private readonly pool: WatchPool;
   private readonly watchers = new Map<WatchId, ClientWatcher>();
   private readonly queue: AnyIdWatchRequest[] = [];
   private lastAutomaticId = -1;
@@ -34,8 +27,8 @@ export class WatchSession {
   private isClosed = false;
   isBlocked = false;
 
-  constructor(deps: WatchSessionDeps, call: StreamCall, metadata: RequestMetadata) {
-    this.deps = deps;
+  constructor(pool: WatchPool, call: StreamCall, metadata: RequestMetadata) {
+    this.pool = pool;
     this.call = call;
     this.metadata = metadata;
     call.onDrain(() => this.drained());
@@ -72,12 +65,12 @@ export class WatchSession {
 
   /** Opens a watch for a single watcher. */
   openPrivate(parameters: WatchParameters, startRevision: number): SharedWatch {
-    return this.deps.pool.openPrivate(parameters, startRevision);
+    return this.pool.openPrivate(parameters, startRevision);
   }
 
   /** Returns the shared watch that a watcher with a private one may join. */
   findShared(parameters: WatchParameters): SharedWatch | undefined {
-    return this.deps.pool.find(parameters);
+    return this.pool.find(parameters);
   }
 
   private handleNext(): void {
@@ -100,21 +93,17 @@ export class WatchSession {
     const { key, rangeEnd, prevKv, progressNotify, fragment, filters } = request;
     const parameters = { key, rangeEnd, prevKv, progressNotify, fragment, filters, metadata: this.metadata };
     this.isBusy = true;
-    this.createOn(parameters, request);
-  }
-
-  private createOn(parameters: WatchParameters, request: WatchCreateRequest): void {
+    const { pool } = this;
     const { startRevision } = request;
-    const shared = this.deps.pool.find(parameters);
-    if (shared === undefined) this.join(this.deps.pool.open(parameters, startRevision), startRevision, request);
-    else if (startRevision !== 0 && startRevision <= shared.deliveredRevision) {
-      this.join(this.openPrivate(parameters, startRevision), startRevision, request);
-    } else if (startRevision !== 0 || shared.deliveredRevision < 0) this.join(shared, startRevision, request);
-    else this.joinFromNow(shared, request);
+    // Only a server knows whether the caller may still watch these keys. So each watcher begins on a new watch, and
+    // joins the shared watch after the server has accepted the new one.
+    const isFirst = pool.find(parameters) === undefined;
+    this.join(isFirst ? pool.open(parameters, startRevision) : pool.openPrivate(parameters, startRevision), request);
   }
 
   /** Sends the response when the watch has been created. */
-  private join(watch: SharedWatch, startRevision: number, request: WatchCreateRequest): void {
+  private join(watch: SharedWatch, request: WatchCreateRequest): void {
+    const { startRevision } = request;
     watch.whenCreated((created) => {
       if (this.isClosed) watch.endIfUnused();
       else if ('rejection' in created) {
@@ -128,21 +117,6 @@ export class WatchSession {
           request,
         );
       }
-    });
-  }
-
-  /** The caller wants events from now on, but the shared watch may have an older revision. */
-  private joinFromNow(shared: SharedWatch, request: WatchCreateRequest): void {
-    this.deps.readHeader(shared.parameters, (header) => {
-      if (this.isClosed) return;
-      const isStillOpen = this.deps.pool.find(shared.parameters) === shared;
-      if (header === undefined || !isStillOpen) {
-        // If something is wrong, the servers report it to the private watch.
-        this.join(this.openPrivate(shared.parameters, 0), 0, request);
-        return;
-      }
-      const revision = Math.max(header.revision, shared.deliveredRevision);
-      this.startWatcher(shared, { fromRevision: revision + 1, header: { ...header, revision } }, request);
     });
   }
 
