@@ -28,19 +28,24 @@ class AuthClient extends AuthGenerator {
   /** The tokens of both servers, by user name. */
   private readonly tokens = new Map<string, Record<ServerRole, string>>();
   private readonly seed: number;
+  private readonly usesJwts: boolean;
 
-  constructor(pair: ServerPair, seed: number) {
+  constructor(pair: ServerPair, seed: number, usesJwts = false) {
     super(new SeededRandom(seed + 5));
     this.pair = pair;
     this.seed = seed;
+    this.usesJwts = usesJwts;
   }
 
   private async call(call: Call, identity: string, name = this.nameOf(`as ${identity}`)): Promise<void> {
-    await this.pair.unary(name, call.method, call.request, {
+    const { ok } = await this.pair.unary(name, call.method, call.request, {
       masked: call.masked ?? [],
       metadataOf: (serverRole) => this.metadataOf(identity, serverRole),
       expectOk: call.expectOk,
     });
+    // Only etcd still accepts a JWT after a new password or the deletion of its user (docs/differences.md).
+    if (ok && this.usesJwts && ['Auth.UserChangePassword', 'Auth.UserDelete'].includes(call.method))
+      this.tokens.delete(String(call.request.name));
   }
 
   private nameOf(what: string): string {
@@ -173,8 +178,8 @@ class AuthClient extends AuthGenerator {
   }
 }
 
-async function setUpRules(pair: ServerPair, seed: number): Promise<AuthClient> {
-  const client = new AuthClient(pair, seed);
+async function setUpRules(pair: ServerPair, seed: number, usesJwts = false): Promise<AuthClient> {
+  const client = new AuthClient(pair, seed, usesJwts);
   for (const authCase of setupCases) await client.send(authCase);
   for (const [name, password] of logins) await client.authenticate(name, password);
   return client;
@@ -201,7 +206,7 @@ async function randomAuth(pair: ServerPair, seed: number): Promise<void> {
 
 /** JWTs contain the auth revision, so any change makes them outdated. */
 async function jwtAuth(pair: ServerPair, seed: number): Promise<void> {
-  const client = new AuthClient(pair, seed + 1);
+  const client = new AuthClient(pair, seed + 1, true);
   await client.setUp();
   await client.run(250);
   await client.compareAll();
@@ -209,7 +214,7 @@ async function jwtAuth(pair: ServerPair, seed: number): Promise<void> {
 
 /** Runs the rules with JWTs, and uses tokens of one server on the other. */
 async function jwtRules(pair: ServerPair, seed: number): Promise<void> {
-  const client = await setUpRules(pair, seed);
+  const client = await setUpRules(pair, seed, true);
   await client.useTokensOf('reference');
   await client.useTokensOf('underTest');
   // The expected results are those with simple tokens.

@@ -1,6 +1,6 @@
 import { decodeBase64, encodeBase64 } from '@quorate/api';
-import { type Clock, type Logger, utf8FromBytes, utf8ToBytes } from '@quorate/base';
-import type { Identity } from '@quorate/state-machine';
+import { type Clock, utf8FromBytes, utf8ToBytes } from '@quorate/base';
+import type { CurrentPassword, Identity } from '@quorate/state-machine';
 import type { AuthenticatedUser, IssueResult, TokenProvider } from './token-provider.ts';
 
 /** The keys that sign and verify a member's tokens. */
@@ -12,8 +12,15 @@ export interface JwtKeys {
   verify(content: Uint8Array, signature: Uint8Array): boolean;
 }
 
+export interface JwtDeps {
+  readonly clock: Clock;
+  readonly sha256: (bytes: Uint8Array) => Uint8Array;
+}
+
 interface VerifiedToken {
   readonly identity: Identity;
+  /** Identifies the password with which the user has authenticated. Tokens of etcd lack this claim. */
+  readonly passwordId: unknown;
   /** The validity in seconds since the Unix epoch. A token without a limit is valid for ever. */
   readonly from: number;
   readonly until: number;
@@ -21,16 +28,17 @@ interface VerifiedToken {
 
 /** The limit of cached tokens with a verified signature. */
 const verifiedMax = 1_000;
+const passwordIdBytes = 12;
 
 /** JSON Web Tokens (RFC 7519). They contain the user name and the auth revision, so members need not store them. */
 export class JwtTokens implements TokenProvider {
-  private readonly deps: { readonly clock: Clock; readonly logger: Logger };
+  private readonly deps: JwtDeps;
   private readonly keys: JwtKeys;
   private readonly ttlMs: number;
   /** The tokens are in the order of their last use. */
   private readonly verified = new Map<string, VerifiedToken>();
 
-  constructor(deps: { readonly clock: Clock; readonly logger: Logger }, keys: JwtKeys, ttlMs: number) {
+  constructor(deps: JwtDeps, keys: JwtKeys, ttlMs: number) {
     this.deps = deps;
     this.keys = keys;
     this.ttlMs = ttlMs;
@@ -40,12 +48,13 @@ export class JwtTokens implements TokenProvider {
     return '';
   }
 
-  issue({ username, authRevision }: AuthenticatedUser): IssueResult {
+  issue({ username, authRevision, passwordHash }: AuthenticatedUser): IssueResult {
     const { algorithm, sign } = this.keys;
     if (sign === undefined) return { refused: 'VerifyOnlyKey' };
     const exp = Math.floor((this.deps.clock.wallMs() + this.ttlMs) / 1000);
     const header = encodePart(JSON.stringify({ alg: algorithm, typ: 'JWT' }));
-    const content = `${header}.${encodePart(JSON.stringify({ exp, revision: authRevision, username }))}`;
+    const claims = { exp, password_id: this.passwordIdOf(passwordHash), revision: authRevision, username };
+    const content = `${header}.${encodePart(JSON.stringify(claims))}`;
     return { token: `${content}.${encodeUrl(sign(utf8ToBytes(content)))}` };
   }
 
@@ -64,11 +73,27 @@ export class JwtTokens implements TokenProvider {
     return found.identity;
   }
 
+  /**
+   * The revision decides if the member knows when the password was set. After a restart or a snapshot it may not know
+   * that, and an older token must then name the current password.
+   */
+  isRevoked(token: string, password: CurrentPassword | undefined): boolean {
+    const found = this.verified.get(token) ?? this.read(token);
+    if (found === undefined || password === undefined) return true;
+    if (found.identity.authRevision >= password.sinceRevision) return false;
+    return password.isExact || found.passwordId !== this.passwordIdOf(password.hash);
+  }
+
   granted(): void {}
 
   userInvalidated(): void {}
 
   allInvalidated(): void {}
+
+  /** The id does not help to guess the password, because the holder of a token does not know the salt of the hash. */
+  private passwordIdOf(hash: Uint8Array): string {
+    return encodeUrl(this.deps.sha256(hash).subarray(0, passwordIdBytes));
+  }
 
   private read(token: string): VerifiedToken | undefined {
     const parts = token.split('.');
@@ -82,7 +107,8 @@ export class JwtTokens implements TokenProvider {
     if (typeof username !== 'string' || /\p{Surrogate}/u.test(username)) return undefined;
     if (!Number.isSafeInteger(revision) || (revision as number) < 0) return undefined;
     if (typeof exp !== 'number' || typeof nbf !== 'number') return undefined;
-    return { identity: { username, authRevision: revision as number }, from: nbf, until: exp };
+    const identity = { username, authRevision: revision as number };
+    return { identity, passwordId: claims?.password_id, from: nbf, until: exp };
   }
 }
 

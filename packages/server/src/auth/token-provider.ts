@@ -1,5 +1,5 @@
 import type { ErrorSymbol } from '@quorate/api';
-import type { Identity, TokenObserver } from '@quorate/state-machine';
+import type { CurrentPassword, Identity, TokenObserver } from '@quorate/state-machine';
 
 /** The user whose authentication was applied from the log. */
 export interface AuthenticatedUser {
@@ -7,6 +7,7 @@ export interface AuthenticatedUser {
   readonly authRevision: number;
   /** The token that the log entry creates on all members. */
   readonly simpleToken: string;
+  readonly passwordHash: Uint8Array;
 }
 
 /** A token, or the error if none can be issued. */
@@ -27,6 +28,11 @@ export interface TokenProvider extends TokenObserver {
   entryIndexOf(token: string): number;
   /** Returns the identity that a valid token belongs to. `authRevision` is the current auth revision. */
   identify(token: string, authRevision: number): Identity | undefined;
+  /**
+   * Returns whether a token from before the current auth revision belongs to an earlier password or to a deleted user.
+   * @param password is undefined if the token's user does not exist
+   */
+  isRevoked(token: string, password: CurrentPassword | undefined): boolean;
 }
 
 /** Issues no tokens and accepts none. */
@@ -35,6 +41,7 @@ export const noTokenProvider: TokenProvider = {
   issue: () => ({ refused: 'ErrGRPCAuthFailed' }),
   entryIndexOf: () => 0,
   identify: () => undefined,
+  isRevoked: () => true,
   granted() {},
   userInvalidated() {},
   allInvalidated() {},

@@ -153,7 +153,7 @@ export class Access {
     if (!this.isAuthEnabled) return undefined;
     if (token === undefined) return this.checkAdmin(anonymous);
     const identity = this.identityOf(withoutBearer(token));
-    return identity === undefined ? 'ErrGRPCInvalidAuthToken' : this.checkAdmin(identity);
+    return typeof identity === 'string' ? identity : this.checkAdmin(identity);
   }
 
   /**
@@ -173,10 +173,10 @@ export class Access {
     return identity?.username ?? '';
   }
 
-  private identityOfCall(call: Call): Identity | 'ErrGRPCInvalidAuthToken' {
+  private identityOfCall(call: Call): Identity | ErrorSymbol {
     const token = tokenOf(call);
     if (token === undefined) return this.identityOfCertificate(call);
-    return this.identityOf(token) ?? 'ErrGRPCInvalidAuthToken';
+    return this.identityOf(token);
   }
 
   /**
@@ -218,11 +218,18 @@ export class Access {
     else then(identity);
   }
 
-  private identityOf(token: string): Identity | undefined {
+  private identityOf(token: string): Identity | ErrorSymbol {
     const { auth, tokens, logger, fingerprint } = this.deps;
     const identity = tokens.identify(token, auth.revision);
-    if (identity === undefined) logger.warn('invalid auth token', { 'token-fingerprint': fingerprint(token) });
-    return identity;
+    if (identity === undefined) {
+      logger.warn('invalid auth token', { 'token-fingerprint': fingerprint(token) });
+      return 'ErrGRPCInvalidAuthToken';
+    }
+    // Applying an entry must not depend on this check, because etcd lacks it.
+    const isOld = identity.authRevision < auth.revision;
+    return isOld && tokens.isRevoked(token, auth.records.password(identity.username))
+      ? 'ErrGRPCAuthOldRevision'
+      : identity;
   }
 
   /**

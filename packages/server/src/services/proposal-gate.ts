@@ -148,7 +148,8 @@ export class ProposalGate {
    */
   private dependsOnRecentEntries(request: InternalRaftRequest, identity: Identity): boolean {
     const { auth } = this.deps;
-    if (!this.admitsOldReleases) return false;
+    // A member that lags would accept a revoked token, with which the caller could create another administrator.
+    if (!this.admitsOldReleases) return auth.isEnabled && changesAuth(request);
     if (changesAuth(request) || (this.hasAlarm() && this.admits('two-alarms'))) return true;
     if (!auth.isEnabled) return false;
     if (identity.authRevision > auth.revision) return true;

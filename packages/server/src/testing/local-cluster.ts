@@ -6,6 +6,7 @@ import { NodeClock } from '@quorate/base/node';
 import { type Message, MessageType } from '@quorate/raft';
 import type { PeerVersion } from '@quorate/rafthttp';
 import { noPeers } from '@quorate/replica/core';
+import type { TokenProvider } from '../auth/token-provider.ts';
 import { makeConfig } from '../config/config.ts';
 import { parseArguments } from '../config/parse.ts';
 import { Member } from '../member/member.ts';
@@ -37,6 +38,8 @@ export class LocalCluster {
   /** The version that every member seems to have to the other members. Set it before the start. */
   peerVersion: Omit<PeerVersion, 'cluster'> = { server: etcdVersion, isQuorate: true };
   logger = silentLogger;
+  /** Creates the token provider at each start of a member. By default the members use simple tokens. */
+  makeTokens: (() => TokenProvider) | undefined;
   /** Changes the message of a snapshot on its way. */
   editSnapshot = (message: Message): Message => message;
   private readonly flags: readonly string[];
@@ -115,6 +118,7 @@ export class LocalCluster {
     return Member.open(
       {
         ...memberDeps(disk, random),
+        ...(this.makeTokens === undefined ? {} : { tokens: this.makeTokens() }),
         logger: this.logger,
         connect: (source) => this.networkOf(source.memberId),
         peerClient: {

@@ -26,6 +26,7 @@ export type AuthResult =
       readonly username: string;
       readonly authRevision: number;
       readonly simpleToken: string;
+      readonly passwordHash: Uint8Array;
     };
 
 /** Lists the dependencies of the handlers. */

@@ -8,6 +8,15 @@ const enabledKey = latin1ToBytes('authEnabled');
 const revisionKey = latin1ToBytes('authRevision');
 const allKeys = new Uint8Array(0);
 
+/** Describes the current password of a user. No entry depends on it, so members may know different revisions. */
+export interface CurrentPassword {
+  readonly hash: Uint8Array;
+  /** The user has had this password at least since this auth revision. */
+  readonly sinceRevision: number;
+  /** It is false if the password may be older. The database does not store when a password was set. */
+  readonly isExact: boolean;
+}
+
 /**
  * Holds users, roles, the auth revision and the enabled flag in memory. It also stores them in the backend, byte for
  * byte like etcd:
@@ -20,6 +29,7 @@ export class AuthRecords {
   private backend: AuthBackend;
   private readonly userByName = new Map<string, authpb.User>();
   private readonly roleByName = new Map<string, authpb.Role>();
+  private passwordByName = new Map<string, CurrentPassword>();
   private enabled = false;
   private currentRevision = 0;
 
@@ -52,6 +62,14 @@ export class AuthRecords {
       return true;
     });
     if (this.currentRevision === 0) this.nextRevision();
+    this.passwordByName = new Map([...this.userByName].map(([name, user]) => [name, this.loadedPassword(name, user)]));
+  }
+
+  /** Each hash has a random salt. So if a snapshot has the hash that this member knows, the password is unchanged. */
+  private loadedPassword(name: string, { password: hash }: authpb.User): CurrentPassword {
+    const known = this.passwordByName.get(name);
+    if (known !== undefined && hash.length > 0 && compareBytes(known.hash, hash) === 0) return known;
+    return { hash, sinceRevision: this.currentRevision, isExact: false };
   }
 
   get isEnabled(): boolean {
@@ -93,7 +111,20 @@ export class AuthRecords {
     this.backend.put(BucketId.authUsers, encodeByteText(name), copyBytes(authpb.User.encode(user)));
   }
 
+  /** Stores a new user or a user with a new password, as the next auth revision. */
+  putUserWithNewPassword(name: string, user: authpb.User): void {
+    this.putUser(name, user);
+    this.nextRevision();
+    this.passwordByName.set(name, { hash: user.password, sinceRevision: this.currentRevision, isExact: true });
+  }
+
+  /** Returns undefined if the user does not exist. */
+  password(name: string): CurrentPassword | undefined {
+    return this.passwordByName.get(name);
+  }
+
   deleteUser(name: string): void {
+    this.passwordByName.delete(name);
     this.userByName.delete(name);
     this.backend.delete(BucketId.authUsers, encodeByteText(name));
   }

@@ -37,6 +37,7 @@ export const switchHandlers: AuthHandlers = {
     if (user === undefined || user.options?.noPassword) return 'ErrGRPCAuthFailed';
     const token = `${simpleToken}.${tokenNumber()}`;
     tokens.granted(name, token);
-    return { kind: 'authenticated', username: name, authRevision: records.revision, simpleToken: token };
+    const authRevision = records.revision;
+    return { kind: 'authenticated', username: name, authRevision, simpleToken: token, passwordHash: user.password };
   },
 };

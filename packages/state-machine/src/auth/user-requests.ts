@@ -45,8 +45,7 @@ export const userHandlers: AuthHandlers = {
     if (stored === undefined) return 'PasswordForNoPasswordUser';
     // etcd always stores the options, even if the request has none.
     const user = { name: encodeByteText(name), password: stored, options: options ?? authpb.UserAddOptions.create() };
-    records.putUser(name, authpb.User.create(user));
-    records.nextRevision();
+    records.putUserWithNewPassword(name, authpb.User.create(user));
     logger.info('added a user', { 'user-name': name });
     return done;
   },
@@ -67,8 +66,7 @@ export const userHandlers: AuthHandlers = {
     if (user === undefined) return 'ErrGRPCUserNotFound';
     const stored = user.options?.noPassword ? emptyBytes : readPassword(context, password, hashedPassword);
     if (stored === undefined) return 'PasswordForNoPasswordUser';
-    records.putUser(name, { ...user, password: stored });
-    records.nextRevision();
+    records.putUserWithNewPassword(name, { ...user, password: stored });
     tokens.userInvalidated(name);
     logger.info('changed a password of a user', { 'user-name': name });
     return done;

@@ -1,3 +1,4 @@
+import { createHash } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { type Clock, CodedError, emptyBytes, type Logger, messageOf, type Random } from '@quorate/base';
 import { parseDurationMs } from '@quorate/text-formats';
@@ -76,5 +77,6 @@ function makeJwtTokens(deps: TokenDeps, options: ReadonlyMap<string, string>): J
   if (!isSignMethod(method)) throw fail('auth: invalid auth method');
   const unknown = [...options.keys()].filter((name) => !knownOptions.has(name));
   if (unknown.length > 0) logger.warn('unknown JWT options', { keys: unknown });
-  return new JwtTokens(deps, readJwtKeys(method, files), ttlMs);
+  const sha256 = (bytes: Uint8Array) => createHash('sha256').update(bytes).digest();
+  return new JwtTokens({ clock: deps.clock, sha256 }, readJwtKeys(method, files), ttlMs);
 }
