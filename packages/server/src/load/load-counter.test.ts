@@ -220,10 +220,29 @@ test('gets are exact outside the sample, and only the results of puts are estima
   const { clients, methods } = amounts();
   assert.deepEqual(clients, { 'certificate writer': methods.Put, 'certificate reader': methods.Range });
   assert.deepEqual(methods.Range, [count, count, 0, 10 * count, 0]);
-  const [requests, errors, , readBytes, writtenBytes] = methods.Put ?? [];
-  assert.deepEqual([requests, writtenBytes], [count, put.length * count]);
+  const [requests, errors, , readBytes] = methods.Put ?? [];
+  assert.equal(requests, count);
   assertNear(errors, count);
   assertNear(readBytes, 10 * count);
+});
+
+test('failed writes do not count as written, also in a sample', () => {
+  const put = putOf('a/b');
+  const written = (count: number, fails: (i: number) => boolean) => {
+    const { send, amounts } = setUp();
+    const peer = peerAt('h:1', 'writer');
+    for (let i = 0; i < count; i++) send(Put.path, put, { peer, code: fails(i) ? GrpcStatus.ResourceExhausted : 0 });
+    const { clients, methods, prefixes } = amounts();
+    return [clients['certificate writer'], methods.Put, prefixes['a/']].map((row) => (row?.[4] ?? -1) / put.length);
+  };
+  assert.deepEqual(
+    written(10, (i) => i > 2),
+    [3, 3, 3],
+  );
+  const count = 16 * exactPerMethod;
+  assert.deepEqual(written(count, () => false).slice(0, 2), [count, count]);
+  for (const puts of written(count, (i) => i % 2 === 0)) assertNear(puts, count / 2);
+  for (const puts of written(count, () => true)) assert.ok(puts >= 0 && puts < count / 10, `${puts}`);
 });
 
 test('each renewal on a stream counts, and a sample estimates their time', () => {

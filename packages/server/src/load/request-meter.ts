@@ -111,7 +111,9 @@ export class RequestMeter implements CallMeter {
       this.leave();
     }
     const errors = code === GrpcStatus.OK || code === GrpcStatus.Canceled ? 0 : 1;
-    this.count(method.isStream ? 0 : 1, errors, this.responseBytes, this.isWrite ? this.requestBytes : 0);
+    const isWritten = this.isWrite && errors === 0;
+    this.count(method.isStream ? 0 : 1, errors, this.responseBytes, isWritten ? this.requestBytes : 0);
+    if (this.isWrite && !isWritten && this.weight > 1) this.subtractFailedPuts();
     if (!method.hasLatency || this.weight === 0) return;
     this.deps.latency.observe(tookMs, this.weight);
     if (tookMs > this.deps.slowest.thresholdMs) this.recordSlow(code, tookMs);
@@ -127,6 +129,13 @@ export class RequestMeter implements CallMeter {
     if (key === this.watchedKey) return;
     this.watchedKey = key;
     this.prefix = this.deps.prefixes.find(latin1ToBytes(key), 0, key.length, false);
+  }
+
+  /** The puts without a meter count as written when they arrive. A failed put of the sample stands for some of them. */
+  private subtractFailedPuts(): void {
+    const bytes = (this.weight - 1) * this.requestBytes;
+    this.method.writtenBytes -= bytes;
+    this.currentClient(true).writtenBytes -= bytes;
   }
 
   private addTime(tookMs: number): void {

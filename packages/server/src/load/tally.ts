@@ -42,7 +42,8 @@ export function sumOf(rows: readonly LoadRates[], factor = 1): LoadRates {
     sum.errors += row.errors * factor;
     sum.loopMs += row.loopMs * factor;
     sum.readBytes += row.readBytes * factor;
-    sum.writtenBytes += row.writtenBytes * factor;
+    // The estimate of the failed puts can exceed the bytes of all puts.
+    sum.writtenBytes += Math.max(0, row.writtenBytes) * factor;
   }
   return sum;
 }
