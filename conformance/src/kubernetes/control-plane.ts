@@ -4,7 +4,7 @@ import { type Child, onPath, waitUntil } from '@quorate/harness';
 import type { DeploySite } from '../deploy/deploy-site.ts';
 import { deployFile, firstOf, type PodSpec, readManifest, type Specs } from '../deploy/settings.ts';
 import { kubernetesProgram, startApiServer } from './api-server.ts';
-import type { ApiList, ApiObject } from './https-client.ts';
+import type { ApiList, ApiObject, HttpsClient } from './https-client.ts';
 
 type PodObject = ApiObject & { spec: PodSpec; status: { conditions?: { status: string }[] } };
 type SetObject = { metadata: { generation: number }; status: { observedGeneration: number } };
@@ -14,20 +14,24 @@ const controllers = 'statefulset,disruption,serviceaccount,deployment,replicaset
 
 export const until = (what: string, isTrue: () => boolean | Promise<boolean>) => waitUntil(what, 120_000, isTrue, 100);
 
-/** Starts a real kube-apiserver and kube-controller-manager. No container runs: `report` stands in for the kubelet. */
-export async function startControlPlane(site: DeploySite) {
-  assert.ok(onPath('kubectl'), 'kubectl is not on the PATH');
-  const manager = kubernetesProgram('kube-controller-manager');
-  await site.makeCertificates();
-  const { api } = await startApiServer(site, `http://${(await site.startSingle()).endpoint}`);
+/** Starts kube-controller-manager with these controllers, and writes the file `kubeconfig`. */
+export function startControllers(site: DeploySite, api: HttpsClient, names: string): void {
   const config = `
     current-context: test
     clusters: [{ name: test, cluster: { server: "${api.url}", certificate-authority: ca.crt } }]
     users: [{ name: test, user: { client-certificate: tls.crt, client-key: tls.key } }]
     contexts: [{ name: test, context: { cluster: test, user: test } }]`;
   writeFileSync(site.path('kubeconfig'), config);
-  const flags = ['--kubeconfig=kubeconfig', '--leader-elect=false', '--secure-port=0', `--controllers=${controllers}`];
-  site.spawn('kube-controller-manager', manager, ...flags);
+  const flags = ['--kubeconfig=kubeconfig', '--leader-elect=false', '--secure-port=0', `--controllers=${names}`];
+  site.spawn('kube-controller-manager', kubernetesProgram('kube-controller-manager'), ...flags);
+}
+
+/** Starts a real kube-apiserver and kube-controller-manager. No container runs: `report` stands in for the kubelet. */
+export async function startControlPlane(site: DeploySite) {
+  assert.ok(onPath('kubectl'), 'kubectl is not on the PATH');
+  await site.makeCertificates();
+  const { api } = await startApiServer(site, `http://${(await site.startSingle()).endpoint}`);
+  startControllers(site, api, controllers);
   const labels = {
     'pod-security.kubernetes.io/enforce': 'restricted',
     'pod-security.kubernetes.io/warn': 'restricted',

@@ -8,6 +8,7 @@ import { kubernetesProgram } from './api-server.ts';
 import { checkControllers } from './controllers.ts';
 import { checkGreedyTenant } from './greedy-tenant.ts';
 import { checkRestore } from './restore.ts';
+import { checkWriteLimit } from './write-limit.ts';
 
 /** The scenario gets its own network, mounts and process ids, so the kernel removes all of them when it ends. */
 async function runInNamespaces(site: DeploySite, { dnsSeconds }: Options): Promise<void> {
@@ -29,6 +30,7 @@ export function runKubernetesSuite(options: Options, report: Report): Promise<vo
   const parts = [
     { name: 'controllers', run: checkControllers },
     { name: 'load', run: checkGreedyTenant },
+    { name: 'limit', run: checkWriteLimit },
     { name: 'scenario', run: runInNamespaces },
   ];
   return runOnSites(parts, options, report);

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { noMetrics } from '@quorate/base';
+import { GrowthAllowance } from './growth-allowance.ts';
 import { WriteLimit } from './write-limit.ts';
 
 /** Returns a function that sends a request with some puts, and tells whether the request was within the rate. */
@@ -8,7 +9,7 @@ function rateLimit(rate: number, mode: 'warn' | 'enforce' = 'enforce') {
   const max = { bytes: Infinity, keys: Infinity, 'writes-per-second': rate };
   const limit = new WriteLimit(noMetrics, { name: 'rate', scope: { user: 'u' }, mode, max });
   return (nowMs: number, puts = 1) => {
-    const demand = { puts, keys: 0, bytes: 0 };
+    const demand = { puts, keys: 0, bytes: 0, growing: [] };
     const isWithin = limit.check(demand, nowMs) === undefined;
     if (isWithin || mode === 'warn') limit.accept(demand);
     return isWithin;
@@ -31,4 +32,12 @@ test('a transaction with more puts than the rate passes after a pause, and later
 
 test('a rate of 0 allows no put', () => {
   assert.equal(rateLimit(0)(60_000), false);
+});
+
+test('a full table of allowances accepts another key as soon as one of its keys is deleted', () => {
+  const allowance = new GrowthAllowance(2);
+  const grows = (id: number) => allowance.admit([{ id, keys: 0, bytes: 1, previousBytes: 100 }]);
+  assert.deepEqual([1, 2, 3, 1].map(grows), [true, true, false, true]);
+  allowance.keyDeleted(1);
+  assert.equal(grows(3), true);
 });

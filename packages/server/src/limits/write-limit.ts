@@ -1,10 +1,13 @@
 import type { Counter, Metrics } from '@quorate/base';
-import type { KeysSize } from '@quorate/state-machine';
+import type { Growth, KeysSize } from '@quorate/state-machine';
 import { type LimitedResource, limitedResources, type WriteLimitConfig } from '../config/write-limits-config.ts';
+import { GrowthAllowance } from './growth-allowance.ts';
 
 /** Describes what a request needs from a limit. No number is negative. */
 export interface Demand extends KeysSize {
   readonly puts: number;
+  /** The puts that add bytes, from all branches. */
+  readonly growing: readonly Growth[];
 }
 
 /** Holds one limit and its usage on this member. */
@@ -12,6 +15,7 @@ export class WriteLimit {
   readonly config: WriteLimitConfig;
   /** The sizes of the ranges that count for the limit. They do not overlap. */
   sizes: readonly KeysSize[] = [];
+  readonly allowance = new GrowthAllowance();
   private readonly metrics: Metrics;
   private readonly puts: Counter;
   private readonly exceeded = new Map<LimitedResource, Counter>();
@@ -44,8 +48,8 @@ export class WriteLimit {
   check(demand: Demand, nowMs: number): LimitedResource | undefined {
     this.refill(nowMs);
     let resource: LimitedResource;
-    if (!this.fits('bytes', demand.bytes)) resource = 'bytes';
-    else if (!this.fits('keys', demand.keys)) resource = 'keys';
+    if (!this.fitsBytes(demand)) resource = 'bytes';
+    else if (!this.fitsKeys(demand)) resource = 'keys';
     else if (!this.hasTokens(demand.puts)) resource = 'writes-per-second';
     else return undefined;
     this.exceeded.get(resource)?.add(1);
@@ -84,9 +88,16 @@ export class WriteLimit {
     return sum;
   }
 
-  /** A write that adds nothing always fits, so that a program above its limit can still make its values shorter. */
-  private fits(resource: keyof KeysSize, growth: number): boolean {
-    return growth === 0 || this.used(resource) + this.reserved[resource] + growth <= this.config.max[resource];
+  /** A write that adds no key always fits, also above the limit. */
+  private fitsKeys({ keys }: Demand): boolean {
+    return keys === 0 || this.used('keys') + this.reserved.keys + keys <= this.config.max.keys;
+  }
+
+  /** The keys get new allowances only when the usage is within the limit again, so the excess is bounded. */
+  private fitsBytes({ bytes, growing }: Demand): boolean {
+    const freeBytes = this.config.max.bytes - this.used('bytes') - this.reserved.bytes;
+    if (freeBytes >= 0) this.allowance.reset();
+    return bytes <= freeBytes || this.allowance.admit(growing);
   }
 
   private refill(nowMs: number): void {

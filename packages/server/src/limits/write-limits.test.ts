@@ -6,7 +6,9 @@ import { createGrpcServer } from '@quorate/transport';
 import { makeConfig } from '../config/config.ts';
 import { parseArguments } from '../config/parse.ts';
 import { Member } from '../member/member.ts';
+import { put as putUnchecked } from '../testing/local-cluster.ts';
 import { memberDeps } from '../testing/member-deps.ts';
+import { allowanceBytes } from './growth-allowance.ts';
 
 const { KV, Auth, Lease, Lock } = services;
 const { PutRequest, RequestOp, TxnRequest, DeleteRangeRequest } = etcdserverpb;
@@ -78,7 +80,7 @@ test('above a limit of bytes, deletes and puts that add nothing still work, also
   await first.stop();
   const { call, put, metric } = await startMember(t, 'name=a prefix=a/ bytes=1KB mode=enforce', disk);
   assert.deepEqual(metric('quorate_limit_usage'), { 'a bytes': 2 * 1_047, 'a keys': 2 });
-  await assert.rejects(put('a/1', 1_001), exceeded('a', 'bytes=1000'));
+  await assert.rejects(put('a/1', 1_001 + allowanceBytes), exceeded('a', 'bytes=1000'));
   await put('a/1', 1_000);
   await put('a/1', 500);
   const requestDeleteRange = DeleteRangeRequest.create({ key: utf8ToBytes('a/2') });
@@ -86,6 +88,59 @@ test('above a limit of bytes, deletes and puts that add nothing still work, also
   await assert.rejects(put('a/2', 407), exceeded('a', 'bytes=1000'));
   await put('a/2', 406);
   assert.equal(metric('quorate_limit_usage')['a bytes'], 1_000);
+});
+
+test('at a limit of bytes, each key can grow by its own allowance, so a program can mark and delete it', async (t) => {
+  const { call, put, metric } = await startMember(t, 'name=a prefix=a/ bytes=3741 mode=enforce');
+  const full = exceeded('a', 'bytes=3741');
+  for (const key of ['a/1', 'a/2', 'a/3']) await put(key, 1_200);
+  assert.equal(metric('quorate_limit_usage')['a bytes'], 3_741);
+  // Neither steps, nor concurrent puts, nor a shorter value in between renew the allowance.
+  const largest = 1_200 + allowanceBytes;
+  await Promise.all([put('a/1', 3_000), put('a/1', largest), assert.rejects(put('a/1', largest + 1), full)]);
+  await put('a/1', 2_000);
+  await assert.rejects(put('a/1', largest + 1), full);
+  await put('a/1', largest);
+  const grow = (key: string, bytes: number) => RequestOp.create({ requestPut: putOf(key, bytes) });
+  for (const other of [putOp('a/4'), grow('a/1', largest + 1)])
+    await assert.rejects(call(KV.methods.Txn, { success: [grow('a/2', 1_240)], failure: [other] }), full);
+  // A key without an allowance can still get a lease.
+  const { id } = await call(Lease.methods.LeaseGrant, { ttl: 60 });
+  await call(KV.methods.Put, { ...putOf('a/1', largest), lease: id });
+  await call(KV.methods.Txn, { success: [grow('a/2', 1_240), grow('a/3', 1_240)] });
+  assert.equal(metric('quorate_limit_exceeded_total')['a bytes'], 4);
+  // Within the limit, the allowances begin again.
+  await call(Lease.methods.LeaseRevoke, { id });
+  await put('a/2', 2_000);
+  await put('a/2', 2_000 + allowanceBytes);
+  await assert.rejects(put('a/1'), full);
+});
+
+test('a key that is created again does not inherit the allowance of the deleted key', async (t) => {
+  const { member, call, put } = await startMember(t, 'name=a prefix=a/ bytes=0 mode=enforce');
+  // These writes bypass the limit, like the writes through another member.
+  await putUnchecked(member, 'a/1', '');
+  await put('a/1', 1);
+  await call(KV.methods.DeleteRange, { key: utf8ToBytes('a/1') });
+  await putUnchecked(member, 'a/1', 'x'.repeat(10_000));
+  await put('a/1', 10_001);
+});
+
+test('a limit that allows nothing still allows leases, reads, deletes and compactions', async (t) => {
+  const limits = 'name=a prefix= keys=0 bytes=0 writes-per-second=0 mode=enforce';
+  const { member, call, metric } = await startMember(t, limits);
+  const [a, b, c] = ['a', 'b', 'c'].map(utf8ToBytes);
+  for (const key of ['a', 'b', 'c']) await putUnchecked(member, key, 'v');
+  const { id } = await call(Lease.methods.LeaseGrant, { ttl: 60 });
+  await call(Lease.methods.LeaseTimeToLive, { id });
+  await call(Lease.methods.LeaseRevoke, { id });
+  await call(KV.methods.Range, { key: a });
+  await call(KV.methods.DeleteRange, { key: a });
+  await call(Lock.methods.Unlock, { key: b });
+  const requestDeleteRange = DeleteRangeRequest.create({ key: c });
+  await call(KV.methods.Txn, { success: [RequestOp.create({ requestDeleteRange })] });
+  await call(KV.methods.Compact, { revision: member.revision() });
+  assert.deepEqual(metric('quorate_limit_usage'), { 'a bytes': 0, 'a keys': 0 });
 });
 
 test('the larger branch of a transaction counts, with its nested transactions', async (t) => {

@@ -40,7 +40,7 @@ export class WriteLimits {
     this.deps = deps;
     this.limits = configs.map((config) => new WriteLimit(deps.metrics, config));
     this.warnings = new RateLimitedLogger(deps.clock, deps.logger);
-    this.sizes = new RangeSizes(deps.store());
+    this.sizes = this.createSizes();
     this.trackRanges();
     deps.metrics.onScrape(() => {
       for (const limit of this.limits) limit.showUsage();
@@ -53,7 +53,9 @@ export class WriteLimits {
 
   snapshotInstalled(): void {
     this.sizes.track([]);
-    this.sizes = new RangeSizes(this.deps.store());
+    this.sizes = this.createSizes();
+    // The keys of the new store have other ids.
+    for (const limit of this.limits) limit.allowance.reset();
     this.trackRanges();
   }
 
@@ -117,6 +119,12 @@ export class WriteLimits {
       mode,
       user: identity?.username ?? '',
       remote: addressOf(call),
+    });
+  }
+
+  private createSizes(): RangeSizes {
+    return new RangeSizes(this.deps.store(), (id) => {
+      for (const limit of this.limits) limit.allowance.keyDeleted(id);
     });
   }
 

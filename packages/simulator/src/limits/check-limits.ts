@@ -102,13 +102,16 @@ function* checkExactness({ resource, max }: BurstLimit, bursts: readonly Burst[]
         resource === 'keys'
           ? Number(!before.has(key))
           : key.length + value.length + extraBytes - (before.get(key) ?? 0);
-      const least = sum(accepted.map((put) => growthOf(put, pageBytes)));
+      // An existing key may grow above a limit of bytes. No value of a burst is as large as the allowance for that.
+      const least = sum(
+        accepted.map((put) => (before.has(put.key) ? Math.min(0, growthOf(put, pageBytes)) : growthOf(put, pageBytes))),
+      );
       const most = sum(accepted.map((put) => Math.max(0, growthOf(put, recordBytesMax))));
       if (least > 0 && used + least > max)
         yield `${accepted.map(nameOfPut).join(', ')} added ${least} to ${used}, above ${resource}=${max}`;
       for (const put of rejected) {
         const growth = growthOf(put, recordBytesMax);
-        if (growth <= 0 || used + most + growth <= max)
+        if (before.has(put.key) || used + most + growth <= max)
           yield `${nameOfPut(put)} was rejected, but adds only ${growth} to ${used + most}, within ${resource}=${max}`;
       }
     }

@@ -8,7 +8,7 @@ export { isNestedTxn, withNestedTxns } from './nested-txns.ts';
 export { measurePrefix, type PrefixSizesOptions } from './prefix-sizes.ts';
 export { PutCall } from './put-call.ts';
 export { hasRevisionFilter, isPlainGet, RangeReader, type RangeResult } from './range-reader.ts';
-export { growthOf, type KeysSize, RangeSizes } from './range-sizes.ts';
+export { type Growth, growthOf, type KeysSize, RangeSizes } from './range-sizes.ts';
 export {
   checkDeleteRangeRequest,
   checkPutRequest,

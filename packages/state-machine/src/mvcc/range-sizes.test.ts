@@ -55,25 +55,25 @@ test('the sizes of ranges equal those of their records, although keys change whi
   }
 });
 
-test('the growth of a put is the change of the size that it causes', async () => {
+test('the growth of a put is the change of the size that it causes, without a change of the lease', async () => {
   const machine = await TestMachine.open(new ManualClock({ turns: 'automatic' }));
   machine.propose({ leaseGrant: etcdserverpb.LeaseGrantRequest.create({ id: 2n ** 40n, ttl: 60 }) });
   const [size] = new RangeSizes(machine.store).track([{ key: 'k', end: 'l' }]);
   assert.ok(size !== undefined);
   const puts = [
-    { value: new Uint8Array(100) },
-    { value: new Uint8Array(100) },
+    { value: new Uint8Array(100), lease: 2n ** 40n },
+    { value: new Uint8Array(100), lease: 2n ** 40n },
     { value: new Uint8Array(300), lease: 2n ** 40n },
     { value: new Uint8Array(5), ignoreLease: true },
-    { ignoreValue: true },
     { ignoreValue: true, lease: 2n ** 40n },
-    {},
+    { ignoreLease: true },
   ];
   for (const fields of puts) {
     const put = PutRequest.create({ key: latin1ToBytes('k'), ...fields });
     const { keys, bytes }: KeysSize = size;
     const growth = growthOf(machine.store, put);
     machine.propose({ put });
-    assert.deepEqual(growth, { keys: size.keys - keys, bytes: size.bytes - bytes });
+    assert.deepEqual([growth.keys, growth.bytes, growth.previousBytes], [size.keys - keys, size.bytes - bytes, bytes]);
   }
+  assert.equal(growthOf(machine.store, PutRequest.create({ key: latin1ToBytes('k'), lease: 2n ** 62n })).bytes, 0);
 });

@@ -27,13 +27,18 @@ const keysPerStep = 1024;
  */
 export class RangeSizes {
   private readonly store: MvccStore;
+  private readonly onDelete: ((id: number) => void) | undefined;
   private readonly tree = new IntervalTree<TrackedRange>();
   private ranges = new Map<string, TrackedRange>();
   private readonly found: TrackedRange[] = [];
 
-  /** A store can have only one such object. */
-  constructor(store: MvccStore) {
+  /**
+   * A store can have only one such object.
+   * @param onDelete receives the id of each deleted key, while any range is tracked
+   */
+  constructor(store: MvccStore, onDelete?: (id: number) => void) {
     this.store = store;
+    this.onDelete = onDelete;
   }
 
   /**
@@ -81,6 +86,7 @@ export class RangeSizes {
 
   private readonly resized = (id: number, previousBytes: number, bytes: number): void => {
     if (bytes === previousBytes) return;
+    if (bytes === 0) this.onDelete?.(id);
     const { found } = this;
     const key = this.store.index.keyText(id);
     this.tree.collect(key, found);
@@ -92,26 +98,31 @@ export class RangeSizes {
   };
 }
 
+/** Describes what a put would add to the size of its range. */
+export interface Growth extends KeysSize {
+  /** The id of the existing key in the index, or 0 for a new key. */
+  readonly id: number;
+  /** The size of the existing key's record. */
+  readonly previousBytes: number;
+}
+
 /**
  * Returns what a put would add to the size of its range now. The bytes are negative if the value gets shorter. They do
- * not include that the revisions in an existing record can get longer, so the same value always adds nothing.
+ * not include that the revisions and the lease in an existing record can get longer, so a value of the same length
+ * always adds nothing.
  */
-export function growthOf(store: MvccStore, put: etcdserverpb.PutRequest): KeysSize {
+export function growthOf(store: MvccStore, put: etcdserverpb.PutRequest): Growth {
   const { index, superseded } = store;
   const { key, value } = put;
   const id = store.liveId(key, 0, key.length);
   if (id === 0) {
     const revision = store.currentRevision + 1;
     const length = recordLengthOf(key.length, revision, revision, 1, value.length, put.lease);
-    return { keys: 1, bytes: recordOverheadBytes + length };
+    return { keys: 1, bytes: recordOverheadBytes + length, id, previousBytes: 0 };
   }
-  const valueLength = put.ignoreValue ? valueLengthOf(store, id) : value.length;
-  const lease = put.ignoreLease ? store.leaseOf(id) : put.lease;
-  const length = recordLengthOf(key.length, index.create(id), index.main(id), index.version(id), valueLength, lease);
-  return { keys: 0, bytes: recordOverheadBytes + length - superseded.liveBytes(id) };
-}
-
-function valueLengthOf(store: MvccStore, id: number): number {
-  const { valueStart, valueEnd } = store.fields.read(store.record(store.index.main(id), store.index.sub(id)));
-  return valueEnd - valueStart;
+  const previousBytes = superseded.liveBytes(id);
+  if (put.ignoreValue) return { keys: 0, bytes: 0, id, previousBytes };
+  const lease = store.leaseOf(id);
+  const length = recordLengthOf(key.length, index.create(id), index.main(id), index.version(id), value.length, lease);
+  return { keys: 0, bytes: recordOverheadBytes + length - previousBytes, id, previousBytes };
 }
