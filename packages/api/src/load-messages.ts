@@ -12,7 +12,7 @@ export interface LoadRates {
   readonly loopMs: number;
   /** The size of the responses, including the events of watches. */
   readonly readBytes: number;
-  /** The size of the requests that change keys. */
+  /** The size of the requests that change keys, without those that have failed. */
   readonly writtenBytes: number;
 }
 
