@@ -53,7 +53,8 @@ export class JwtTokens implements TokenProvider {
     if (sign === undefined) return { refused: 'VerifyOnlyKey' };
     const exp = Math.floor((this.deps.clock.wallMs() + this.ttlMs) / 1000);
     const header = encodePart(JSON.stringify({ alg: algorithm, typ: 'JWT' }));
-    const claims = { exp, password_id: this.passwordIdOf(passwordHash), revision: authRevision, username };
+    const passwordId = passwordHash && this.passwordIdOf(passwordHash);
+    const claims = { exp, password_id: passwordId, revision: authRevision, username };
     const content = `${header}.${encodePart(JSON.stringify(claims))}`;
     return { token: `${content}.${encodeUrl(sign(utf8ToBytes(content)))}` };
   }

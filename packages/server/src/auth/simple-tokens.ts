@@ -53,11 +53,6 @@ export class SimpleTokens implements TokenProvider {
     return { username: found.username, authRevision };
   }
 
-  /** The provider removes a token when it is revoked. */
-  isRevoked(token: string): boolean {
-    return !this.tokens.has(token);
-  }
-
   granted(username: string, token: string): void {
     this.removeExpired();
     this.store(username, token);

@@ -7,7 +7,7 @@ export interface AuthenticatedUser {
   readonly authRevision: number;
   /** The token that the log entry creates on all members. */
   readonly simpleToken: string;
-  readonly passwordHash: Uint8Array;
+  readonly passwordHash?: Uint8Array;
 }
 
 /** A token, or the error if none can be issued. */
@@ -30,9 +30,10 @@ export interface TokenProvider extends TokenObserver {
   identify(token: string, authRevision: number): Identity | undefined;
   /**
    * Returns whether a token from before the current auth revision belongs to an earlier password or to a deleted user.
+   * A provider that removes its revoked tokens does not need this method.
    * @param password is undefined if the token's user does not exist
    */
-  isRevoked(token: string, password: CurrentPassword | undefined): boolean;
+  isRevoked?(token: string, password: CurrentPassword | undefined): boolean;
 }
 
 /** Issues no tokens and accepts none. */
@@ -41,7 +42,6 @@ export const noTokenProvider: TokenProvider = {
   issue: () => ({ refused: 'ErrGRPCAuthFailed' }),
   entryIndexOf: () => 0,
   identify: () => undefined,
-  isRevoked: () => true,
   granted() {},
   userInvalidated() {},
   allInvalidated() {},

@@ -11,7 +11,6 @@ import { SimpleTokens } from './simple-tokens.ts';
 import type { TokenProvider } from './token-provider.ts';
 
 const directory = scratchDir('tokens');
-const passwordHash = Uint8Array.of(1);
 
 function make(spec: string, clock = new ManualClock(), logger: Logger = silentLogger): TokenProvider {
   return makeTokenProvider({ clock, random: new SeededRandom(1), logger }, spec, 300);
@@ -24,7 +23,7 @@ function file(name: string, content: string): string {
 }
 
 function issueTo(tokens: TokenProvider, username: string, authRevision = 7): string {
-  const issued = tokens.issue({ username, authRevision, simpleToken: 'prefix.3', passwordHash });
+  const issued = tokens.issue({ username, authRevision, simpleToken: 'prefix.3' });
   assert.ok('token' in issued, 'a token is issued');
   return issued.token;
 }
@@ -99,9 +98,7 @@ for (const [method, pair] of Object.entries(pairs)) {
     const verifier = make(`jwt,pub-key=${pub},sign-method=${method}`, clock);
     const token = issueTo(signer, 'alice');
     assert.deepEqual(verifier.identify(token, 99), { username: 'alice', authRevision: 7 });
-    assert.deepEqual(verifier.issue({ username: 'a', authRevision: 1, simpleToken: '', passwordHash }), {
-      refused: 'VerifyOnlyKey',
-    });
+    assert.deepEqual(verifier.issue({ username: 'a', authRevision: 1, simpleToken: '' }), { refused: 'VerifyOnlyKey' });
     const [header, payload, signature = ''] = token.split('.');
     const forged = Buffer.from(JSON.stringify({ username: 'root', revision: 7, exp: 9e9 })).toString('base64url');
     assert.equal(verifier.identify(`${header}.${forged}.${signature}`, 7), undefined);
@@ -193,7 +190,7 @@ test('an unknown option is ignored with a warning, and without a token type no t
   make(`jwt,pub-key=${pub},sign-method=RS256,colour=red`, new ManualClock(), logger);
   assert.deepEqual(warnings, ['unknown JWT options']);
   const none = make('');
-  assert.deepEqual(none.issue({ username: 'a', authRevision: 1, simpleToken: 'a.1', passwordHash }), {
+  assert.deepEqual(none.issue({ username: 'a', authRevision: 1, simpleToken: 'a.1' }), {
     refused: 'ErrGRPCAuthFailed',
   });
   assert.equal(none.identify('a.1', 1), undefined);

@@ -227,7 +227,7 @@ export class Access {
     }
     // Applying an entry must not depend on this check, because etcd lacks it.
     const isOld = identity.authRevision < auth.revision;
-    return isOld && tokens.isRevoked(token, auth.records.password(identity.username))
+    return isOld && tokens.isRevoked?.(token, auth.records.password(identity.username))
       ? 'ErrGRPCAuthOldRevision'
       : identity;
   }
