@@ -7,6 +7,7 @@ export { PackedStorage } from './log/packed-storage.ts';
 export { findSnapshots, type RaftLog, raftStorageOf, type Snapshots } from './log/recovery.ts';
 export { SizeMarks } from './log/size-marks.ts';
 export { compactEveryBytesDefault, type SnapshotPolicy, Snapshotter } from './log/snapshotter.ts';
+export { SpilledLog } from './log/spilled-log.ts';
 export type {
   AppliedConfChange,
   AppliedEntries,

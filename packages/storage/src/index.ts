@@ -2,3 +2,4 @@ export * from './backend/index.ts';
 export * from './datadir/index.ts';
 export * from './snap/index.ts';
 export * from './wal/index.ts';
+export { decodeEntry } from './wal/raft-codec.ts';

@@ -1,5 +1,5 @@
 import type { Logger, Random } from '@quorate/base';
-import { type MemoryStorage, type RaftConfig, RawNode } from '@quorate/raft';
+import { type RaftConfig, RawNode, type Storage } from '@quorate/raft';
 import { raftLogger } from './raft-logger.ts';
 
 const heartbeatTick = 1;
@@ -20,7 +20,7 @@ const uncommittedBytesMax = 512 * 1024 * 1024;
 export interface RaftNodeDeps {
   readonly random: Random;
   readonly logger: Logger;
-  readonly raftStorage: MemoryStorage;
+  readonly raftStorage: Storage;
 }
 
 export interface RaftNodeOptions {

@@ -10,6 +10,7 @@ import { DatabaseSnapshots, type DatabaseSnapshotsDeps, type DatabaseSnapshotsOp
 
 const mebibyte = 1024 * 1024;
 const memory = { logBytes: Number.POSITIVE_INFINITY, snapshotEveryBytes: 256 * mebibyte };
+const spilled = { bytes: 0, firstIndex: () => 1, spillThrough() {}, clear() {} };
 const options = { memory, snapshotCount: 10_000, snapshotCatchUpEntries: 5_000, walsMax: 5, snapshotsMax: 5 };
 const single = createConfState({ voters: [1n] });
 const three = createConfState({ voters: [1n, 2n, 3n] });
@@ -32,7 +33,7 @@ async function makeSnapshotter(entries: number, raftApplied = entries, limits: P
   const snapshots = new SnapshotStore(deps, '/snap');
   const cluster = new Cluster({ backend });
   const policy = new DatabaseSnapshots(
-    { ...deps, node: { withProgress() {} }, state: { backend, cluster } },
+    { ...deps, spilled, node: { withProgress() {} }, state: { backend, cluster } },
     { ...options, ...limits },
   );
   const snapshotter = new Snapshotter(
@@ -119,7 +120,7 @@ test('the receiver of a snapshot finds the entries after it as long as it gains 
   let [nowMs, match] = [0, 0];
   const node = { withProgress: (visit: (id: bigint, progress: Progress) => void) => visit(2n, { match } as Progress) };
   const deps = { clock: { nowMs: () => nowMs }, logger: silentLogger, node } as DatabaseSnapshotsDeps;
-  const policy = new DatabaseSnapshots(deps, options);
+  const policy = new DatabaseSnapshots({ ...deps, spilled }, options);
   const two = createConfState({ voters: [1n, 2n] });
   const keptAt = (seconds: number, matched: number) => {
     [nowMs, match] = [1000 * seconds, matched];

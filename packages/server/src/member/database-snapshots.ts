@@ -1,6 +1,6 @@
 import type { Clock, Logger } from '@quorate/base';
 import type { ConfState, RawNode } from '@quorate/raft';
-import { type AppliedEntries, SizeMarks, type SnapshotPolicy } from '@quorate/replica/core';
+import { type AppliedEntries, SizeMarks, type SnapshotPolicy, type SpilledLog } from '@quorate/replica/core';
 import { type Cluster, encodeV2Store } from '@quorate/state-machine';
 import type { Backend } from '@quorate/storage';
 import type { MemberConfig } from '../config/config.ts';
@@ -10,6 +10,8 @@ export interface DatabaseSnapshotsDeps {
   readonly clock: Clock;
   readonly logger: Logger;
   readonly node: Pick<RawNode, 'withProgress'>;
+  /** Takes the entries that a follower needs and that do not fit into memory. */
+  readonly spilled: Pick<SpilledLog, 'bytes' | 'firstIndex' | 'spillThrough' | 'clear'>;
   readonly state: { readonly backend: Backend; readonly cluster: Cluster };
 }
 
@@ -20,6 +22,8 @@ export type DatabaseSnapshotsOptions = Pick<MemberConfig, 'snapshotCount' | 'sna
 const soleMemberCatchUpEntries = 100;
 /** With the autopilot a member keeps no more entries than its database is large, but at least this size. */
 const catchUpBytesMin = 64 * 1024 * 1024;
+/** The entries in a file may have twice the size of the database, but at least this size. */
+const spilledBytesMin = 1024 * 1024 * 1024;
 /**
  * After a snapshot was sent, its receiver needs the entries after it. They stay in memory for this time. The value is
  * the same as in etcd.
@@ -70,25 +74,39 @@ export class DatabaseSnapshots implements SnapshotPolicy {
     return data;
   }
 
-  keepAfter({ appliedIndex, appliedBytes }: AppliedEntries, { voters, learners, votersOutgoing }: ConfState): number {
+  keepAfter(applied: AppliedEntries, confState: ConfState): number {
     const { marks } = this;
-    const { logBytes } = this.options.memory;
-    marks.add(appliedIndex, appliedBytes);
-    if (this.activeTransfers > 0 || this.deps.clock.nowMs() < this.retainedUntilMs) {
-      this.deps.logger.info('skip compaction since there is an inflight snapshot');
-      return marks.indexWithin(2 * logBytes);
-    }
+    marks.add(applied.appliedIndex, applied.appliedBytes);
+    const isRetained = this.activeTransfers > 0 || this.deps.clock.nowMs() < this.retainedUntilMs;
+    if (isRetained) this.deps.logger.info('skip compaction since there is an inflight snapshot');
+    const wanted = isRetained ? 0 : this.wantedAfter(applied.appliedIndex, confState);
+    const fitting = marks.indexWithin(this.options.memory.logBytes);
+    marks.dropBefore(isRetained ? 0 : wanted);
+    const { spilled, state } = this.deps;
+    const isNeeded = fitting > wanted && (isRetained || this.hasFollowerBetween(wanted, fitting));
+    if (isNeeded && spilled.bytes < Math.max(spilledBytesMin, 2 * state.backend.size())) spilled.spillThrough(fitting);
+    else spilled.clear();
+    return Math.max(wanted, fitting);
+  }
+
+  /** Returns the index after which followers may need the entries, however large these are. */
+  private wantedAfter(appliedIndex: number, { voters, learners, votersOutgoing }: ConfState): number {
     const count = this.options.snapshotCatchUpEntries;
     const isSoleMember = voters.length + learners.length + votersOutgoing.length === 1;
     let index = appliedIndex - (isSoleMember ? Math.min(count, soleMemberCatchUpEntries) : count);
     // A new member gets a snapshot faster than a longer log, whose history would also swell its file.
     if (this.options.autopilot !== undefined)
-      index = Math.max(index, marks.indexBefore(Math.max(catchUpBytesMin, this.deps.state.backend.size())));
-    index = Math.max(index, marks.indexWithin(logBytes));
-    if (this.receivers.size > 0)
-      index = Math.max(this.keepForReceivers(index, appliedIndex), marks.indexWithin(2 * logBytes));
-    marks.dropBefore(index);
-    return index;
+      index = Math.max(index, this.marks.indexBefore(Math.max(catchUpBytesMin, this.deps.state.backend.size())));
+    return this.receivers.size === 0 ? index : this.keepForReceivers(index, appliedIndex);
+  }
+
+  private hasFollowerBetween(from: number, to: number): boolean {
+    const first = Math.max(from, this.deps.spilled.firstIndex() - 1);
+    let hasFollower = false;
+    this.deps.node.withProgress((_, { match }) => {
+      hasFollower ||= match >= first && match < to;
+    });
+    return hasFollower;
   }
 
   /**

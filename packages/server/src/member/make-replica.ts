@@ -8,6 +8,7 @@ import {
   Replica,
   RequestIds,
   Snapshotter,
+  SpilledLog,
 } from '@quorate/replica/core';
 import { Applier, hasServed, type Quota } from '@quorate/state-machine';
 import { memoryBudgetOf } from '../config/memory-budget.ts';
@@ -27,6 +28,7 @@ export interface ReplicaParts {
   readonly machine: MemberStateMachine;
   readonly policy: DatabaseSnapshots;
   readonly snapshotter: Snapshotter;
+  readonly spilled: SpilledLog;
   readonly replica: MemberReplica;
 }
 
@@ -39,7 +41,10 @@ export function makeReplica(context: PartContext, quota: Quota, slow: SlowReques
   const { wal, snapshots, raftStorage } = storage;
   const metrics = new RequestMetrics(deps.metrics);
   const memory = memoryBudgetOf(config);
-  const node = makeNode(context, memory.entriesInFlightBytes);
+  // A start removes the files with this prefix, in etcd too.
+  const spillPath = `${storage.directory.layout.database}.tmp.entries`;
+  const spilled = new SpilledLog({ disk: deps.disk, logger, memory: raftStorage }, spillPath, memory.logBytes);
+  const node = makeNode(context, spilled, memory.entriesInFlightBytes);
   const ids = new RequestIds(storage.memberId, deps.clock.wallMs());
   const proposer: MemberProposer = new Proposer(
     { clock, logger, metrics, ids, failures, encoder: new EntryBuilder() },
@@ -63,7 +68,7 @@ export function makeReplica(context: PartContext, quota: Quota, slow: SlowReques
       metrics.applied(data, tookMs, isSuccess);
     },
   });
-  const policy = new DatabaseSnapshots({ clock, logger, node, state }, { ...config, memory });
+  const policy = new DatabaseSnapshots({ clock, logger, node, state, spilled }, { ...config, memory });
   const snapshotter = new Snapshotter(
     { clock, logger, wal, snapshots, raftStorage, policy, onFatal, raftApplied: () => node.basicStatus().applied },
     {
@@ -108,12 +113,16 @@ export function makeReplica(context: PartContext, quota: Quota, slow: SlowReques
       priorityKinds: new Set(config.featureGates.get('PriorityRequest') ? [RequestField.leaseRevoke] : []),
     },
   );
-  return { node, machine, policy, snapshotter, replica };
+  return { node, machine, policy, snapshotter, spilled, replica };
 }
 
 /** Creates the raft node of a member, from the bootstrap entries of a new cluster or from the member's own log. */
-function makeNode({ deps: { random, logger }, config, storage }: PartContext, inflightBytesMax: number): RawNode {
-  const { memberId, raftStorage, bootstrap } = storage;
+function makeNode(
+  { deps: { random, logger }, config, storage }: PartContext,
+  raftStorage: SpilledLog,
+  inflightBytesMax: number,
+): RawNode {
+  const { memberId, bootstrap } = storage;
   const { electionMs, heartbeatMs, preVote } = config;
   const logsDebug = config.logLevel === 'debug';
   const node = makeRaftNode(

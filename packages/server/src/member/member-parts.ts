@@ -151,7 +151,14 @@ export function makeParts(context: PartContext): MemberParts {
     snapshotter,
     canSave: (index) => policy.canSave(index),
   });
-  const data = [watches, { stop: () => state.close() }, oldEntries, snapshotter, context.instance];
+  const data = [
+    watches,
+    { stop: () => state.close() },
+    oldEntries,
+    snapshotter,
+    replicaParts.spilled,
+    context.instance,
+  ];
   const optional = [autopilot, limits].filter((part) => part !== undefined);
   const tasks = [
     instanceParts.monitor,

@@ -257,6 +257,10 @@ export class Member implements MemberContext, HealthSource, VersionSource {
     return this.parts.replica.configuration;
   }
 
+  pendingWrites(): number {
+    return this.parts.replica.pendingProposals;
+  }
+
   appliedTerm(): number {
     return this.parts.machine.appliedTerm;
   }

@@ -55,12 +55,14 @@ export function admitWrite(
     failCall(call, denial);
     return false;
   }
-  const { keys, readBytes, responseBytes, isExcessive } = estimateWrite(store, request);
+  const { keys, scans, readBytes, responseBytes, isExcessive } = estimateWrite(store, request);
   if (isExcessive || responseBytes > responseBytesMax(call, member)) {
     failCall(call, isExcessive ? 'TxnReadsTooMuch' : 'ResponseTooLarge');
     return false;
   }
-  outcome.extraBytes = Math.floor(keys * bytesPerVisit + readBytes * readShare);
+  // The writes that are applied before this one may add keys to its ranges, as the waiters for a lock do.
+  const visits = scans === 0 ? keys : keys + scans * member.pendingWrites();
+  outcome.extraBytes = Math.floor(visits * bytesPerVisit + readBytes * readShare);
   // The response is created when the entry is applied, and cannot wait then. So later calls wait as if it existed.
   if (responseBytes > smallBytes) call.budget?.reserve(responseBytes);
   return true;

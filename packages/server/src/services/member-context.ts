@@ -75,6 +75,8 @@ export interface MemberContext {
   isLearner(): boolean;
   /** Returns the term of the last applied entry. */
   appliedTerm(): number;
+  /** Returns the number of this member's writes that have no result yet. */
+  pendingWrites(): number;
   /** Returns the current revision of the store. */
   revision(): number;
 }

@@ -10,6 +10,8 @@ const { CompareTarget, SortTarget } = etcdserverpb;
 export interface WriteEstimate {
   /** The keys that it visits in both branches, including deleted keys that are not compacted. */
   readonly keys: number;
+  /** The number of its ranges that take longer if earlier writes add keys to them. */
+  readonly scans: number;
   /** The bytes that it reads in both branches. */
   readonly readBytes: number;
   /** The size of the larger response. */
@@ -58,11 +60,12 @@ export function estimateWrite(store: MvccStore, request: etcdserverpb.TxnRequest
   const readBytes = estimator.readBytes + overlapOf(longValueRanges) * storeBytes;
   const isExcessive =
     keys > passesMax.keys * keyCount + spareKeys || readBytes > passesMax.bytes * storeBytes + spareBytes;
-  return { keys, readBytes: readBytes + responseBytes, responseBytes, isExcessive };
+  return { keys, scans: estimator.scans, readBytes: readBytes + responseBytes, responseBytes, isExcessive };
 }
 
 class Estimator {
   keys = 0;
+  scans = 0;
   readBytes = 0;
   /** The ranges that are not counted exactly, and those of them whose values are all read. */
   readonly longRanges: Keys[] = [];
@@ -120,6 +123,7 @@ class Estimator {
     const { index, superseded } = this.store;
     const { readsValues = false, returns, limit = Number.POSITIVE_INFINITY, endsAtLimit = false } = use;
     const visitedMax = this.keys < exactKeysPerTxnMax ? exactKeysMax : sampledKeysMin;
+    if (!endsAtLimit || !Number.isFinite(limit)) this.scans++;
     let visited = 0;
     let live = 0;
     let valueBytes = 0;

@@ -9,6 +9,7 @@ import { StreamBytes } from '../http2/stream-bytes.ts';
 import type { LocalCall } from '../local/local-call.ts';
 import { LocalClient } from '../local/local-client.ts';
 import type { GrpcType, StreamHandler, UnaryHandler } from './calls.ts';
+import { DecompressTurns } from './decompress-turns.ts';
 import { EndedCalls } from './ended-calls.ts';
 import type { HttpFallback } from './http-fallback.ts';
 import { Route, RouteTable } from './route.ts';
@@ -62,6 +63,7 @@ export class GrpcServer {
       requestMemory: this.requestMemory,
       responseMemory: this.responseMemory,
       openCalls: { bytes: 0 },
+      decompressTurns: new DecompressTurns(deps.clock),
       clock: deps.clock,
       logger: deps.logger,
       slabs: new SlabPool(),

@@ -12,6 +12,7 @@ import type { StreamBytes } from '../http2/stream-bytes.ts';
 import { messagePrefixBytes, writeMessagePrefix } from '../http2/stream-sender.ts';
 import { BandwidthPings } from './bandwidth-pings.ts';
 import type { ByteCounters } from './byte-counters.ts';
+import type { DecompressTurns } from './decompress-turns.ts';
 import type { EndedCalls } from './ended-calls.ts';
 import { HeadCache } from './head-cache.ts';
 import type { HttpFallback } from './http-fallback.ts';
@@ -41,6 +42,7 @@ export interface ServerShared extends Http2Deps {
   readonly counters: ByteCounters;
   readonly endedCalls: EndedCalls;
   readonly messageBuffers: MessageBuffers;
+  readonly decompressTurns: DecompressTurns;
   readonly requestMemory: SharedMemory;
   readonly responseMemory: SharedMemory;
   /** The estimated memory of the open calls. */
@@ -81,6 +83,7 @@ export class ServerConnection extends Http2Connection<ServerCall> {
   readonly counters: ByteCounters;
   readonly endedCalls: EndedCalls;
   readonly messageBuffers: MessageBuffers;
+  readonly decompressTurns: DecompressTurns;
   /** Limits the responses that the connection buffers, and queues requests above the limit. */
   readonly budget: ResponseBudget;
   private readonly allStreamBytes: StreamBytes;
@@ -116,6 +119,7 @@ export class ServerConnection extends Http2Connection<ServerCall> {
     this.counters = shared.counters;
     this.endedCalls = shared.endedCalls;
     this.messageBuffers = shared.messageBuffers;
+    this.decompressTurns = shared.decompressTurns;
     this.allStreamBytes = shared.streamBytes;
     this.allCalls = shared.openCalls;
     const disconnect = () => this.disconnectForMemory();

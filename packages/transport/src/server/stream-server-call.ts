@@ -149,17 +149,22 @@ export class StreamServerCall extends WritableServerCall implements StreamCall {
     const waiting = pending.peek();
     pending.drop(this.deliverMessages(waiting, 0, Math.min(waiting.length, partBytes)));
     if (pending.length > 0 && !this.readingPaused && !this.finished) {
-      this.readingPaused = true;
-      this.isPartScheduled = true;
-      connection.clock.defer(() => {
-        this.isPartScheduled = false;
-        if (this.isPausedByReader || this.finished) return;
-        this.readingPaused = false;
-        this.deliverPart();
-      });
+      connection.clock.defer(this.pauseForPart());
     }
     this.afterDelivery();
     if (!this.readingPaused && !this.finished) connection.receiver.creditStream(this);
+  }
+
+  /** Stops the delivery. Returns the function that continues it with the next part. */
+  private pauseForPart(): () => void {
+    this.readingPaused = true;
+    this.isPartScheduled = true;
+    return () => {
+      this.isPartScheduled = false;
+      if (this.isPausedByReader || this.finished) return;
+      this.readingPaused = false;
+      this.deliverPart();
+    };
   }
 
   onBody(source: Uint8Array, start: number, end: number, ended: boolean): void {
@@ -184,6 +189,9 @@ export class StreamServerCall extends WritableServerCall implements StreamCall {
       if (result === ReadResult.needMore) break;
       if (result === ReadResult.message) {
         this.deliver(reader);
+        const { decompressTurns } = this.connection;
+        if (reader.compressed && !decompressTurns.hasTime && !this.finished)
+          decompressTurns.wait(this.connection, this.pauseForPart());
       } else {
         const problem = prefixProblem(result, reader.length, this.connection.limits.messageBytesMax);
         this.abandon(problem.code, problem.message);

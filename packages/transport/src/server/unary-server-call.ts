@@ -17,6 +17,7 @@ export class UnaryServerCall extends ServerCall implements UnaryCall, EndedCall 
   private reader: MessageReader | null = null;
   /** A complete request in its own memory, which waits for the half-close or for the budget. */
   private queuedRequest: Uint8Array | null = null;
+  private isRequestCompressed = false;
   /** The response is complete. It is sent when it is compressed. */
   private isCompressing = false;
   private isDelivered = false;
@@ -61,7 +62,8 @@ export class UnaryServerCall extends ServerCall implements UnaryCall, EndedCall 
         this.fail(GrpcStatus.internal, 'cardinality violation: received more than one request message');
         return;
       }
-      if (!this.queueMessage(reader)) return;
+      this.queuedRequest = reader.owned ? reader.message : copyBytes(reader.message);
+      this.isRequestCompressed = reader.compressed;
     }
     const bufferedBytes = reader.bufferedBytes + (this.queuedRequest?.length ?? 0);
     this.connection.receiver.accountUnfinished(this, bufferedBytes, reader.missingBytes);
@@ -71,7 +73,11 @@ export class UnaryServerCall extends ServerCall implements UnaryCall, EndedCall 
       this.fail(GrpcStatus.internal, what);
       return;
     }
-    this.serve(this.queuedRequest, true);
+    const message = this.queuedRequest;
+    const { decompressTurns } = this.connection;
+    if (!this.isRequestCompressed) this.serve(message, true);
+    else if (decompressTurns.hasTime) this.decompress(message);
+    else decompressTurns.wait(this.connection, () => this.decompress(message));
   }
 
   /** Passes the request to the handler, or queues it while the connection buffers too many responses. */
@@ -97,19 +103,13 @@ export class UnaryServerCall extends ServerCall implements UnaryCall, EndedCall 
     this.deliver(message);
   }
 
-  /** Keeps the message until the half-close. Returns false if the call has failed. */
-  private queueMessage(reader: MessageReader): boolean {
-    if (!reader.compressed) {
-      this.queuedRequest = reader.owned ? reader.message : copyBytes(reader.message);
-      return true;
-    }
-    const result = decompressMessage(this.connection, this.head.gzip, reader.message);
+  private decompress(message: Uint8Array): void {
+    const { connection } = this;
+    const result = this.finished ? undefined : decompressMessage(connection, this.head.gzip, message);
     if (result instanceof Uint8Array) {
-      this.queuedRequest = result;
-      return true;
-    }
-    this.failWith(result);
-    return false;
+      connection.receiver.accountUnfinished(this, result.length, 0);
+      this.serve(result, true);
+    } else if (result !== undefined) this.failWith(result);
   }
 
   private failWith(problem: { code: number; message: string }): void {
