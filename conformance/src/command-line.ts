@@ -25,12 +25,14 @@ export const usage = `usage: node conformance/dist/main.js [options]
   --operations n           random operations of the suites grpc and agreement (default 6000)
   --rounds n               rounds of the suites kill and replica (default 20)
 ${soakUsage}
-  --minutes n              duration of the suites chaos, partition, client, robustness, autopilot-soak and leader-soak; above 0 it also selects the full form of mixed and tls
+  --minutes n              duration of the suites chaos, partition, client, robustness, guards, autopilot-soak and leader-soak; above 0 it also selects the full form of mixed and tls
+  --memory-mib n           memory cap of the member in the suite guards (default 512)
+  --no-cgroup              the suite guards caps the memory with --memory-limit, even if it can create a cgroup
   --open-with a,b          servers that must open the data directory after a kill (default etcd34,etcd35,etcd37)
   --mix-with a,b           other servers of the suites mixed and agreement, also etcd36, releases such as etcd-3.5.21, and paths of any etcd (default of mixed: etcd34,etcd35,etcd37)
   --previous path          bin/quorate of an earlier release, which the suites autopilot and backup upgrade from
   --verbose                print each step that passed
-  --quick                  run only the CI tests of the suites upstream, robustness, mistakes, autopilot, backup and agreement
+  --quick                  run only the CI tests of the suites upstream, robustness, mistakes, autopilot, backup, agreement and guards
   --keep                   keep scratch directories
   --help`;
 
@@ -85,6 +87,8 @@ export function parseOptions(args: readonly string[]): CommandLine | undefined {
       rounds: { type: 'string', default: '20' },
       ...soakFlags,
       minutes: { type: 'string', default: '0' },
+      'memory-mib': { type: 'string', default: '512' },
+      'no-cgroup': { type: 'boolean', default: false },
       'open-with': { type: 'string', default: 'etcd34,etcd35,etcd37' },
       'mix-with': { type: 'string' },
       previous: { type: 'string' },
@@ -128,6 +132,8 @@ export function parseOptions(args: readonly string[]): CommandLine | undefined {
     programs: { etcd: values.etcd, server: values.server, seaweedfs: values.seaweedfs },
     megabytes: parseNumber(values.megabytes, 'megabytes', 'of 0 or more'),
     minutes: parseNumber(values.minutes, 'minutes', 'of 0 or more'),
+    memoryBytes: Math.round(2 ** 20 * parseNumber(values['memory-mib'], 'memory-mib')),
+    mayUseCgroup: !values['no-cgroup'],
     openWith: parseList(values['open-with'], serverKinds, 'open-with'),
     mixWith: values['mix-with']
       ?.split(',')

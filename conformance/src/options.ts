@@ -24,6 +24,9 @@ export interface Options {
   readonly megabytes: number;
   /** The duration of the cluster suites; 0 selects their quick form. */
   readonly minutes: number;
+  /** The memory cap of the member in the suite `guards`. */
+  readonly memoryBytes: number;
+  readonly mayUseCgroup: boolean;
   readonly openWith: readonly ServerKind[];
   /** Without the flag, the suite `agreement` has its own list, and other suites use {@link mixedKindsOf}. */
   readonly mixWith: readonly ServerKind[] | undefined;

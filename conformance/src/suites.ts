@@ -17,6 +17,7 @@ import { runGatewaySuite } from './gateway/suite.ts';
 import { runAuthSuite } from './grpc/auth-suite.ts';
 import { runGrpcSuite } from './grpc/suite.ts';
 import { runWatchSuite } from './grpc/watch-suite.ts';
+import { runGuardsSuite } from './guards/suite.ts';
 import { runKillSuite } from './kill/suite.ts';
 import { runBackupKubernetesSuite, runKubernetesSuite } from './kubernetes/suite.ts';
 import { runMaintenanceSuite } from './maintenance/suite.ts';
@@ -68,6 +69,7 @@ export const suites = {
   partition: byDefault(runPartitionSuite),
   mixed: byDefault(runMixedSuite),
   agreement: slow(runAgreementSuite),
+  guards: slow(runGuardsSuite),
   maintenance: byDefault(runMaintenanceSuite),
   tls: byDefault(runTlsSuite),
   tracing: byDefault(runTracingSuite),

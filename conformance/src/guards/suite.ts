@@ -1,0 +1,19 @@
+import type { Options } from '../options.ts';
+import type { Report } from '../support/report.ts';
+import { runExpensiveRequests } from './expensive-requests.ts';
+import { planPasses } from './plan.ts';
+import { runSmallContainer, SMALL_CONTAINER } from './small-container.ts';
+
+/** The short form starts no further case after this time. */
+const QUICK_MS = 40_000;
+
+/** Checks that neither an expensive request nor a small container stops a member or delays its other clients. */
+export async function runGuardsSuite(options: Options, report: Report): Promise<void> {
+  if (process.platform !== 'linux') return report.missing('guards', 'the suite needs Linux');
+  const hasRequests = planPasses(options.seed, options.filter).length > 0;
+  const hasContainers = SMALL_CONTAINER.includes(options.filter);
+  if (!hasRequests && !hasContainers) throw new Error(`no kind of request matches "${options.filter}"`);
+  const quickEndMs = performance.now() + QUICK_MS;
+  if (hasContainers) await report.guard(SMALL_CONTAINER, () => runSmallContainer(options, report));
+  if (hasRequests) await report.guard('guards', () => runExpensiveRequests(options, report, quickEndMs));
+}
