@@ -18,7 +18,7 @@ const RETURNED_SHARE = 0.6;
 
 interface Form {
   readonly size: DataSize;
-  /** The sender closes its connections after this time. */
+  /** The sender closes its connections this long after it has written the first request. */
   readonly caseMs: number;
   readonly returnMs: number;
 }
@@ -93,6 +93,8 @@ class ExpensiveRequests {
     if (isAlive() && errors.length === 0)
       await attempt('the removal of the written keys failed', member.removeTenantData());
     const measurement = await member.ordinary.take();
+    // The connections of a member close before its exit is reported.
+    if (anonymousBytes(member.server.child.pid) === 0) await member.server.child.exited;
     const problems = isAlive()
       ? [...errors, ...this.problemsOf(measurement)]
       : [`the member ended (${member.server.child.exit})`, member.server.logTail(3).slice(-600)];
@@ -116,7 +118,7 @@ class ExpensiveRequests {
     const { member } = this;
     const request = await kind.build(randomFor(seed, name), member);
     const token = hasCredentials ? await member.tenantToken() : undefined;
-    const sender = new Sender(member.server.clientPort, token, this.form.caseMs);
+    const sender = new Sender({ plain: member.server.clientPort, tls: member.tlsPort }, token, this.form.caseMs);
     await sender.send(request);
     return `sent by ${request.protocol}: ${[...sender.outcomes].map(([outcome, count]) => `${count} x ${outcome}`).join(', ')}`;
   }

@@ -1,6 +1,6 @@
 import { services } from '@quorate/api';
 import { type Client, connect } from '@quorate/client';
-import { launch, prepareServer, type RunningServer, type ServerKind } from '@quorate/harness';
+import { freePort, launch, prepareServer, type RunningServer, type ServerKind } from '@quorate/harness';
 import { MEBIBYTE } from '../maintenance/memory.ts';
 import { DATA, fill, inParallel, keyAt, LARGE_VALUES, SMALL_VALUES, TENANT } from './data.ts';
 import type { MemoryCap } from './memory-cap.ts';
@@ -14,7 +14,7 @@ const LEASE_TTL_SECONDS = 86_400;
 const ADMIN_TIMEOUT_MS = 60_000;
 /** The suite compacts when the requests have added this much, so that a long run stays below the quota. */
 const HISTORY_BYTES_MAX = 512 * MEBIBYTE;
-const FLAGS = ['--bcrypt-cost=4', '--enable-pprof', `--quota-backend-bytes=${8192 * MEBIBYTE}`];
+const FLAGS = ['--bcrypt-cost=4', '--enable-pprof', '--auto-tls', `--quota-backend-bytes=${8192 * MEBIBYTE}`];
 const { LeaseGrant, LeaseLeases, LeaseRevoke } = services.Lease.methods;
 
 export interface DataSize {
@@ -52,24 +52,29 @@ async function enableAuthentication({ auth }: Client): Promise<void> {
 /** A member with data and authentication, and the ordinary client that measures it. */
 export class GuardedMember {
   readonly size: DataSize;
+  /** A member serves HTTP/2 requests that are not gRPC only with TLS. */
+  readonly tlsPort: number;
   server: RunningServer;
   root!: Client;
   ordinary!: OrdinaryClient;
   /** The oldest revision that is not compacted. */
   oldestRevision = 1;
 
-  private constructor(server: RunningServer, size: DataSize) {
+  private constructor(server: RunningServer, tlsPort: number, size: DataSize) {
+    this.tlsPort = tlsPort;
     this.server = server;
     this.size = size;
   }
 
   static async start(kind: ServerKind, cap: MemoryCap, size: DataSize): Promise<GuardedMember> {
-    const server = await launch(cap.applyTo(await prepareServer(kind, { extraArgs: FLAGS })));
+    const [clientPort, tlsPort] = [await freePort(), await freePort()];
+    const urls = `--listen-client-urls=http://127.0.0.1:${clientPort},https://127.0.0.1:${tlsPort}`;
+    const server = await launch(cap.applyTo(await prepareServer(kind, { clientPort, extraArgs: [...FLAGS, urls] })));
     const client = connect(server.endpoint, { timeoutMs: ADMIN_TIMEOUT_MS });
     try {
       await writeData(client, size);
       await enableAuthentication(client);
-      const member = new GuardedMember(server, size);
+      const member = new GuardedMember(server, tlsPort, size);
       await member.connect();
       return member;
     } catch (error) {

@@ -6,11 +6,14 @@ import { inParallel } from './data.ts';
 
 /** The sender leaves a stream that has been silent for this time, because streams do not end by themselves. */
 const QUIET_MS = 200;
+/** The sender gives up if the member has not read one whole request within this time. */
+const FIRST_WRITE_MS = 2000;
 /** The sender lets its sockets write after this number of new requests. */
 const REQUESTS_PER_TURN = 64;
 const HTTP2_OPTIONS = { maxSendHeaderBlockLength: 2 ** 26, maxSessionMemory: 4096, peerMaxConcurrentStreams: 100_000 };
 
 export type Protocol = 'grpc' | 'http1' | 'http2' | 'websocket';
+type Ports = Readonly<Record<'plain' | 'tls', number>>;
 export type Headers = Readonly<Record<string, string>>;
 
 export interface Request {
@@ -45,14 +48,16 @@ function webSocketHead(payloadBytes: number): Buffer {
 export class Sender {
   /** The number of requests for each outcome, such as `grpc 7` or `http 400`. */
   readonly outcomes = new Map<string, number>();
-  private readonly port: number;
+  private readonly ports: Ports;
   private readonly token: string | undefined;
   private readonly durationMs: number;
   private readonly open = new Set<Socket | ClientHttp2Session>();
+  private timer: NodeJS.Timeout | undefined;
+  private hasWritten = false;
   private isExpired = false;
 
-  constructor(port: number, token: string | undefined, durationMs: number) {
-    this.port = port;
+  constructor(ports: Ports, token: string | undefined, durationMs: number) {
+    this.ports = ports;
     this.token = token;
     this.durationMs = durationMs;
   }
@@ -62,7 +67,7 @@ export class Sender {
     const { protocol, count = 1, width = count, connections = 1 } = request;
     const sessions: ClientHttp2Session[] = [];
     let turn = Promise.resolve();
-    const timer = setTimeout(() => this.close(), this.durationMs);
+    this.timer = setTimeout(() => this.close(), FIRST_WRITE_MS);
     try {
       await inParallel(count, width, async (index) => {
         if (this.isExpired) return;
@@ -71,18 +76,26 @@ export class Sender {
         if (this.isExpired) return;
         const headers = { ...this.credentials(protocol), ...request.headers?.(index) };
         const outcome = await (protocol === 'grpc' || protocol === 'http2'
-          ? this.overHttp2(this.session(sessions, index % connections), request, headers)
+          ? this.overHttp2(this.session(sessions, index % connections, protocol), request, headers)
           : this.overHttp1(request, headers));
         this.outcomes.set(outcome, (this.outcomes.get(outcome) ?? 0) + 1);
       });
     } finally {
-      clearTimeout(timer);
       this.close();
     }
   }
 
+  /** The duration counts from the end of the first request, so that a slow machine still delivers a large request. */
+  private startDuration(): void {
+    if (this.hasWritten || this.isExpired) return;
+    this.hasWritten = true;
+    clearTimeout(this.timer);
+    this.timer = setTimeout(() => this.close(), this.durationMs);
+  }
+
   private close(): void {
     this.isExpired = true;
+    clearTimeout(this.timer);
     for (const connection of this.open) connection.destroy();
   }
 
@@ -93,15 +106,17 @@ export class Sender {
   }
 
   private socket(): Socket {
-    const socket = connect(this.port, '127.0.0.1').setNoDelay();
+    const socket = connect(this.ports.plain, '127.0.0.1').setNoDelay();
     this.open.add(socket);
     return socket.on('error', () => {}).on('close', () => this.open.delete(socket));
   }
 
-  private session(sessions: ClientHttp2Session[], index: number): ClientHttp2Session {
+  private session(sessions: ClientHttp2Session[], index: number, protocol: Protocol): ClientHttp2Session {
     const known = sessions[index];
     if (known !== undefined && !known.closed && !known.destroyed) return known;
-    const session = connectHttp2(`http://127.0.0.1:${this.port}`, HTTP2_OPTIONS).on('error', () => {});
+    const url = protocol === 'grpc' ? `http://127.0.0.1:${this.ports.plain}` : `https://127.0.0.1:${this.ports.tls}`;
+    // The member has generated its own certificate.
+    const session = connectHttp2(url, { ...HTTP2_OPTIONS, rejectUnauthorized: false }).on('error', () => {});
     this.open.add(session);
     sessions[index] = session;
     return session;
@@ -163,6 +178,7 @@ export class Sender {
       if (stream.destroyed) return resolve();
       let quiet: NodeJS.Timeout | undefined;
       const onWritten = (): void => {
+        this.startDuration();
         if (isStream && !isUnread && !isUnfinished) quiet = setTimeout(() => stream.destroy(), QUIET_MS).unref();
       };
       if (!isUnread) stream.on('data', () => quiet?.refresh());
