@@ -8,15 +8,16 @@ export function loggersOf(id: string, user: Logger | undefined): Pick<NodeDeps, 
     process.stderr.write(
       `replica ${id}: ${printable(fields === undefined ? message : `${message} ${JSON.stringify(fields)}`)}\n`,
     );
-  const logger = guarded(user ?? { ...silentLogger, warn: write, error: write });
+  const standard = { ...silentLogger, warn: write, error: write };
+  const logger = guarded(user ?? standard, user === undefined ? silentLogger : guarded(standard, silentLogger));
   return { logger, detailLogger: user === undefined ? silentLogger : logger };
 }
 
 /**
  * Converts raft's ids of type bigint, for which `JSON.stringify` throws, and keeps errors of the logger out of the
- * node.
+ * node. A message that the logger has failed to write goes to `fallback`.
  */
-function guarded(logger: Logger): Logger {
+function guarded(logger: Logger, fallback: Logger): Logger {
   const at = (level: LogLevel) => (message: string, fields?: LogFields) => {
     const entries = Object.entries(fields ?? {}).map(([name, value]) => [
       name,
@@ -26,7 +27,7 @@ function guarded(logger: Logger): Logger {
       if (fields === undefined) logger[level](message);
       else logger[level](message, Object.fromEntries(entries));
     } catch {
-      // There is no other place to report it.
+      fallback[level](message, fields);
     }
   };
   return { debug: at('debug'), info: at('info'), warn: at('warn'), error: at('error') };
