@@ -49,8 +49,8 @@ export interface ClientOptions {
    */
   readonly keepaliveMs?: number | undefined;
   /**
-   * Receives warnings about ignored arguments and about watches without a connection. With `connect`, the default is
-   * `process.emitWarning`.
+   * Receives warnings about ignored arguments, watches without a connection, failed mirrors and errors of subscribers.
+   * With `connect`, the default is `process.emitWarning`.
    */
   readonly onWarning?: ((message: string) => void) | undefined;
 }

@@ -1,24 +1,53 @@
-import { requireOptions, requireSignal } from './arguments.ts';
+import { isThenable, requireOptions, requireSignal } from './arguments.ts';
 import { isKey, type KeySelector } from './keys/namespace.ts';
 import { type KnownOptions, knownOptions } from './known-options.ts';
 
 /** A client reports no more than this number of different mistakes. */
 const mistakesMax = 100;
 
+/** A program can throw any value, even one that has no text. */
+function describeError(error: unknown): string {
+  try {
+    return String((error as Error | undefined)?.stack ?? error);
+  } catch {
+    return 'an error without a text';
+  }
+}
+
 /** Tells the program about problems that do not fail a call. */
 export class Warnings {
-  readonly report: (message: string) => void;
+  private readonly onWarning: (message: string) => void;
   private readonly mistakes = new Set<string>();
 
-  constructor(report: (message: string) => void = () => {}) {
-    this.report = report;
+  constructor(onWarning: (message: string) => void = () => {}) {
+    this.onWarning = onWarning;
+  }
+
+  /** Reports a problem of background work. An error of `onWarning` becomes an unhandled rejection; the work goes on. */
+  report(message: string): void {
+    try {
+      this.onWarning(message);
+    } catch (error) {
+      void Promise.reject(error);
+    }
+  }
+
+  /** Runs a callback of the program that has no caller to receive its error. Reports each error as a warning. */
+  runCallback(name: string, callback: () => unknown): void {
+    const onError = (error: unknown) => this.report(`${name} has failed: ${describeError(error)}`);
+    try {
+      const result = callback();
+      if (isThenable(result)) result.then(undefined, onError);
+    } catch (error) {
+      onError(error);
+    }
   }
 
   /** Reports a mistake of the program only once, because the call may be in a loop. */
   once(message: string): void {
     if (this.mistakes.has(message) || this.mistakes.size >= mistakesMax) return;
     this.mistakes.add(message);
-    this.report(message);
+    this.onWarning(message);
   }
 
   /**

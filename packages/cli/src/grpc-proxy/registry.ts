@@ -38,7 +38,7 @@ export class ProxyRegistry {
 
   get proxies(): readonly ProxyAddress[] {
     const { name, address } = this.options;
-    return this.entries === undefined
+    return this.entries === undefined || this.entries.signal.aborted
       ? [{ name, address }]
       : [...this.entries].flatMap(({ value }) => readEntry(value));
   }

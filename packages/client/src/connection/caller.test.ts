@@ -210,3 +210,14 @@ test('a write waits for the watches before it until its timeout, and not for lat
   beginnings.add();
   assert.equal(await written, 'ok');
 });
+
+test('a call is repeated although onRepeat throws', async (t) => {
+  const cluster = new FakeCluster(['a', 'b']);
+  const report = t.mock.method(cluster.caller.parts.warnings, 'report');
+  let responses = 0;
+  for (const server of cluster.servers.values()) server.respond = () => (responses++ < 1 ? lostResponse : request);
+  const call = cluster.caller.send('/a', request, callPolicies.read, { onRepeat: () => assert.fail('broken') });
+  await cluster.clock.advanceAsync(1000);
+  await call;
+  assert.match(String(report.mock.calls[0]?.arguments[0]), /^the callback onRepeat has failed: .*broken/);
+});

@@ -236,7 +236,8 @@ export class UnaryCall implements Waiter, Movable {
 
   private noteLoss(): void {
     this.isUncertain = this.request.policy.isWrite;
-    if (this.request.policy.isRepeatable) this.request.options.onRepeat?.();
+    const { policy, options } = this.request;
+    if (policy.isRepeatable) this.parts.warnings.runCallback('the callback onRepeat', () => options.onRepeat?.());
   }
 
   /** Each endpoint gets an attempt at once. After that, the pauses grow. */

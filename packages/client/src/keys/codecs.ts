@@ -2,6 +2,7 @@ import { decodeUtf8 } from '@quorate/api';
 import { copyBytes, utf8ToBytes } from '@quorate/base';
 import { isThenable } from '../arguments.ts';
 import { InvalidRequestError, InvalidValueError } from '../errors.ts';
+import { SchemaUpdate } from './schema-update.ts';
 
 /** Converts between stored bytes and the values that a program uses. Both methods throw if a value is invalid. */
 export interface ValueCodec<Value> {
@@ -69,11 +70,9 @@ export function json<Value = unknown>(schema?: StandardSchema<Value>): ValueCode
     const value: unknown = JSON.parse(source);
     return schema === undefined ? (value as Value) : validate(schema, value);
   };
-  return {
+  const codec: ValueCodec<Value> = {
     encode(value) {
-      if (isThenable(value)) throw new InvalidValueError('the value is a promise; await it');
       const source = stringify(value);
-      if (source === undefined) throw new InvalidValueError('the value has no form in JSON');
       if (schema !== undefined) parse(source);
       return utf8ToBytes(source);
     },
@@ -88,11 +87,33 @@ export function json<Value = unknown>(schema?: StandardSchema<Value>): ValueCode
       }
     },
   };
+  if (schema !== undefined) {
+    updateEncoders.set(codec, (stored, value) =>
+      utf8ToBytes(new SchemaUpdate(parse).apply(text.decode(stored), value, stringify)),
+    );
+  }
+  return codec;
 }
 
-function stringify(value: unknown): string | undefined {
+/**
+ * The codecs with a schema. This is no method of the codec, because a program's `{ ...json(schema), encode }` would
+ * inherit the method, and `update` would then bypass that `encode`.
+ */
+const updateEncoders = new WeakMap<object, (stored: Uint8Array, value: unknown) => Uint8Array>();
+
+/** Returns the codec that writes a changed version of the stored value. */
+export function codecForUpdate<Value>(codec: ValueCodec<Value>, stored: Uint8Array | undefined): ValueCodec<Value> {
+  const encode = updateEncoders.get(codec);
+  if (encode === undefined || stored === undefined) return codec;
+  return { encode: (value) => encode(stored, value), decode: codec.decode };
+}
+
+function stringify(value: unknown): string {
+  if (isThenable(value)) throw new InvalidValueError('the value is a promise; await it');
   try {
-    return JSON.stringify(value);
+    const source: string | undefined = JSON.stringify(value);
+    if (source === undefined) throw new InvalidValueError('the value has no form in JSON');
+    return source;
   } catch (cause) {
     if (!(cause instanceof TypeError)) throw cause;
     throw new InvalidValueError(`the value has no form in JSON: ${cause.message}`, { cause });

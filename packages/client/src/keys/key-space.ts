@@ -20,7 +20,7 @@ import { RunCoordinator, type RunCoordinatorOptions } from '../locks/run-coordin
 import { Mirror, type MirrorOptions } from '../mirror/mirror.ts';
 import type { KeyEvent } from '../watch/key-event.ts';
 import { type ResetEvent, type SnapshotWatchOptions, Watch, type WatchOptions } from '../watch/watch.ts';
-import type { ValueCodec } from './codecs.ts';
+import { bytes, codecForUpdate, type ValueCodec } from './codecs.ts';
 import { compare } from './compare.ts';
 import { type KeyValue, KeyValueReader } from './key-value.ts';
 import { isKey, type Key, type KeySelector, type Namespace } from './namespace.ts';
@@ -143,8 +143,10 @@ export class KeySpace<Value = string> {
   /**
    * Reads a key, calls `change` with the value, and writes the result. For a missing key, `change` gets undefined. If
    * another client writes the key in between, `change` runs again. The key keeps its lease unless the options say
-   * otherwise.
+   * otherwise. With `json(schema)`, the fields that `change` leaves alone keep their stored form, and so do the fields
+   * that the schema does not know.
    * @throws ConflictError if conflicts continue until the timeout
+   * @throws InvalidValueError if the schema would read a changed field as another value
    */
   async update(
     key: Key,
@@ -157,14 +159,16 @@ export class KeySpace<Value = string> {
     warnings.checkOptions('update', options, knownOptions.update);
     const { timeoutMs, signal, ttlSeconds, previous, keepLease = true } = options;
     const call = { timeoutMs, signal };
+    const { codec } = this.reader;
     const endMs = clock.nowMs() + timeoutOr(defaultTimeoutMs, timeoutMs);
     const given = ttlSeconds === undefined ? options.lease : await this.parts.leases.grantOnce(ttlSeconds, call);
     for (let conflicts = 1; ; conflicts++) {
-      const current = await this.get(key, call);
-      const value = await change(current?.value);
+      const current = await this.withValues(bytes).get(key, call);
+      const value = await change(current && codec.decode(current.value));
+      const writer = this.withValues(codecForUpdate(codec, current?.value));
       const lease = given ?? (keepLease ? current?.lease : undefined);
       try {
-        return { ...(await this.putIf(key, value, current?.modRevision ?? 0, { ...call, lease, previous })), value };
+        return { ...(await writer.putIf(key, value, current?.modRevision ?? 0, { ...call, lease, previous })), value };
       } catch (error) {
         if (!(error instanceof ConflictError) || clock.nowMs() >= endMs) throw error;
       }

@@ -122,6 +122,8 @@ export class Election<Value> {
     let reported: string | undefined;
     try {
       for await (const _revision of updates) {
+        // The next step of `updates` reports the end.
+        if (mirror.signal.aborted) continue;
         let leader: KeyValue<Value> | undefined;
         for (const entry of mirror) {
           if (leader === undefined || entry.createRevision < leader.createRevision) leader = entry;

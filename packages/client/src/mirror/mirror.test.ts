@@ -9,6 +9,7 @@ import { CompactedError, PermissionDeniedError, UnavailableError } from '../erro
 import { text } from '../keys/codecs.ts';
 import { KeyValueReader } from '../keys/key-value.ts';
 import { rootNamespace } from '../keys/namespace.ts';
+import { Warnings } from '../warnings.ts';
 import type { MultiplexedWatch } from '../watch/watch-multiplexer.ts';
 import { Mirror } from './mirror.ts';
 
@@ -28,7 +29,9 @@ function setUp(...responses: (Uint8Array | Error)[]) {
     if (response instanceof Error) throw response;
     return response;
   };
+  const warnings: string[] = [];
   const parts = {
+    warnings: new Warnings((message) => warnings.push(message)),
     clock,
     closing: new Closing(),
     caller: { send, parts: { balancer: {} } },
@@ -38,7 +41,7 @@ function setUp(...responses: (Uint8Array | Error)[]) {
   const settle = async () => {
     for (let i = 0; i < 50; i++) await clock.advanceAsync(100);
   };
-  return { mirror, watches, settle };
+  return { mirror, watches, settle, warnings };
 }
 
 test('a mirror holds and reports more keys than a function can take as arguments', async () => {
@@ -75,4 +78,22 @@ test('the updates of a mirror end with its error', async () => {
   await updates.next();
   watches[0]?.onFailed(new PermissionDeniedError('denied'));
   await assert.rejects(updates.next(), PermissionDeniedError);
+});
+
+test('a mirror that has failed warns, and every read throws its error', async () => {
+  const { mirror, watches, settle, warnings } = setUp(page(2, ['a']));
+  await settle();
+  watches[0]?.onFailed(new PermissionDeniedError('denied'));
+  await settle();
+  const reads = [
+    () => mirror.get('a'),
+    () => mirror.has('a'),
+    () => mirror.size,
+    () => [...mirror],
+    () => mirror.range('a'),
+  ];
+  for (const read of [...reads, () => mirror.subscribe(() => {})]) assert.throws(read, PermissionDeniedError);
+  await assert.rejects(mirror.waitFor(2), PermissionDeniedError);
+  assert.deepEqual([mirror.isFollowing, mirror.revision, warnings.length], [false, 2, 1]);
+  assert.match(warnings.join(), /^a mirror has failed.*denied/);
 });

@@ -25,8 +25,8 @@ export interface MirrorOptions {
 }
 
 /**
- * Receives changes in their order. `changes` contains all changes of a revision together. If the listener throws, the
- * mirror ends with this error.
+ * Receives changes in their order. `changes` contains all changes of a revision together. If the listener throws or
+ * rejects, the client reports a warning. The mirror continues, and the listener gets the next changes.
  */
 export type ChangeListener<Value> = (changes: readonly KeyEvent<Value>[], revision: number) => void;
 
@@ -49,7 +49,8 @@ function orderOf(key: Key): string {
 
 /**
  * A copy of keys in memory, which follows the changes in the cluster. Reads are synchronous. An iteration over the
- * mirror returns the keys in sorted order.
+ * mirror returns the keys in sorted order. After a failure of the mirror, every read throws the error. After the
+ * program has ended the mirror, reads return the last state and cause a warning.
  */
 export class Mirror<Value> implements Iterable<KeyValue<Value>>, AsyncDisposable {
   private readonly parts: ClientParts;
@@ -66,6 +67,8 @@ export class Mirror<Value> implements Iterable<KeyValue<Value>>, AsyncDisposable
   private isReplaced = false;
   /** An error has ended the mirror, and not the program. */
   private hasFailed = false;
+  /** The number of iterations of `updates` that wait for a change. They receive a failure. */
+  private waitingIterations = 0;
   private readonly batchListeners = new Set<() => void>();
   /** Resolves when the mirror has all keys for the first time. */
   readonly ready: Promise<void>;
@@ -92,7 +95,10 @@ export class Mirror<Value> implements Iterable<KeyValue<Value>>, AsyncDisposable
         () => reject(this.signal.reason),
         (error: Error) => {
           this.hasFailed = !this.signal.aborted;
+          // A failure before the first complete copy goes to the caller that waits for `ready`.
+          const isUnnoticed = this.hasFailed && this.appliedRevision > 0 && this.waitingIterations === 0;
           this.source.abort(error);
+          if (isUnnoticed) parts.warnings.report(`a mirror has failed, and no longer follows the changes: ${error}`);
           reject(error);
         },
       );
@@ -116,7 +122,22 @@ export class Mirror<Value> implements Iterable<KeyValue<Value>>, AsyncDisposable
 
   /** The number of keys. */
   get size(): number {
-    return this.entries.size;
+    return this.readable().size;
+  }
+
+  /**
+   * True while the mirror receives the changes. It is false during an outage, while the mirror reads all keys again,
+   * and after its end.
+   */
+  get isFollowing(): boolean {
+    return !this.signal.aborted && this.watch.isFollowing && this.loading === undefined;
+  }
+
+  /** Returns the entries for a read of the program, which must not take an ended mirror for a current one. */
+  private readable(): SortedEntries<KeyValue<Value>> {
+    if (this.hasFailed) throw this.signal.reason;
+    if (this.signal.aborted) this.parts.warnings.once('a mirror is used after its end, so its keys may be outdated');
+    return this.entries;
   }
 
   /**
@@ -128,7 +149,7 @@ export class Mirror<Value> implements Iterable<KeyValue<Value>>, AsyncDisposable
   }
 
   get(key: Key): KeyValue<Value> | undefined {
-    return this.entries.get(orderOf(key));
+    return this.readable().get(orderOf(key));
   }
 
   has(key: Key): boolean {
@@ -136,21 +157,26 @@ export class Mirror<Value> implements Iterable<KeyValue<Value>>, AsyncDisposable
   }
 
   [Symbol.iterator](): IterableIterator<KeyValue<Value>> {
-    return this.entries.range();
+    return this.readable().range();
   }
 
   /** Returns the keys of a range in sorted order. The iteration must end before the program awaits something. */
   range(selector: KeySelector): IterableIterator<KeyValue<Value>> {
     const { key, rangeEnd } = rootNamespace.rangeOf(selector);
     const from = latin1FromBytes(key);
-    if (rangeEnd.length === 0) return this.entries.range(from, `${from}\0`);
+    if (rangeEnd.length === 0) return this.readable().range(from, `${from}\0`);
     const end = latin1FromBytes(rangeEnd);
-    return this.entries.range(from === '\0' ? '' : from, end === '\0' ? undefined : end);
+    return this.readable().range(from === '\0' ? '' : from, end === '\0' ? undefined : end);
   }
 
   /** Calls `listener` after each change of the mirror. @returns a function that removes the listener */
   subscribe(listener: ChangeListener<Value>): () => void {
     requireFunction('the argument of subscribe', listener);
+    this.readable();
+    return this.listen(listener);
+  }
+
+  private listen(listener: ChangeListener<Value>): () => void {
     this.listeners.add(listener);
     return () => this.listeners.delete(listener);
   }
@@ -176,16 +202,18 @@ export class Mirror<Value> implements Iterable<KeyValue<Value>>, AsyncDisposable
       isChanged = true;
       wake();
     };
-    const stops = [this.subscribe(notify), whenAborted(this.signal, notify), ending.add(notify)];
+    const stops = [this.listen(notify), whenAborted(this.signal, notify), ending.add(notify)];
     try {
       while (!this.signal.aborted && !ending.isClosed) {
         if (isChanged) {
           isChanged = false;
           yield this.appliedRevision;
         } else {
+          this.waitingIterations++;
           await new Promise<void>((resolve) => {
             wake = resolve;
           });
+          this.waitingIterations--;
         }
       }
       if (this.hasFailed) throw this.signal.reason;
@@ -201,6 +229,7 @@ export class Mirror<Value> implements Iterable<KeyValue<Value>>, AsyncDisposable
    */
   async waitFor(revision: number, options: CallOptions = {}): Promise<void> {
     this.parts.warnings.checkOptions('waitFor', options, knownOptions.call);
+    if (this.hasFailed) throw this.signal.reason;
     const { clock } = this.parts;
     if (Number.isNaN(Number(revision)))
       this.parts.warnings.once('waitFor does not wait without a revision, such as that of a put');
@@ -255,7 +284,8 @@ export class Mirror<Value> implements Iterable<KeyValue<Value>>, AsyncDisposable
   /** Finds out whether the mirror already has everything, because the awaited revision may belong to other keys. */
   private async confirm(options: CallOptions): Promise<void> {
     // If no key has changed since, and their number is the same, nothing is missing.
-    const { size, appliedRevision } = this;
+    const { appliedRevision } = this;
+    const { size } = this.entries;
     const request = rangeRequest(this.reader.namespace, this.selector, {
       keysOnly: true,
       limit: 1,
@@ -296,7 +326,8 @@ export class Mirror<Value> implements Iterable<KeyValue<Value>>, AsyncDisposable
     for (const listener of [...this.batchListeners]) listener();
     if (changes.length === 0) return;
     for (const listener of [...this.listeners]) {
-      if (!this.signal.aborted && this.listeners.has(listener)) listener(changes, revision);
+      if (this.signal.aborted || !this.listeners.has(listener)) continue;
+      this.parts.warnings.runCallback('a subscriber of a mirror', () => listener(changes, revision));
     }
   }
 

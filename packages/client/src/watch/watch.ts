@@ -173,6 +173,13 @@ export class Watch<Event> implements AsyncIterable<Event>, AsyncDisposable, Mult
   }
 
   /**
+   * True while the watch receives changes. It is false before its creation, during an interruption and after its end.
+   */
+  get isFollowing(): boolean {
+    return (this.phase === 'created' || this.phase === 'listed') && !this.isListing && this.end === undefined;
+  }
+
+  /**
    * The program has consumed all changes up to this revision, so a new watch can start at the next revision. A
    * transaction counts as consumed when the program has consumed its last event.
    */

@@ -111,6 +111,7 @@ export async function mirrorKeys(program: Program): Promise<void> {
     void mirror.close();
   });
   const isStopped = () => isClosed || controller.signal.aborted || program.isClosed;
+  if (isStopped()) return;
   const copy = new Map<string, KeyValue>([...mirror].map((entry) => [entry.key, entry]));
   mirror.subscribe((changes) => {
     model.check('stop', !isStopped(), `${name} gets changes after the end of its mirror`);
@@ -123,8 +124,9 @@ export async function mirrorKeys(program: Program): Promise<void> {
     model.checkState('mirror', mirror.revision, state);
   });
   model.finalChecks.push(() => {
-    const isCurrent = describeEntries(mirror) === model.log.stateAt(model.log.revision);
-    if (!isStopped()) model.check('mirror-current', isCurrent, `the mirror of ${name} stays at ${mirror.revision}`);
+    if (isStopped()) return;
+    const isCurrent = !mirror.signal.aborted && describeEntries(mirror) === model.log.stateAt(model.log.revision);
+    model.check('mirror-current', isCurrent, `the mirror of ${name} stays at ${mirror.revision}`);
   });
   await program.pause(300);
   const { log } = model;

@@ -1,0 +1,32 @@
+export type Fields = Readonly<Record<string, unknown>>;
+
+const hasToJson = (value: object): value is { toJSON(): unknown } =>
+  typeof (value as { toJSON?: unknown }).toJSON === 'function';
+
+/** Returns whether a value is an object whose content is its fields, unlike an array, a date or a set. */
+export function hasFields(value: unknown): value is Fields {
+  if (typeof value !== 'object' || value === null) return false;
+  return !(Symbol.iterator in value || value instanceof RegExp || hasToJson(value));
+}
+
+/** Reads a field, but not an inherited property such as `constructor`. */
+export const fieldOf = (fields: Fields, name: string): unknown =>
+  Object.hasOwn(fields, name) ? fields[name] : undefined;
+
+/**
+ * Returns a text that is equal for values with equal content, whatever the order of their fields. Unlike JSON, the text
+ * also covers the sets, maps and bigints that a schema may return.
+ */
+export function fingerprint(value: unknown): string {
+  if (typeof value === 'string') return JSON.stringify(value);
+  if (typeof value !== 'object' || value === null || value instanceof RegExp) return `${typeof value} ${String(value)}`;
+  if (hasToJson(value)) return fingerprint(value.toJSON());
+  if (!hasFields(value)) return `[${Array.from(value as Iterable<unknown>, fingerprint).join()}]`;
+  const names = Object.keys(value).filter((name) => value[name] !== undefined);
+  return `{${names
+    .sort()
+    .map((name) => `${JSON.stringify(name)}:${fingerprint(value[name])}`)
+    .join()}}`;
+}
+
+export const isSame = (a: unknown, b: unknown): boolean => a === b || fingerprint(a) === fingerprint(b);

@@ -1,0 +1,129 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { utf8FromBytes, utf8ToBytes } from '@quorate/base';
+import { codecForUpdate, json, type StandardSchema } from './codecs.ts';
+
+// biome-ignore lint/suspicious/noExplicitAny: the schemas of these tests have many shapes.
+type Any = any;
+type Convert = (value: Any) => unknown;
+
+function schemaOf(convert: Convert): StandardSchema<Any> {
+  const validate = (value: unknown) => {
+    try {
+      return { value: convert(value) };
+    } catch (error) {
+      return { issues: [{ message: String(error) }] };
+    }
+  };
+  return { '~standard': { version: 1, vendor: 'test', validate } };
+}
+
+/** Returns the value that `update` stores. */
+function update(convert: Convert, stored: unknown, change: Convert): unknown {
+  const codec = json(schemaOf(convert));
+  const bytes = utf8ToBytes(JSON.stringify(stored));
+  return JSON.parse(utf8FromBytes(codecForUpdate(codec, bytes).encode(change(codec.decode(bytes)))));
+}
+
+const setting = (fields: object) => (value: Any) => ({ ...value, ...fields });
+const refused = (part: string) => ({ name: 'InvalidValueError', message: new RegExp(`the change of ${part},`) });
+const service = ({ name, timeout, retries = 3 }: Any) => ({ name: name.trim(), timeout: timeout * 1000, retries });
+const services = (list: Any[]) => list.map(service);
+const [a, b, c] = ['a', 'b', 'c'].map((name, index) => ({ name, timeout: index + 1, note: `of ${name}` }));
+
+test('an update keeps transformed fields and unknown fields, and stores no default', () => {
+  assert.deepEqual(update(service, a, setting({ name: 'z' })), { ...a, name: 'z' });
+  assert.deepEqual(update(service, a, setting({ retries: 4 })), { ...a, retries: 4 });
+  assert.deepEqual(update(service, { ...a, retries: 4 }, setting({ retries: undefined })), a);
+  const nested = ({ inner }: Any) => ({ inner: service(inner) });
+  const inPlace = (value: Any) => {
+    value.inner.retries++;
+    return value;
+  };
+  assert.deepEqual(update(nested, { inner: a, more: 1 }, inPlace), { inner: { ...a, retries: 4 }, more: 1 });
+});
+
+test('an update keeps fields with the names of inherited properties', () => {
+  const stored = JSON.parse('{"name":"a","timeout":1,"__proto__":{"x":1},"constructor":2}');
+  assert.deepEqual(update(service, stored, setting({ retries: 4 })), { ...stored, retries: 4 });
+});
+
+test('the items of an array keep their stored form when they are moved, edited or get other neighbours', () => {
+  const changed = (change: Convert) => update(services, [a, b, c], change);
+  const added = { name: 'd', timeout: 0, retries: 3 };
+  assert.deepEqual(
+    changed((list) => list.reverse()),
+    [c, b, a],
+  );
+  assert.deepEqual(
+    changed((list) => [...list.slice(1), added]),
+    [b, c, added],
+  );
+  assert.deepEqual(
+    changed((list) => [{ ...list[2], retries: 9 }, list[0]]),
+    [{ ...c, retries: 9 }, a],
+  );
+  const ports = (list: Any[]) => list.map(({ port }) => ({ port }));
+  assert.deepEqual(
+    update(ports, [{ port: 1, note: 'x' }], () => [{ port: 2 }]),
+    [{ port: 2, note: 'x' }],
+  );
+});
+
+test('an update never removes the wrong item of an array that the schema sorts', () => {
+  const rest = (list: Any[]) => list.slice(1);
+  assert.deepEqual(
+    update((list) => list.toSorted(), ['b', 'a'], rest),
+    ['b'],
+  );
+  const byName = (list: Any[]) => services(list).sort((x, y) => x.name.localeCompare(y.name));
+  assert.throws(() => update(byName, [b, a], rest), refused('0.name'));
+});
+
+test('an update refuses a change that the schema would convert again or ignore', () => {
+  assert.throws(() => update(service, a, setting({ timeout: 3000 })), refused('timeout'));
+  assert.throws(() => update(services, [a], (list) => [...list, service(b)]), refused('1.timeout'));
+  assert.throws(
+    () =>
+      update(
+        (seconds) => seconds * 1000,
+        0,
+        (ms) => ms + 1,
+      ),
+    refused('the value'),
+  );
+  const renamed = ({ seconds }: Any) => ({ ms: seconds * 1000 });
+  assert.throws(() => update(renamed, { seconds: 2 }, setting({ ms: 3000 })), refused('ms'));
+  assert.deepEqual(
+    update(renamed, { seconds: 2 }, () => ({ seconds: 3 })),
+    { seconds: 3 },
+  );
+});
+
+test('an update accepts a change that the schema only normalizes, or that has the stored type', () => {
+  assert.deepEqual(update(service, a, setting({ name: ' z ' })), { ...a, name: ' z ' });
+  const tagged = (value: Any) => ({ ...service(value), tags: new Set(value.tags.split(',')) });
+  const stored = { ...a, tags: 'x,y' };
+  assert.deepEqual(update(tagged, stored, setting({ tags: 'z' })), { ...a, tags: 'z' });
+  assert.throws(() => update(tagged, stored, setting({ tags: 'z', timeout: 5 })), refused('timeout'));
+  assert.throws(() => update(tagged, stored, setting({ tags: new Set('z') })), /does not fit the schema/);
+});
+
+test('an update keeps the text of a date or a bigint, and stores a default that differs each time', () => {
+  let ids = 0;
+  const convert = ({ at, size, id = ++ids }: Any) => ({ at: new Date(at), size: BigInt(size), id });
+  const stored = { at: '2030-01-01', size: '7' };
+  assert.deepEqual(update(convert, stored, setting({})), { ...stored, id: 1 });
+  const at = new Date(0);
+  assert.deepEqual(update(convert, { ...stored, id: 1 }, setting({ at })), { at: at.toJSON(), size: '7', id: 1 });
+});
+
+test('an update rejects a value that contains itself', () => {
+  const circular = (value: Any) => Object.assign(value, { self: value });
+  assert.throws(() => update(service, a, circular), { name: 'InvalidValueError' });
+});
+
+test('an update uses the method encode of a codec that extends the JSON codec', () => {
+  const codec = { ...json(schemaOf(service)), encode: () => Uint8Array.of(1) };
+  assert.deepEqual(codecForUpdate(codec, utf8ToBytes(JSON.stringify(a))).encode(a), Uint8Array.of(1));
+});
