@@ -5,7 +5,7 @@ import { planPasses } from './plan.ts';
 import { runSmallContainer, SMALL_CONTAINER } from './small-container.ts';
 
 /** The short form starts no further case after this time. */
-const QUICK_MS = 40_000;
+const QUICK_MS = 35_000;
 
 /** Checks that neither an expensive request nor a small container stops a member or delays its other clients. */
 export async function runGuardsSuite(options: Options, report: Report): Promise<void> {
