@@ -5,7 +5,7 @@ import { get as getHttps } from 'node:https';
 import type { TlsOptions } from '@quorate/client';
 import { connectedIds } from '@quorate/doctor';
 import { endpointAddress } from '@quorate/text-formats';
-import { verifyServerOptions } from '@quorate/tls/node';
+import { keyPairOptions, verifyServerOptions } from '@quorate/tls/node';
 
 const pageCharactersMax = 16 * 1024 * 1024;
 
@@ -20,8 +20,7 @@ export const usesTls = (endpoint: string, tls: TlsOptions | undefined): boolean 
 /** Returns the settings of the flags as options of Node.js. */
 export const connectionOptions = (tls: TlsOptions | undefined) => ({
   ca: contentOf(tls?.ca),
-  cert: contentOf(tls?.cert),
-  key: contentOf(tls?.key),
+  ...keyPairOptions(contentOf(tls?.cert), contentOf(tls?.key)),
   servername: tls?.serverName,
   rejectUnauthorized: tls?.skipVerification !== true,
 });

@@ -1,6 +1,7 @@
 import { X509Certificate } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import type { KeyRange } from '@quorate/api';
+import { normalizeCertificates } from '@quorate/tls/node';
 import type { Session } from './session.ts';
 
 const zeroByte = Buffer.from([0]);
@@ -47,7 +48,8 @@ function userOf({ settings, flags }: Session): string | undefined {
   try {
     const token = flags.text('auth-jwt-token');
     if (token !== '') return JSON.parse(Buffer.from(token.split('.')[1] ?? '', 'base64url').toString()).username;
-    return /^CN=(.*)$/m.exec(new X509Certificate(readFileSync(flags.text('cert'))).subject)?.[1];
+    const certificate = new X509Certificate(normalizeCertificates(readFileSync(flags.text('cert'))));
+    return /^CN=(.*)$/m.exec(certificate.subject)?.[1];
   } catch {
     return undefined;
   }

@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';
 import { endpointAddress, endpointProblem, printable } from '@quorate/text-formats';
-import { verifyServerOptions } from '@quorate/tls/node';
+import { keyPairOptions, verifyServerOptions } from '@quorate/tls/node';
 import { type Dashboard, dashboardRedirect, isDashboardPath, loadDashboard } from 'quorate/parts';
 import {
   type CommandTree,
@@ -83,7 +83,7 @@ function tlsOf(flags: FlagValues): object {
     return path === '' ? undefined : readFileSync(path);
   };
   try {
-    const files = { cert: read('cert'), key: read('key'), ...verifyServerOptions(read('cacert')) };
+    const files = { ...keyPairOptions(read('cert'), read('key')), ...verifyServerOptions(read('cacert')) };
     return { ...files, rejectUnauthorized: !flags.isOn('insecure-skip-tls-verify') };
   } catch (error) {
     throw new ExitError(exitCodes.badArguments, (error as Error).message);

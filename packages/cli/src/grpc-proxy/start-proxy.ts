@@ -12,6 +12,8 @@ import { EndpointPool, OrderedUpstream, registerProxy } from '@quorate/proxy';
 import { exportDroppedLines, MetricsRegistry } from '@quorate/telemetry';
 import {
   guardServer,
+  keyPairOptions,
+  normalizeCertificates,
   problemOfPair,
   readSystemAuthorities,
   TlsMaterial,
@@ -139,7 +141,7 @@ async function readDialTls(config: ProxyConfig): Promise<ConnectionOptions | und
     refuseCommonName(certFile, cert);
   }
   return {
-    ...(cert === undefined || key === undefined ? {} : { cert, key }),
+    ...keyPairOptions(cert, key),
     ...verifyServerOptions(ca),
     rejectUnauthorized: !skipsVerification,
   };
@@ -147,7 +149,7 @@ async function readDialTls(config: ProxyConfig): Promise<ConnectionOptions | und
 
 /** The servers would authenticate all clients of the proxy as the user with that name. */
 function refuseCommonName(path: string, pem: Buffer): void {
-  const [, name] = /(?:^|\n)CN=([^\n]*)/.exec(new X509Certificate(pem).subject) ?? [];
+  const [, name] = /(?:^|\n)CN=([^\n]*)/.exec(new X509Certificate(normalizeCertificates(pem)).subject) ?? [];
   if (name !== undefined && name !== '') throw new Error(`cert has non empty Common Name (${name}): ${path}`);
 }
 

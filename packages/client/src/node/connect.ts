@@ -5,7 +5,7 @@ import type { ConnectionOptions } from 'node:tls';
 import { silentLogger } from '@quorate/base';
 import { NodeClock, NodeRandom } from '@quorate/base/node';
 import { endpointAddress, endpointProblem } from '@quorate/text-formats';
-import { verifyServerOptions } from '@quorate/tls/node';
+import { keyPairOptions, verifyServerOptions } from '@quorate/tls/node';
 import { createGrpcClient } from '@quorate/transport/node';
 import { requireOptions } from '../arguments.ts';
 import { Client, type ClientOptions } from '../client.ts';
@@ -134,8 +134,7 @@ function rotatedLookup(attempt: number): LookupFunction {
 function tlsOptions({ ca, cert, key, serverName, skipVerification }: TlsOptions = {}): ConnectionOptions {
   return {
     ...verifyServerOptions(ca === undefined ? undefined : [ca].flat().map(readPem)),
-    ...(cert === undefined ? {} : { cert: readPem(cert) }),
-    ...(key === undefined ? {} : { key: readPem(key) }),
+    ...keyPairOptions(cert === undefined ? undefined : readPem(cert), key === undefined ? undefined : readPem(key)),
     ...(serverName === undefined ? {} : { servername: serverName }),
     rejectUnauthorized: skipVerification !== true,
   };

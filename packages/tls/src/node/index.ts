@@ -1,5 +1,6 @@
 export type { Resolver } from './client-certificate.ts';
 export { guardServer } from './guard-server.ts';
+export { keyPairOptions, normalizeCertificates, normalizeKey } from './pem.ts';
 export { problemOfPair } from './pem-problems.ts';
 export { tlsConfigError } from './problems.ts';
 export { securityLevelOptions } from './security-level.ts';

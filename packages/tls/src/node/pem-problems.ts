@@ -1,6 +1,7 @@
 import { createPrivateKey, X509Certificate } from 'node:crypto';
 import { readFile } from 'node:fs/promises';
 import { rsaBitsMin } from './certificate-algorithms.ts';
+import { normalizeCertificates, normalizeKey } from './pem.ts';
 import { problemText, tlsConfigError } from './problems.ts';
 
 export interface PemFile {
@@ -25,7 +26,9 @@ export async function readPemFile(path: string): Promise<PemFile> {
  * solution. The returned text starts with etcd's error text, because operators search for that text.
  * @returns undefined if the files are valid
  */
-export function problemOfPair(certificate: PemFile, key: PemFile): string | undefined {
+export function problemOfPair(certificateFile: PemFile, keyFile: PemFile): string | undefined {
+  const certificate = { ...certificateFile, content: normalizeCertificates(certificateFile.content) };
+  const key = { ...keyFile, content: normalizeKey(keyFile.content) };
   return certificateProblem(certificate) ?? keyProblem(key) ?? mismatch(certificate, key) ?? shortKey(key);
 }
 
@@ -92,7 +95,7 @@ function shortKey({ path, content }: PemFile): string | undefined {
  * server uses it anyway, as in etcd.
  */
 export function expiryProblem({ path, content }: PemFile, nowMs: number): string | undefined {
-  const { validFrom, validTo } = new X509Certificate(content);
+  const { validFrom, validTo } = new X509Certificate(normalizeCertificates(content));
   if (nowMs > Date.parse(validTo)) return `the certificate in ${path} expired on ${validTo}`;
   return nowMs < Date.parse(validFrom) ? `the certificate in ${path} is not valid before ${validFrom}` : undefined;
 }

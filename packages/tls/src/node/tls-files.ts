@@ -2,6 +2,7 @@ import { X509Certificate } from 'node:crypto';
 import { readFile, stat } from 'node:fs/promises';
 import { createSecureContext, type SecureContext, type SecureContextOptions } from 'node:tls';
 import type { TlsSettings } from '../tls-settings.ts';
+import { isCertificate, keyPairOptions, readPem } from './pem.ts';
 import { type PemFile, problemOfPair, readPemFile } from './pem-problems.ts';
 import { problemText, tlsConfigError } from './problems.ts';
 import { revokedSerials } from './revocation-list.ts';
@@ -18,6 +19,8 @@ export interface TlsContents {
   readonly trust: Trust;
   /** The files with the certificates that this process sends to others. */
   readonly certificates: readonly PemFile[];
+  /** The first lines of the ignored PEM blocks, by the path of their file. */
+  readonly ignoredLines: ReadonlyMap<string, readonly number[]>;
 }
 
 export type TlsPaths = Pick<TlsSettings, 'certFile' | 'keyFile' | 'clientCertFile' | 'clientKeyFile' | 'trustedCaFile'>;
@@ -45,14 +48,31 @@ export async function readTlsContents(
   common: SecureContextOptions,
   verifies: boolean,
 ): Promise<TlsContents> {
-  const trust = new Trust(verifies ? await readAuthorities(paths.trustedCaFile) : undefined);
+  const caFile = verifies && paths.trustedCaFile !== '' ? await readPemFile(paths.trustedCaFile) : undefined;
+  if (caFile !== undefined) checkAuthorities(caFile);
+  const trust = new Trust(verifies ? (caFile?.content ?? (await readSystemAuthorities())) : undefined);
   const pair = await readPair(paths.certFile, paths.keyFile);
   const clientPair = paths.clientCertFile === '' ? pair : await readPair(paths.clientCertFile, paths.clientKeyFile);
   const server = pair && withPair({ ...common, ...trust.contextOptions('client') }, pair);
   const dialing = { ...common, ...trust.contextOptions('server') };
   const client = clientPair === undefined ? dialing : withPair(dialing, clientPair);
-  const files = [pair, clientPair].flatMap((each) => (each === undefined ? [] : [each.certificate]));
-  return { server, client: secureContext(client), trust, certificates: [...new Set(files)] };
+  const pairs = [...new Set([pair, clientPair])].filter((each) => each !== undefined);
+  const certificates = pairs.map(({ certificate }) => certificate);
+  const ignoredLines = ignoredLinesOf([...certificates, ...pairs.map(({ key }) => key)], caFile);
+  return { server, client: secureContext(client), trust, certificates, ignoredLines };
+}
+
+/** A certificate and its key may share a file, so another kind of block counts as ignored only in a CA file. */
+function ignoredLinesOf(ownFiles: readonly PemFile[], caFile: PemFile | undefined): Map<string, number[]> {
+  const found = new Map<string, number[]>();
+  for (const file of caFile === undefined ? ownFiles : [...ownFiles, caFile]) {
+    const { blocks, ignoredLines } = readPem(file.content);
+    const isOnlyCaFile = !ownFiles.some(({ path }) => path === file.path);
+    const foreign = isOnlyCaFile ? blocks.filter((block) => !isCertificate(block)) : [];
+    const lines = [...ignoredLines, ...foreign.map(({ line }) => line)].sort((a, b) => a - b);
+    if (lines.length > 0) found.set(file.path, lines);
+  }
+  return found;
 }
 
 interface KeyPair {
@@ -63,7 +83,7 @@ interface KeyPair {
 /** @throws CodedError tls/config */
 function withPair(options: SecureContextOptions, { certificate, key }: KeyPair): SecureContextOptions {
   try {
-    return allowWeakOwnCertificate({ ...options, cert: certificate.content, key: key.content });
+    return allowWeakOwnCertificate({ ...options, ...keyPairOptions(certificate.content, key.content) });
   } catch (error) {
     throw tlsConfigError(problemOfPair(certificate, key) ?? problemText(error));
   }
@@ -91,17 +111,14 @@ async function readPair(cert: string, key: string): Promise<KeyPair | undefined>
  * OpenSSL ignores invalid certificates, so a truncated file would mean that no client is trusted. Therefore each
  * certificate is checked here.
  */
-async function readAuthorities(path: string): Promise<Buffer | undefined> {
-  if (path === '') return readSystemAuthorities();
-  const { content } = await readPemFile(path);
-  const certificates = content.toString('latin1').match(/-----BEGIN CERTIFICATE-----[^-]*-----END CERTIFICATE-----/g);
-  if (certificates === null) throw tlsConfigError(`no certificate in ${path}`);
-  for (const [i, certificate] of certificates.entries()) {
+function checkAuthorities({ path, content }: PemFile): void {
+  const certificates = readPem(content).blocks.filter(isCertificate);
+  if (certificates.length === 0) throw tlsConfigError(`no certificate in ${path}`);
+  for (const [i, { bytes }] of certificates.entries()) {
     try {
-      new X509Certificate(certificate);
+      new X509Certificate(bytes);
     } catch {
       throw tlsConfigError(`certificate ${i + 1} of ${certificates.length} in ${path} is damaged`);
     }
   }
-  return content;
 }

@@ -64,7 +64,7 @@ export class TlsMaterial {
     // A system trusts a hundred authorities or more, which take a while to read. They are read only if they are needed.
     const verifies = demandsCertificate(settings) || (use.dials && !settings.autoTls);
     const contents = await readTlsContents(settings, common, verifies);
-    warnOfExpiry(logger, contents);
+    warnOfProblems(logger, contents);
     return new TlsMaterial(logger, settings, common, { paths, verifies, filesVersion, contents });
   }
 
@@ -145,7 +145,7 @@ export class TlsMaterial {
       return;
     }
     this.logger.info('reloaded TLS files', filesOf(this.settings));
-    warnOfExpiry(this.logger, this.contents);
+    warnOfProblems(this.logger, this.contents);
     for (const listener of this.listeners) listener();
   }
 
@@ -162,7 +162,8 @@ export class TlsMaterial {
   }
 }
 
-function warnOfExpiry(logger: Logger, { certificates }: TlsContents): void {
+function warnOfProblems(logger: Logger, { certificates, ignoredLines }: TlsContents): void {
+  for (const [path, lines] of ignoredLines) logger.warn('ignored PEM blocks of a TLS file', { path, lines });
   for (const file of certificates) {
     const problem = expiryProblem(file, Date.now());
     if (problem !== undefined) logger.warn('others will refuse a TLS certificate', { error: problem });

@@ -11,9 +11,8 @@ import { chainProblem } from './chain-rules.ts';
 import { isValidFor } from './client-certificate.ts';
 import { objectId, sequence } from './der.ts';
 import { ParsedCertificate, type Role, usageIds } from './parsed-certificate.ts';
+import { isCertificate, type PemBlock, readPem } from './pem.ts';
 import { securityLevelOptions } from './security-level.ts';
-
-const certificatePattern = /-----BEGIN ((?:X509 |TRUSTED )?CERTIFICATE)-----([^-]*)-----END \1-----/g;
 
 type Authorities = string | Buffer | readonly (string | Buffer)[];
 
@@ -28,9 +27,8 @@ export class Trust {
 
   /** @param authorities the trusted certificates in PEM. The default is the authorities of Node.js. */
   constructor(authorities?: Authorities) {
-    const text = authorities === undefined ? undefined : [authorities].flat().join('\n');
-    this.blocks =
-      text === undefined ? undefined : withoutExpired([...text.matchAll(certificatePattern)].map(readBlock));
+    const blocks = [authorities ?? []].flat().flatMap((text) => readPem(text).blocks);
+    this.blocks = authorities === undefined ? undefined : withoutExpired(blocks.filter(isCertificate).map(readBlock));
     this.anchors = this.blocks?.flatMap(({ certificate }) => certificate ?? []);
   }
 
@@ -107,10 +105,10 @@ interface Block {
   readonly certificate: ParsedCertificate | undefined;
 }
 
-function readBlock([text, label, base64 = '']: RegExpMatchArray): Block {
-  const block = { text, hasTrustSettings: label === trustedLabel };
+function readBlock({ label, bytes }: PemBlock): Block {
+  const block = { text: pem(label, bytes), hasTrustSettings: label === trustedLabel };
   try {
-    return { ...block, certificate: new ParsedCertificate(Buffer.from(base64, 'base64')) };
+    return { ...block, certificate: new ParsedCertificate(bytes) };
   } catch {
     return { ...block, certificate: undefined };
   }

@@ -9,6 +9,7 @@ import {
   verify,
 } from 'node:crypto';
 import { CodedError, messageOf } from '@quorate/base';
+import { normalizeKey } from '@quorate/tls/node';
 import type { JwtKeys } from '../jwt-tokens.ts';
 
 /** The contents of the PEM files; empty if there is none. */
@@ -66,7 +67,7 @@ function readKeyPair(algorithm: string, files: JwtKeyFiles): JwtKeys {
   const method = methods[algorithm] as Method;
   const parse = (pem: Uint8Array, make: (text: string) => KeyObject) =>
     pem.length === 0 ? undefined : parseKey(method, Buffer.from(pem).toString(), make);
-  const privateKey = parse(files.privateKey, createPrivateKey);
+  const privateKey = parse(normalizeKey(Buffer.from(files.privateKey)), createPrivateKey);
   const publicKey = parse(files.publicKey, createPublicKey);
   const verifyKey = privateKey === undefined ? publicKey : createPublicKey(privateKey);
   if (verifyKey === undefined) throw new CodedError('auth/token-keys', 'auth: missing key data');
