@@ -85,6 +85,15 @@ for (const [name, txn, error, expected] of transactions) {
   });
 }
 
+test('the first cause of a report is the check that has refused a nested put', async () => {
+  const { machine } = await start('3.5.0');
+  for (const put of [putOp('z'), putOp('b', 'v', { lease: 1n })]) machine.txn({ success: [txnOp({ success: [put] })] });
+  assert.deepEqual(
+    machine.divergences.map(({ causes }) => causes[0]),
+    [['nested-permissions'], ['put-permissions']],
+  );
+});
+
 test('a report has the keys that the other releases write', async () => {
   const { machine } = await start('3.5.0');
   machine.txn({ success: [putOp('a'), txnOp({ success: [deleteOp('z')], failure: [putOp('y')] })] });

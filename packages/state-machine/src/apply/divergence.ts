@@ -110,7 +110,8 @@ export class DivergenceFinder {
 
 /**
  * Splits a transaction into the part whose permissions all releases check, and the parts that some releases skip. A
- * release that skips nested transactions also has the difference `put-permissions`.
+ * release that skips nested transactions also has the difference `put-permissions`. A report names the first
+ * denied part, so the last part, which repeats the plain puts, is named only for a lease or a previous value.
  */
 function partsOf(request: TxnRequest): (readonly [Cause, TxnRequest])[] {
   const nested = withNestedTxns(request).slice(1);
@@ -121,7 +122,6 @@ function partsOf(request: TxnRequest): (readonly [Cause, TxnRequest])[] {
   return [
     [[], part(plainWritesOf(outer), request.compare)],
     [['skipped-reads'], part(outer.filter(isRange))],
-    [['put-permissions'], part([...outer, ...inner].filter(({ requestPut }) => requestPut !== undefined))],
     [
       ['nested-permissions'],
       part(
@@ -129,6 +129,7 @@ function partsOf(request: TxnRequest): (readonly [Cause, TxnRequest])[] {
         nested.flatMap(({ compare }) => compare),
       ),
     ],
+    [['put-permissions'], part([...outer, ...inner].filter(({ requestPut }) => requestPut !== undefined))],
   ];
 }
 
