@@ -165,8 +165,10 @@ export interface Access {
 
 /** What the v2 API of a member shows. */
 export interface V2Content {
-  /** Is `many` if the list is too long to read. */
-  readonly keys: readonly string[] | 'many';
+  /** Is `many` if the list is too long to read, and `hidden` if only a user of the v2 API may read it. */
+  readonly keys: readonly string[] | 'many' | 'hidden';
+  /** The v2 API has its own authentication. If it is on, the lists of users and roles are not readable, and empty. */
+  readonly isAuthEnabled: boolean;
   readonly users: readonly string[];
   readonly roles: readonly string[];
 }

@@ -39,9 +39,9 @@ test('the encoded tree is equal to that of etcd', () => {
 
 test('empty directories of old versions are accepted, and keys of the v2 API are rejected', () => {
   const text = utf8FromBytes(encodeV2Store(state));
-  const withTwo = (children: string) => text.replace('"1":{', `"2":{"Value":"","Children":${children}},"1":{`);
-  assert.deepEqual(decodeV2Store(utf8ToBytes(withTwo('{"roles":{"Children":{}}}'))), state);
-  assert.throws(() => decodeV2Store(utf8ToBytes(withTwo('{"key":{"Value":"v","Children":null}}'))), {
+  const withKeys = (children: string) => text.replace('"1":{', `"1":{"Value":"","Children":${children}},"3":{`);
+  assert.deepEqual(decodeV2Store(utf8ToBytes(withKeys('{"old":{"Children":{}}}'))), state);
+  assert.throws(() => decodeV2Store(utf8ToBytes(withKeys('{"key":{"Value":"v","Children":null}}'))), {
     code: 'membership/bad-v2-store',
   });
 });
@@ -69,4 +69,18 @@ test('keys of the v2 API are found at any depth, and the membership beside them 
   const data = utf8ToBytes(JSON.stringify(store));
   assert.deepEqual(splitV2Store(data), { state, clientPaths: ['/1'] });
   assert.throws(() => decodeV2Store(data), { code: 'membership/bad-v2-store' });
+});
+
+test('the authentication of the v2 API never prevents a start, and counts as data only with a user or a role', () => {
+  const leaf = { Value: 'false', Children: null };
+  for (const [users, clientPaths] of [
+    [{}, []],
+    [{ bob: leaf }, ['/2']],
+  ]) {
+    const store = JSON.parse(utf8FromBytes(encodeV2Store(state)));
+    store.Root.Children['2'] = { Children: { enabled: leaf, roles: { Children: {} }, users: { Children: users } } };
+    const data = utf8ToBytes(JSON.stringify(store));
+    assert.deepEqual(splitV2Store(data), { state, clientPaths });
+    assert.deepEqual(decodeV2Store(data), state);
+  }
 });

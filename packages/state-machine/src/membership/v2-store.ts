@@ -24,11 +24,14 @@ import { attributesJson, parseAttributes, parseRaftAttributes, raftAttributesJso
  *     /0/members/<id>/attributes       {"name":"a","clientURLs":[...]}      after the member has published them
  *     /0/removed_members/<id>          empty
  *     /0/version                       3.4.0                                after the leader has set it
- *     /1                               empty directory
+ *     /1                               empty directory; the keys of the v2 API in etcd
+ *     /2/enabled, /2/users, /2/roles   only in etcd: the authentication of the v2 API
  */
 
 /** Each directory of the v2 API takes two levels of JSON. */
 const depthMax = 1_000;
+
+const authPath = '/2';
 
 /** Represents a directory, or the value of a leaf. */
 type Tree = string | ReadonlyMap<string, Tree>;
@@ -69,12 +72,14 @@ function malformed(what: string, cause?: unknown): V2StoreError {
 }
 
 /**
- * Decodes the membership from the data of a snapshot.
+ * Decodes the membership from the data of a snapshot. Like etcd 3.7, it ignores the users and roles of the v2 API,
+ * which protect nothing without its keys.
  * @throws {V2StoreError} when the data is malformed or contains keys of the v2 API
  */
 export function decodeV2Store(data: Uint8Array): MembershipState {
   const { state, clientPaths } = splitV2Store(data);
-  if (clientPaths.length > 0) throw malformed(`illegal v2store content under ${clientPaths[0]}`);
+  const path = clientPaths.find((one) => one !== authPath);
+  if (path !== undefined) throw malformed(`illegal v2store content under ${path}`);
   return state;
 }
 
@@ -84,8 +89,14 @@ export function decodeV2Store(data: Uint8Array): MembershipState {
  */
 export function splitV2Store(data: Uint8Array): { readonly state: MembershipState; readonly clientPaths: string[] } {
   const root = childrenOf(objectOf(rootOf(data).get('Root'), 'Root'), '/');
-  const clientPaths = [...root].flatMap(([name, node]) => (name !== '0' && hasContent(node) ? `/${name}` : []));
+  const clientPaths = [...root].flatMap(([name, node]) => (hasClientData(`/${name}`, node) ? `/${name}` : []));
   return { state: membershipIn(directory(root, '0')), clientPaths };
+}
+
+function hasClientData(path: string, node: GoJsonValue): boolean {
+  if (path !== authPath) return path !== '/0' && hasContent(node);
+  // No request deletes the flag `enabled`.
+  return [...childrenOf(objectOf(node, path), path)].some(([name, child]) => name !== 'enabled' && hasContent(child));
 }
 
 function membershipIn(cluster: GoJsonObject): MembershipState {

@@ -70,7 +70,12 @@ test('keys, users and roles of the v2 API count, but empty directories and the r
   assert.match(await textFor({ keys: page({ node: folder(folder({ key: '/d/k' })) }) }), /has 1 key\..*key "\/d\/k"/s);
   assert.match(await textFor({ users: page({ users: [{ user: 'u' }] }) }), /has 1 user\./);
   assert.match(await textFor({ keys: { status: 200, text: undefined } }), /has many keys\./);
-  assert.match(await textFor({ keys: { status: 401, text: '' } }), /Skipped v2-keys: .*HTTP status 401/);
+  const denied = { status: 401, text: '' };
+  assert.match(await textFor({ keys: denied }), /may have keys.*curl .*--user root .*--username=root rm /s);
+  assert.match(await textFor({ users: denied, roles: denied }), /NOTE v2-api.*users and roles/s);
+  const withKey = await textFor({ keys: page({ node: folder({ key: '/k' }) }), users: denied, roles: denied });
+  assert.match(withKey, /has 1 key\..*--username=root rm /s);
+  assert.match(await textFor({ keys: { status: 500, text: '' } }), /Skipped v2-keys: .*HTTP status 500/);
   assert.match(await textFor({ keys: { status: 200, text: '<html>' } }), /Skipped v2-keys: .*another format/);
   assert.match(
     await textFor({ keys: { status: 404, text: '' } }),

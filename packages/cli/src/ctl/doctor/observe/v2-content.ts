@@ -20,18 +20,22 @@ export async function readV2Content(
   const keys = await prober.readPage(endpoint, '/v2/keys/?recursive=true&sorted=true');
   if (isFailure(keys)) return keys;
   if (keys.status === 404) return 'disabled';
+  if (keys.status === 401) return { keys: 'hidden', isAuthEnabled: true, users: [], roles: [] };
   if (keys.status !== 200) return unexpected(keys);
   const pages = await Promise.all(['users', 'roles'].map((name) => prober.readPage(endpoint, `/v2/auth/${name}`)));
   const texts: string[] = [];
+  let isAuthEnabled = false;
   for (const page of pages) {
     if (isFailure(page)) return page;
-    if (page.status !== 200) return unexpected(page);
-    texts.push(page.text ?? '');
+    if (page.status === 401) isAuthEnabled = true;
+    else if (page.status !== 200) return unexpected(page);
+    texts.push(page.status === 401 ? '{}' : (page.text ?? ''));
   }
   try {
     const [{ users }, { roles }] = texts.map((text) => JSON.parse(text));
     return {
       keys: keys.text === undefined ? 'many' : keysBelow(JSON.parse(keys.text).node),
+      isAuthEnabled,
       users: (users ?? []).map(({ user }: { user: unknown }) => String(user)),
       // etcd lists the role root without storing it.
       roles: (roles ?? []).flatMap(({ role }: { role: unknown }) => (role === 'root' ? [] : String(role))),
