@@ -16,7 +16,7 @@ import { type Context, skippedFor } from './context.ts';
 import { decideFirstText, hasOtherHistory } from './histories.ts';
 import { comparisonOf, differingKeysStep, keyEvidence, keyResults } from './keys.ts';
 import { isLagging } from './lag.ts';
-import { addedText, joinCommand, joinFlag, replaceStep, sourcesWithout, wipeText } from './replacement.ts';
+import { addedText, joinCommand, joinFlag, replaceStep, sourcesWithout, wipeText, withRestart } from './replacement.ts';
 
 /** Groups of members with equal data, largest first. */
 interface Difference {
@@ -183,7 +183,7 @@ function restoreSteps(context: Context, ids: readonly bigint[]): Step[] {
   );
   const restore = { ...restoring, details: [lossText, ...(mayDifferByRelease(context) ? releaseTexts : [])] };
   const manual = `Add the others one at a time with "member add NAME --peer-urls=URLS", and a learner with --learner. After adding one, ${addedText}.`;
-  if (!view.hasAutopilot) return [restore, step(manual)];
+  if (!view.hasAutopilot) return [restore, withRestart(context, step(manual))];
   const automatic =
     'Move the data directory and any --wal-dir of each other voter aside, and start it with this flag, which it can keep:';
   const details = sources.map((member) => `To keep the data of ${view.nameOf(member.id)}: ${joinFlag([member])}`);
@@ -191,7 +191,7 @@ function restoreSteps(context: Context, ids: readonly bigint[]): Step[] {
   return [
     restore,
     { ...step(automatic, joinCommand([])), details },
-    ...(view.learners.length > 0 ? [step(learners)] : []),
+    ...(view.learners.length > 0 ? [withRestart(context, step(learners))] : []),
   ];
 }
 

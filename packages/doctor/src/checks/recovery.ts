@@ -4,7 +4,7 @@ import type { ListedMember } from '../observations.ts';
 import { type Context, shownPath } from './context.ts';
 import { decideFirstText, hasOtherHistory } from './histories.ts';
 import { type Candidate, type Comparison, compareMembers, isDiskKnown } from './recovery-source.ts';
-import { addedText, addWords, joinCommand, promoteText } from './replacement.ts';
+import { addedText, addWords, joinCommand, promoteText, withRestart } from './replacement.ts';
 
 type Situation = Context & Comparison;
 
@@ -170,14 +170,18 @@ function rejoin(situation: Situation, { id, responder }: Candidate): Step[] {
   const source = members.filter((member) => member.id === id);
   const endpoints = responder === undefined ? (source[0]?.clientUrls ?? []) : [responder.endpoint];
   const others = endpoints.length === 0 ? [] : members.filter((member) => member.id !== id && member.name !== '');
+  const isUnknown = view.responders.length === 0;
   const adding = (text: string, added: readonly ListedMember[]): Step =>
-    step(`${text}${added.length > 0 ? ':' : '.'}`, ...added.map((member) => command(endpoints, addWords(member))));
+    withRestart(
+      situation,
+      step(`${text}${added.length > 0 ? ':' : '.'}`, ...added.map((member) => command(endpoints, addWords(member)))),
+      isUnknown,
+    );
   const voters = others.filter(({ isLearner }) => !isLearner);
   const learners = others.filter(({ isLearner }) => isLearner);
   const automatic =
     'For each other member that has --autopilot, move its data directory and any --wal-dir aside, and start it with this flag, which it can keep. It joins by itself:';
   const manual = `the other voters one at a time. After adding one, ${addedText}. ${promoteText}`;
-  const isUnknown = view.responders.length === 0;
   // A learner that stays one takes the room that each voter needs to join.
   const last = `When all voters are back, add each learner that runs without --autopilot. Then ${addedText}`;
   return [

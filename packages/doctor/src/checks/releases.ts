@@ -80,7 +80,7 @@ function fixesFor(version: string, hasUsers: boolean): { id: DifferenceId; fix: 
     .sort((a, b) => compareVersions(a.fix, b.fix));
 }
 
-function mayHaveUsers({ view, observations: { stored } }: Context): boolean {
+export function mayHaveUsers({ view, observations: { stored } }: Context): boolean {
   if (stored !== undefined && !isFailure(stored.access))
     return stored.access.users.length + stored.access.roles.size > 0;
   // The auth revision starts at 1.

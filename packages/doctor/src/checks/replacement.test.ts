@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import {
   all,
+  type Changes,
   codes,
   commands,
   directory,
@@ -70,4 +71,22 @@ test('a recovery adds the learners after the voters', () => {
   const learnerFirst = [listed(4n, { isLearner: true }), ...three];
   const lost = examine(all({ members: learnerFirst, leader: 0n, connected: [] }, [2n]));
   assert.deepEqual(textOf(lost).match(/(?<=member add .* )m\d/g), ['m1', 'm3', 'm4']);
+});
+
+test('an etcd that ignores the permissions in a snapshot restarts after it has joined, if the cluster has users', () => {
+  const situations = (changes: Changes) => [
+    examine(all(changes), hashes({}, { hash: 2 }, { hash: 3 })),
+    examine(all(changes), hashes({}, {}, { hash: 3 })),
+    examine(all({ ...changes, connected: [2n, 3n] }, [2n, 3n])),
+    examine(all({ ...changes, leader: 0n, connected: [] }, [2n])),
+  ];
+  for (const [version, authRevision, isAdvised] of [
+    ['3.5.5', 9, true],
+    ['3.4.16', 9, true],
+    ['3.5.5', 1, false],
+    ['3.5.6', 9, false],
+  ] as const) {
+    for (const text of situations({ version, authRevision }).map(textOf))
+      assert.equal(/member add.*Resume the writes only after that restart/s.test(text), isAdvised, text);
+  }
 });

@@ -1,7 +1,9 @@
+import { hasDifference, knownDifferences } from '@quorate/api';
 import { shellWord } from '@quorate/text-formats';
 import { type Step, step } from '../finding.ts';
 import type { ListedMember } from '../observations.ts';
 import type { Context } from './context.ts';
+import { mayHaveUsers } from './releases.ts';
 
 export const removeWords = (id: bigint): string => `member remove ${id.toString(16)}`;
 
@@ -13,6 +15,18 @@ export function addWords({ id, name, peerUrls }: ListedMember, asLearner = true)
 /** Tells how a member starts after `member add`. */
 export const addedText =
   'move its data directory and any --wal-dir aside, and start it with the settings that "member add" prints in place of its own';
+
+const restartText = `With authentication, etcd before ${knownDifferences['snapshot-permissions'].fixedIn.join(' or ')} does not read the permissions in the snapshot that it gets when it joins, and then drops writes. So keep the writes of your clients stopped while you add such a member. Wait until "endpoint status" shows the same raft index for it as for the leader, and restart it. Resume the writes only after that restart.`;
+
+/**
+ * Adds the restart that an old etcd needs to a step in which members join without data.
+ * @param mayBeOld the members may run such a release, although none of the responders does
+ */
+export function withRestart(context: Context, joining: Step, mayBeOld = false): Step {
+  const isOld = context.view.etcdResponders.some(({ now }) => hasDifference(now.version, 'snapshot-permissions'));
+  if (!(isOld || mayBeOld) || !mayHaveUsers(context)) return joining;
+  return { ...joining, details: [...(joining.details ?? []), restartText] };
+}
 
 export const promoteText = 'Run the doctor for the command that promotes it';
 
@@ -31,9 +45,9 @@ export function replaceStep(context: Context, opening: string, id: bigint, repla
   const words = [removeWords(id), ...(member === undefined ? [] : [addWords(member, isLearner || hasRoom)])];
   const text = `${opening} these commands. Then ${addedText}${hasRoom ? `. ${promoteText}` : ''}:`;
   const replacing = step(text, ...words.map((one) => command(view.endpointsWithout(...replaced), one)));
-  if (missing.length === 0) return replacing;
+  if (missing.length === 0) return withRestart(context, replacing);
   const first = `First bring back or remove ${view.namesOf(missing)}: a cluster may refuse new members while a voter is down.`;
-  return { ...replacing, details: [first] };
+  return withRestart(context, { ...replacing, details: [first] });
 }
 
 /** Tells how a member with the autopilot gets the data again. {@link joinCommand} follows. */
