@@ -124,6 +124,11 @@ export class Snapshotter {
     return this.running !== undefined;
   }
 
+  /** Resolves when the snapshot in progress has ended. */
+  async whenSaved(): Promise<void> {
+    await this.running;
+  }
+
   /** The index of the newest snapshot on disk. */
   get index(): number {
     return this.lastIndex;

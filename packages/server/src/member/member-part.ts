@@ -21,6 +21,8 @@ export interface MemberPart {
   quotaExceeded?(): void;
   /** Some releases of etcd apply the entry with this index differently. */
   entryDiverged?(divergence: Divergence, index: number): void;
+  /** An applied entry has these names or passwords, which are not UTF-8. This includes an entry that is read again. */
+  invalidTextApplied?(texts: readonly string[]): void;
   /** The log is now known to have everything that this member has acknowledged. */
   logCompleted?(raft: RaftStatus): void;
 }

@@ -12,6 +12,7 @@ import type { InstanceMonitor } from '../membership/instance/instance-monitor.ts
 import { MembershipChanges } from '../membership/membership-changes.ts';
 import { ClusterVersions } from '../membership/versions/cluster-versions.ts';
 import { DivergenceReports } from '../membership/versions/divergence-reports.ts';
+import { InvalidTextEntries } from '../membership/versions/invalid-text-entries.ts';
 import { MemberReleases } from '../membership/versions/member-releases.ts';
 import { versionPollTimeoutMs } from '../membership/versions/member-versions.ts';
 import { OldEntries } from '../membership/versions/old-entries.ts';
@@ -148,7 +149,8 @@ export function makeParts(context: PartContext): MemberParts {
     snapshotter,
     canSave: (index) => policy.canSave(index),
   });
-  const data = [watches, { stop: () => state.close() }, oldEntries, snapshotter, context.instance];
+  const invalidTexts = new InvalidTextEntries({ auth: state.auth, snapshotter });
+  const data = [watches, invalidTexts, { stop: () => state.close() }, oldEntries, snapshotter, context.instance];
   const optional = [autopilot, limits].filter((part) => part !== undefined);
   const tasks = [instanceParts.monitor, speed, load.counter, maintenance, noSpace, releases, reports, ...optional];
   return {

@@ -9,6 +9,7 @@ import {
   decodeMember,
   divergenceBy,
   encodeConfStateJson,
+  invalidTextsIn,
   memberIdText,
 } from '@quorate/state-machine';
 import { BucketId, MetaKey } from '@quorate/storage';
@@ -82,7 +83,13 @@ export class MemberStateMachine implements StateMachine<ApplyResult>, AppliedEnt
     this.startMs = nowMs;
     const result = applied?.result;
     onApplied(entry.data, nowMs - startMs, result?.kind !== 'error' || result.symbol === 'ErrGRPCCompacted');
+    const texts = invalidTextsIn(entry.data);
+    if (texts.length > 0) this.reportInvalidText(texts);
     return applied;
+  }
+
+  private reportInvalidText(texts: readonly string[]): void {
+    this.deps.notify((part) => part.invalidTextApplied?.(texts));
   }
 
   /**

@@ -4,6 +4,7 @@ import { etcdserverpb, services } from '@quorate/api';
 import { silentLogger } from '@quorate/base';
 import { NodeClock } from '@quorate/base/node';
 import { createGrpcServer } from '@quorate/transport';
+import { proposeRequest, RequestField } from '../replica/proposals.ts';
 import { LocalCluster, put, read, until } from '../testing/local-cluster.ts';
 import { clusterVersion } from '../version.ts';
 import type { Member } from './member.ts';
@@ -42,3 +43,28 @@ for (const release of [undefined, '3.5.7']) {
     assert.equal((await snapshotsToJoin(cluster, 'e')) > 0, release !== undefined);
   });
 }
+
+test('no entry with text that is not UTF-8 stays after the last snapshot, or reaches a new member', {
+  timeout: 60_000,
+}, async (t) => {
+  const cluster = new LocalCluster(['a'], ['--election-timeout=500', '--strict-reconfig-check=false']);
+  const saved: unknown[] = [];
+  cluster.logger = {
+    ...silentLogger,
+    info: (_message, fields) => fields?.['snapshot-index'] !== undefined && saved.push(fields['snapshot-index']),
+  };
+  t.after(() => cluster.stop());
+  await cluster.start();
+  await until(() => cluster.members[0]?.cluster.version !== undefined);
+  const member = cluster.leader() as Member;
+  await put(member, 'k', 'v');
+  const deleteUser = (name: string) =>
+    proposeRequest(member.proposals, RequestField.authUserDelete, etcdserverpb.AuthUserDeleteRequest.encode({ name }));
+  await deleteUser('jürgen');
+  const first = member.store.backend.consistentIndex + 1;
+  // The later entries arrive while the first snapshot is in progress.
+  for (let i = 0; i < 3; i++) await deleteUser('j\udcfcrgen');
+  await until(() => saved.includes(first + 2));
+  assert.equal(saved[0], first);
+  assert.ok((await snapshotsToJoin(cluster, 'b')) > 0);
+});

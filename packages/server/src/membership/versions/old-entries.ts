@@ -32,6 +32,11 @@ export class OldEntries implements MemberPart {
     if (isOldVersion(previous) && !isOldVersion(version)) this.deps.snapshotter.force();
   }
 
+  /** A new member that runs etcd 3.7 would stop on this entry. */
+  invalidTextApplied(): void {
+    this.hasOldEntries = true;
+  }
+
   entriesApplied(entries: AppliedEntries, raft: RaftStatus): void {
     const { auth, cluster, canSave, snapshotter } = this.deps;
     if (!this.hasOldEntries || !canSave(entries.appliedIndex)) return;
