@@ -14,6 +14,7 @@ import type { InstanceMonitor } from '../membership/instance/instance-monitor.ts
 import { MembershipChanges } from '../membership/membership-changes.ts';
 import { ClusterVersions } from '../membership/versions/cluster-versions.ts';
 import { DivergenceReports } from '../membership/versions/divergence-reports.ts';
+import { InvalidTextEntries } from '../membership/versions/invalid-text-entries.ts';
 import { MemberReleases } from '../membership/versions/member-releases.ts';
 import { versionPollTimeoutMs } from '../membership/versions/member-versions.ts';
 import { OldEntries } from '../membership/versions/old-entries.ts';
@@ -151,8 +152,10 @@ export function makeParts(context: PartContext): MemberParts {
     snapshotter,
     canSave: (index) => policy.canSave(index),
   });
+  const invalidTexts = new InvalidTextEntries({ auth: state.auth, snapshotter });
   const data = [
     watches,
+    invalidTexts,
     { stop: () => state.close() },
     oldEntries,
     snapshotter,
