@@ -8,6 +8,7 @@ import { checkDisks } from './checks/disk.ts';
 import { checkDivergentEntries } from './checks/divergent-entries.ts';
 import { checkHistories } from './checks/histories.ts';
 import { checkLag } from './checks/lag.ts';
+import { checkMemory } from './checks/memory.ts';
 import { checkMove } from './checks/move.ts';
 import { checkQuorum } from './checks/quorum.ts';
 import { recovery, startText } from './checks/recovery.ts';
@@ -47,6 +48,7 @@ const memberChecks: readonly Check[] = [
   checkAuthRevisions,
   checkDivergentEntries,
   checkSpace,
+  checkMemory,
   checkSpeed,
   checkDisks,
   checkVersions,

@@ -28,6 +28,7 @@ export const findingCodes = [
   'leader-mismatch',
   'member-list-mismatch',
   'quota-near',
+  'memory-near',
   'member-lagging',
   'member-slow',
   'disk-slow',

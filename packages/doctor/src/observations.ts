@@ -65,6 +65,10 @@ export interface MetricsDetails {
   /** Raft has the member as a learner. etcd forgets this at a restart if a snapshot has replaced the entry. */
   readonly isRaftLearner?: boolean | undefined;
   readonly authRevision?: number | undefined;
+  /** The memory of the key index and the leases. The limits are 0 or undefined if there is none. */
+  readonly indexBytes?: number | undefined;
+  readonly indexLimitBytes?: number | undefined;
+  readonly memoryLimitBytes?: number | undefined;
   /** The number of entries that another member may have applied differently, by the id of the difference. */
   readonly divergentEntries?: ReadonlyMap<string, number> | undefined;
   readonly keys: number;

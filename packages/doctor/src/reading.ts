@@ -16,6 +16,9 @@ const names = {
   keys: 'etcd_debugging_mvcc_keys_total',
   authRevision: 'etcd_debugging_auth_revision',
   divergentEntries: divergentEntriesMetric,
+  indexBytes: 'quorate_memory_index_bytes',
+  indexLimitBytes: 'quorate_memory_index_limit_bytes',
+  memoryLimitBytes: 'quorate_memory_limit_bytes',
   bytes: 'etcd_mvcc_db_total_size_in_bytes',
   bytesInUse: 'etcd_mvcc_db_total_size_in_use_in_bytes',
   quotaBytes: 'etcd_server_quota_backend_bytes',
@@ -106,6 +109,9 @@ function fromMetrics(text: string): Omit<Reading, 'status'> | Failure {
       syncedIndex: first('syncedIndex')?.value,
       isRaftLearner: value('isLearner') === 1,
       authRevision: first('authRevision')?.value,
+      indexBytes: first('indexBytes')?.value,
+      indexLimitBytes: first('indexLimitBytes')?.value,
+      memoryLimitBytes: first('memoryLimitBytes')?.value,
       divergentEntries: new Map(
         (samples.get(names.divergentEntries) ?? []).flatMap(({ labels: { difference = '' }, value: count }) =>
           count > 0 ? [[difference, count]] : [],

@@ -208,3 +208,15 @@ test('a delayed request fails at its timeout or at the stop, and is never propos
   assert.deepEqual(results, ['stopped', 'stopped', 'stopped']);
   assert.deepEqual([admission.status.delayedRequests, admission.status.delayedBytes], [0, 0]);
 });
+
+test('a request that takes long to apply fills the window, and a full queue still takes a small request', () => {
+  const { admission } = makeAdmission({ delayedBytesMax: 1000 });
+  const failures: string[] = [];
+  const send = (connection: string, bytes: number, extraBytes: number) => {
+    const call = { applied() {}, failed: () => failures.push(connection) };
+    admission.addFairly(connection, 4, zeros.subarray(0, bytes), call, undefined, extraBytes);
+  };
+  for (let i = 0; i < 4; i++) send('greedy', 500, 10_000_000);
+  send('other', 500, 100_000);
+  assert.deepEqual([admission.status.delayedRequests, admission.status.delayedBytes, failures], [3, 1500, ['greedy']]);
+});

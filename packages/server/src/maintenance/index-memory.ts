@@ -75,6 +75,8 @@ export class IndexMemory implements MemberPart {
 
   /** Returns whether a request would add a key or a lease for which there is no memory. */
   refuses(field: number, request: Uint8Array): boolean {
+    // A compaction frees the memory after its entry is applied.
+    if (this.level === 'full') this.entriesApplied();
     if (this.level !== 'full') return false;
     const { index } = this.deps.store();
     const isNew = (put: etcdserverpb.PutRequest | undefined) => put !== undefined && index.find(put.key) === 0;

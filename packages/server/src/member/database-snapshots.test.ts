@@ -149,3 +149,23 @@ test('with the autopilot, the log in memory does not grow much beyond the size o
   }
   assert.deepEqual(firstIndexes, [1, 201]);
 });
+
+test('entries above the size for the log go to the file only while a follower needs them', () => {
+  let match = 0;
+  const node = { withProgress: (visit: (id: bigint, progress: Progress) => void) => visit(2n, { match } as Progress) };
+  const calls: (number | 'clear')[] = [];
+  const file = { ...spilled, spillThrough: (index: number) => calls.push(index), clear: () => calls.push('clear') };
+  const state = { backend: { size: () => 0 } };
+  const deps = { clock: { nowMs: () => 0 }, logger: silentLogger, node, state, spilled: file };
+  const limited = { ...options, memory: { ...memory, logBytes: 1000 } };
+  const policy = new DatabaseSnapshots(deps as unknown as DatabaseSnapshotsDeps, limited);
+  const keptAt = (appliedIndex: number, matched: number) => {
+    match = matched;
+    return policy.keepAfter({ appliedIndex, appliedTerm: 1, appliedBytes: appliedIndex }, three);
+  };
+  const kept = [keptAt(6000, 6000), keptAt(7000, 7000), keptAt(8000, 6500), keptAt(9000, 10)];
+  policy.retainEntries(2n);
+  kept.push(keptAt(10_000, 0));
+  assert.deepEqual(kept, [6000, 6000, 7000, 8000, 9000]);
+  assert.deepEqual(calls, ['clear', 'clear', 7000, 'clear', 9000]);
+});

@@ -1,0 +1,10 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { codes, examine, withThird } from '../testing/examples.ts';
+
+test('a key index that approaches its share of the memory limit is a warning, and then critical', () => {
+  const codesAt = (indexBytes: number, indexLimitBytes = 100e6) =>
+    codes(examine(withThird({ indexBytes, indexLimitBytes, memoryLimitBytes: 256e6 })));
+  assert.deepEqual([codesAt(49e6), codesAt(5e9, 0)], [[], []]);
+  assert.deepEqual([codesAt(50e6), codesAt(96e6)], [['warning memory-near 3'], ['critical memory-near 3']]);
+});

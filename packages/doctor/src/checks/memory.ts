@@ -1,0 +1,40 @@
+import { humanBytes } from '@quorate/base';
+import { type Finding, step } from '../finding.ts';
+import { metricsOf } from '../observations.ts';
+import type { Context } from './context.ts';
+
+/** A member that installs a snapshot has two indexes. */
+const warningShare = 0.5;
+/** A member that has begun to refuse keys goes on until it is below this share. */
+const criticalShare = 0.95;
+
+/** Reports the members whose key index approaches its share of their memory limit. */
+export function checkMemory({ view, command }: Context): Finding[] {
+  return view.responders.flatMap(({ now }): Finding[] => {
+    const { indexBytes = 0, indexLimitBytes = 0, memoryLimitBytes = 0 } = metricsOf(now) ?? {};
+    if (indexLimitBytes === 0 || indexBytes < warningShare * indexLimitBytes) return [];
+    const isCritical = indexBytes >= criticalShare * indexLimitBytes;
+    const use = `The keys and leases of ${view.nameOf(now.id)} take ${humanBytes(indexBytes)} of the ${humanBytes(indexLimitBytes)} that its memory limit of ${humanBytes(memoryLimitBytes)} leaves for them.`;
+    const risk = isCritical
+      ? 'At that size the member refuses new keys and leases.'
+      : 'The member needs twice as much while it installs a snapshot.';
+    const endpoints = view.endpointsWithout();
+    return [
+      {
+        code: 'memory-near',
+        severity: isCritical ? 'critical' : 'warning',
+        summary: `${use} ${risk}`,
+        members: [now.id],
+        steps: [
+          step(
+            'Restart the members one at a time with a higher memory limit, for their containers or in --memory-limit.',
+          ),
+          step(
+            'Or delete keys that you do not need. Their memory is free after the next compaction:',
+            command(endpoints, 'del --prefix <prefix>'),
+          ),
+        ],
+      },
+    ];
+  });
+}
