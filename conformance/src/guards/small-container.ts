@@ -162,10 +162,13 @@ class SmallContainers {
       if (this.servers.some(({ child }) => child.exit !== undefined)) throw new Error('a member ended');
       return (await server.get('missed', { serializable: true }).catch(() => undefined)) === 'all';
     });
+    // The leader must have kept the writes of the busy client since the snapshot.
+    await client.put('missed', 'none');
+    const isCurrent = async () => (await server.get('missed', { serializable: true })) === 'none';
+    await waitUntil('the member to follow the log', CATCH_UP_TIMEOUT_MS, isCurrent);
     const metrics = await (await fetch(`${server.clientUrl}/metrics`)).text();
-    if (!/^etcd_network_snapshot_receive_success\{.*\} [1-9]/m.test(metrics)) {
-      throw new Error('the member has caught up without a snapshot');
-    }
+    const snapshots = /^etcd_network_snapshot_receive_success\{.*\} (\d+)/m.exec(metrics)?.[1] ?? '0';
+    if (snapshots !== '1') throw new Error(`the member has caught up with ${snapshots} snapshots`);
   }
 }
 

@@ -1,12 +1,22 @@
 import { httpStatusOf } from '@quorate/api';
-import { type CallBudget, GrpcStatus, GrpcStatusError, type LocalStream, whenAvailable } from '@quorate/transport';
+import {
+  type CallBudget,
+  GrpcStatus,
+  GrpcStatusError,
+  type LocalStream,
+  whenAvailable,
+  whenCapacity,
+} from '@quorate/transport';
 import type { HttpRequest, HttpResponse, RequestBody } from '../http-types.ts';
 import type { GatewayCall } from './gateway-call.ts';
-import { type ParsedRequest, parseRequest } from './json-requests.ts';
+import { parseRequest } from './json-requests.ts';
 import { errorHeaders, errorLine, largeResultLine, messageHeaders, resultLine } from './json-responses.ts';
 import { unslicedBytesMax } from './sliced-json.ts';
-import { addToBudget, readRequest, sizeFactor } from './unary-exchange.ts';
+import { readRequest, sizeFactor } from './unary-exchange.ts';
 import { ValueSplitter } from './value-splitter.ts';
+
+/** A frame of a WebSocket can have a hundred thousand requests. */
+const bytesPerTurn = 64 * 1024;
 
 /** Serves a method with a stream of responses. Each message is sent immediately as one line. */
 export function serveStream(call: GatewayCall, request: HttpRequest, response: HttpResponse): void {
@@ -112,57 +122,58 @@ class ResponseLines {
  */
 function sendRequests(call: GatewayCall, body: RequestBody, stream: LocalStream, budget: CallBudget): void {
   const splitter = new ValueSplitter(call.jsonBytesMax);
-  /** The reasons for which the body is paused. */
-  const pauses = new Set<string>();
-  const pausable = (reason: string) => ({
-    pause: () => {
-      pauses.add(reason);
-      body.pause();
-    },
-    resume: () => {
-      if (pauses.delete(reason) && pauses.size === 0) body.resume();
-    },
-  });
-  const [forStream, forMemory, forParser] = [pausable('stream'), pausable('memory'), pausable('parser')];
-  /** Undefined stands for the end of the requests. */
-  let queue: (Uint8Array | undefined)[] = [];
-  let hasEnded = false;
-  const send = (parsed: ParsedRequest | undefined) => {
-    hasEnded = !(parsed instanceof Uint8Array);
-    if (!(parsed instanceof Uint8Array)) stream.end();
-    else if (!stream.write(parsed)) forStream.pause();
+  const chunks: Uint8Array[] = [];
+  let isBodyOver = false;
+  let state: 'idle' | 'reading' | 'ended' = 'idle';
+  let isPaused = false;
+  const pauseFor = <Result>(promise: Promise<Result>) => {
+    if (!isPaused) body.pause();
+    isPaused = true;
+    return promise;
   };
-  const sendAll = (values: (Uint8Array | undefined)[]) => {
-    if (pauses.has('parser')) {
-      queue = queue.concat(values);
-      return;
-    }
-    for (const [at, value] of values.entries()) {
-      if (hasEnded) return;
-      const parsed = value && parseRequest(call, value);
-      if (!(parsed instanceof Promise)) {
-        send(parsed);
-        continue;
+  const sendChunks = async () => {
+    for (let chunk = chunks.shift(); chunk !== undefined; chunk = chunks.shift()) {
+      for (let start = 0; start < chunk.length; start += bytesPerTurn) {
+        if (start > 0) await pauseFor(call.slices.next());
+        const { values, isInvalid } = splitter.push(chunk.subarray(start, start + bytesPerTurn));
+        for (const value of values) {
+          const parsing = parseRequest(call, value);
+          const parsed = parsing instanceof Promise ? await pauseFor(parsing) : parsing;
+          if (parsed instanceof GrpcStatusError) return finish();
+          if (!stream.write(parsed)) await pauseFor(new Promise<void>((resolve) => stream.onDrain(resolve)));
+        }
+        if (isInvalid) return finish();
+        budget.reserve(splitter.bytes + (start + bytesPerTurn < chunk.length ? chunk.length : 0));
+        const capacity = whenCapacity(budget);
+        if (capacity !== undefined) await pauseFor(capacity);
       }
-      queue = values.slice(at + 1);
-      forParser.pause();
-      void parsed.then((late) => {
-        pauses.delete('parser');
-        send(late);
-        sendAll(queue.splice(0));
-        addToBudget(budget, splitter.bytes, forMemory);
-        if (pauses.size === 0) body.resume();
-      });
-      return;
     }
+    if (isBodyOver) finish();
+    else stopReading('idle');
   };
-  stream.onDrain(forStream.resume);
+  const finish = () => {
+    chunks.length = 0;
+    budget.reserve(0);
+    stream.end();
+    stopReading('ended');
+  };
+  const stopReading = (next: typeof state) => {
+    state = next;
+    if (!isPaused) return;
+    isPaused = false;
+    body.resume();
+  };
+  const read = () => {
+    if (state !== 'idle') return;
+    state = 'reading';
+    void sendChunks();
+  };
   body.onData((chunk) => {
-    if (hasEnded) return;
-    const { values, isInvalid } = splitter.push(chunk);
-    sendAll(isInvalid ? [...values, undefined] : [...values]);
-    if (pauses.has('parser') || pauses.has('memory')) return;
-    addToBudget(budget, hasEnded ? 0 : splitter.bytes, forMemory);
+    if (state !== 'ended') chunks.push(chunk);
+    read();
   });
-  body.onEnd(() => sendAll([undefined]));
+  body.onEnd(() => {
+    isBodyOver = true;
+    read();
+  });
 }

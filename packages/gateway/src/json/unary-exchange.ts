@@ -1,6 +1,13 @@
 import { toJson } from '@quorate/api';
 import { concatBytes } from '@quorate/base';
-import { type CallBudget, Cancellation, GrpcStatus, GrpcStatusError, whenAvailable } from '@quorate/transport';
+import {
+  type CallBudget,
+  Cancellation,
+  GrpcStatus,
+  GrpcStatusError,
+  whenAvailable,
+  whenCapacity,
+} from '@quorate/transport';
 import type { HttpRequest, HttpResponse, RequestBody } from '../http-types.ts';
 import type { GatewayCall } from './gateway-call.ts';
 import { type ParsedRequest, parseRequest } from './json-requests.ts';
@@ -44,19 +51,12 @@ export function readRequest(
 }
 
 /** Counts the received bytes against the budget of the connection. If it is used up, the rest of the body waits. */
-export function addToBudget(
-  budget: CallBudget | undefined,
-  bytes: number,
-  body: Pick<RequestBody, 'pause' | 'resume'>,
-): void {
-  if (budget === undefined) return;
-  budget.reserve(bytes);
-  let isResumed = false;
-  budget.whenAvailable(() => {
-    isResumed = true;
-    body.resume();
-  });
-  if (!isResumed) body.pause();
+function addToBudget(budget: CallBudget | undefined, bytes: number, body: RequestBody): void {
+  budget?.reserve(bytes);
+  const capacity = whenCapacity(budget);
+  if (capacity === undefined) return;
+  body.pause();
+  void capacity.then(() => body.resume());
 }
 
 /** Serves a method with one request and one response. */

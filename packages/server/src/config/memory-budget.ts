@@ -43,6 +43,8 @@ export interface MemoryBudget {
   readonly streamBytes: number;
   readonly callBytes: number;
   readonly watchBytes: number;
+  /** The calls that wait for a lock or an election, or observe one. */
+  readonly waiterBytes: number;
   /** The key index and the leases. */
   readonly indexBytes: number;
   /** Each of the three parts of V8's young generation. */
@@ -88,6 +90,7 @@ export function memoryBudgetOf(config: Pick<MemberConfig, 'memoryLimitBytes' | '
     streamBytes: share(32, 64 * mebibyte),
     callBytes: share(8),
     watchBytes: share(8),
+    waiterBytes: share(8),
     indexBytes: usable - 2 * cachesBytes,
     semiSpaceBytes: powerOfTwoBelow(share(40, 32 * mebibyte)),
     heapBytes: Math.floor(usable * 0.8),

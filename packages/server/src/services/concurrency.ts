@@ -4,9 +4,10 @@ import { Cancellation, type GrpcServer, GrpcStatus, GrpcStatusError, type Stream
 import { campaign, observe, proclaim, readLeader, resign } from './concurrency/election.ts';
 import { LocalCalls } from './concurrency/local-calls.ts';
 import { lock, unlock } from './concurrency/lock.ts';
+import { Waiters } from './concurrency/waiters.ts';
 import type { MemberContext } from './member-context.ts';
 import { refuseCall, refuseStream } from './preconditions.ts';
-import { decodeRequest, replyMessage, writeMessage } from './responses.ts';
+import { decodeRequest, failCall, replyMessage, writeMessage } from './responses.ts';
 
 /**
  * Serves v3lockpb.Lock and v3electionpb.Election. The handlers call this member's other services within the process,
@@ -15,14 +16,15 @@ import { decodeRequest, replyMessage, writeMessage } from './responses.ts';
 export function registerConcurrency(server: GrpcServer, member: MemberContext): void {
   const { Lock, Unlock } = services.Lock.methods;
   const { Campaign, Proclaim, Resign, Leader, Observe } = services.Election.methods;
-  serveUnary(server, member, Lock, lock);
+  const waiters = new Waiters(member.memory.waiterBytes);
+  serveUnary(server, member, Lock, lock, waiters);
   serveUnary(server, member, Unlock, unlock);
-  serveUnary(server, member, Campaign, campaign);
+  serveUnary(server, member, Campaign, campaign, waiters);
   serveUnary(server, member, Proclaim, proclaim);
   serveUnary(server, member, Resign, resign);
   serveUnary(server, member, Leader, readLeader);
   server.registerStream(Observe.path, (call) => {
-    if (!refuseStream(call, member)) serveObserve(server, call);
+    if (!refuseStream(call, member)) serveObserve(server, call, waiters);
   });
 }
 
@@ -31,20 +33,28 @@ function serveUnary<Q extends object, A extends object>(
   member: MemberContext,
   method: Method<Q, A>,
   handle: (calls: LocalCalls, request: Q, cancellation: Cancellation) => Promise<Omit<A, 'unknown'>>,
+  waiters?: Waiters,
 ): void {
   server.registerUnary(method.path, (call, bytes) => {
     const request = decodeRequest(call, method.request, copyBytes(bytes));
     if (request === undefined || refuseCall(call, member, false)) return;
+    const leave = waiters?.enter(call, bytes.length);
+    if (leave === 'full') {
+      failCall(call, 'ErrGRPCRequestTooManyRequests');
+      return;
+    }
     const cancellation = new Cancellation();
     call.onCancel(() => cancellation.cancel());
-    handle(new LocalCalls(server.local, call), request, cancellation).then(
-      (response) => replyMessage(call, method.response, method.response.create(response as A)),
-      (error: unknown) => call.fail(GrpcStatus.unknown, textOf(error)),
-    );
+    handle(new LocalCalls(server.local, call), request, cancellation)
+      .finally(leave)
+      .then(
+        (response) => replyMessage(call, method.response, method.response.create(response as A)),
+        (error: unknown) => call.fail(GrpcStatus.unknown, textOf(error)),
+      );
   });
 }
 
-function serveObserve(server: GrpcServer, call: StreamCall): void {
+function serveObserve(server: GrpcServer, call: StreamCall, waiters: Waiters): void {
   const cancellation = new Cancellation();
   let hasRequest = false;
   call.onCancel(() => cancellation.cancel());
@@ -54,6 +64,11 @@ function serveObserve(server: GrpcServer, call: StreamCall): void {
     hasRequest = true;
     const request = decodeRequest(call, v3electionpb.LeaderRequest, copyBytes(bytes));
     if (request === undefined) return;
+    const leave = waiters.enter(call, bytes.length);
+    if (leave === 'full') {
+      failCall(call, 'ErrGRPCRequestTooManyRequests');
+      return;
+    }
     const calls = new LocalCalls(server.local, call);
     const observing = observe(calls, request, cancellation, (header, kv, flow) => {
       const response = v3electionpb.LeaderResponse.create({ header, kv });
@@ -61,7 +76,7 @@ function serveObserve(server: GrpcServer, call: StreamCall): void {
       if (!canWrite) call.onDrain(() => flow.resume());
       return canWrite;
     });
-    observing.then(
+    observing.finally(leave).then(
       () => call.end(),
       (error: unknown) => call.fail(GrpcStatus.unknown, textOf(error)),
     );

@@ -1,5 +1,5 @@
 import type { SliceScheduler, Steps } from '@quorate/base';
-import { type Call, metered, whenAvailable } from '@quorate/transport';
+import { type Call, metered, whenCapacity } from '@quorate/transport';
 import type { MemberContext } from './member-context.ts';
 
 /** Returns the size of the largest response that the member creates for a call. */
@@ -20,7 +20,7 @@ export async function finishResponse<Result>(
 ): Promise<Result | undefined> {
   const reserve = () => {
     call.budget?.reserve(Math.max(size.bytes, 1));
-    return whenCapacity(call);
+    return whenCapacity(call.budget);
   };
   let capacity = reserve();
   let last: IteratorResult<unknown, Result> | undefined;
@@ -41,20 +41,4 @@ export async function finishResponse<Result>(
     );
   }
   return last.value;
-}
-
-/**
- * Returns undefined if the call may continue its response, and otherwise a promise for that or for its cancellation.
- */
-export function whenCapacity(call: Call): Promise<void> | undefined {
-  let isAvailable = false;
-  let resume: (() => void) | undefined;
-  whenAvailable(call.budget, () => {
-    isAvailable = true;
-    resume?.();
-  });
-  if (isAvailable) return undefined;
-  return new Promise((resolve) => {
-    resume = resolve;
-  });
 }

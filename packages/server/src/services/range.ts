@@ -7,11 +7,11 @@ import {
   type MvccStore,
   ResponseSize,
 } from '@quorate/state-machine';
-import { type Call, type GrpcServer, metered, type StreamCall, type UnaryCall } from '@quorate/transport';
+import { type Call, type GrpcServer, metered, type StreamCall, type UnaryCall, whenCapacity } from '@quorate/transport';
 import type { LinearizableReads } from '../replica/member-replica.ts';
 import type { Recheck } from './access.ts';
 import type { HeaderBytes } from './header-bytes.ts';
-import { finishResponse, responseBytesMax, whenCapacity } from './long-response.ts';
+import { finishResponse, responseBytesMax } from './long-response.ts';
 import type { MemberContext } from './member-context.ts';
 import { refuseCall } from './preconditions.ts';
 import { EncodedKeyValues, replyEncoded, replyGet, replyShortRange } from './range-response.ts';
@@ -182,7 +182,7 @@ async function streamRange(
   for (let done = false; ; ) {
     while (!done && pending.length <= chunkKeys && (pending.length < 2 || pendingBytes < chunkBytesMax)) {
       call.budget?.reserve(call.queuedBytes + pendingBytes + reader.sortedBytes);
-      await whenCapacity(call);
+      await whenCapacity(call.budget);
       const keys = reader.isPreparing ? keysPerSlice : Math.min(keysPerSlice, chunkKeys + 1 - pending.length);
       done = await member.slices.run(() => metered(call, () => reader.step(keys)));
       for (const keyValue of reader.drainKeyValues()) {

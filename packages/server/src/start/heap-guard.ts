@@ -26,7 +26,7 @@ export class HeapGuard {
 
   constructor(budgetBytes: number) {
     this.budgetBytes = budgetBytes;
-    this.thresholdBytes = budgetBytes / 2;
+    this.thresholdBytes = budgetBytes / 4;
     setFlagsFromString('--expose-gc');
     // Otherwise the buffers are freed, and counted as free, only some time after a collection.
     setFlagsFromString('--no-concurrent-array-buffer-sweeping');
@@ -51,7 +51,7 @@ export class HeapGuard {
     if (usedBytes() < this.thresholdBytes - garbageBytesMin / 2) return;
     this.collect();
     const liveBytes = usedBytes();
-    this.thresholdBytes = liveBytes + Math.max(garbageBytesMin, (this.budgetBytes - liveBytes) / 2);
+    this.thresholdBytes = liveBytes + Math.max(garbageBytesMin, Math.min(liveBytes, this.budgetBytes - liveBytes) / 3);
     if (liveBytes > this.budgetBytes) this.onFull();
   }
 

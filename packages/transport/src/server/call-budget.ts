@@ -21,6 +21,20 @@ export function whenAvailable(budget: CallBudget | undefined, callback: () => vo
   else budget.whenAvailable(callback);
 }
 
+/** Does the same with a promise. Returns undefined if the call need not wait. */
+export function whenCapacity(budget: CallBudget | undefined): Promise<void> | undefined {
+  let isAvailable = false;
+  let resume: (() => void) | undefined;
+  whenAvailable(budget, () => {
+    isAvailable = true;
+    resume?.();
+  });
+  if (isAvailable) return undefined;
+  return new Promise((resolve) => {
+    resume = resolve;
+  });
+}
+
 /** The names of the first release for the methods of a {@link CallBudget}. Programs call and implement them. */
 export interface ReleasedBudget {
   /** @deprecated Use `budget.whenAvailable`. */

@@ -31,6 +31,8 @@ export class StreamServerCall extends WritableServerCall implements StreamCall {
    */
   private isPausedByReader = false;
   private isPartScheduled = false;
+  /** The size of the compressed message that waits for its turn. */
+  private waitingBytes = 0;
   /** Compresses the messages for a client that compresses its own. */
   private readonly compressed: CompressedMessages | null = null;
   /** The end of the call waits for messages that are being compressed. */
@@ -188,10 +190,9 @@ export class StreamServerCall extends WritableServerCall implements StreamCall {
       position = reader.position;
       if (result === ReadResult.needMore) break;
       if (result === ReadResult.message) {
-        this.deliver(reader);
-        const { decompressTurns } = this.connection;
-        if (reader.compressed && !decompressTurns.hasTime && !this.finished)
-          decompressTurns.wait(this.connection, this.pauseForPart());
+        if (!reader.compressed || this.connection.decompressTurns.hasTime)
+          this.deliver(reader.message, reader.compressed);
+        else this.deliverInTurn(copyBytes(reader.message));
       } else {
         const problem = prefixProblem(result, reader.length, this.connection.limits.messageBytesMax);
         this.abandon(problem.code, problem.message);
@@ -206,13 +207,27 @@ export class StreamServerCall extends WritableServerCall implements StreamCall {
   private afterDelivery(): void {
     if (this.finished) return;
     const { reader, pending } = this;
-    this.connection.receiver.accountUnfinished(this, reader.bufferedBytes + pending.length, reader.missingBytes);
+    this.connection.receiver.accountUnfinished(
+      this,
+      reader.bufferedBytes + pending.length + this.waitingBytes,
+      reader.missingBytes,
+    );
     if (this.ended && !this.readingPaused) this.deliverEnd();
   }
 
-  private deliver(reader: MessageReader): void {
-    let message = reader.message;
-    if (reader.compressed) {
+  private deliverInTurn(compressed: Uint8Array): void {
+    const deliverRest = this.pauseForPart();
+    this.waitingBytes = compressed.length;
+    this.connection.decompressTurns.wait(this.connection, () => {
+      this.waitingBytes = 0;
+      if (!this.finished) this.deliver(compressed, true);
+      deliverRest();
+    });
+  }
+
+  private deliver(received: Uint8Array, isCompressed: boolean): void {
+    let message = received;
+    if (isCompressed) {
       const result = decompressMessage(this.connection, this.head.gzip, message);
       if (!(result instanceof Uint8Array)) {
         this.abandon(result.code, result.message);
