@@ -27,3 +27,4 @@ export { Slice, SliceScheduler, type SliceSchedulerOptions, type SliceShare } fr
 export { type SlowMember, slowMembersOf } from './slow-members.ts';
 export { finishSteps, type Steps } from './steps.ts';
 export { encodingOf } from './text-encoding.ts';
+export { TurnQueue } from './turn-queue.ts';

@@ -20,6 +20,7 @@ exports.launch = (name) => {
   const isEtcd = args[0] === 'etcd';
   const command = isEtcd ? args[1] : args[0];
   const options = process.env.QUORATE_NODE_OPTIONS || (shortCommands.includes(command) ? '' : serverOptions);
+  if (options !== '' && hasSmallMemoryLimit(args)) process.env.MALLOC_MMAP_THRESHOLD_ ??= '32768';
   if (options !== '' && canRestart(args))
     require('./restart.cjs').restart(
       [...options.split(/\s+/).filter(Boolean), ...process.execArgv, main, ...args],
@@ -28,6 +29,12 @@ exports.launch = (name) => {
   else if (isCtl) require(main);
   else import(pathToFileURL(main).href);
 };
+
+/** The shell script explains why the allocator must know. @param {string[]} args */
+function hasSmallMemoryLimit(args) {
+  if (process.env.ETCD_MEMORY_LIMIT || args.some((arg) => arg.includes('-memory-limit'))) return true;
+  return (process.constrainedMemory?.() || Number.POSITIVE_INFINITY) <= 2 ** 30;
+}
 
 /** Other runtimes have other options, and Node.js does not pass inherited files on. @param {string[]} args */
 function canRestart(args) {

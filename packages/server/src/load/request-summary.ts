@@ -3,6 +3,9 @@ import { cursor, DecodeError, readLength, readTag, services, skipField, WireType
 /** A put up to this size is light. */
 export const lightBytesMax = 4096;
 
+/** The search for a key ends after this many fields. It runs before the request is checked. */
+const searchedFieldsMax = 4096;
+
 /** Reads a request of one method into a summary. */
 type RequestReader = (summary: RequestSummary, message: Uint8Array) => void;
 
@@ -14,12 +17,14 @@ export class RequestSummary {
   isWrite = false;
   /** The request takes only microseconds: it is a small put, a get of one key, or the renewal of a lease. */
   isLight = false;
+  private fieldsLeft = 0;
 
   read(reader: RequestReader | undefined, message: Uint8Array): void {
     this.start = 0;
     this.end = 0;
     this.isWrite = false;
     this.isLight = false;
+    this.fieldsLeft = searchedFieldsMax;
     try {
       reader?.(this, message);
     } catch (error) {
@@ -31,7 +36,7 @@ export class RequestSummary {
 
   /** Sets the range to the first bytes field with this number in `message[start, end)`, or to an empty range. */
   select(message: Uint8Array, start: number, end: number, field: number): boolean {
-    for (let position = start; position < end; ) {
+    for (let position = start; position < end && this.fieldsLeft-- > 0; ) {
       const tag = readTag(message, position, end);
       if (tag === ((field << 3) | WireType.bytes)) {
         const length = readLength(message, cursor.position, end);

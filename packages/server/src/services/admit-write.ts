@@ -11,7 +11,7 @@ const { RequestOp, TxnRequest } = etcdserverpb;
 /** Smaller responses are not reserved. */
 const smallBytes = 64 * 1024;
 /** Visiting a key takes as long as this many bytes of a request take on their way through the log. */
-const bytesPerVisit = 16;
+const bytesPerVisit = 32;
 /** Reading a byte takes this share of the time of writing it. */
 const readShare = 1 / 16;
 

@@ -1,6 +1,13 @@
 import { type Method, services, v3electionpb } from '@quorate/api';
-import { copyBytes } from '@quorate/base';
-import { Cancellation, type GrpcServer, GrpcStatus, GrpcStatusError, type StreamCall } from '@quorate/transport';
+import { copyBytes, TurnQueue } from '@quorate/base';
+import {
+  type Call,
+  Cancellation,
+  type GrpcServer,
+  GrpcStatus,
+  GrpcStatusError,
+  type StreamCall,
+} from '@quorate/transport';
 import { campaign, observe, proclaim, readLeader, resign } from './concurrency/election.ts';
 import { LocalCalls } from './concurrency/local-calls.ts';
 import { lock, unlock } from './concurrency/lock.ts';
@@ -9,6 +16,13 @@ import type { MemberContext } from './member-context.ts';
 import { refuseCall, refuseStream } from './preconditions.ts';
 import { decodeRequest, failCall, replyMessage, writeMessage } from './responses.ts';
 
+const localCallsPerTurn = 16;
+
+interface Context {
+  readonly member: MemberContext;
+  callsFor(call: Call): LocalCalls;
+}
+
 /**
  * Serves v3lockpb.Lock and v3electionpb.Election. The handlers call this member's other services within the process,
  * with the caller's metadata. As in etcd, every error has the code Unknown and the text of its cause.
@@ -16,21 +30,23 @@ import { decodeRequest, failCall, replyMessage, writeMessage } from './responses
 export function registerConcurrency(server: GrpcServer, member: MemberContext): void {
   const { Lock, Unlock } = services.Lock.methods;
   const { Campaign, Proclaim, Resign, Leader, Observe } = services.Election.methods;
+  const turns = new TurnQueue(member.clock, localCallsPerTurn);
+  const context: Context = { member, callsFor: (call) => new LocalCalls(server.local, turns, call) };
   const waiters = new Waiters(member.memory.waiterBytes);
-  serveUnary(server, member, Lock, lock, waiters);
-  serveUnary(server, member, Unlock, unlock);
-  serveUnary(server, member, Campaign, campaign, waiters);
-  serveUnary(server, member, Proclaim, proclaim);
-  serveUnary(server, member, Resign, resign);
-  serveUnary(server, member, Leader, readLeader);
+  serveUnary(server, context, Lock, lock, waiters);
+  serveUnary(server, context, Unlock, unlock);
+  serveUnary(server, context, Campaign, campaign, waiters);
+  serveUnary(server, context, Proclaim, proclaim);
+  serveUnary(server, context, Resign, resign);
+  serveUnary(server, context, Leader, readLeader);
   server.registerStream(Observe.path, (call) => {
-    if (!refuseStream(call, member)) serveObserve(server, call, waiters);
+    if (!refuseStream(call, member)) serveObserve(context, call, waiters);
   });
 }
 
 function serveUnary<Q extends object, A extends object>(
   server: GrpcServer,
-  member: MemberContext,
+  { member, callsFor }: Context,
   method: Method<Q, A>,
   handle: (calls: LocalCalls, request: Q, cancellation: Cancellation) => Promise<Omit<A, 'unknown'>>,
   waiters?: Waiters,
@@ -45,7 +61,7 @@ function serveUnary<Q extends object, A extends object>(
     }
     const cancellation = new Cancellation();
     call.onCancel(() => cancellation.cancel());
-    handle(new LocalCalls(server.local, call), request, cancellation)
+    handle(callsFor(call), request, cancellation)
       .finally(leave)
       .then(
         (response) => replyMessage(call, method.response, method.response.create(response as A)),
@@ -54,7 +70,7 @@ function serveUnary<Q extends object, A extends object>(
   });
 }
 
-function serveObserve(server: GrpcServer, call: StreamCall, waiters: Waiters): void {
+function serveObserve({ callsFor }: Context, call: StreamCall, waiters: Waiters): void {
   const cancellation = new Cancellation();
   let hasRequest = false;
   call.onCancel(() => cancellation.cancel());
@@ -69,7 +85,7 @@ function serveObserve(server: GrpcServer, call: StreamCall, waiters: Waiters): v
       failCall(call, 'ErrGRPCRequestTooManyRequests');
       return;
     }
-    const calls = new LocalCalls(server.local, call);
+    const calls = callsFor(call);
     const observing = observe(calls, request, cancellation, (header, kv, flow) => {
       const response = v3electionpb.LeaderResponse.create({ header, kv });
       const canWrite = writeMessage(call, v3electionpb.LeaderResponse, response);

@@ -11,8 +11,14 @@ const longProcessingMs = 2;
  */
 const turnMsMax = 20;
 
+const shortDataBytes = 2048;
+/** A write needs about ten turns, so the data of one socket should not take longer than this in a turn. */
+const partMs = 5;
+
 // All members of a process share its event loop, and therefore this state.
 const waiting = new Fifo<() => void>();
+/** The sockets with only a few requests. They do not wait for those that have sent a thousand. */
+const waitingShort = new Fifo<() => void>();
 /** The time at which the first data of this turn arrived; undefined before that. */
 let turnStartMs: number | undefined;
 
@@ -27,11 +33,13 @@ function hasTime(nowMs: number): boolean {
 /** Continues with the waiting tasks: one in each turn, and more if they take little time. */
 function endTurn(): void {
   turnStartMs = undefined;
-  if (waiting.length === 0) return;
-  const startMs = performance.now();
-  hasTime(startMs);
-  do waiting.shift()?.();
-  while (waiting.length > 0 && performance.now() - startMs < longProcessingMs);
+  if (waiting.length + waitingShort.length === 0) return;
+  hasTime(performance.now());
+  for (const queue of [waitingShort, waiting]) {
+    const startMs = performance.now();
+    do queue.shift()?.();
+    while (queue.length > 0 && performance.now() - startMs < longProcessingMs);
+  }
 }
 
 /** Runs the task now if this turn has time left, or else in one of the next turns. */
@@ -52,6 +60,8 @@ export class FairSocketReader {
   private isWaiting = false;
   /** Data that arrived when the turn had no time left. */
   private held: Uint8Array | undefined;
+  /** Longer data is processed in several turns. It is finite only after data that took long. */
+  private partBytes = Number.POSITIVE_INFINITY;
   private readonly onTurn = () => this.continue();
 
   constructor(socket: Socket) {
@@ -68,15 +78,20 @@ export class FairSocketReader {
         return;
       }
       this.held = copyBytes(bytes);
-      this.wait();
+      this.wait(bytes.length <= shortDataBytes ? waitingShort : waiting);
     };
     this.socket.on('data', receive);
     readIntoSharedBuffer(this.socket, bytesMax, receive);
   }
 
   private process(bytes: Uint8Array, startMs: number): void {
-    this.onData(bytes);
-    if (performance.now() - startMs >= longProcessingMs) this.wait();
+    const part = bytes.length > this.partBytes ? bytes.subarray(0, this.partBytes) : bytes;
+    if (part !== bytes) this.held = copyBytes(bytes, part.length);
+    this.onData(part);
+    const tookMs = performance.now() - startMs;
+    if (tookMs > 2 * partMs) this.partBytes = Math.max(shortDataBytes, Math.floor((part.length * partMs) / tookMs));
+    else if (tookMs < partMs / 2) this.partBytes *= 2;
+    if (tookMs >= longProcessingMs || part !== bytes) this.wait();
   }
 
   pause(): void {
@@ -90,11 +105,11 @@ export class FairSocketReader {
     else if (!this.isWaiting) this.socket.resume();
   }
 
-  private wait(): void {
+  private wait(queue = waiting): void {
     if (this.isWaiting) return;
     this.isWaiting = true;
     this.socket.pause();
-    waiting.push(this.onTurn);
+    queue.push(this.onTurn);
   }
 
   /** Processes the held data and reads the socket again. */

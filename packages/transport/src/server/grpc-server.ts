@@ -1,4 +1,4 @@
-import { type Clock, type Counter, type Logger, type Metrics, noMetrics, type Timer } from '@quorate/base';
+import { type Clock, type Counter, type Logger, type Metrics, noMetrics, type Timer, TurnQueue } from '@quorate/base';
 import { DeadlineWheel } from '../grpc/deadline-wheel.ts';
 import { MessageBuffers } from '../grpc/message-buffers.ts';
 import { GrpcStatus } from '../grpc/status.ts';
@@ -9,7 +9,6 @@ import { StreamBytes } from '../http2/stream-bytes.ts';
 import type { LocalCall } from '../local/local-call.ts';
 import { LocalClient } from '../local/local-client.ts';
 import type { GrpcType, StreamHandler, UnaryHandler } from './calls.ts';
-import { DecompressTurns } from './decompress-turns.ts';
 import { EndedCalls } from './ended-calls.ts';
 import type { HttpFallback } from './http-fallback.ts';
 import { Route, RouteTable } from './route.ts';
@@ -25,6 +24,8 @@ export interface GrpcServerDeps {
 
 /** The maximum time between two checks of the time limits. */
 const housekeepingMs = 1000;
+/** One read of a socket can contain dozens of messages that each have megabytes when they are decompressed. */
+const decompressedBytesPerTurn = 1024 * 1024;
 
 /** A gRPC server for connections that other code accepts: `listen` in Node.js, or a simulation. */
 export class GrpcServer {
@@ -63,7 +64,7 @@ export class GrpcServer {
       requestMemory: this.requestMemory,
       responseMemory: this.responseMemory,
       openCalls: { bytes: 0 },
-      decompressTurns: new DecompressTurns(deps.clock),
+      decompressTurns: new TurnQueue(deps.clock, decompressedBytesPerTurn),
       clock: deps.clock,
       logger: deps.logger,
       slabs: new SlabPool(),

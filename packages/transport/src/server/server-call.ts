@@ -1,3 +1,4 @@
+import type { TurnQueue } from '@quorate/base';
 import type { Compress } from '../grpc/compression.ts';
 import type { DeadlineEntry, DeadlineWheel } from '../grpc/deadline-wheel.ts';
 import type { MessageBuffers } from '../grpc/message-buffers.ts';
@@ -11,7 +12,6 @@ import { sentMessageBytesMax } from '../http2/stream-sender.ts';
 import type { ByteCounters } from './byte-counters.ts';
 import type { CallBudget, ReleasedBudget } from './call-budget.ts';
 import type { CallMeter } from './calls.ts';
-import type { DecompressTurns } from './decompress-turns.ts';
 import type { EndedCalls } from './ended-calls.ts';
 import type { RequestHead } from './request-head.ts';
 import type { ResponseBudget, WaitingCall } from './response-budget.ts';
@@ -24,7 +24,7 @@ export interface CallConnection extends Http2Connection<ServerCall> {
   readonly counters: ByteCounters;
   readonly endedCalls: EndedCalls;
   readonly messageBuffers: MessageBuffers;
-  readonly decompressTurns: DecompressTurns;
+  readonly decompressTurns: TurnQueue;
   readonly budget: ResponseBudget;
   readonly isOverStreamLimit: boolean;
   canQueueRequest(bytes: number): boolean;

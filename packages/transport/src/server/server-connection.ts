@@ -1,4 +1,4 @@
-import { utf8ToBytes } from '@quorate/base';
+import { type TurnQueue, utf8ToBytes } from '@quorate/base';
 import type { DeadlineWheel } from '../grpc/deadline-wheel.ts';
 import type { MessageBuffers } from '../grpc/message-buffers.ts';
 import { GrpcStatus } from '../grpc/status.ts';
@@ -12,7 +12,6 @@ import type { StreamBytes } from '../http2/stream-bytes.ts';
 import { messagePrefixBytes, writeMessagePrefix } from '../http2/stream-sender.ts';
 import { BandwidthPings } from './bandwidth-pings.ts';
 import type { ByteCounters } from './byte-counters.ts';
-import type { DecompressTurns } from './decompress-turns.ts';
 import type { EndedCalls } from './ended-calls.ts';
 import { HeadCache } from './head-cache.ts';
 import type { HttpFallback } from './http-fallback.ts';
@@ -42,7 +41,7 @@ export interface ServerShared extends Http2Deps {
   readonly counters: ByteCounters;
   readonly endedCalls: EndedCalls;
   readonly messageBuffers: MessageBuffers;
-  readonly decompressTurns: DecompressTurns;
+  readonly decompressTurns: TurnQueue;
   readonly requestMemory: SharedMemory;
   readonly responseMemory: SharedMemory;
   /** The estimated memory of the open calls. */
@@ -83,7 +82,7 @@ export class ServerConnection extends Http2Connection<ServerCall> {
   readonly counters: ByteCounters;
   readonly endedCalls: EndedCalls;
   readonly messageBuffers: MessageBuffers;
-  readonly decompressTurns: DecompressTurns;
+  readonly decompressTurns: TurnQueue;
   /** Limits the responses that the connection buffers, and queues requests above the limit. */
   readonly budget: ResponseBudget;
   private readonly allStreamBytes: StreamBytes;

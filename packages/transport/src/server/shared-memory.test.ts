@@ -5,7 +5,6 @@ import { GrpcStatus } from '../grpc/status.ts';
 import { FrameType, Http2Code } from '../http2/constants.ts';
 import { openCall, unaryRequest } from '../testing/raw-frames.ts';
 import { ServerHarness } from '../testing/server-harness.ts';
-import { DecompressTurns } from './decompress-turns.ts';
 import { SharedMemory } from './shared-memory.ts';
 
 const large = 100_000;
@@ -100,25 +99,4 @@ test('a response whose length has no place in the prefix fails', () => {
   harness.feed(unaryRequest(1, '/t.T/Get', new Uint8Array(1)));
   harness.clock.settle();
   assert.deepEqual([codes, harness.framesOf(FrameType.data)], [[GrpcStatus.resourceExhausted], []]);
-});
-
-test('a turn decompresses about a mebibyte, and the connections take turns', () => {
-  const clock = new ManualClock();
-  const turns = new DecompressTurns(clock);
-  const served: string[] = [];
-  const send = (connection: object, name: string) => {
-    const serve = () => {
-      served.push(name);
-      turns.count(600_000);
-    };
-    if (turns.hasTime) serve();
-    else turns.wait(connection, serve);
-  };
-  const [busy, other] = [{}, {}];
-  for (const name of ['a', 'b', 'c', 'd', 'e']) send(busy, name);
-  send(other, 'x');
-  for (const expected of ['ab', 'abcx', 'abcxde']) {
-    assert.equal(served.join(''), expected);
-    clock.turn();
-  }
 });

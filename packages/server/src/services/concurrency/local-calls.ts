@@ -1,4 +1,5 @@
 import { errors, etcdserverpb, type Init, type Method, services } from '@quorate/api';
+import type { TurnQueue } from '@quorate/base';
 import { CodedError } from '@quorate/base';
 import {
   type Call,
@@ -15,10 +16,13 @@ const connectionHeaders = /^(?:content-type|te|user-agent|grpc-.*)$/;
 /** Calls the services of this process's member on behalf of the client whose call is served. */
 export class LocalCalls {
   private readonly client: LocalClient;
+  /** Thousands of waiters can arrive, wake up or leave at the same time. */
+  private readonly turns: TurnQueue;
   /** The client's call, metadata and certificate. */
   private readonly caller: LocalCallOptions;
 
-  constructor(client: LocalClient, served: Call) {
+  constructor(client: LocalClient, turns: TurnQueue, served: Call) {
+    this.turns = turns;
     this.client = client;
     const metadata = served.metadata.entries().filter(([name]) => !connectionHeaders.test(name));
     this.caller = { metadata, peer: served.peer, parent: served };
@@ -30,6 +34,9 @@ export class LocalCalls {
     request: Init<Q>,
     cancellation?: Cancellation,
   ): Promise<A> {
+    const { turns } = this;
+    if (turns.hasTime) turns.count(1);
+    else await new Promise<void>((resolve) => turns.wait(this.caller.peer, () => resolve(turns.count(1))));
     const bytes = method.request.encode(method.request.create(request));
     const options = { ...this.caller, ...(cancellation === undefined ? {} : { cancellation }) };
     return method.response.decode(await this.client.unary(method.path, bytes, options));
