@@ -250,6 +250,7 @@ test('bodies and responses count against the budget of the connection, and wait 
   exchange.feed('{"limit":');
   assert.deepEqual([bufferedBytes, exchange.bodyPaused], [[9], true]);
   budgetCallbacks.shift()?.();
+  await waitForCalls();
   assert.equal(exchange.bodyPaused, false);
   exchange.feed('"3"}');
   budgetCallbacks.shift()?.();

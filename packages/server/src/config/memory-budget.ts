@@ -1,5 +1,4 @@
 import type { SharedMemoryLimits } from '@quorate/transport';
-import type { MemberConfig } from './config.ts';
 
 const kibibyte = 1024;
 const mebibyte = 1024 * kibibyte;
@@ -57,7 +56,10 @@ export interface MemoryBudget {
  * Divides the memory of a member. Each size is a share of the limit, but not more than a member without a limit uses.
  * The shares add up to a little more than the whole, because no load fills all of them at once.
  */
-export function memoryBudgetOf(config: Pick<MemberConfig, 'memoryLimitBytes' | 'requestBytesMax'>): MemoryBudget {
+export function memoryBudgetOf(config: {
+  readonly memoryLimitBytes?: number | undefined;
+  readonly requestBytesMax: number;
+}): MemoryBudget {
   const { memoryLimitBytes: limitBytes = Number.POSITIVE_INFINITY } = config;
   const usable = Math.max(limitBytes, memoryLimitBytesMin) - runtimeBytes;
   const share = (divisor: number, bytesMax = Number.POSITIVE_INFINITY) =>

@@ -13,7 +13,10 @@ export const limits = [
   {
     name: 'limits: writes in flight do not count',
     why: 'Concurrent puts together exceed a limit.',
-    edits: [edit('limits/write-limit.js', ' + this.reserved[resource]', '')],
+    edits: [
+      edit('limits/write-limit.js', ' + this.reserved.keys', ''),
+      edit('limits/write-limit.js', ' - this.reserved.bytes', ''),
+    ],
   },
   {
     name: 'limits: warning rejects',

@@ -35,7 +35,7 @@ export const store = [
       edit('mvcc/txn.js', 'error = precheckRange(run.store, requestRange.revision);', 'error = undefined;'),
       edit(
         'mvcc/txn.js',
-        'run.wantsResponses ? yield* executeRange(run, requestRange) : undefined;',
+        'run.size.isDiscarded ? undefined : yield* executeRange(run, requestRange);',
         'yield* executeRange(run, requestRange);',
       ),
       edit(
@@ -63,7 +63,7 @@ export const store = [
       edit(
         'mvcc/txn.js',
         'error = precheckRange(run.store, requestRange.revision);',
-        'error = run.wantsResponses ? precheckRange(run.store, requestRange.revision) : undefined;',
+        'error = !run.size.isDiscarded ? precheckRange(run.store, requestRange.revision) : undefined;',
       ),
     ],
   },
