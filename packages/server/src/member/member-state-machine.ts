@@ -83,13 +83,12 @@ export class MemberStateMachine implements StateMachine<ApplyResult>, AppliedEnt
     this.startMs = nowMs;
     const result = applied?.result;
     onApplied(entry.data, nowMs - startMs, result?.kind !== 'error' || result.symbol === 'ErrGRPCCompacted');
-    const texts = invalidTextsIn(entry.data);
-    if (texts.length > 0) this.reportInvalidText(texts);
+    if (!applier.hadValidText) this.reportInvalidText(invalidTextsIn(entry.data));
     return applied;
   }
 
   private reportInvalidText(texts: readonly string[]): void {
-    this.deps.notify((part) => part.invalidTextApplied?.(texts));
+    if (texts.length > 0) this.deps.notify((part) => part.invalidTextApplied?.(texts));
   }
 
   /**

@@ -5,6 +5,7 @@ import {
   checkRangeStreamRequest,
   isPlainGet,
   type MvccStore,
+  type RangeReader,
   ResponseSize,
 } from '@quorate/state-machine';
 import { type Call, type GrpcServer, metered, type StreamCall, type UnaryCall, whenCapacity } from '@quorate/transport';
@@ -113,19 +114,21 @@ function readRange(
     if (error !== undefined) failCall(call, error);
     else if (!call.cancelled) replyEncoded(call, header, encoded, reader.result);
   };
-  const readRest = function* (): Steps<void> {
-    for (; !reader.isDone && !size.isDiscarded; yield) {
-      reader.step(keysPerStep);
-      encodeNext();
-    }
-  };
   encodeNext();
   if (isDone) reply();
   else {
-    finishResponse(call, member.slices, readRest(), size).then(reply, (error: unknown) => {
+    finishResponse(call, member.slices, readRest(reader, size, encodeNext), size).then(reply, (error: unknown) => {
       reader.close();
       failRange(call, member, error);
     });
+  }
+}
+
+/** A generator function inside another function gets a new prototype each time, which keeps its variables in memory. */
+function* readRest(reader: RangeReader, size: ResponseSize, afterStep: () => void): Steps<void> {
+  for (; !reader.isDone && !size.isDiscarded; yield) {
+    reader.step(keysPerStep);
+    afterStep();
   }
 }
 

@@ -1,4 +1,4 @@
-import { decodeStored, type ErrorSymbol, etcdserverpb } from '@quorate/api';
+import { decodeStored, type ErrorSymbol, etcdserverpb, isUtf8Text } from '@quorate/api';
 import { assert, type Logger, type Slice, type Steps } from '@quorate/base';
 import { type AuthStore, anonymous, type Identity } from '../auth/index.ts';
 import type { PutCall } from '../mvcc/put-call.ts';
@@ -78,6 +78,8 @@ export class Applier {
   private readonly checks: EntryChecks;
   private readonly divergences: DivergenceFinder;
   private readonly putEntry = new PutEntry();
+  /** The last entry was a write of keys whose text is known to be UTF-8. */
+  hadValidText = false;
   private unfinished: UnfinishedEntry | undefined;
   /** Holds the index of the last entry. The next entry must have the index after it. */
   appliedIndex: number;
@@ -118,6 +120,7 @@ export class Applier {
       assert(this.unfinished.entry.index === entry.index, 'another entry is not finished');
       return this.resume(this.unfinished, slice);
     }
+    this.hadValidText = false;
     if (entry.index <= this.store.backend.consistentIndex || data.length === 0) {
       // etcd 3.5 counts a write to its v2 store as applied, although the backend does not have that write.
       const old = readV2Request(data);
@@ -129,6 +132,7 @@ export class Applier {
     // A put that an alarm or a permission may forbid takes the general path.
     if (this.isUnrestricted() && putEntry.read(data)) {
       const result = this.put(putEntry.call);
+      this.hadValidText = true;
       this.advance(entry.index, entry.term);
       return { idHigh: putEntry.idHigh, idLow: putEntry.idLow, result };
     }
@@ -187,6 +191,7 @@ export class Applier {
     const idLow = lowOf(id);
     const isAwaited = this.deps.isAwaited?.(idHigh, idLow) ?? true;
     const identity = request.header ?? anonymous;
+    this.hadValidText = (request.txn ?? request.put) !== undefined && isUtf8Text(identity.username);
     this.report(this.divergences.ofAuthRevision(request, identity), index);
     const cost = this.checks.costOf(request);
     let result: ApplyResult | ErrorSymbol | undefined =

@@ -26,6 +26,7 @@ const keysPerClockCheck = 128;
 
 /** A step counts this many bytes that it reads as one more key. */
 export const bytesPerKey = 1024;
+export const keysWorth = (bytes: number): number => (bytes / bytesPerKey) | 0;
 
 type Phase = 'scan' | 'sort' | 'fetch' | 'done';
 
@@ -120,7 +121,7 @@ export class RangeReader {
     }
     this.work = 0;
     if (this.phase === 'scan') this.scan(items);
-    if (this.phase === 'sort' && this.work < items) this.work += this.sort(Math.ceil(items - this.work));
+    if (this.phase === 'sort' && this.work < items) this.work += this.sort(items - this.work);
     if (this.phase === 'fetch') this.fetch(items);
     if (this.phase === 'done') this.close();
     else this.pin ??= this.pins.add(this.atRevision);
@@ -233,7 +234,7 @@ export class RangeReader {
     let record: Uint8Array | undefined;
     if (isValueSort) {
       record = this.store.record(foundMain, foundSub);
-      this.work += record.length / bytesPerKey;
+      this.work += keysWorth(record.length);
       this.fields.read(record);
       this.create = this.fields.create;
       this.version = this.fields.version;
@@ -309,7 +310,7 @@ export class RangeReader {
 
   private appendKeyValue(keyValue: Uint8Array): void {
     this.result.kvs.push(keyValue);
-    this.work += keyValue.length / bytesPerKey;
+    this.work += keysWorth(keyValue.length);
   }
 
   /** Returns the encoded key-value for the response. */
@@ -319,7 +320,7 @@ export class RangeReader {
     if (request.sortTarget === SortTarget.VALUE) {
       // etcd reads the stored record in this case, so the key-value keeps its lease. In the other case it has no lease.
       const record = store.record(main, sub);
-      this.work += record.length / bytesPerKey;
+      this.work += keysWorth(record.length);
       const { keyStart, keyEnd, create, mod, version, lease } = fields.read(record);
       return store.encoder.put(record, keyStart, keyEnd, create, mod, version, record, 0, 0, lease);
     }

@@ -3,7 +3,7 @@ import { assert, compareBytes, emptyBytes, finishSteps, type Steps } from '@quor
 import { intervalEnd } from './interval.ts';
 import type { KeyEnd } from './key-index/index.ts';
 import { isNestedTxn } from './nested-txns.ts';
-import { bytesPerKey, isPlainGet, type RangeResult } from './range-reader.ts';
+import { isPlainGet, keysWorth, type RangeResult } from './range-reader.ts';
 import { type Encoded, encodeField, KeyValueList, ResponseSize } from './response-size.ts';
 import type { MvccStore } from './store.ts';
 import type { KeyMetadata } from './store-state.ts';
@@ -270,7 +270,7 @@ function* executeRange(run: TxnRun, request: etcdserverpb.RangeRequest): Steps<E
     reader.close();
   }
   run.error ??= reader.error;
-  run.work += reader.result.count + keyValues.bytes / bytesPerKey;
+  run.work += reader.result.count + keysWorth(keyValues.bytes);
   const { more, count } = reader.result;
   const tail = etcdserverpb.RangeResponseRaw.encode({ header: undefined, kvs: [], more, count });
   return encodeField(1, [encodeField(1, [header]), ...keyValues.finish(), tail]);
@@ -279,7 +279,7 @@ function* executeRange(run: TxnRun, request: etcdserverpb.RangeRequest): Steps<E
 function countRecord(run: TxnRun, record: Uint8Array | undefined): void {
   if (record === undefined) return;
   run.size.add(record.length);
-  run.work += record.length / bytesPerKey;
+  run.work += keysWorth(record.length);
 }
 
 function executePut(run: TxnRun, request: etcdserverpb.PutRequest): Encoded | undefined {
@@ -294,7 +294,7 @@ function* executeDeleteRange(run: TxnRun, request: etcdserverpb.DeleteRangeReque
   const { store, size } = run;
   const previous = request.prevKv ? new KeyValueList(3, size) : undefined;
   const deleted = yield* store.deleteRangeInSteps(request.key, request.rangeEnd, previous);
-  run.work += deleted + (previous?.bytes ?? 0) / bytesPerKey;
+  run.work += deleted + keysWorth(previous?.bytes ?? 0);
   if (size.isDiscarded) return undefined;
   const raw = { header: encodeHeader(store.readRevision), deleted, prevKvs: [] };
   return encodeField(3, [etcdserverpb.DeleteRangeResponseRaw.encode(raw), ...(previous?.finish() ?? [])]);
@@ -357,7 +357,7 @@ function holdsFor(run: TxnRun, compare: etcdserverpb.Compare, id: number): boole
   if (target === CompareTarget.VALUE) {
     if (id === 0) return false;
     const record = store.record(index.foundMain, index.foundSub);
-    run.work += record.length / bytesPerKey;
+    run.work += keysWorth(record.length);
     const { valueStart, valueEnd } = store.fields.read(record);
     return isSatisfied(result, compareBytes(record.subarray(valueStart, valueEnd), compare.value ?? emptyBytes));
   }

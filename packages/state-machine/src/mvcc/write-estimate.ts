@@ -104,7 +104,7 @@ class Estimator {
     return this.visit(request, {
       readsValues: sortTarget === SortTarget.VALUE,
       returns: countOnly ? undefined : keysOnly ? 'keys' : 'values',
-      ...(limit > 0 && { limit }),
+      limit: limit > 0 ? limit : Number.POSITIVE_INFINITY,
       endsAtLimit: sortTarget === SortTarget.KEY && revision <= 0 && !hasRevisionFilter(request),
     });
   }
